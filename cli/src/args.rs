@@ -100,6 +100,8 @@ pub(crate) enum Program {
     Portal(portal::Portal),
     #[cfg(feature = "portal")]
     Serve(portal::Serve),
+    #[cfg(feature = "portal")]
+    Mcp(portal::Mcp),
 }
 
 impl Program {

@@ -11,6 +11,8 @@ mod keys;
 mod output;
 #[cfg(feature = "portal")]
 mod portal;
+#[cfg(feature = "portal")]
+mod serve;
 mod unsigned;
 
 use std::process::ExitCode;
@@ -79,7 +81,9 @@ async fn run(cli: Cli, output: &Output) -> Result<Report> {
         #[cfg(feature = "portal")]
         Program::Portal(args) => portal::serve_page(&context()?, &args).await,
         #[cfg(feature = "portal")]
-        Program::Serve(args) => portal::serve_rest(&context()?, &args).await,
+        Program::Serve(args) => serve::rest(&context()?, &args).await,
+        #[cfg(feature = "portal")]
+        Program::Mcp(args) => serve::mcp(&context()?, &args).await,
     };
     output.end_progress();
     match result {

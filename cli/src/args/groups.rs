@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use clap::Command;
 
 const GROUPS: [(&str, &str); 9] = [
-    ("Set up", "devnet init wallet faucet account portal serve completions explain"),
+    ("Set up", "devnet init wallet faucet account portal serve mcp completions explain"),
     (
         "Rent",
         "market quote manifest deploy ps status logs events stats accesses shell ssh port-forward network cp check \

@@ -13,7 +13,7 @@ struct Optional {
 const OPTIONAL: [Optional; 5] = [
     Optional { commands: &["devnet"], network: "make devnet" },
     Optional {
-        commands: &["run", "jobs", "template", "service", "portal", "serve", "ssh"],
+        commands: &["run", "jobs", "template", "service", "portal", "serve", "mcp", "ssh"],
         network: "make devnet",
     },
     Optional { commands: &["storage", "snapshot", "watch"], network: "make devnet SERVICES=storage" },

@@ -1,20 +1,23 @@
 //! `iono service`.
 
 mod changes;
-mod hosted;
 mod logs;
 mod request;
 mod show;
-mod started;
 mod up;
-mod vault;
 mod waiting;
 
-use iono_client::{Error, ErrorKind, Result};
-use iono_controller::{Control, Folder, RunOptions, ServiceKey, State, Status};
+use std::path::PathBuf;
+
+use async_trait::async_trait;
+use iono_client::{Client, Error, ErrorKind, PrivateKeySigner, Result};
+use iono_controller::{Folder, RunOptions, State, Status};
+use iono_service_commands::{Ending, Tenant};
+use iono_storage::Access;
 use serde::Serialize;
 
 use crate::args::service::{Named, Run, Service};
+use crate::commands::byte_count;
 use crate::commands::interrupt::{INTERRUPTED_STATUS, wait_for_signal};
 use crate::context::Context;
 use crate::output::Report;
@@ -37,43 +40,35 @@ pub(super) async fn run(context: &Context, args: Service) -> Result<Report> {
     }
 }
 
-fn folder_of(context: &Context, name: &str) -> Result<Folder> {
-    Folder::of_service(&context.home.services(), name)
+#[async_trait]
+impl Tenant for Context {
+    async fn client(&self) -> Result<&Client> {
+        Context::client(self).await
+    }
+
+    async fn signer(&self) -> Result<PrivateKeySigner> {
+        Context::signer(self).await
+    }
+
+    async fn vault_access(&self, name: String) -> Result<Access> {
+        Context::vault_access(self, name).await
+    }
+
+    fn services_folder(&self) -> PathBuf {
+        self.home.services()
+    }
+
+    fn note(&self, text: &str) {
+        self.output.note(text);
+    }
+
+    fn warn(&self, text: &str) {
+        self.output.warn(text);
+    }
 }
 
-async fn find(context: &Context, args: &Named) -> Result<ServiceKey> {
-    ServiceKey::require(context.client().await?, &args.name, args.wallet).await
-}
-
-/// What the service's controller on this machine reports, if one runs.
-async fn local_status(folder: &Folder, args: &Named) -> Result<Option<Status>> {
-    Ok(folder.status().await?.filter(|status| args.wallet.is_none_or(|wallet| wallet == status.wallet)))
-}
-
-/// The way to a service's controller. One that runs on this machine is reached without the chain.
-async fn control_of(context: &Context, args: &Named) -> Result<Box<dyn Control>> {
-    let folder = folder_of(context, &args.name)?;
-    let local = local_status(&folder, args).await?;
-    if local.as_ref().is_some_and(|status| !status.state.may_be_replaced()) {
-        return Ok(Box::new(folder));
-    }
-    let service = find(context, args).await?;
-    if let Some(host) = hosted::find(context, &service).await? {
-        return Ok(Box::new(iono_hosted::OwnedHost::new(host, &context.signer().await?, &folder)?));
-    }
-    let name = &service.name;
-    if let Some(status) = local {
-        let why =
-            format!("the controller on this machine does not run {name} any more: it is {}", status.state);
-        return Err(Error::new(ErrorKind::Refused, why).hint(format!(
-            "use the machine of the one that does, or take the service back with `iono service up {name}`"
-        )));
-    }
-    if folder.read_description()?.is_some_and(|description| description.wallet == service.wallet) {
-        return Ok(Box::new(folder));
-    }
-    Err(Error::new(ErrorKind::NotFound, format!("this machine has no description of {name}"))
-        .hint("use the machine of its controller, or take the service over with the whole `iono service up`"))
+fn named(args: &Named) -> iono_service_commands::Named<'_> {
+    iono_service_commands::Named { name: &args.name, wallet: args.wallet }
 }
 
 /// The commands that only change files have no transaction to show instead.
@@ -98,54 +93,26 @@ async fn list(context: &Context, with_ended: bool, wallet: Option<u64>) -> Resul
 }
 
 async fn status(context: &Context, args: &Named) -> Result<Report> {
-    let status = match local_status(&folder_of(context, &args.name)?, args).await? {
-        Some(local) if local.state.may_be_replaced() => {
-            match hosted::find(context, &find(context, args).await?).await? {
-                Some(host) => Box::pin(host.report()).await?,
-                None => local,
-            }
-        }
-        Some(local) => local,
-        None => status_from_elsewhere(context, &find(context, args).await?).await?,
-    };
+    let status = iono_service_commands::status(context, named(args)).await?;
     status.warnings.iter().for_each(|warning| context.output.warn(warning));
     Ok(Report::new(&status, show::status(&status, Vec::new())))
 }
 
-/// The status of a service that has no controller on this machine.
-async fn status_from_elsewhere(context: &Context, service: &ServiceKey) -> Result<Status> {
-    match hosted::find(context, service).await? {
-        Some(host) => Box::pin(host.report()).await,
-        None => service.status_on_chain().await,
-    }
-}
-
 async fn down(context: &Context, args: &Named, skips_snapshot: bool) -> Result<Report> {
-    let service = find(context, args).await?;
-    let folder = folder_of(context, &args.name)?;
-    let _lock = folder.lock_for_change().await?;
+    let service = named(args).find(context).await?;
     let progress = context.output.progress();
     progress.wait(&format!("ending {}", service.name));
-    let account = context.signer().await?;
-    let mut saved = None;
-    let save_data = async {
-        if !skips_snapshot && !context.global.dry_run {
-            saved = vault::save(context, &service).await?;
-        }
-        Ok(())
-    };
+    // Ctrl-C could not end the question for a passphrase once signals are caught.
+    context.signer().await?;
+    let on_stored = byte_count::progress(&context.output, "stored");
+    let ending = Ending { skips_snapshot, on_stored: &on_stored };
     let ended = tokio::select! {
-        ended = Box::pin(service.end(account, &folder, save_data)) => ended?,
+        ended = Box::pin(iono_service_commands::down(context, &service, ending)) => ended?,
         () = wait_for_signal() => {
             context.output.warn(&format!("interrupted: leases may still be billed; repeat `iono service down {}`", args.name));
             return Ok(Report::streamed(INTERRUPTED_STATUS));
         }
     };
-    if let Some(primary) = saved
-        && let Err(failure) = primary.retire().await
-    {
-        context.output.warn(&format!("all data is saved, but the next start will report a loss: {failure}"));
-    }
     ended.warnings.iter().for_each(|warning| context.output.warn(warning));
     Ok(Report::new(&ended, show::ended(&ended)))
 }
@@ -154,7 +121,7 @@ async fn run_controller(context: &Context, args: Run) -> Result<Report> {
     refuse_dry_run(context)?;
     let folder = match args.folder {
         Some(path) => Folder::new(path),
-        None => folder_of(context, &args.name.unwrap_or_default())?,
+        None => context.folder_of(&args.name.unwrap_or_default())?,
     };
     if args.in_lease {
         iono_hosted::wait_for_delivery(&folder).await?;

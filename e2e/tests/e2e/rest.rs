@@ -1,12 +1,38 @@
-//! `iono serve`.
+//! `iono serve` and `iono mcp`.
 
 use iono_e2e::cli::text;
 use iono_e2e::market::TEST_TIMEOUT;
 use iono_e2e::{Market, jobs};
 use iono_testkit::guide::Guide;
+use iono_testkit::{binary, cache_dir, repo_root};
 use serde_json::{Value, json};
 
 use crate::jobs::{in_lease, read};
+
+/// Runs a script of the folder `rest` as the market's tenant, in the Python for which `tools/setup` has installed the
+/// clients.
+async fn run_script(market: &Market, name: &str, arguments: &[String]) {
+    let mut python = tokio::process::Command::new(cache_dir().unwrap().join("venv/bin/python"));
+    python.arg("-B").arg(repo_root().unwrap().join("e2e/tests/e2e/rest").join(name));
+    python.arg(binary("iono").unwrap()).arg(iono_e2e::examples::HELLO_IMAGE).args(arguments);
+    python.env("IONO_HOME", market.tenant.home()).env_remove("IONO_PASSPHRASE_FILE").kill_on_drop(true);
+    assert!(python.status().await.unwrap().success(), "{name} has failed");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn every_answer_is_as_described_and_the_limit_counts_what_is_paid() {
+    let market = Market::open().await.unwrap();
+    market.tenant.json(&["faucet", "--amount", "200"]).await.unwrap();
+    run_script(&market, "walk.py", &[]).await;
+    assert_eq!(jobs::leases_left(&market.tenant).await.unwrap(), 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_assistant_runs_a_job_and_stays_within_its_limit_its_folder_and_its_leases() {
+    let market = Market::open().await.unwrap();
+    let (users_lease, _) = market.deploy("of-the-user").await.unwrap();
+    run_script(&market, "assistant.py", &[users_lease.to_string()]).await;
+}
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_guide_of_rest_works_as_written() {

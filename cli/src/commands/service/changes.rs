@@ -1,10 +1,11 @@
 //! `iono service scale` and `iono service api-key`, which change a service's description.
 
-use iono_client::{Error, ErrorKind, Result};
-use iono_controller::{Control, Description, until_followed};
+use iono_client::Result;
+use iono_controller::Description;
+use iono_service_commands::Changed;
 use serde::Serialize;
 
-use super::{control_of, find, folder_of, refuse_dry_run, show, status_from_elsewhere, waiting};
+use super::{named, refuse_dry_run, show, waiting};
 use crate::args::service::{ApiKey, LabelledKey, Named, Scale};
 use crate::context::Context;
 use crate::output::Report;
@@ -27,28 +28,19 @@ struct KeyList<'a> {
     labels: Vec<&'a str>,
 }
 
-/// A description that its controller was given.
-struct Changed {
-    control: Box<dyn Control>,
-    description: Description,
-    has_controller: bool,
-}
-
 pub(super) async fn scale(context: &Context, args: &Scale) -> Result<Report> {
     let resize = |description: &mut Description| {
         description.replicas.min = args.replicas.min;
         description.replicas.max = args.replicas.max;
         description.check_replica_count()
     };
-    let Changed { control, description, has_controller } = change(context, &args.service, resize).await?;
+    let changed = change(context, &args.service, resize).await?;
     let mut exit_status = 0;
-    if has_controller {
-        exit_status = waiting::until_settled(context, &*control, &description, &args.waiting).await;
+    if changed.has_controller {
+        exit_status =
+            waiting::until_settled(context, &*changed.control, &changed.description, &args.waiting).await;
     }
-    let status = match control.status().await? {
-        Some(status) => status,
-        None => status_from_elsewhere(context, &find(context, &args.service).await?).await?,
-    };
+    let status = changed.status(context, named(&args.service)).await?;
     Ok(Report { status: exit_status, ..Report::new(&status, show::status(&status, Vec::new())) })
 }
 
@@ -87,7 +79,7 @@ pub(super) async fn api_key(context: &Context, args: ApiKey) -> Result<Report> {
             Ok(Report::new(&list, "the gateway asks for no API key"))
         }
         ApiKey::Ls(service) => {
-            let entrance = described(&*control_of(context, &service).await?, &service).await?.entrance;
+            let entrance = iono_service_commands::description(context, named(&service)).await?.entrance;
             let list = KeyList {
                 name: &service.name,
                 open: entrance.api_keys.is_none(),
@@ -101,32 +93,11 @@ pub(super) async fn api_key(context: &Context, args: ApiKey) -> Result<Report> {
     }
 }
 
-/// Changes a description, and waits until its controller follows it.
 async fn change(
     context: &Context,
     service: &Named,
     edit: impl FnOnce(&mut Description) -> Result<()>,
 ) -> Result<Changed> {
     refuse_dry_run(context)?;
-    let control = control_of(context, service).await?;
-    let lock = folder_of(context, &service.name)?.lock_for_change().await?;
-    let mut description = described(&*control, service).await?;
-    edit(&mut description)?;
-    control.set_description(&description).await?;
-    let has_controller = until_followed(&*control, &description).await?;
-    drop(lock);
-    if !has_controller {
-        let name = &service.name;
-        context.output.warn(&format!(
-            "no controller has taken this change; it takes effect with `iono service up {name}` here"
-        ));
-    }
-    Ok(Changed { control, description, has_controller })
-}
-
-async fn described(control: &dyn Control, service: &Named) -> Result<Description> {
-    control.description().await?.ok_or_else(|| {
-        Error::new(ErrorKind::NotFound, format!("the controller of {} has no description", service.name))
-            .hint("repeat the whole `iono service up`")
-    })
+    iono_service_commands::change(context, named(service), edit).await
 }

@@ -3,10 +3,11 @@
 use futures::TryStreamExt as _;
 use iono_client::lease::LogQuery;
 use iono_client::{Error, Result};
+use iono_service_commands::Tenant as _;
 use iono_time::unix_now;
 use serde::Serialize;
 
-use super::{find, folder_of, hosted};
+use super::named;
 use crate::args::service::Logs;
 use crate::commands::logs::Writer;
 use crate::context::Context;
@@ -26,7 +27,7 @@ pub(super) async fn run(context: &Context, args: &Logs) -> Result<Report> {
         let since = args.since.map(|since| unix_now().saturating_sub(since.as_secs()));
         let query = LogQuery { service: None, follow: args.follow, tail: args.tail, since };
         let warn = |lease: u64, error: Error| context.output.warn(&format!("lease {lease}: {error}"));
-        let service = find(context, &args.service).await?;
+        let service = named(&args.service).find(context).await?;
         let write = |entry: iono_controller::ReplicaLine| {
             writer.item(&entry, &format!("{}/{} | {}", entry.lease, entry.line.service, entry.line.text))
         };
@@ -42,10 +43,10 @@ async fn read_controller_log(
     args: &Logs,
     mut on_line: impl FnMut(&str) -> Result<()>,
 ) -> Result<()> {
-    let folder = folder_of(context, &args.service.name)?;
+    let folder = context.folder_of(&args.service.name)?;
     let host = match folder.read_description()? {
         Some(_) => None,
-        None => hosted::find(context, &find(context, &args.service).await?).await?,
+        None => named(&args.service).host(context).await?,
     };
     let Some(host) = host else { return folder.read_log(args.tail, args.follow, on_line).await };
     let query = LogQuery { service: None, follow: args.follow, tail: args.tail, since: None };

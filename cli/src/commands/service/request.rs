@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use iono_client::{ErrorContext as _, ErrorKind, Result};
+use iono_client::{ErrorContext as _, ErrorKind, Manifest, Result};
 use iono_controller::setup::{
     EntranceOptions, MoneyOptions, ProviderOptions, ReplicaOptions, Request, SnapshotOptions, Source,
     TargetOptions, TemplateOptions, WorkloadOptions,
@@ -38,7 +38,7 @@ pub(super) async fn from_arguments(context: &Context, args: &Up) -> Result<Reque
 fn workload(args: &Up) -> Result<Option<WorkloadOptions>> {
     let Up { workload, providers, .. } = args;
     let source = match &args.file {
-        Some(path) => Source::File(path.clone()),
+        Some(path) => Source::Manifest(Box::new(Manifest::from_file(path)?)),
         None if workload.template.is_none() && workload.image.is_none() => return Ok(None),
         None => Source::Template(Box::new(template(workload)?)),
     };

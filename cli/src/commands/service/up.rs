@@ -1,76 +1,74 @@
 //! `iono service up`.
 
 use iono_client::Result;
-use iono_controller::Control as _;
-use iono_controller::setup::{Draft, Funding, Payer, Start, install};
+use iono_controller::setup::Start;
+use iono_hosted::HostOptions;
+use iono_service_commands::{Started, Tenant as _, UpOptions};
+use iono_storage::InitOptions;
 
-use super::started::{Started, report};
-use super::{folder_of, hosted, request, vault, waiting};
+use super::{request, show, waiting};
 use crate::args::service::up::Up;
+use crate::commands::interrupt::{INTERRUPTED_STATUS, wait_for_signal};
 use crate::context::Context;
 use crate::output::Report;
 
 pub(super) async fn run(context: &Context, args: &Up) -> Result<Report> {
-    let output = &context.output;
-    let folder = folder_of(context, &args.name)?;
+    // A wrong name is reported without a chain.
+    context.folder_of(&args.name)?;
     let request = request::from_arguments(context, args).await?;
-    let client = context.client().await?;
-    let lock = folder.lock_for_change().await?;
-    let payer = Payer::find(client, context.signer().await?, &args.name, &request.money).await?;
-    let host = match payer.service() {
-        Some(service) => hosted::find(context, service).await?,
-        None => None,
+    // Ctrl-C could not end the question for a passphrase once signals are caught.
+    context.signer().await?;
+    let options = options(args);
+    let installed = tokio::select! {
+        installed = Box::pin(iono_service_commands::up(context, request, &options)) => installed?,
+        () = wait_for_signal() => {
+            context.output.warn(&interrupted(&args.name));
+            return Ok(Report::streamed(INTERRUPTED_STATUS));
+        }
     };
-    if args.host.hosted || host.is_some() {
-        return Box::pin(hosted::up(context, args, hosted::Found { request, payer, host, lock })).await;
-    }
-    let previous = folder.read_description()?;
-    let mut draft = Box::pin(Draft::new(&request, &payer, previous.as_ref(), &folder)).await?;
-    if let Some(service) = payer.service().filter(|_| draft.description.snapshots.is_none()) {
-        vault::require_no_data(context, service, previous.is_some()).await?;
-    }
-    let funding = Funding::plan(payer, &draft, &request.money, None).await?;
-    draft.warnings.iter().for_each(|warning| output.warn(warning));
-    funding.announcements().iter().for_each(|line| output.note(line));
-
-    draft.save_images(client, &folder).await?;
-    vault::provide(context, args, &mut draft.description).await?;
-    let service = Box::pin(funding.carry_out()).await?;
-    let secret = funding.local_signer(&service).await?;
-    // A dry run that had no transaction to show ends here.
-    client.sender().await?.finish()?;
-    draft.description.wallet = service.wallet;
-    let is_changed = draft.count_attempt(previous.as_ref(), folder.status().await?.as_ref());
-    let start = if args.no_start { Start::ByOwner } else { Start::InBackground };
-    install(&folder, &draft.description, &secret, start).await?;
-    drop(lock);
-
     let mut exit_status = 0;
-    if args.no_start {
-        let path = folder.path().to_string_lossy();
-        // The default home of macOS has a space in its path.
-        let shell_word = shlex::try_quote(&path).unwrap_or_else(|_| path.clone());
-        output.note(&format!("`iono service run --folder {shell_word}` runs the controller"));
-    } else {
-        output.note(&runs_in_background(&args.name));
-        exit_status = waiting::until_settled(context, &folder, &draft.description, &args.waiting).await;
+    if !args.no_start {
+        exit_status =
+            waiting::until_settled(context, installed.control(), &installed.description, &args.waiting).await;
     }
-    let mut status = match folder.status().await? {
-        Some(status) => status,
-        None => service.status_on_chain().await?,
-    };
-    status.url.get_or_insert_with(|| draft.description.entrance.url());
-    let started = Started {
-        status,
-        changed: is_changed || funding.changes_limits(),
-        api_key: draft.api_key,
-        funded: funding.payments(),
-    };
+    let started = Box::pin(installed.started()).await?;
     Ok(Report { status: exit_status, ..report(context, &started) })
 }
 
-fn runs_in_background(name: &str) -> String {
+fn options(args: &Up) -> UpOptions<'static> {
+    let host = &args.host;
+    UpOptions {
+        start: if args.no_start { Start::ByOwner } else { Start::InBackground },
+        is_hosted: host.hosted,
+        host: HostOptions {
+            image: host.host_image.clone(),
+            rpc: host.host_rpc.clone(),
+            period_seconds: host.host_period,
+            max_rate: host.host_max_rate.clone(),
+        },
+        vault: InitOptions {
+            indexer: args.snapshots.vault_indexer.clone(),
+            deposit: args.snapshots.vault_deposit.clone(),
+            token: args.money.token.clone(),
+            ..InitOptions::default()
+        },
+        approve: &|_| Ok(()),
+    }
+}
+
+fn interrupted(name: &str) -> String {
     format!(
-        "the controller runs in the background, and the service needs it: after a reboot, run `iono service up {name}`"
+        "interrupted: the service may be funded and billed; repeat the command, or end it with `iono service down {name}`"
     )
+}
+
+fn report(context: &Context, started: &Started) -> Report {
+    let status = &started.status;
+    status.warnings.iter().for_each(|warning| context.output.warn(warning));
+    let mut pairs = Vec::new();
+    if let Some(key) = &started.api_key {
+        pairs.push(("api key", format!("{key} (shown only now)")));
+    }
+    pairs.push(("end", format!("iono service down {}", status.name)));
+    Report::new(started, show::status(status, pairs))
 }

@@ -5,12 +5,12 @@ use std::fmt;
 use alloy::primitives::U256;
 use iono_primitives::Rate;
 use iono_primitives::money::format_decimal;
+use schemars::JsonSchema;
 use serde::Serialize;
-use ts_rs::TS;
 
 /// An exact amount of a token. It is displayed as `12.5 DUSD`, and is `"12.5"` in JSON.
-#[derive(Debug, Clone, PartialEq, Eq, TS)]
-#[ts(type = "string")]
+#[derive(Debug, Clone, PartialEq, Eq, JsonSchema)]
+#[schemars(with = "String")]
 pub struct Amount {
     /// In the token's smallest unit.
     pub units: U256,
@@ -40,8 +40,8 @@ impl Serialize for Amount {
 }
 
 /// A price for time. It is displayed as `0.5 DUSD/h`, and is `"0.5"` in JSON.
-#[derive(Debug, Clone, PartialEq, Eq, TS)]
-#[ts(type = "string")]
+#[derive(Debug, Clone, PartialEq, Eq, JsonSchema)]
+#[schemars(with = "String")]
 pub struct HourlyRate {
     /// As the contracts store it.
     pub rate: Rate,

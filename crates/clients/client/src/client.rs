@@ -30,11 +30,14 @@ use crate::tx::{Sender, Step, StepReceipt};
 /// How long a transaction may take to be mined, unless the builder sets it.
 const RECEIPT_TIMEOUT: Duration = Duration::from_secs(90);
 
+type EventHandler = Arc<dyn Fn(Event) + Send + Sync>;
+
 /// A connection to one market, for one account. Clones are cheap and share everything.
 #[derive(Clone)]
 pub struct Client {
     chain: Arc<Chain>,
     settings: Arc<Settings>,
+    on_event: EventHandler,
     funds: Arc<Mutex<()>>,
     images: Arc<InspectedImages>,
     exports: Arc<Mutex<RecentExports>>,
@@ -61,13 +64,13 @@ pub struct ClientBuilder {
     rpc: Vec<Url>,
     pub(crate) book: AddressBook,
     settings: Settings,
+    on_event: EventHandler,
 }
 
 struct Settings {
     cache: Option<PathBuf>,
     account: Option<Arc<dyn AccountSource>>,
     store: Box<dyn Store>,
-    on_event: Arc<dyn Fn(Event) + Send + Sync>,
     token: Option<String>,
     wallet: Option<u64>,
     receipt_timeout: Duration,
@@ -107,7 +110,7 @@ impl ClientBuilder {
 
     /// Reports progress. The handler runs in the operation's task and must not block.
     pub fn on_event(mut self, handler: impl Fn(Event) + Send + Sync + 'static) -> Self {
-        self.settings.on_event = Arc::new(handler);
+        self.on_event = Arc::new(handler);
         self
     }
 
@@ -151,16 +154,17 @@ impl ClientBuilder {
         if let Some(folder) = settings.cache.clone() {
             chain.cache_in(folder, self.rpc);
         }
-        let reporter = Arc::clone(&settings);
+        let report = Arc::clone(&self.on_event);
         chain.on_progress(move |Progress { done, total, is_first }| {
             if is_first && is_cached && total.is_some() {
-                (reporter.on_event)(Event::LongHistory);
+                report(Event::LongHistory);
             }
-            (reporter.on_event)(Event::ReadingHistory { done, total });
+            report(Event::ReadingHistory { done, total });
         });
         Ok(Client {
             chain: Arc::new(chain),
             settings,
+            on_event: self.on_event,
             funds: Arc::default(),
             images: Arc::default(),
             exports: Arc::default(),
@@ -182,14 +186,13 @@ impl Client {
             cache: None,
             account: None,
             store: Box::<MemoryStore>::default(),
-            on_event: Arc::new(drop),
             token: None,
             wallet: None,
             receipt_timeout: RECEIPT_TIMEOUT,
             dry_run: false,
             public_only: false,
         };
-        ClientBuilder { rpc: rpc.into_iter().collect(), book, settings }
+        ClientBuilder { rpc: rpc.into_iter().collect(), book, settings, on_event: Arc::new(drop) }
     }
 
     /// The chain, for reads that have no method here.
@@ -211,6 +214,12 @@ impl Client {
     #[must_use]
     pub fn attested_only(&self) -> Self {
         Self { attested_only: true, ..self.clone() }
+    }
+
+    /// A clone that reports the progress of its operations to another handler, which must not block.
+    #[must_use]
+    pub fn reporting_to(&self, handler: impl Fn(Event) + Send + Sync + 'static) -> Self {
+        Self { on_event: Arc::new(handler), ..self.clone() }
     }
 
     /// A clone that reads own images from the archives in this folder, and asks Docker only for the others. See
@@ -241,7 +250,7 @@ impl Client {
             folder,
             self.is_dry_run(),
             self.receipt_timeout(),
-            Arc::clone(&self.settings.on_event),
+            Arc::clone(&self.on_event),
         ))
     }
 
@@ -322,7 +331,7 @@ impl Client {
 
     /// Passes an event to the handler.
     pub fn emit(&self, event: Event) {
-        (self.settings.on_event)(event);
+        (self.on_event)(event);
     }
 
     pub(crate) async fn account(&self) -> Result<Arc<dyn Account>> {

@@ -6,14 +6,14 @@ use std::collections::BTreeMap;
 use alloy::primitives::U256;
 use iono_bindings::IChallengeRules::{self, speedOfCall};
 use iono_challenge::REFERENCE_SPEED;
+use schemars::JsonSchema;
 use serde::Serialize;
-use ts_rs::TS;
 
 use crate::chain::{CallContext as _, Chain};
 use crate::error::Result;
 
 /// A provider's registered speed.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, TS)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
 #[non_exhaustive]
 pub struct CpuSpeed {
     /// Of one core.

@@ -3,8 +3,8 @@
 use std::fmt;
 
 use iono_primitives::with_causes;
+use schemars::JsonSchema;
 use serde::Serialize;
-use ts_rs::TS;
 
 use crate::step::Plan;
 
@@ -13,7 +13,7 @@ pub type Result<T, E = Error> = std::result::Result<T, E>;
 
 /// The class of a failure: its number is the exit code of `iono` and never changes meaning (docs/reference/cli.md lists
 /// them).
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, TS)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum ErrorKind {
     /// Anything without a class of its own.
@@ -83,8 +83,8 @@ impl ErrorKind {
 }
 
 /// A failure and a hint how to fix it.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, TS)]
-#[ts(rename = "Failure")]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
+#[schemars(rename = "Failure")]
 pub struct Error {
     /// Its class.
     #[serde(rename = "code")]
@@ -93,7 +93,6 @@ pub struct Error {
     pub message: String,
     /// What to do about it.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
     pub hint: Option<String>,
     /// Set when nothing failed, but a dry run has ended: what would have been sent.
     #[serde(skip)]

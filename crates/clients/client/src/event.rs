@@ -10,8 +10,8 @@ use alloy::primitives::{Address, B256};
 use iono_lease_api::{Problem, ServiceStatus};
 use iono_manifest::Diagnostic;
 use iono_primitives::CloseReason;
+use schemars::JsonSchema;
 use serde::Serialize;
-use ts_rs::TS;
 
 pub use self::details::{OrderCost, Unfinished};
 pub(crate) use self::details::{describe_problem, format_finding};
@@ -199,7 +199,7 @@ pub enum Event {
 }
 
 /// How to show an event.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, TS)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Level {
     /// What the operation waits for now. It is repeated often, and replaces the one before.

@@ -11,8 +11,8 @@ use alloy::primitives::{Address, U256};
 use futures::future::try_join_all;
 use iono_bindings::IEscrow;
 use iono_bindings::IMarketLens::walletsOfCall;
+use schemars::JsonSchema;
 use serde::Serialize;
-use ts_rs::TS;
 
 pub use self::delegates::{Access, Grant, Granted, Revoked};
 pub use self::escrow::{DepositTarget, Deposited, Transferred, Withdrawn};
@@ -26,10 +26,10 @@ use crate::error::{Error, ErrorKind, Result};
 use crate::token::{Token, ether};
 
 /// What an account holds outside of escrow.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Balances {
     /// The account.
-    #[ts(as = "String")]
+    #[schemars(with = "String")]
     pub address: Address,
     /// Its ether, which pays for gas.
     pub ether: String,
@@ -40,14 +40,14 @@ pub struct Balances {
 }
 
 /// An account's balance of one token.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct TokenBalance {
     /// Symbol of the payment token.
     pub token: String,
     /// The token's number.
     pub id: u16,
     /// The token's contract.
-    #[ts(as = "String")]
+    #[schemars(with = "String")]
     pub asset: Address,
     /// The balance.
     pub balance: Amount,
@@ -56,19 +56,19 @@ pub struct TokenBalance {
 }
 
 /// An escrow wallet.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct EscrowWallet {
     /// The escrow wallet's number.
     pub wallet: u64,
     /// Its owner, which may be the contract of a spending key.
-    #[ts(as = "String")]
+    #[schemars(with = "String")]
     pub owner: Address,
     /// The tokens in it.
     pub balances: Vec<EscrowBalance>,
 }
 
 /// A wallet's funds in one token.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct EscrowBalance {
     /// Symbol of the payment token.
     pub token: String,

@@ -10,8 +10,8 @@ pub mod terms;
 use alloy::primitives::{Address, B256, Bytes, U256, keccak256};
 use alloy::sol_types::{SolCall, SolValue as _};
 use iono_bindings::INetworkGovernor::{self, ProposalCreated};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use ts_rs::TS;
 
 pub use self::changes::one_line;
 use self::changes::{Changes, PRESENT};
@@ -68,17 +68,17 @@ impl Title {
 }
 
 /// A proposal with its votes.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct NetworkProposal {
     /// Its number, from 1.
     pub proposal: usize,
     /// The governor's id.
-    #[ts(type = "string")]
+    #[schemars(with = "String")]
     pub id: U256,
     /// What the proposer says about it.
     pub title: String,
     /// Who made it.
-    #[ts(type = "string")]
+    #[schemars(with = "String")]
     pub proposer: Address,
     /// Its calls in words.
     pub changes: Vec<String>,

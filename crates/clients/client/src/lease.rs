@@ -33,11 +33,13 @@ mod volumes;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use alloy::primitives::U256;
 use iono_bindings::LeaseWords;
 pub use iono_lease_api::{
     AccessEntry, EventQuery, FilePath, Hosting, LeaseAccesses, LeaseEvent, LeaseStatus, LogLine, LogQuery,
     Notice, ServiceStatus, ShellInput, ShellOutput, ShellRequest, ShellSession, TtySize,
 };
+use schemars::JsonSchema;
 use serde::Serialize;
 
 pub use self::check::{CheckOptions, Checked, CheckedGpus};
@@ -62,7 +64,11 @@ use crate::leases::existing_lease;
 pub use crate::name::check_name;
 use crate::remote::{Permission, RemoteContext, RemoteLease};
 pub use crate::restorer::Restorer;
+use crate::token::Token;
 use crate::tx::{Step, StepReceipt};
+
+/// Is asked before a payment, with the most that it can cost in the token's smallest unit. An error stops the payment.
+pub type Approval<'a> = &'a (dyn Fn(&Token, U256) -> Result<()> + Sync);
 
 /// A handle of a lease. Each operation reads the provider's address and the account's rights from the chain, so a
 /// handle stays valid. Dropping it does not close the lease.
@@ -75,7 +81,7 @@ pub struct Lease {
 }
 
 /// A restarted workload.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Restarted {
     /// The lease's number.
     pub lease: u64,

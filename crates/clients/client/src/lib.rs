@@ -53,6 +53,7 @@ mod remote;
 mod renewal_plan;
 mod restorer;
 pub mod rewards;
+mod schemas;
 mod screening;
 pub mod seizures;
 pub mod size;

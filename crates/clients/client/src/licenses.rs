@@ -9,8 +9,8 @@ use alloy::providers::DynProvider;
 use alloy::sol_types::SolCall;
 use futures::future::try_join_all;
 use iono_bindings::{ISlarkLicense, ISlarkRegistry};
+use schemars::JsonSchema;
 use serde::Serialize;
-use ts_rs::TS;
 
 pub use self::license::{License, format_ranges, name_licenses};
 use crate::chain::CallContext;
@@ -30,7 +30,7 @@ pub struct Licenses {
 }
 
 /// A tier of licenses.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct LicenseTier {
     /// 6 is the best.
     pub tier: u8,

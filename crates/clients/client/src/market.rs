@@ -11,8 +11,8 @@ use std::time::Duration;
 use iono_matching::eligibility::in_region;
 use iono_primitives::attributes::VERIFIED_SHIFT;
 use iono_primitives::{GpuModel, Region};
+use schemars::JsonSchema;
 use serde::Serialize;
-use ts_rs::TS;
 
 pub use self::check::{ManifestCheck, ManifestCost, ManifestSummary, ServiceImage};
 pub use self::eligibility::{Eligibility, TierEligibility};
@@ -53,7 +53,7 @@ impl Default for MarketQuery {
 }
 
 /// Who offers what, and at which prices.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Market {
     /// The providers that match the query.
     pub providers: Vec<Listing>,
@@ -70,7 +70,7 @@ pub struct Market {
 }
 
 /// A provider on the market.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Listing {
     /// What the chain says.
     #[serde(flatten)]
@@ -91,7 +91,7 @@ pub struct Listing {
 }
 
 /// Free capacity in a region.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct RegionCapacity {
     /// The region.
     pub region: String,
@@ -104,7 +104,7 @@ pub struct RegionCapacity {
 }
 
 /// Free GPUs of one model in one region.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct FreeGpus {
     /// The model, or `mixed`.
     pub model: String,

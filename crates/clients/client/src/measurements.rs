@@ -9,8 +9,8 @@ use iono_challenge::SLOTS_PER_ERA;
 use iono_measurements::{GpuEntry, GpuOutcome, REFERENCE_ERAS, References, Report};
 use iono_primitives::GpuModel;
 use iono_puzzle_gpu::{Speed, VERSION};
+use schemars::JsonSchema;
 use serde::Serialize;
-use ts_rs::TS;
 
 use crate::chain::{CallContext as _, Chain, Limit, LogQuery, filter};
 use crate::error::Result;
@@ -27,11 +27,11 @@ pub struct Measurements {
 }
 
 /// The latest check of a provider's GPUs.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, TS)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 #[non_exhaustive]
 pub struct GpuCheck {
     /// `measured`, `wrong` or `unknown`.
-    #[ts(type = r#""measured" | "wrong" | "unknown""#)]
+    #[schemars(with = "String", extend("enum" = ["measured", "wrong", "unknown"]))]
     pub result: GpuOutcome,
     /// Seconds since its slot.
     pub age_seconds: u64,
@@ -40,7 +40,7 @@ pub struct GpuCheck {
 }
 
 /// Speeds of the slowest of some cards.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, TS)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 #[non_exhaustive]
 pub struct GpuSpeed {
     /// Cards that were measured together.

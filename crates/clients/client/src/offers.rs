@@ -9,8 +9,8 @@ use iono_lease_api::{Capacity, GpuCount, Hosting, PriceList, ProviderInfo};
 use iono_primitives::money::parse_decimal;
 use iono_primitives::platform::Platform;
 use iono_primitives::{GpuModel, Resources};
+use schemars::JsonSchema;
 use serde::Serialize;
-use ts_rs::TS;
 
 use crate::error::Result;
 use crate::prices::{format_dollars, gpu_label};
@@ -44,7 +44,7 @@ pub struct ProviderOffer {
 }
 
 /// Published prices in dollars an hour. They are only displayed; payments are calculated in integers.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, TS)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, JsonSchema)]
 pub struct ListPrices {
     /// Of one core.
     pub core: f64,
@@ -53,12 +53,12 @@ pub struct ListPrices {
     /// `None` if it has no price for disk.
     pub storage_gib: Option<f64>,
     /// Of one GPU, by model.
-    #[ts(as = "BTreeMap<String, f64>")]
+    #[schemars(with = "BTreeMap<String, f64>")]
     pub gpus: BTreeMap<GpuModel, f64>,
 }
 
 /// A provider's answer as a document.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct OfferSummary {
     /// What it has free.
     pub free: FreeCapacity,
@@ -75,7 +75,7 @@ pub struct OfferSummary {
 }
 
 /// Free resources of a provider.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct FreeCapacity {
     /// Thousandths of a core.
     pub cpu_millicores: u64,
@@ -88,10 +88,10 @@ pub struct FreeCapacity {
 }
 
 /// A provider's GPUs of one model.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct OfferedGpus {
     /// The model.
-    #[ts(as = "String")]
+    #[schemars(with = "String")]
     pub model: GpuModel,
     /// How many are free.
     pub free: u32,

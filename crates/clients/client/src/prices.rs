@@ -6,8 +6,8 @@ mod recent_orders;
 use std::collections::{BTreeMap, BTreeSet};
 
 use iono_primitives::{GpuModel, Rate, Resources, SIXTIETHS};
+use schemars::JsonSchema;
 use serde::Serialize;
-use ts_rs::TS;
 
 use self::recent_orders::RecentOrders;
 use crate::chain::Chain;
@@ -22,7 +22,7 @@ const PERIODS: u64 = 24;
 const PRICE_SCALE: f64 = 1e8;
 
 /// Lowest, median and highest price in dollars an hour. Only displayed; payments are calculated in integers.
-#[derive(Debug, Clone, Copy, PartialEq, Serialize, TS)]
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, JsonSchema)]
 pub struct PriceRange {
     /// The lowest price.
     pub low: f64,
@@ -71,7 +71,7 @@ pub(crate) struct BidPrices {
 }
 
 /// Prices of one unit in a part of the time that was read.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct PricePeriod {
     /// Its start in unix seconds.
     pub since: u64,

@@ -5,8 +5,8 @@ use iono_bindings::IProviderRegistry::{accountOfCall, nextPinCall, ownerOfCall, 
 use iono_bindings::{IRewardRules, ProfileWord, ProviderRecord, profile_flags};
 use iono_matching::eligibility::{self, MachineKind, Standing};
 use iono_primitives::{Attributes, GpuModel, Region, Resources};
+use schemars::JsonSchema;
 use serde::Serialize;
-use ts_rs::TS;
 
 use crate::chain::{CallContext, Chain};
 use crate::error::{Error, ErrorKind, Result};
@@ -30,7 +30,7 @@ pub struct Provider {
 }
 
 /// What the registry says about a provider.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct ProviderSummary {
     /// The provider's number.
     pub provider: u32,
@@ -41,7 +41,7 @@ pub struct ProviderSummary {
     /// Address of the provider's lease API.
     pub endpoint: String,
     /// The key that signs its bids and quotes.
-    #[ts(as = "String")]
+    #[schemars(with = "String")]
     pub hot_key: Address,
     /// Trust tier, 1 (best) to 7.
     pub trust_tier: u8,
@@ -60,13 +60,13 @@ pub struct ProviderSummary {
     /// Number of all GPUs.
     pub gpus: u8,
     /// Their model, if there is only one.
-    #[ts(as = "String")]
+    #[schemars(with = "String")]
     pub gpu_model: GpuModel,
     /// Its total capacity.
-    #[ts(type = "unknown")]
+    #[schemars(with = "Option<crate::schemas::Resources>")]
     pub capacity: Option<Resources>,
     /// The tiers that its owner states.
-    #[ts(type = "unknown")]
+    #[schemars(with = "crate::schemas::Attributes")]
     pub tiers: Attributes,
 }
 

@@ -10,8 +10,8 @@ use alloy::rpc::types::Log;
 use iono_bindings::IEraManager::EraClosed;
 use iono_bindings::enums::auto_claim;
 use iono_bindings::{IERC20, IFoundationDelegation, ILicenseRewards, IStakeRewards};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use ts_rs::TS;
 
 pub use self::classes::{Class, Classes};
 pub use self::earned::Earned;
@@ -34,7 +34,7 @@ pub struct Rewards {
 }
 
 /// What keepers do with rewards.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum AutoClaim {
     /// Nothing.

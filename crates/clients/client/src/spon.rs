@@ -4,14 +4,14 @@ use std::fmt;
 
 use alloy::primitives::U256;
 use iono_primitives::money::format_decimal;
+use schemars::JsonSchema;
 use serde::{Serialize, Serializer};
-use ts_rs::TS;
 
 use crate::Result;
 
 /// Wei of SPON, shown in whole tokens: exactly in JSON, and with at most six decimals in text.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, TS)]
-#[ts(type = "string")]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, JsonSchema)]
+#[schemars(with = "String")]
 pub struct Spon(pub u128);
 
 impl Spon {

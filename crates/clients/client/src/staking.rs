@@ -5,8 +5,8 @@ mod pools;
 use alloy::primitives::{Address, U256};
 use alloy::sol_types::SolCall;
 use iono_bindings::IStakingManager;
+use schemars::JsonSchema;
 use serde::Serialize;
-use ts_rs::TS;
 
 pub use self::pools::{Pool, StakingPools, UnbondingRequest, Unstaked};
 use crate::chain::{CallContext, Chain};
@@ -24,10 +24,10 @@ pub struct Staking {
 }
 
 /// What an account has staked with providers.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Stakes {
     /// The staker.
-    #[ts(type = "string")]
+    #[schemars(with = "String")]
     pub account: Address,
     /// One for each provider.
     pub stakes: Vec<Stake>,
@@ -36,7 +36,7 @@ pub struct Stakes {
 }
 
 /// An account's part of a provider's pool.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Stake {
     /// The provider.
     pub provider: u32,

@@ -7,8 +7,8 @@ use alloy::sol_types::SolCall;
 use futures::stream::{self, StreamExt, TryStreamExt};
 use iono_bindings::enums::subnet_action;
 use iono_bindings::{IFizzRegistry, ISubnetGovernor, SubnetTerms};
+use schemars::JsonSchema;
 use serde::{Serialize, Serializer};
-use ts_rs::TS;
 
 use crate::chain::{CONCURRENT_READS, CallContext};
 use crate::light_nodes::{format_share, registry};
@@ -61,7 +61,7 @@ pub struct Subnet {
 }
 
 /// A proposal in a subnet. Votes are shares of the provider's pool.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct SubnetProposal {
     /// Its number.
     pub proposal: u64,
@@ -73,19 +73,19 @@ pub struct SubnetProposal {
     pub state: String,
     /// Votes for it.
     #[serde(serialize_with = "decimal")]
-    #[ts(type = "string")]
+    #[schemars(with = "String")]
     pub yes: U256,
     /// Votes against it.
     #[serde(serialize_with = "decimal")]
-    #[ts(type = "string")]
+    #[schemars(with = "String")]
     pub no: U256,
     /// The votes for it that it needs.
     #[serde(serialize_with = "decimal")]
-    #[ts(type = "string")]
+    #[schemars(with = "String")]
     pub quorum: U256,
     /// All possible votes.
     #[serde(serialize_with = "decimal")]
-    #[ts(type = "string")]
+    #[schemars(with = "String")]
     pub total: U256,
 }
 

@@ -20,8 +20,8 @@ use iono_bindings::{IERC20, errors};
 use iono_chain::{SealedReceipt, transaction_with_nonce};
 use iono_primitives::with_causes;
 use parking_lot::Mutex;
+use schemars::JsonSchema;
 use serde::Serialize;
-use ts_rs::TS;
 
 use crate::account::{Account, SentTransaction};
 use crate::chain::{CONCURRENT_READS, Chain, SentHash, revert_failure};
@@ -43,12 +43,12 @@ const GAS_JITTER: u64 = 10_000;
 const RECEIPT_POLL: (Duration, u32) = (Duration::from_millis(200), 25);
 
 /// A transaction that was mined and succeeded.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct StepReceipt {
     /// The step's name.
     pub step: &'static str,
     /// The transaction's hash.
-    #[ts(type = "string")]
+    #[schemars(with = "String")]
     pub hash: B256,
     /// Its block.
     pub block: u64,

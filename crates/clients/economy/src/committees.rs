@@ -8,8 +8,8 @@ use iono_client::chain::CallContext as _;
 use iono_client::spon::Spon;
 use iono_client::tx::Step;
 use iono_client::{Error, ErrorKind, Result};
+use schemars::JsonSchema;
 use serde::Serialize;
-use ts_rs::TS;
 
 use crate::{Economy, Sent, part, word};
 
@@ -18,7 +18,7 @@ const UNREAD: &str = "cannot read the committees";
 const MAX_LISTED: u64 = 200;
 
 /// What a committee can decide.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, TS)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Power {
     /// Pays for development and bounties, and fills the other pools.
@@ -70,7 +70,7 @@ impl Power {
 }
 
 /// All committees, with their powers.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Committees {
     /// In the order of their numbers.
     pub committees: Vec<Committee>,
@@ -81,7 +81,7 @@ pub struct Committees {
 }
 
 /// One committee.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Committee {
     /// Its number.
     pub committee: u64,
@@ -98,7 +98,7 @@ pub struct Committee {
 }
 
 /// One power.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct PowerSummary {
     /// The power that is described.
     pub power: Power,

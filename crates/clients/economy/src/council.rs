@@ -11,8 +11,8 @@ use iono_client::chain::CallContext as _;
 use iono_client::governance::COUNCIL_ROLES;
 use iono_client::spon::Spon;
 use iono_client::tx::{Step, StepReceipt};
+use schemars::JsonSchema;
 use serde::Serialize;
-use ts_rs::TS;
 
 pub use self::motions::CouncilMotion;
 use self::phase::{Phase, Schedule};
@@ -23,15 +23,15 @@ const UNREAD: &str = "cannot read the council";
 const SEARCHED_ELECTIONS: u64 = 200;
 
 /// The council with its latest election.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Council {
     /// Its members, of whom there are up to nine.
-    #[ts(type = "string[]")]
+    #[schemars(with = "Vec<String>")]
     pub members: Vec<Address>,
     /// Whether a vote has let it use the timelock.
     pub has_power: bool,
     /// What can be done now.
-    #[ts(type = "\"none\" | \"due\" | \"nomination\" | \"vote\" | \"counting\"")]
+    #[schemars(with = "String", extend("enum" = ["none", "due", "nomination", "vote", "counting"]))]
     pub phase: &'static str,
     /// The same in words.
     pub status: String,
@@ -48,10 +48,10 @@ pub struct Council {
 }
 
 /// A candidate.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Candidate {
     /// Its account.
-    #[ts(type = "string")]
+    #[schemars(with = "String")]
     pub candidate: Address,
     /// Otherwise it is among the five with the most support.
     pub is_nominee: bool,

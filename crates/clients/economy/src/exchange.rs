@@ -13,8 +13,8 @@ use iono_client::token::Token;
 use iono_client::tx::{Step, StepReceipt};
 use iono_client::{Amount, Error, ErrorKind, Result};
 use iono_time::{Backoff, HOUR, MINUTE};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use ts_rs::TS;
 
 use self::quote::{Reserves, quote};
 use crate::economy::WEI_PER_SPON;
@@ -50,12 +50,12 @@ pub enum Side {
 }
 
 /// The pool and the reserve.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Exchange {
     /// The stablecoin's symbol.
     pub dollar: String,
     /// Uniswap's pool, to which anybody can add liquidity.
-    #[ts(type = "string")]
+    #[schemars(with = "String")]
     pub pool: Address,
     /// Its dollars.
     pub pool_dollars: Amount,

@@ -6,8 +6,8 @@ use iono_client::Result;
 use iono_client::chain::CallContext as _;
 use iono_client::spon::Spon;
 use iono_client::tx::Step;
+use schemars::JsonSchema;
 use serde::Serialize;
-use ts_rs::TS;
 
 use crate::{Economy, Sent};
 
@@ -25,7 +25,7 @@ alloy::sol! {
 }
 
 /// All SPON, and those that are locked.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Supply {
     /// All that exist.
     pub total: Spon,
@@ -34,15 +34,15 @@ pub struct Supply {
 }
 
 /// One allocation.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Lock {
     /// Such as `team`.
     pub name: &'static str,
     /// Its contract.
-    #[ts(type = "string")]
+    #[schemars(with = "String")]
     pub address: Address,
     /// Who gets what is released.
-    #[ts(type = "string")]
+    #[schemars(with = "String")]
     pub owner: Address,
     /// What it holds.
     pub held: Spon,

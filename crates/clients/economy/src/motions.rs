@@ -8,8 +8,8 @@ use iono_client::governance::one_line;
 use iono_client::spon::Spon;
 use iono_client::tx::Step;
 use iono_client::{Error, ErrorKind, Event, Result};
+use schemars::JsonSchema;
 use serde::Serialize;
-use ts_rs::TS;
 
 use crate::committees::Power;
 use crate::{Economy, Sent, motion_text};
@@ -19,7 +19,7 @@ const UNREAD: &str = "cannot read the motions";
 const PAGE_SIZE: u64 = 50;
 
 /// A case, or a round of app mining.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Motion {
     /// Its number.
     pub motion: u64,
@@ -30,12 +30,12 @@ pub struct Motion {
     /// What a vote for it does.
     pub effect: String,
     /// Who has filed the case.
-    #[ts(type = "string | null")]
+    #[schemars(with = "Option<String>")]
     pub filer: Option<Address>,
     /// The filer's own text.
     pub evidence: Option<String>,
     /// Where it is.
-    #[ts(type = "\"open\" | \"waiting\" | \"passed\" | \"rejected\" | \"lapsed\" | \"cancelled\"")]
+    #[schemars(with = "String", extend("enum" = ["open", "waiting", "passed", "rejected", "lapsed", "cancelled"]))]
     pub state: &'static str,
     /// The same in words.
     pub status: String,
@@ -58,10 +58,10 @@ pub struct Motion {
 }
 
 /// A function in a round of app mining.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct App {
     /// Its id.
-    #[ts(type = "string")]
+    #[schemars(with = "String")]
     pub function: B256,
     /// Its votes.
     pub votes: Spon,

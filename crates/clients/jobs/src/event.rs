@@ -16,6 +16,9 @@ pub trait Observer: Send + Sync {
 
     /// What the command of a job without an array wrote on the node with this rank.
     fn output(&self, rank: u32, stream: Stream, bytes: &[u8]);
+
+    /// A task has succeeded, or has failed and is not tried again. Its outputs are in their place.
+    fn task_ended(&self, _result: &TaskResult) {}
 }
 
 /// Where a command wrote.

@@ -55,9 +55,14 @@ impl JobPath {
 
     /// A path below the current folder keeps its place there; any other only its name.
     pub fn new(path: &Path) -> Result<Self> {
-        let refused = |why: &str| Error::new(ErrorKind::Usage, format!("{} {why}", path.display()));
         let local = path.canonicalize().or_else(|_| std::path::absolute(path));
         let local = local.or_fail(ErrorKind::Usage, format_args!("cannot find `{}`", path.display()))?;
+        Self::resolved(path, local)
+    }
+
+    /// [`JobPath::new`] for a caller that has its own current folder, and has found the absolute path `local` there.
+    pub fn resolved(path: &Path, local: PathBuf) -> Result<Self> {
+        let refused = |why: &str| Error::new(ErrorKind::Usage, format!("{} {why}", path.display()));
         let parts = path.components().filter(|part| *part != Component::CurDir);
         let is_below_current_folder = parts.clone().all(|part| matches!(part, Component::Normal(_)));
         let relative: PathBuf = if is_below_current_folder {

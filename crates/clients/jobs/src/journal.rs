@@ -8,8 +8,8 @@ use std::os::unix::fs::{FileExt as _, OpenOptionsExt as _};
 use std::path::Path;
 
 use iono_client::U256;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use ts_rs::TS;
 
 use crate::task_range::JOIN_TASK;
 
@@ -51,7 +51,7 @@ pub(crate) struct Attempt {
 }
 
 /// How an attempt of a task ended.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct TaskResult {
     /// The task's number; without an array 0, or the rank of a spread job's node.
     pub task: u32,

@@ -408,6 +408,9 @@ impl Scheduler {
         let entry = Entry::Finished { rental, is_check: attempt.is_check, result: result.clone() };
         job.lock_journal().append(entry)?;
         let verdict = self.tasks.finish(job.description(), &job.state(), attempt, &result);
+        if !attempt.is_check && !matches!(verdict, Verdict::Failed { is_retried: true }) {
+            self.context.options.observer.task_ended(&result);
+        }
         match verdict {
             Verdict::Good => {}
             Verdict::Differs { first_provider } => {

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use iono_client::order::{Deployed, Needs, PendingOrder};
 use iono_client::token::Token;
 use iono_client::{Client, Error, ErrorKind, Manifest, OrderOptions, Result, U256};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use ts_rs::TS;
 
 use crate::manifest_builder::{ManifestBuilder, Restart, validate};
 use crate::offer::{no_price, order_options, require_gpu_on_market, wait_for_listed_prices};
@@ -66,7 +66,7 @@ pub struct Service {
 }
 
 /// What another program needs to order a service.
-#[derive(Serialize, TS)]
+#[derive(Serialize, JsonSchema)]
 pub struct ServiceManifest {
     /// With the secret. Its price is a placeholder.
     pub text: String,

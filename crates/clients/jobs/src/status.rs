@@ -2,15 +2,15 @@
 
 use std::collections::BTreeMap;
 
+use schemars::JsonSchema;
 use serde::Serialize;
-use ts_rs::TS;
 
 use crate::description::{Description, Owner};
 use crate::journal::{Attempt, State};
 use crate::summary::{JobState, Summary};
 
 /// All that is known of a job. In JSON, the summary's fields stand beside the others.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 #[non_exhaustive]
 pub struct JobStatus {
     /// Its results and cost.
@@ -51,7 +51,7 @@ pub struct JobStatus {
 }
 
 /// How a command has ended whose outputs this computer has not fetched.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, TS)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
 #[non_exhaustive]
 pub struct UnfetchedEnd {
     /// `None` if the lease has ended first, or if the provider does not tell.

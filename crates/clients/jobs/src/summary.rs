@@ -4,8 +4,8 @@ use std::fmt;
 use std::path::PathBuf;
 
 use iono_client::{Amount, U256};
+use schemars::JsonSchema;
 use serde::Serialize;
-use ts_rs::TS;
 
 use crate::common_failure::CommonFailure;
 use crate::description::Description;
@@ -13,7 +13,7 @@ use crate::journal::{NO_PROVIDER, State, TaskResult};
 use crate::spec::JobSpec;
 
 /// How far a job is.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, TS)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum JobState {
     /// A process runs it.
@@ -35,8 +35,8 @@ impl fmt::Display for JobState {
 }
 
 /// An order of a job, and its lease.
-#[derive(Debug, Clone, Serialize, TS)]
-#[ts(rename = "JobLease")]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+#[schemars(rename = "JobLease")]
 pub struct LeaseCost {
     /// Their number; `None` while it is not known.
     pub lease: Option<u64>,
@@ -49,8 +49,8 @@ pub struct LeaseCost {
 }
 
 /// A job as its journal tells.
-#[derive(Debug, Clone, Serialize, TS)]
-#[ts(rename = "JobSummary")]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+#[schemars(rename = "JobSummary")]
 pub struct Summary {
     /// Its id.
     pub job: String,

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use iono_client::{Error, ErrorKind, Result};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use ts_rs::TS;
 
 use crate::job_path::JobPath;
 use crate::scripts;
@@ -30,7 +30,7 @@ const FILES: &[&str] = &[
 ];
 
 /// A service or a job that needs only its parameters.
-#[derive(Debug, Clone, Serialize, Deserialize, TS)]
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Template {
     /// For `--template`.
@@ -52,7 +52,7 @@ pub struct Template {
     pub disk: String,
     /// Number of GPUs, for a program that does not start without one.
     #[serde(default, skip_serializing)]
-    #[ts(skip)]
+    #[schemars(skip)]
     gpus: u32,
     /// What the tenant sets.
     #[serde(default)]
@@ -60,15 +60,15 @@ pub struct Template {
     /// A command line.
     pub example: String,
     #[serde(skip_serializing)]
-    #[ts(skip)]
+    #[schemars(skip)]
     service: Option<ServiceSection>,
     #[serde(skip_serializing)]
-    #[ts(skip)]
+    #[schemars(skip)]
     job: Option<JobSection>,
 }
 
 /// Whether a template ends by itself.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, TS)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum TemplateKind {
     /// It runs until its lease ends.
@@ -79,9 +79,9 @@ pub enum TemplateKind {
 }
 
 /// A value that the tenant sets.
-#[derive(Debug, Clone, Serialize, Deserialize, TS)]
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[ts(rename = "TemplateParameter")]
+#[schemars(rename = "TemplateParameter")]
 pub struct Parameter {
     /// For `--set`.
     pub name: String,
@@ -94,12 +94,12 @@ pub struct Parameter {
     pub default: Option<String>,
     /// Its variable, if that is not its name in capitals.
     #[serde(skip_serializing)]
-    #[ts(skip)]
+    #[schemars(skip)]
     variable: Option<String>,
 }
 
 /// What a parameter takes.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum ParameterKind {
     /// Anything.

@@ -9,8 +9,8 @@ use futures::future::join_all;
 use iono_bindings::IFunctionBook::{CallEnded, Requested};
 use iono_client::Result;
 use iono_rounds::{Call, quorum, tolerated};
+use schemars::JsonSchema;
 use serde::Serialize;
-use ts_rs::TS;
 
 pub use self::report::{DropReason, DroppedTriggers, MAX_ASKED, QueueReport, StatusRequest, StatusWithQueue};
 use crate::function::{Function, Logged, Version};
@@ -23,7 +23,7 @@ const MAX_LISTED_REQUESTS: usize = 10;
 const MAX_OBSTACLE_CHARS: usize = 300;
 
 /// What a function has not answered.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 #[non_exhaustive]
 pub struct Backlog {
     /// The number of the version's requests on the chain that have not ended.
@@ -37,14 +37,14 @@ pub struct Backlog {
 }
 
 /// A request on the chain that has not ended.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 #[non_exhaustive]
 pub struct OpenRequest {
     /// Its id.
-    #[ts(type = "string")]
+    #[schemars(with = "String")]
     pub call: B256,
     /// Who has sent it.
-    #[ts(type = "string")]
+    #[schemars(with = "String")]
     pub caller: Address,
     /// The last unix second at which it can get a result.
     pub deadline: u64,
@@ -53,7 +53,7 @@ pub struct OpenRequest {
 }
 
 /// The triggers that wait or run.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, TS)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 #[non_exhaustive]
 pub struct OpenTriggers {
     /// How many they are.

@@ -9,8 +9,8 @@ use iono_client::chain::CallContext as _;
 use iono_client::tx::{Step, StepReceipt};
 use iono_client::{Amount, Error, ErrorKind, Result, allowance};
 use iono_rounds::Kind;
+use schemars::JsonSchema;
 use serde::Serialize;
-use ts_rs::TS;
 
 pub(crate) use self::limits::Limits;
 use crate::function::Function;
@@ -32,12 +32,12 @@ pub enum Spender {
 }
 
 /// A budget.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct BudgetSummary {
     /// `http`, `chain` or `triggers`.
     pub kind: &'static str,
     /// Who can spend it; zero for triggers.
-    #[ts(type = "string")]
+    #[schemars(with = "String")]
     pub caller: Address,
     /// What is free. Calls over HTTP are taken from it later.
     pub balance: Amount,

@@ -11,8 +11,8 @@ use iono_client::leases::lease_words;
 use iono_client::{Amount, Result};
 use iono_primitives::LeaseState;
 use iono_rounds::quorum;
+use schemars::JsonSchema;
 use serde::Serialize;
-use ts_rs::TS;
 
 use self::renewing::Outlook;
 pub use self::renewing::RenewingNodes;
@@ -25,7 +25,7 @@ const MONTH_SECS: u64 = 730 * HOUR_SECS;
 const WARNING_SECS: u64 = 72 * HOUR_SECS;
 
 /// What the leases of a function's current version, or else of its latest, say about it.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 #[non_exhaustive]
 pub struct FunctionLife {
     /// From when too few nodes have a lease, in unix seconds. `None` if that is so already.
@@ -34,7 +34,7 @@ pub struct FunctionLife {
     pub rent_a_month: Amount,
     /// Set if providers renew some of the leases.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[ts(skip)]
+    #[schemars(skip)]
     pub renewal: Option<RenewingNodes>,
     /// What the owner has to do, if the function has stopped or is about to.
     pub warning: Option<String>,

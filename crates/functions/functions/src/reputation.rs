@@ -9,8 +9,8 @@ use iono_bindings::IComplaints::marksOfCall;
 use iono_bindings::IFunctionBook::{CallEnded, functionOfCall, versionOfCall};
 use iono_client::{ErrorContext as _, ErrorKind, Result};
 use iono_rounds::{NodeSet, Status};
+use schemars::JsonSchema;
 use serde::Serialize;
-use ts_rs::TS;
 
 use crate::function::Functions;
 
@@ -24,7 +24,7 @@ const ENOUGH_REPORTS: usize = 5_000;
 const PRIOR_OWNERS: f64 = 2.0;
 
 /// A provider in the latest calls with a result. An owner can make a node disagree, so each owner counts once.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, TS)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, JsonSchema)]
 pub struct NodeReputation {
     /// Functions that it has served.
     pub functions: u32,

@@ -8,8 +8,8 @@ use iono_bindings::IFunctionBook::{CallEnded, CallsSettled};
 use iono_client::providers::Provider;
 use iono_client::{Amount, Result, leases};
 use iono_rounds::{NodeSet, Status};
+use schemars::JsonSchema;
 use serde::Serialize;
-use ts_rs::TS;
 
 pub use self::function_reputation::FunctionReputation;
 use crate::budget::{BudgetSummary, kind_name};
@@ -24,15 +24,15 @@ use crate::wire::{EndedCall, NodeStatus};
 const MAX_LISTED_CALLS: usize = 50;
 
 /// A function in a list.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct FunctionRow {
     /// Its name.
     pub name: String,
     /// Its id.
-    #[ts(type = "string")]
+    #[schemars(with = "String")]
     pub id: B256,
     /// Its owner.
-    #[ts(type = "string")]
+    #[schemars(with = "String")]
     pub owner: Address,
     /// `running`, `starting` or `closed`; `stopped` if too few nodes have a lease; in a summary `unavailable` if too
     /// few are ready.
@@ -44,13 +44,13 @@ pub struct FunctionRow {
 }
 
 /// A function with its current version, or else its latest.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct FunctionSummary {
     /// The function.
     #[serde(flatten)]
     pub row: FunctionRow,
     /// The version's id.
-    #[ts(type = "string")]
+    #[schemars(with = "String")]
     pub version: B256,
     /// Its number.
     pub number: u32,
@@ -77,7 +77,7 @@ pub struct FunctionSummary {
 }
 
 /// A node. Its counts are of the version's calls on the chain and the latest over HTTP, except those without a result.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct NodeSummary {
     /// Its provider.
     pub provider: u32,
@@ -102,17 +102,17 @@ pub struct NodeSummary {
 }
 
 /// A call that has ended.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct CallSummary {
     /// Its id.
-    #[ts(type = "string")]
+    #[schemars(with = "String")]
     pub call: B256,
     /// `chain` if a transaction ended it, else `http` or `triggers`.
     pub kind: &'static str,
     /// Unix seconds.
     pub time: u64,
     /// How it ended.
-    #[ts(type = "\"ok\" | \"failed\" | \"disagreed\" | \"expired\"")]
+    #[schemars(with = "String", extend("enum" = ["ok", "failed", "disagreed", "expired"]))]
     pub status: Status,
     /// The number of paid nodes.
     pub paid: usize,

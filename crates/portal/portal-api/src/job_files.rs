@@ -1,11 +1,11 @@
 //! Sends the logs and outputs of jobs. They are a stranger's bytes, which no browser may run.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use axum::body::Body;
 use axum::http::header;
 use axum::response::{IntoResponse as _, Response};
-use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_client::{ErrorContext as _, ErrorKind, Result};
 use iono_jobs::JobStore;
 use tokio_util::io::ReaderStream;
 
@@ -17,16 +17,7 @@ pub(crate) async fn log(store: &JobStore, id: &str, task: u32) -> Result<Respons
 
 /// A file within a job's output folder.
 pub(crate) async fn output(id: &str, folder: Option<&Path>, name: &Path) -> Result<Response> {
-    let missing = || Error::new(ErrorKind::NotFound, format!("job {id} has no output `{}`", name.display()));
-    let path = folder.and_then(|folder| file_within(folder, name)).ok_or_else(missing)?;
-    file(&path).await
-}
-
-/// Resolves links first, since a job could return one that leads to another file of this machine.
-fn file_within(folder: &Path, name: &Path) -> Option<PathBuf> {
-    let folder = folder.canonicalize().ok()?;
-    let path = folder.join(name).canonicalize().ok()?;
-    (path.starts_with(&folder) && path.is_file()).then_some(path)
+    file(&iono_operations::output_file(id, folder, name)?).await
 }
 
 async fn file(path: &Path) -> Result<Response> {

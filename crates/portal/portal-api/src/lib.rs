@@ -7,7 +7,7 @@
 
 mod job_files;
 mod listener;
-mod manifest_input;
 pub mod page;
 mod refusal;
 pub mod rest;
+mod schemas;

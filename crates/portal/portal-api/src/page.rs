@@ -13,12 +13,12 @@ mod network;
 mod portal;
 mod routes;
 mod runs;
+#[cfg(all(test, feature = "functions", feature = "storage", feature = "vpn"))]
+mod schemas;
 mod shell;
 #[cfg(feature = "storage")]
 mod storage;
 mod templates;
-#[cfg(all(test, feature = "functions", feature = "storage", feature = "vpn"))]
-mod typescript;
 #[cfg(feature = "vpn")]
 mod vpn;
 

@@ -5,6 +5,7 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use iono_client::{Error, ErrorKind};
 use iono_http::ErrorResponse;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 /// What a handler returns.
@@ -16,9 +17,11 @@ pub(crate) struct Refusal {
     document: ErrorDocument,
 }
 
-#[derive(Serialize)]
-struct ErrorDocument {
-    error: Error,
+/// A request that was refused or has failed.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct ErrorDocument {
+    /// What has failed, why, and what to do.
+    pub(crate) error: Error,
 }
 
 impl Refusal {

@@ -3,6 +3,7 @@
 use alloy::primitives::U256;
 use iono_client::{Error, ErrorKind, PrivateKeySigner, Result};
 
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::description::Description;
@@ -13,7 +14,8 @@ use crate::signers::{ReturnedEther, Signers};
 use crate::status::format_ether;
 
 /// A service that has ended.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+#[schemars(rename = "EndedService")]
 pub struct Ended {
     /// Its name.
     pub name: String,

@@ -9,6 +9,7 @@ use futures::stream::{BoxStream, SelectAll};
 use iono_client::lease::{LogLine, LogQuery};
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_time::Periodic;
+use schemars::JsonSchema;
 use serde::Serialize;
 use tokio::io::{AsyncReadExt as _, AsyncSeekExt as _};
 
@@ -25,7 +26,7 @@ const FILE_INTERVAL: Duration = Duration::from_millis(500);
 const MAX_READ_BYTES: u64 = 1 << 20;
 
 /// A line that a container of a replica has written.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct ReplicaLine {
     /// The replica's lease.
     pub lease: u64,

@@ -9,6 +9,7 @@ use iono_client::token::Token;
 use iono_primitives::money::format_decimal;
 use iono_service_rules::{ReplicaState, State as RuleState};
 use iono_time::{MINUTE, unix_now};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::orders::{Order, Stage};
@@ -20,7 +21,8 @@ const SHOWN_ETHER_DIGITS: usize = 4;
 const UNKNOWN_STATE: &str = "unknown";
 
 /// How a service is doing. What only a controller knows is `None` without one.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "Service")]
 pub struct Status {
     /// The version of this format.
     pub format: u32,
@@ -29,8 +31,10 @@ pub struct Status {
     /// The escrow wallet of its spending key.
     pub wallet: u64,
     /// The most important state that applies.
+    #[schemars(with = "String")]
     pub state: State,
     /// The other states that apply.
+    #[schemars(with = "Vec<String>")]
     pub also: Vec<RuleState>,
     /// What the state means, and what to do about it.
     pub message: String,
@@ -83,7 +87,7 @@ pub enum State {
 }
 
 /// The snapshots of a service with persistent volumes.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct SnapshotStatus {
     /// The name of their vault.
     pub vault: String,
@@ -102,7 +106,7 @@ pub struct SnapshotStatus {
 }
 
 /// A running controller.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ControllerStatus {
     /// The id of its process.
     pub pid: u32,
@@ -113,7 +117,8 @@ pub struct ControllerStatus {
 }
 
 /// An open order or lease of a service.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "ServiceReplica")]
 pub struct ReplicaStatus {
     /// The number of the order and of its lease.
     pub lease: u64,
@@ -138,7 +143,7 @@ pub struct ReplicaStatus {
 }
 
 /// What a spending key can spend. The amounts are in whole tokens.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct FundsStatus {
     /// The token's symbol.
     pub token: String,
@@ -149,6 +154,7 @@ pub struct FundsStatus {
     /// The free balance.
     pub free: String,
     /// The account that orders. A revoked key has none.
+    #[schemars(with = "Option<String>")]
     pub signer: Option<Address>,
     /// The ether that it has for gas.
     pub ether: String,

@@ -6,10 +6,10 @@ use futures::{StreamExt as _, TryStreamExt as _};
 use iono_client::Error;
 use iono_storage_api::Refusal;
 use iono_vault::ObjectName;
+use schemars::JsonSchema;
 use serde::Serialize;
 use sqlx::Row as _;
 use sqlx::sqlite::SqliteRow;
-use ts_rs::TS;
 
 use crate::database::{self, end_of};
 use crate::index::{Index, Totals};
@@ -25,18 +25,18 @@ pub(crate) const ROWS_PER_FOUND_ITEM: usize = 4;
 const FIRST_BUCKET: &str = "0";
 
 /// An object in a listing.
-#[derive(Debug, Clone, Serialize, TS)]
-#[ts(rename = "StoredFile")]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+#[schemars(rename = "StoredFile")]
 pub struct Entry {
     /// Its bucket and key.
-    #[ts(as = "String")]
+    #[schemars(with = "String")]
     pub name: ObjectName,
     /// In bytes.
     pub size: u64,
     /// Unix seconds of its upload.
     pub modified: u64,
     /// The BLAKE3 root of its ciphertext.
-    #[ts(as = "String")]
+    #[schemars(with = "String")]
     pub hash: B256,
     /// As S3 shows it, without quotes.
     pub etag: String,

@@ -7,8 +7,8 @@ use alloy::primitives::{B256, U256};
 use iono_client::{Amount, Result};
 use iono_storage_api::{Fee, FundView, HolderHealth, HolderInfo};
 use iono_vault::{Endpoint, MONTH, SHARDS};
+use schemars::JsonSchema;
 use serde::Serialize;
-use ts_rs::TS;
 
 use self::costs::Promise;
 use crate::census::{self, Effort};
@@ -16,17 +16,17 @@ use crate::undo;
 use crate::vault::Vault;
 
 /// What the journal, the chain and the indexer say of a vault.
-#[derive(Debug, Clone, Serialize, TS)]
-#[ts(rename = "VaultStatus")]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+#[schemars(rename = "VaultStatus")]
 pub struct Status {
     /// The id of its fund.
-    #[ts(as = "String")]
+    #[schemars(with = "String")]
     pub fund: B256,
     /// Where its indexer is.
-    #[ts(as = "String")]
+    #[schemars(with = "String")]
     pub indexer: Endpoint,
     /// Where its standby is.
-    #[ts(as = "Option<String>")]
+    #[schemars(with = "Option<String>")]
     pub standby: Option<Endpoint>,
     /// In its journal.
     pub commits: u64,
@@ -49,7 +49,7 @@ pub struct Status {
     /// Of all holders, for 30 days.
     pub monthly_rent: Amount,
     /// What the indexer charges.
-    #[ts(skip)]
+    #[schemars(skip)]
     pub fee: Fee,
     /// That, for 30 days.
     pub monthly_fee: Amount,
@@ -72,12 +72,12 @@ impl Status {
 }
 
 /// One holder of a vault.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct HolderStatus {
     /// Its provider.
     pub provider: u32,
     /// By the indexer's heartbeats and audits.
-    #[ts(as = "String")]
+    #[schemars(with = "String")]
     pub health: HolderHealth,
     /// What it was paid for at the last audit.
     pub bytes: u64,

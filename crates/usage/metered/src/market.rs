@@ -33,7 +33,7 @@ pub struct Market {
 }
 
 enum Connection {
-    Open(Client),
+    Open(Box<Client>),
     /// A daemon connects at the first use, so that it starts and serves while the RPC is down.
     OnFirstUse(Box<LazyClient>),
 }
@@ -73,7 +73,10 @@ impl Market {
     pub fn of(client: &Client) -> Result<Self> {
         let chain_id = client.chain().book.chain_id;
         let usage_book = UsageBook::of(client)?.address();
-        Ok(Self { book: (chain_id, usage_book), connection: Arc::new(Connection::Open(client.clone())) })
+        Ok(Self {
+            book: (chain_id, usage_book),
+            connection: Arc::new(Connection::Open(Box::new(client.clone()))),
+        })
     }
 
     /// Returns the id of the market's chain.

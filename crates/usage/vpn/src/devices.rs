@@ -6,8 +6,8 @@ use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_metered::peer::{PATIENCE, Peer};
 use rcgen::{KeyPair, PKCS_ECDSA_P256_SHA256};
 use reqwest::Method;
+use schemars::JsonSchema;
 use serde::Serialize;
-use ts_rs::TS;
 
 use crate::device_options::DeviceOptions;
 use crate::pass::Pass;
@@ -26,7 +26,7 @@ struct OwnDevice {
 }
 
 /// A device in a list.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct DeviceRow {
     /// As the user has named it; its number if this machine has no file for it.
     pub name: String,

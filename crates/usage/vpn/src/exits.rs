@@ -12,8 +12,8 @@ use iono_primitives::Region;
 use iono_primitives::money::format_decimal;
 use iono_records::{Endpoint, SigningKey};
 use reqwest::Method;
+use schemars::JsonSchema;
 use serde::Serialize;
-use ts_rs::TS;
 
 use crate::SERVICE;
 use crate::country::Country;
@@ -34,7 +34,7 @@ pub struct Exit {
 }
 
 /// An exit in a list.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct ExitRow {
     /// Its provider.
     pub provider: u32,
@@ -57,11 +57,11 @@ pub struct ExitRow {
 }
 
 /// An exit in a list, with its country.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 #[non_exhaustive]
 pub struct LocatedExit {
     /// Where its traffic leaves, by its own word.
-    #[ts(as = "Option<String>")]
+    #[schemars(with = "Option<String>")]
     pub country: Option<Country>,
     /// Its provider and its offer.
     #[serde(flatten)]

@@ -8,9 +8,9 @@ use base64::engine::general_purpose::{STANDARD, URL_SAFE_NO_PAD};
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use qrcode::render::{svg, unicode};
 use qrcode::{EcLevel, QrCode};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
-use ts_rs::TS;
 
 use crate::wire::{Access, Cipher};
 
@@ -34,9 +34,9 @@ const KILL_SWITCH: &str = "\
     PostDown = nft delete table inet iono_kill_switch\n";
 
 /// How a device connects.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-#[ts(rename = "VpnProtocol")]
+#[schemars(rename = "VpnProtocol")]
 pub enum Protocol {
     /// WireGuard.
     Wireguard,

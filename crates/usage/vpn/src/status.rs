@@ -9,8 +9,8 @@ use iono_client::token::Token;
 use iono_client::{Amount, Result};
 use iono_metered::Refusal;
 use iono_usage::Channel;
+use schemars::JsonSchema;
 use serde::Serialize;
-use ts_rs::TS;
 
 use crate::devices::DeviceRow;
 use crate::pass::Pass;
@@ -21,7 +21,7 @@ use crate::wire::{State, Usage};
 const WARNING_PERCENT: u128 = 80;
 
 /// What `iono vpn status` shows.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 #[non_exhaustive]
 pub struct PassReport {
     /// Says that traffic will stop soon, and what to do.
@@ -39,13 +39,13 @@ impl From<PassStatus> for PassReport {
 }
 
 /// The state, traffic and cost of a pass.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct PassStatus {
     /// The id of its fund.
-    #[ts(as = "String")]
+    #[schemars(with = "String")]
     pub pass: B256,
     /// Who has paid for it.
-    #[ts(as = "String")]
+    #[schemars(with = "String")]
     pub owner: Address,
     /// Whose exit it is for.
     pub provider: u32,

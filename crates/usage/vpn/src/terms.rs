@@ -6,15 +6,15 @@ use alloy::sol_types::SolValue as _;
 use iono_client::token::Token;
 use iono_records::PublicKey;
 use iono_usage::ChannelKey;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use ts_rs::TS;
 
 const GIGABYTE: u64 = 1_000_000_000;
 
 /// Who signs the bill.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-#[ts(rename = "PassMode")]
+#[schemars(rename = "PassMode")]
 pub enum Mode {
     /// The exit, by its own count. For stock clients.
     Metered = 0,

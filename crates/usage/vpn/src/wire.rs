@@ -6,9 +6,9 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use alloy::primitives::{Address, B256, Bytes, FixedBytes};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use shadowsocks::crypto::CipherKind;
-use ts_rs::TS;
 
 use crate::country::Country;
 use crate::terms::DollarPrice;
@@ -56,9 +56,9 @@ pub struct Offer {
 }
 
 /// Whether traffic flows, and why not.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-#[ts(rename = "PassState")]
+#[schemars(rename = "PassState")]
 pub enum State {
     /// It flows.
     Active,

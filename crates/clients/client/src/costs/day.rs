@@ -8,6 +8,7 @@ use std::time::UNIX_EPOCH;
 
 use alloy::primitives::U256;
 use iono_time::DAY;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::error::{Error, ErrorKind};
@@ -16,7 +17,8 @@ use crate::time::format_timestamp;
 const DATE_LENGTH: usize = "2026-01-31".len();
 
 /// A day in UTC. It is written as `2026-01-31`, also in JSON.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, JsonSchema)]
+#[schemars(with = "String")]
 pub struct Day(u64);
 
 impl Day {

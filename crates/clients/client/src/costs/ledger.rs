@@ -5,14 +5,16 @@ use std::fmt;
 use std::ops::AddAssign;
 
 use alloy::primitives::{B256, U256};
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::day::Day;
 
 /// The kind of thing that was paid for.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
+#[schemars(rename = "CostKind")]
 pub enum Service {
     /// A lease that belongs to no job or function.
     Lease,
@@ -42,9 +44,10 @@ impl fmt::Display for Service {
 }
 
 /// A part of the costs that the RPC could not give exactly. It is displayed as a sentence with advice.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case", tag = "part")]
 #[non_exhaustive]
+#[schemars(rename = "CostGap")]
 pub enum Gap {
     /// The rent of some leases follows from their paid seconds, and not from their payments.
     Rent,

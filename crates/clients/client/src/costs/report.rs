@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use alloy::primitives::U256;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::day::Day;
@@ -25,7 +26,7 @@ pub struct Grouping {
 }
 
 /// An account's costs in a period.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 #[non_exhaustive]
 pub struct CostReport {
     /// The first day; `None` from the market's launch on.
@@ -43,7 +44,7 @@ pub struct CostReport {
 }
 
 /// Some costs in one token. Day, service and name are `None` unless the rows are grouped by them.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 #[non_exhaustive]
 pub struct CostRow {
     /// The day; also `None` for the payments of [`Gap::FundDays`].
@@ -65,7 +66,7 @@ pub struct CostRow {
 }
 
 /// All costs in one token.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 #[non_exhaustive]
 pub struct CostTotal {
     /// The token's symbol.

@@ -5,12 +5,13 @@ use std::path::Path;
 
 use iono_lease_api::Problem;
 use iono_manifest::Diagnostic;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::amount::Amount;
 
 /// The amounts of an order.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct OrderCost {
     /// Highest possible bill, without fees.
     pub max_cost: Amount,

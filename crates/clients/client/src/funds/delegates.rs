@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use alloy::primitives::aliases::U40;
 use alloy::primitives::{Address, U256};
 use iono_bindings::ILeaseAccess::{self, DelegateSet};
+use schemars::JsonSchema;
 use serde::Serialize;
-use ts_rs::TS;
 
 use super::wallets_of;
 use crate::chain::{Chain, topic};
@@ -15,7 +15,7 @@ use crate::error::Result;
 use crate::tx::{Step, StepReceipt};
 
 /// An account's access to a wallet's leases.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, TS)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Access {
     /// Full access, including the wallet's funds.

@@ -5,8 +5,8 @@ use iono_bindings::INetworkGovernor::{
     ProposalCreated, proposalDeadlineCall, proposalEtaCall, proposalVotesCall, proposalVotesReturn,
     quorumCall, stateCall,
 };
+use schemars::JsonSchema;
 use serde::Serialize;
-use ts_rs::TS;
 
 use crate::chain::Chain;
 use crate::eras::deployed;
@@ -29,9 +29,9 @@ pub struct Call {
 }
 
 /// Where a proposal is.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, TS)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-#[ts(rename = "ProposalState")]
+#[schemars(rename = "ProposalState")]
 pub enum State {
     /// The vote has not begun.
     Pending,

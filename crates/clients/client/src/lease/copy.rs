@@ -15,6 +15,7 @@ mod upload;
 use std::path::{Path, PathBuf};
 
 use iono_lease_api::FilePath;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use self::blob::Blob;
@@ -24,7 +25,7 @@ use super::Lease;
 use crate::error::{Error, ErrorContext, ErrorKind, Result};
 
 /// A copy into a service.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Uploaded {
     /// The local source.
     pub from: PathBuf,
@@ -35,7 +36,7 @@ pub struct Uploaded {
 }
 
 /// A copy out of a service.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Downloaded {
     /// The source as `LEASE:SERVICE:/path`.
     pub from: String,

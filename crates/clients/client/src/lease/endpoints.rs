@@ -3,8 +3,8 @@
 use std::fmt;
 
 use iono_lease_api::ServiceStatus;
+use schemars::JsonSchema;
 use serde::Serialize;
-use ts_rs::TS;
 
 /// Public URLs, ports and addresses of a workload.
 #[derive(Debug, Clone, Default)]
@@ -15,7 +15,7 @@ pub(crate) struct WorkloadEndpoints {
 }
 
 /// A public port and the container port behind it.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct PublicPort {
     /// The service's name.
     pub service: String,

@@ -9,9 +9,9 @@ use iono_bindings::{LeaseWords, OrderWords};
 use iono_lease_api::{CrashWarning, LastExit, LeaseStatus, MoneyWarning, Notice, Problem, ServiceStatus};
 use iono_primitives::{CloseReason, LeaseState, OrderState, Rate};
 use iono_time::DAY;
+use schemars::JsonSchema;
 use serde::Serialize;
 use tokio::sync::OnceCell;
-use ts_rs::TS;
 
 use super::endpoints::WorkloadEndpoints;
 use super::notice::notices_of;
@@ -77,7 +77,7 @@ pub struct LeaseList {
 }
 
 /// An order or lease in a list.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct LeaseSummary {
     /// The order's number.
     pub order: u64,
@@ -90,7 +90,7 @@ pub struct LeaseSummary {
     /// `bidding`, `void`, `cancelled`, `pending`, `active`, `paused` or `closed`.
     pub state: &'static str,
     /// Why the lease was closed.
-    #[ts(as = "Option<String>")]
+    #[schemars(with = "Option<String>")]
     pub close_reason: Option<CloseReason>,
     /// The provider's number.
     pub provider: Option<u32>,
@@ -119,7 +119,7 @@ pub struct LeaseSummary {
 }
 
 /// A service in a list.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct ServiceSummary {
     /// Its name.
     pub name: String,

@@ -3,9 +3,10 @@
 use alloy::primitives::U256;
 use iono_bindings::{ILeaseBook, IRatings, OrderWords};
 use iono_primitives::{CloseReason, LeaseState, Rate};
+use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::Lease;
+use super::{Approval, Lease};
 use crate::amount::Amount;
 use crate::error::{Error, ErrorKind, Result};
 use crate::event::Event;
@@ -20,7 +21,7 @@ use crate::tx::{Step, StepReceipt};
 const MAX_ROUNDING: U256 = U256::from_limbs([3, 0, 0, 0]);
 
 /// An extended lease.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Extended {
     /// The lease's number.
     pub lease: u64,
@@ -37,7 +38,7 @@ pub struct Extended {
 }
 
 /// A closed lease.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Closed {
     /// The lease's number.
     pub lease: u64,
@@ -58,7 +59,7 @@ pub struct Closed {
 }
 
 /// A rating of a lease's provider.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Rated {
     /// The lease's number.
     pub lease: u64,
@@ -82,6 +83,20 @@ impl Lease {
     /// [`Lease::extend`] for a lease that will probably run for `expected_seconds` more, by further extensions. A lower
     /// rate is then worth its transaction sooner.
     pub async fn extend_expecting(&self, seconds: u32, expected_seconds: u64) -> Result<Extended> {
+        self.pay_for_time(seconds, expected_seconds, &|_, _| Ok(())).await
+    }
+
+    /// [`Lease::extend`] that sends nothing unless `approve` accepts the most that the added time can cost.
+    pub async fn extend_approved(&self, seconds: u32, approve: Approval<'_>) -> Result<Extended> {
+        self.pay_for_time(seconds, 0, approve).await
+    }
+
+    async fn pay_for_time(
+        &self,
+        seconds: u32,
+        expected_seconds: u64,
+        approve: Approval<'_>,
+    ) -> Result<Extended> {
         let chain = self.client.chain();
         let words = existing_lease(chain, self.id).await?;
         let tokens = self.client.tokens_at_feed_prices().await?;
@@ -89,6 +104,9 @@ impl Lease {
         let sender = self.client.sender().await?;
         let (payable, added) = (words.payable_seconds(), u64::from(seconds));
         let price = words.rate().extension_cost(payable, payable + added, words.decimals, words.payer_fee);
+        // A settlement in the meantime changes the rounding by at most this much.
+        let most = lock_of(words.rate(), added, words.decimals, words.payer_fee) + MAX_ROUNDING;
+        approve(token, most)?;
         let _funds = self.client.lock_funds().await;
         let key = self.client.spending_key_of(words.wallet).await?;
         if let Some(key) = &key {
@@ -97,8 +115,6 @@ impl Lease {
         let free = free_balance(chain, words.wallet, token).await?;
         let mut sent = Vec::new();
         if free < price {
-            // A settlement in the meantime changes the rounding by at most this much.
-            let most = lock_of(words.rate(), added, words.decimals, words.payer_fee) + MAX_ROUNDING;
             self.client.top_up(&sender, token, words.wallet, most - free, &mut sent).await?;
         }
         let call = ILeaseBook::extendCall { lease: U256::from(self.id), secs: seconds };

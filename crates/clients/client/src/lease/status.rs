@@ -4,8 +4,8 @@ use alloy::primitives::{B256, U256};
 use iono_lease_api::{LeaseStatus, LimitHit, MoneyWarning, PausedReason, ServiceStatus};
 use iono_manifest::{LeaseManifest, VolumeKind};
 use iono_primitives::{CloseReason, OrderState, Rate, Region};
+use schemars::JsonSchema;
 use serde::Serialize;
-use ts_rs::TS;
 
 use super::endpoints::{PublicPort, WorkloadEndpoints};
 use super::manifest::put_manifest;
@@ -20,7 +20,7 @@ use crate::providers::Provider;
 use crate::remote::{self, Permission, RemoteLease};
 
 /// What became of an order.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 #[serde(untagged)]
 pub enum Status {
     /// It has no lease.
@@ -30,7 +30,7 @@ pub enum Status {
 }
 
 /// An order without a lease.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct OrderDetails {
     /// The order's number.
     pub order: u64,
@@ -39,7 +39,7 @@ pub struct OrderDetails {
     /// The escrow wallet's number.
     pub wallet: u64,
     /// Open, void or cancelled.
-    #[ts(as = "String")]
+    #[schemars(with = "String")]
     pub state: OrderState,
     /// Number of its bids.
     pub bids: u32,
@@ -50,7 +50,7 @@ pub struct OrderDetails {
 }
 
 /// A lease as chain and provider describe it.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct LeaseDetails {
     /// The lease's number.
     pub lease: u64,
@@ -59,10 +59,10 @@ pub struct LeaseDetails {
     /// `pending`, `active`, `paused` or `closed`.
     pub state: &'static str,
     /// Why the lease was closed.
-    #[ts(as = "Option<String>")]
+    #[schemars(with = "Option<String>")]
     pub close_reason: Option<CloseReason>,
     /// Why it is paused.
-    #[ts(as = "Option<String>")]
+    #[schemars(with = "Option<String>")]
     pub paused_reason: Option<PausedReason>,
     /// The provider's number.
     pub provider: u32,
@@ -91,7 +91,7 @@ pub struct LeaseDetails {
     /// Paid time that remains.
     pub seconds_left: Option<u64>,
     /// Hash of the manifest that the provider has.
-    #[ts(as = "Option<String>")]
+    #[schemars(with = "Option<String>")]
     pub manifest_hash: Option<B256>,
     /// Its services, if the provider answers.
     pub services: Option<Vec<ServiceStatus>>,

@@ -8,10 +8,11 @@ use alloy::primitives::{B256, U256};
 use iono_bindings::{ILeaseBook, LeaseWords, TermsWord};
 use iono_lease_api::{Hosting, SaltedManifest};
 use iono_primitives::{LeaseState, Rate, Resources};
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::terms::{self, LeaseTerms};
-use super::{Lease, rollout, signed_quote};
+use super::{Approval, Lease, rollout, signed_quote};
 use crate::amount::HourlyRate;
 use crate::chain::{CallContext, Chain};
 use crate::draft::{self, OrderDraft, Price, ProviderFilter, bracket_steps};
@@ -32,13 +33,14 @@ const ROLLOUT_TIMEOUT: Duration = Duration::from_secs(300);
 const MAX_INCLUSION_DELAY: u64 = 60;
 
 /// A lease after an update.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Updated {
     /// The lease's number.
     pub lease: u64,
     /// Whether the manifest differs from the one before.
     pub changed: bool,
     /// Salted hash of the manifest.
+    #[schemars(with = "String")]
     pub manifest_hash: B256,
     /// What has changed, if anything.
     #[serde(flatten)]
@@ -48,7 +50,7 @@ pub struct Updated {
 }
 
 /// The effects of a new manifest.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Change {
     /// Whether it needs other resources.
     pub resources_changed: bool,
@@ -88,6 +90,17 @@ impl Lease {
         manifest: &Manifest,
         max_rate: Option<&str>,
         timeout: Option<Duration>,
+    ) -> Result<Updated> {
+        self.update_approved(manifest, max_rate, timeout, &|_, _| Ok(())).await
+    }
+
+    /// [`Lease::update_within`] that changes the price only if `approve` accepts what the paid time then costs more.
+    pub async fn update_approved(
+        &self,
+        manifest: &Manifest,
+        max_rate: Option<&str>,
+        timeout: Option<Duration>,
+        approve: Approval<'_>,
     ) -> Result<Updated> {
         let timeout = timeout.unwrap_or_else(|| ROLLOUT_TIMEOUT + manifest.ready_within());
         let chain = self.client.chain();
@@ -147,6 +160,7 @@ impl Lease {
             let quote = signed_quote::request(chain, &remote, &spec, draft.rate).await?;
             let rate = quote.rate();
             self.client.emit(price_change(&remote.words, rate, token));
+            approve(token, added_cost(&remote.words, rate))?;
             let funds = self.client.lock_funds().await;
             let missing = missing_deposit(chain, &remote.words, rate, &draft.plan.resources, token).await?;
             if !missing.is_zero() {
@@ -256,6 +270,12 @@ pub(super) async fn missing_deposit(
     let held = lock(words.rate(), left(now + MAX_INCLUSION_DELAY));
     let needed = lock(rate, left(now));
     Ok(bracket.max(needed).saturating_sub(free + held))
+}
+
+/// The most that the unsettled time costs more at a new rate, with the payer's fee.
+fn added_cost(words: &LeaseWords, rate: Rate) -> U256 {
+    let lock = |rate| lock_of(rate, words.payable_seconds(), words.decimals, words.payer_fee);
+    lock(rate).saturating_sub(lock(words.rate()))
 }
 
 pub(super) fn price_change(words: &LeaseWords, rate: Rate, token: &Token) -> Event {

@@ -5,8 +5,8 @@ use std::time::Duration;
 use futures::StreamExt as _;
 use futures::stream::{self, BoxStream};
 use iono_lease_api::{Hosting, LeaseStats, LimitHit, ReplicaStats};
+use schemars::JsonSchema;
 use serde::Serialize;
-use ts_rs::TS;
 
 use super::Lease;
 use super::logs::has_ended;
@@ -22,7 +22,7 @@ const LIMITS_TIMEOUT: Duration = Duration::from_secs(3);
 const NO_STATS: &str = "the provider does not say what the lease uses";
 
 /// One measurement of a lease.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct LeaseUsage {
     /// The lease's number.
     pub lease: u64,
@@ -31,7 +31,7 @@ pub struct LeaseUsage {
 }
 
 /// A replica's counters, and their rates since the measurement before.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct ReplicaUsage {
     /// What the provider has measured.
     #[serde(flatten)]

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use alloy::primitives::{Address, U256};
 use iono_bindings::{ISlarkLicense, ISlarkRegistry};
+use schemars::JsonSchema;
 use serde::Serialize;
-use ts_rs::TS;
 
 use crate::Result;
 use crate::chain::{CallContext, Chain};
@@ -36,12 +36,12 @@ pub fn format_ranges(ids: &BTreeSet<u32>) -> String {
 }
 
 /// A license of a Slark node.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, TS)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct License {
     /// Its number.
     pub license: u32,
     /// Who earns with it.
-    #[ts(type = "string")]
+    #[schemars(with = "String")]
     pub owner: Address,
     /// 6 is the best.
     pub tier: u8,

@@ -9,8 +9,8 @@ use iono_chain::announced_offer;
 use iono_identity::Pin;
 use iono_primitives::Resources;
 use iono_primitives::money::format_decimal;
+use schemars::JsonSchema;
 use serde::{Serialize, Serializer};
-use ts_rs::TS;
 
 use super::{LightNodes, load};
 use crate::chain::{CONCURRENT_READS, CallContext};
@@ -21,17 +21,17 @@ use crate::{ErrorContext, ErrorKind, Event, Result, earnings};
 const STATES: [&str; 4] = ["none", "proposed", "member", "left"];
 
 /// A registered light node.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct LightNode {
     /// Its number.
     pub fizz: u32,
     /// The provider of its subnet.
     pub provider: u32,
     /// Who may change it.
-    #[ts(type = "string")]
+    #[schemars(with = "String")]
     pub owner: Address,
     /// Who is paid.
-    #[ts(type = "string")]
+    #[schemars(with = "String")]
     pub payout: Address,
     /// `proposed`, `member` or `left`; `None` for a state that this version does not know.
     pub state: Option<&'static str>,
@@ -48,7 +48,7 @@ pub struct LightNode {
 }
 
 /// A light node with its terms and earnings.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct LightNodeStatus {
     /// Its registration.
     #[serde(flatten)]
@@ -59,14 +59,14 @@ pub struct LightNodeStatus {
     pub delegation: LightNodeDelegation,
     /// Symbols and whole tokens that wait in escrow.
     #[serde(serialize_with = "as_map", skip_serializing_if = "Vec::is_empty")]
-    #[ts(as = "Option<std::collections::BTreeMap<String, String>>", optional)]
+    #[schemars(with = "std::collections::BTreeMap<String, String>")]
     pub to_withdraw: Vec<(String, String)>,
     /// What its owner announced last.
     pub offer: Option<AnnouncedOffer>,
 }
 
 /// The delegation for all light nodes of an owner in a subnet.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct LightNodeDelegation {
     /// What the subnet asks for.
     pub needed: Spon,
@@ -75,7 +75,7 @@ pub struct LightNodeDelegation {
 }
 
 /// The announced capacity and prices of a light node.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct AnnouncedOffer {
     /// Processors.
     pub cpu_millicores: u32,
@@ -90,7 +90,7 @@ pub struct AnnouncedOffer {
 }
 
 /// Dollars an hour.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct AnnouncedPrices {
     /// For a core.
     pub core: String,

@@ -4,8 +4,8 @@ use std::path::PathBuf;
 
 use iono_manifest::{Diagnostic, FileKind, Format, Mode, OrderPlan};
 use iono_primitives::Resources;
+use schemars::JsonSchema;
 use serde::Serialize;
-use ts_rs::TS;
 
 use super::quote::{Quote, QuoteOptions};
 use crate::amount::{Amount, HourlyRate};
@@ -18,14 +18,14 @@ use crate::manifest::Manifest;
 const AMOUNT_DECIMALS: u8 = 6;
 
 /// The findings about a manifest.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct ManifestCheck {
     /// Its file.
     pub file: PathBuf,
     /// Whether it can be deployed.
     pub ok: bool,
     /// Its language, if that can be told.
-    #[ts(as = "Option<String>")]
+    #[schemars(with = "Option<String>")]
     pub dialect: Option<Format>,
     /// Its mistakes.
     pub errors: Vec<Diagnostic>,
@@ -35,22 +35,21 @@ pub struct ManifestCheck {
     pub warnings: Vec<Diagnostic>,
     /// What it asks for; `None` if it has mistakes.
     #[serde(flatten)]
-    #[ts(skip)] // ts-rs cannot flatten an `Option`.
     pub summary: Option<ManifestSummary>,
 }
 
 /// What a valid manifest asks for.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct ManifestSummary {
     /// Its name.
     pub name: Option<String>,
     /// Whether it is for providers or for light nodes.
-    #[ts(as = "String")]
+    #[schemars(with = "String")]
     pub mode: Mode,
     /// Its services.
     pub services: Vec<ServiceImage>,
     /// The resources of all services together.
-    #[ts(type = "unknown")]
+    #[schemars(with = "crate::schemas::Resources")]
     pub resources: Resources,
     /// The time that it names.
     pub duration_seconds: Option<u32>,
@@ -65,7 +64,7 @@ pub struct ManifestSummary {
 }
 
 /// A service of a manifest.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct ServiceImage {
     /// Its name.
     pub name: String,
@@ -76,7 +75,7 @@ pub struct ServiceImage {
 }
 
 /// The highest cost in the manifest's own denomination, before fees.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct ManifestCost {
     /// The token or currency that the manifest names.
     pub denomination: String,

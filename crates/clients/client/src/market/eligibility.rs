@@ -4,15 +4,15 @@
 use std::collections::BTreeMap;
 
 use iono_matching::eligibility::why_not_any;
+use schemars::JsonSchema;
 use serde::Serialize;
-use ts_rs::TS;
 
 use crate::draft::OrderDraft;
 use crate::image_fit::LeftOut;
 use crate::providers::Provider;
 
 /// Counts of providers that could take an order.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Eligibility {
     /// All providers.
     pub registered: usize,
@@ -41,7 +41,7 @@ impl Eligibility {
 }
 
 /// The counts of one trust tier.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct TierEligibility {
     /// The trust tier.
     pub tier: u8,

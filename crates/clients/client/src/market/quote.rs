@@ -5,8 +5,8 @@ use std::time::Duration;
 use iono_manifest::{Deployment, Diagnostic};
 use iono_primitives::Resources;
 use rand::seq::SliceRandom as _;
+use schemars::JsonSchema;
 use serde::Serialize;
-use ts_rs::TS;
 
 use super::RECENT_BLOCKS;
 use super::eligibility::{Eligibility, eligible_providers};
@@ -40,10 +40,10 @@ impl Default for QuoteOptions {
 }
 
 /// What a deployment would cost.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Quote {
     /// The resources of all services together.
-    #[ts(type = "unknown")]
+    #[schemars(with = "crate::schemas::Resources")]
     pub resources: Resources,
     /// Symbol of the payment token.
     pub token: String,
@@ -92,7 +92,7 @@ pub struct QuoteWithGas {
 }
 
 /// Prices by recent bids.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct RecentBids {
     /// For an hour.
     pub dollars_per_hour: PriceRange,
@@ -101,7 +101,7 @@ pub struct RecentBids {
 }
 
 /// Prices by the providers' price lists, without ports.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct PriceLists {
     /// Number of providers that were asked.
     pub asked: usize,
@@ -114,7 +114,7 @@ pub struct PriceLists {
 }
 
 /// The range of published prices.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct ListedRange {
     /// The lowest price.
     pub low: f64,

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 use alloy::primitives::{B256, U256};
 use iono_bindings::LeaseWords;
 use iono_primitives::Region;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::amount::{Amount, HourlyRate};
@@ -27,7 +28,8 @@ const REORG_TIMEOUT: Duration = Duration::from_secs(20);
 const LOG_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Time of each step in seconds since the order was placed or resumed.
-#[derive(Debug, Clone, Copy, Default, Serialize)]
+#[derive(Debug, Clone, Copy, Default, Serialize, JsonSchema)]
+#[schemars(rename = "DeploymentSeconds")]
 pub struct Seconds {
     /// Until the order was in a block.
     pub order: f64,
@@ -45,7 +47,8 @@ pub struct Seconds {
 }
 
 /// The blocks in which a deployment took its steps.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+#[schemars(rename = "DeploymentBlocks")]
 pub struct Blocks {
     /// Of the order.
     pub order: u64,
@@ -56,7 +59,7 @@ pub struct Blocks {
 }
 
 /// A lease whose workload is ready.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Deployed {
     /// The order's number.
     pub order: u64,
@@ -83,6 +86,7 @@ pub struct Deployed {
     /// End of the paid time in unix seconds.
     pub ends_at: u64,
     /// Salted hash of the manifest.
+    #[schemars(with = "String")]
     pub manifest_hash: B256,
     /// Public URLs.
     pub urls: Vec<String>,

@@ -9,8 +9,8 @@ use iono_bindings::IStakeRewards::RewardsShared;
 use iono_bindings::IStakingManager::checkpointOfCall;
 use iono_bindings::ShareCheckpoint;
 use iono_rewards::math::staker_share;
+use schemars::JsonSchema;
 use serde::Serialize;
-use ts_rs::TS;
 
 use crate::Result;
 use crate::chain::{LogQuery, filter};
@@ -23,7 +23,7 @@ const FEW_BLOCKS: u64 = 8;
 const FIRST_CHECKPOINTS: u32 = 8;
 
 /// What an era brought, before later slashes.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Earned {
     /// The era.
     pub era: u32,

@@ -9,8 +9,8 @@ use iono_bindings::IStakeRewards::{
 };
 use iono_bindings::IStakingManager::{poolOfCall, sharesOfCall};
 use iono_rewards::math::{BP, mul_div};
+use schemars::JsonSchema;
 use serde::Serialize;
-use ts_rs::TS;
 
 use super::earned::{Earned, EarnedQuery};
 use super::{AutoClaim, Rewards};
@@ -21,10 +21,10 @@ use crate::spon::Spon;
 use crate::{Event, Result};
 
 /// The rewards of an account.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct RewardStatement {
     /// The account.
-    #[ts(type = "string")]
+    #[schemars(with = "String")]
     pub account: Address,
     /// The present era.
     pub era: u32,
@@ -39,7 +39,7 @@ pub struct RewardStatement {
 }
 
 /// An account's stake with one provider.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct RewardPool {
     /// The provider.
     pub provider: u32,
@@ -60,7 +60,7 @@ pub struct RewardPool {
 }
 
 /// An announced commission.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct CommissionChange {
     /// The first era in which it counts.
     pub from_era: u32,
@@ -69,7 +69,7 @@ pub struct CommissionChange {
 }
 
 /// Unclaimed earnings of an account's licenses.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct LicenseEarnings {
     /// The part that is paid out.
     pub liquid: Spon,

@@ -8,8 +8,8 @@ use iono_primitives::Attributes;
 use iono_primitives::money::format_decimal;
 use iono_rewards::math;
 use iono_rewards::tiers::{self, Measure, NO_RESPONSE, Requirement, WORST};
+use schemars::JsonSchema;
 use serde::Serialize;
-use ts_rs::TS;
 
 use super::Rewards;
 use crate::Result;
@@ -41,7 +41,7 @@ pub struct TrustTier {
 }
 
 /// Where a provider stands between the tiers.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct TierStanding {
     /// The provider.
     pub provider: u32,
@@ -58,7 +58,7 @@ pub struct TierStanding {
 }
 
 /// A provider's latest record.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct LatestEra {
     /// The record's era.
     pub era: u32,
@@ -79,7 +79,7 @@ pub struct LatestEra {
 }
 
 /// A provider's next era, if it is online throughout.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct NextEra {
     /// For the provider and its delegators.
     pub reward: Spon,
@@ -92,12 +92,12 @@ pub struct NextEra {
     /// For its attributes.
     pub attribute_multiplier: String,
     /// The attributes that count.
-    #[ts(type = "unknown")]
+    #[schemars(with = "crate::schemas::Attributes")]
     pub attributes: Attributes,
 }
 
 /// Progress towards another tier.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct TierMove {
     /// That tier.
     pub tier: u8,

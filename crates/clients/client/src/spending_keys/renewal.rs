@@ -7,6 +7,7 @@ use iono_bindings::IProviderRegistry::profileCall;
 use iono_bindings::ISpendingKeys::renewalOfCall;
 use iono_bindings::enums::renewal_state;
 use iono_bindings::{LeaseWords, ProfileWord, RenewalInfo};
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::SpendingKey;
@@ -37,7 +38,7 @@ pub struct RenewalTerms {
 }
 
 /// Whether a lease will be renewed, or why not.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum RenewalState {
@@ -62,7 +63,7 @@ pub enum RenewalState {
 }
 
 /// The renewal of a lease that is marked as renewing.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 #[non_exhaustive]
 pub struct RenewalStatus {
     /// Whether the next renewal will happen.

@@ -7,8 +7,8 @@ use alloy::primitives::{Address, U256};
 use alloy::providers::DynProvider;
 use iono_bindings::IMarketLens::{poolsOfCall, requestsOfCall};
 use iono_bindings::{IOperatorRegistry, IStakingManager};
+use schemars::JsonSchema;
 use serde::Serialize;
-use ts_rs::TS;
 
 use crate::chain::{CallContext, Chain, Matches};
 use crate::spon::Spon;
@@ -50,7 +50,7 @@ impl fmt::Display for Pool {
 }
 
 /// An unbonding request that was not withdrawn yet.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct UnbondingRequest {
     /// Its number.
     pub request: u64,

@@ -9,8 +9,8 @@ use iono_client::governance::{Call, one_line};
 use iono_client::time::format_span;
 use iono_client::{Error, ErrorKind, Result};
 use iono_time::{DAY, WEEK};
+use schemars::JsonSchema;
 use serde::Serialize;
-use ts_rs::TS;
 
 use super::{Council, UNREAD};
 use crate::{Economy, Sent, part};
@@ -25,7 +25,7 @@ const LONGEST_LIFE: u64 = 60 * DAY;
 const PROPOSAL_LIFE: u64 = 3 * WEEK;
 
 /// A motion of the council.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct CouncilMotion {
     /// Its number.
     pub motion: u64,
@@ -34,7 +34,7 @@ pub struct CouncilMotion {
     /// Its calls in words.
     pub changes: Vec<String>,
     /// Where it is.
-    #[ts(type = "\"open\" | \"waiting\" | \"ready\" | \"executed\" | \"cancelled\" | \"expired\"")]
+    #[schemars(with = "String", extend("enum" = ["open", "waiting", "ready", "executed", "cancelled", "expired"]))]
     pub state: &'static str,
     /// The same in words.
     pub status: String,

@@ -21,7 +21,7 @@ const GROUPS: [(&str, &[&str]); 15] = [
     ("storage", &["base", "market", "hosting", "clients", "usage"]),
     ("functions", &["base", "chain", "market", "hosting", "clients"]),
     ("services", &["base", "chain", "market", "hosting", "clients", "usage", "storage"]),
-    ("portal", &["base", "chain", "market", "clients", "usage", "storage", "functions"]),
+    ("portal", &["base", "chain", "market", "clients", "usage", "storage", "functions", "services"]),
     ("devnet", &["base", "chain", "clients"]),
     ("dev", &["base", "chain", "market", "slark", "devnet"]),
 ];

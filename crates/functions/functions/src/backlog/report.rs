@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use alloy::primitives::B256;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use ts_rs::TS;
 
 use crate::wire::NodeStatus;
 
@@ -56,10 +56,10 @@ pub struct QueueReport {
 }
 
 /// The triggers that were dropped for one reason.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct DroppedTriggers {
     /// Why they were dropped.
-    #[ts(type = "string")]
+    #[schemars(with = "String")]
     pub reason: DropReason,
     /// How many they are.
     pub count: u64,

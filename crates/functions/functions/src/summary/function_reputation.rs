@@ -3,15 +3,15 @@
 use iono_client::Result;
 use iono_client::spon::Spon;
 use iono_rounds::Status;
+use schemars::JsonSchema;
 use serde::Serialize;
-use ts_rs::TS;
 
 use crate::function::{Function, Version};
 use crate::reputation::has_result;
 use crate::standing::{FIRST_RATE, Standing};
 
 /// Without committees it has no source, bond, flag or ratings.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct FunctionReputation {
     /// Whether the flags committee has attested the version's source.
     pub is_open_source: bool,

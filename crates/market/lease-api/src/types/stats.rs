@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 /// One measurement of a lease. Counters grow from a replica's start; two measurements give rates.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ts_rs::TS)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct LeaseStats {
     /// The running replicas, at most 64.
@@ -11,7 +11,7 @@ pub struct LeaseStats {
 }
 
 /// What one replica uses; `null` where the provider cannot tell.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ts_rs::TS)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct ReplicaStats {
     /// Its service.
@@ -43,7 +43,7 @@ pub struct ReplicaStats {
 }
 
 /// The use of one mount.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ts_rs::TS)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct DiskStats {
     /// Its path in the replica.
@@ -55,7 +55,7 @@ pub struct DiskStats {
 }
 
 /// The use of one card.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ts_rs::TS)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct GpuStats {
     /// Share of the time in which it was busy.
@@ -67,7 +67,7 @@ pub struct GpuStats {
 }
 
 /// A limit that a replica has reached.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ts_rs::TS)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct LimitHit {
     /// `processes` or `disk`. More may be added.

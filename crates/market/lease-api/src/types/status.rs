@@ -51,7 +51,7 @@ pub enum PausedReason {
 }
 
 /// One service of the manifest.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ts_rs::TS)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct ServiceStatus {
     /// Its name.
@@ -81,7 +81,7 @@ pub struct ServiceStatus {
 }
 
 /// Why a service does not run.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ts_rs::TS)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct Problem {
     /// `image_unavailable`, `refused`, `no_answer`, `exited`, `starting` or `not_ready`. More codes may be added.
@@ -112,7 +112,7 @@ impl Problem {
 }
 
 /// A service that crashes repeatedly.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ts_rs::TS)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct CrashWarning {
     /// Number of consecutive crashes, without a run of at least a minute between them.
@@ -124,7 +124,7 @@ pub struct CrashWarning {
 }
 
 /// A public port.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ts_rs::TS)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct PortStatus {
     /// In the container.
@@ -138,7 +138,7 @@ pub struct PortStatus {
 }
 
 /// One container.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ts_rs::TS)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct ReplicaStatus {
     /// Number within the service, from 0.
@@ -156,7 +156,7 @@ pub struct ReplicaStatus {
 }
 
 /// A container's state.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ts_rs::TS)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum ReplicaState {
@@ -173,7 +173,7 @@ pub enum ReplicaState {
 }
 
 /// How a process ended.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ts_rs::TS)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct LastExit {
     /// Exit code; 128 + signal when killed.
@@ -185,7 +185,7 @@ pub struct LastExit {
 }
 
 /// A warning that the paid time ends soon.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ts_rs::TS)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct MoneyWarning {
     /// The threshold that was passed: 24, 6 or 1 hours.

@@ -18,7 +18,7 @@ pub struct LogQuery {
 }
 
 /// Standard output or standard error.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ts_rs::TS)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 #[serde(rename_all = "lowercase")]
 pub enum OutputKind {
@@ -29,7 +29,7 @@ pub enum OutputKind {
 }
 
 /// A line that a container wrote.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ts_rs::TS)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct LogLine {
     /// Milliseconds since 1970.
@@ -56,7 +56,7 @@ pub struct EventQuery {
 }
 
 /// Something that happened to a lease.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ts_rs::TS)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct LeaseEvent {
     /// Grows with every event of this provider.

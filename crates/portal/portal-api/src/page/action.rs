@@ -7,6 +7,7 @@ use iono_client::funds::DepositTarget;
 use iono_client::lease::{Change, Status};
 use iono_client::order::Price;
 use iono_client::{Client, Error, ErrorContext, ErrorKind, Level, OrderOptions, Result};
+use iono_operations::ManifestInput;
 use iono_primitives::Region;
 use serde::Deserialize;
 use serde_json::Value;
@@ -15,7 +16,6 @@ use super::economy::EconomyAction;
 use super::job::Job;
 use super::network::NetworkAction;
 use super::portal::{Portal, document};
-use crate::manifest_input::ManifestInput;
 
 /// How long a deployment may take, with the time that the owner needs to sign.
 const DEPLOY_TIMEOUT: Duration = Duration::from_secs(1_800);

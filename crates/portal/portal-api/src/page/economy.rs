@@ -12,9 +12,9 @@ use iono_economy::council::Council;
 use iono_economy::exchange::{DEFAULT_SLIPPAGE, Exchange, Side};
 use iono_economy::locks::Supply;
 use iono_economy::motions::Motion;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use ts_rs::TS;
 
 use super::portal::{Portal, Reader, document};
 use crate::refusal::Answered;
@@ -68,7 +68,7 @@ impl EconomyAction {
 }
 
 /// The exchange and the supply of SPON. Parts that the market lacks are left out.
-#[derive(Serialize, TS)]
+#[derive(Serialize, JsonSchema)]
 pub(super) struct SponMarket {
     exchange: Option<Exchange>,
     has_stb: bool,
@@ -76,7 +76,7 @@ pub(super) struct SponMarket {
 }
 
 /// The committees with their motions, and the council. Parts that the market lacks are left out.
-#[derive(Serialize, TS)]
+#[derive(Serialize, JsonSchema)]
 pub(super) struct CommitteesAndCouncil {
     committees: Option<Committees>,
     motions: Vec<Motion>,

@@ -11,9 +11,9 @@ use iono_client::{Client, Error, ErrorKind, Level, Result};
 use iono_functions::backlog::Backlog;
 use iono_functions::summary::{FunctionRow, FunctionSummary};
 use iono_functions::{BudgetSummary, FunctionLife, Functions, Spender};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use ts_rs::TS;
 
 use super::job::Job;
 use super::portal::{Portal, Reader, document};
@@ -24,7 +24,7 @@ pub(super) fn routes() -> Router<Arc<Portal>> {
 }
 
 /// A function with the budgets of the connected account, and those of the key of `iono`.
-#[derive(Serialize, TS)]
+#[derive(Serialize, JsonSchema)]
 pub(super) struct FunctionDetails {
     function: FunctionSummary,
     life: FunctionLife,

@@ -9,10 +9,10 @@ use std::time::Duration;
 use alloy::primitives::Address;
 use iono_client::{Error, ErrorKind, Level, Result};
 use parking_lot::Mutex;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use tokio::sync::{oneshot, watch};
-use ts_rs::TS;
 
 /// How long the owner of the wallet has to sign.
 const SIGN_TIMEOUT: Duration = Duration::from_secs(600);
@@ -24,13 +24,13 @@ const MAX_ENDED: usize = 50;
 const USER_REJECTED: i64 = 4001;
 
 /// What the wallet has to do.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub(crate) struct Prompt {
     pub(crate) id: u64,
     /// Completes "sign to …".
     purpose: String,
     /// The request for the wallet (EIP-1193).
-    #[ts(type = "{ method: string; params: unknown[] }")]
+    #[schemars(with = "serde_json::Map<String, Value>")]
     request: Value,
     /// Whether a page has passed it to its wallet.
     is_taken: bool,
@@ -49,18 +49,18 @@ pub(crate) enum Answer {
 }
 
 /// What a job has said.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 struct Message {
     kind: Level,
     text: String,
 }
 
 /// What the page shows of a job.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub(crate) struct JobView {
     pub(crate) id: u64,
     pub(crate) action: String,
-    #[ts(type = "string")]
+    #[schemars(with = "String")]
     pub(crate) account: Address,
     /// Grows with each change.
     pub(crate) version: u64,
@@ -68,7 +68,7 @@ pub(crate) struct JobView {
     waiting: Option<String>,
     messages: Vec<Message>,
     prompt: Option<Prompt>,
-    #[ts(type = "Record<string, unknown> | null")]
+    #[schemars(with = "Option<serde_json::Map<String, Value>>")]
     result: Option<Value>,
     error: Option<Error>,
 }

@@ -15,9 +15,10 @@ use iono_client::market::{ManifestCheck, Market, MarketQuery, Quote, QuoteOption
 use iono_client::order::Price;
 use iono_client::{Error, ErrorContext, ErrorKind};
 use iono_manifest::MAX_FILE_BYTES;
+use iono_operations::ManifestInput;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use ts_rs::TS;
 use url::Url;
 
 use super::action::{Action, TenantAction};
@@ -25,7 +26,7 @@ use super::job::{Answer, Job, JobView, Jobs};
 use super::machine::Machine;
 use super::portal::{Portal, Reader, connected};
 use super::{economy, logs, network, runs, shell, templates};
-use crate::manifest_input::ManifestInput;
+
 use crate::refusal::Answered;
 
 /// How long a request waits for a job's next change.
@@ -78,10 +79,10 @@ pub(super) fn api(machine: Box<dyn Machine>) -> Router {
 }
 
 /// The chain for the wallet, and what else the page needs at its start.
-#[derive(Serialize, TS)]
+#[derive(Serialize, JsonSchema)]
 pub(super) struct Info {
     chain_id: u64,
-    #[ts(as = "String")]
+    #[schemars(with = "String")]
     rpc: Url,
     tokens: Vec<String>,
     /// The token that is used unless another one is chosen.
@@ -89,13 +90,13 @@ pub(super) struct Info {
     is_devnet: bool,
     version: &'static str,
     /// The key of `iono` on this machine.
-    #[ts(as = "Option<String>")]
+    #[schemars(with = "Option<String>")]
     terminal_account: Option<Address>,
     examples: Vec<Example>,
 }
 
 /// A manifest to start from.
-#[derive(Serialize, TS)]
+#[derive(Serialize, JsonSchema)]
 pub(super) struct Example {
     name: &'static str,
     text: &'static str,
@@ -122,7 +123,7 @@ async fn market(Reader(client): Reader) -> Answered<Market> {
 }
 
 /// What the account holds, outside of escrow and in it.
-#[derive(Serialize, TS)]
+#[derive(Serialize, JsonSchema)]
 pub(super) struct Funds {
     account: Balances,
     wallets: Vec<EscrowWallet>,

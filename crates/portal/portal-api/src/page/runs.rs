@@ -8,8 +8,8 @@ use axum::response::Response;
 use axum::routing::get;
 use axum::{Json, Router};
 use iono_jobs::{Summary, TaskResult, UnfetchedEnd};
+use schemars::JsonSchema;
 use serde::Serialize;
-use ts_rs::TS;
 
 use super::portal::Portal;
 use crate::job_files;
@@ -28,7 +28,7 @@ pub(super) fn routes() -> Router<Arc<Portal>> {
 }
 
 /// A job with its first tasks and outputs.
-#[derive(Serialize, TS)]
+#[derive(Serialize, JsonSchema)]
 pub(super) struct JobDetails {
     summary: Summary,
     results: Vec<TaskResult>,
@@ -37,7 +37,7 @@ pub(super) struct JobDetails {
 }
 
 /// What the chain and the providers know of a job that no process follows.
-#[derive(Serialize, TS)]
+#[derive(Serialize, JsonSchema)]
 pub(super) struct JobNews {
     summary: Summary,
     paid_until: Option<u64>,

@@ -15,10 +15,10 @@ use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_storage::{
     Entry, LinkInfo, LinkTerms, Listing, ObjectName, SiteInfo, Source, Status, Vault, Writer,
 };
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use tokio::sync::Mutex;
 use tokio_util::io::StreamReader;
-use ts_rs::TS;
 
 use super::portal::Portal;
 use crate::refusal::{Answered, Refusal};
@@ -62,14 +62,14 @@ impl FromRequestParts<Arc<Portal>> for Open {
 }
 
 /// A page of a folder.
-#[derive(Serialize, TS)]
+#[derive(Serialize, JsonSchema)]
 pub(super) struct Folder {
     folders: Vec<String>,
     files: Vec<Entry>,
     next: Option<String>,
 }
 
-#[derive(Serialize, TS)]
+#[derive(Serialize, JsonSchema)]
 pub(super) struct Shared {
     links: Vec<LinkInfo>,
     sites: Vec<SiteInfo>,

@@ -9,9 +9,9 @@ use futures::future::try_join_all;
 use iono_client::{Client, Level, Result};
 use iono_primitives::Region;
 use iono_vpn::{Exit, LocatedExit, Mode, Pass, PassReport, Profile, Protocol, Purchase};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use ts_rs::TS;
 
 use super::job::Job;
 use super::portal::{Portal, Reader, document};
@@ -26,7 +26,7 @@ pub(super) fn routes() -> Router<Arc<Portal>> {
         .route("/api/vpn/remove", post(remove))
 }
 
-#[derive(Serialize, TS)]
+#[derive(Serialize, JsonSchema)]
 pub(super) struct ShownProfile {
     name: String,
     file_name: String,

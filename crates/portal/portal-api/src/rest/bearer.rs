@@ -19,12 +19,19 @@ pub(super) struct BearerToken {
     hash: B256,
 }
 
+pub(super) fn random_token() -> String {
+    format!("{:x}", B256::from(rand::random::<[u8; 32]>()))
+}
+
 impl BearerToken {
+    pub(super) fn new(token: &str) -> Self {
+        Self { hash: keccak256(token) }
+    }
+
     /// Reads the token from a file, which gets a random one if it is missing.
     pub(super) fn load_or_create(file: &Path) -> Result<Self> {
         if !file.exists() {
-            let token = B256::from(rand::random::<[u8; 32]>());
-            files::write_private(file, format!("{token:x}\n").as_bytes())?;
+            files::write_private(file, format!("{}\n", random_token()).as_bytes())?;
         }
         let text = files::read_text(file, ErrorKind::Setup)?;
         let token = text.trim();
@@ -32,7 +39,7 @@ impl BearerToken {
             let why = format!("the token in {} has fewer than {MIN_TOKEN_BYTES} characters", file.display());
             return Err(Error::new(ErrorKind::Setup, why).hint("delete the file to get a random one"));
         }
-        Ok(Self { hash: keccak256(token) })
+        Ok(Self::new(token))
     }
 
     fn is_in(self, headers: &HeaderMap) -> bool {

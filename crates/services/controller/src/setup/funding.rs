@@ -6,6 +6,7 @@ use iono_client::token::ether;
 use iono_client::{Error, ErrorKind, Result};
 use iono_primitives::Rate;
 use iono_primitives::money::parse_decimal;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::draft::Draft;
@@ -35,7 +36,7 @@ pub struct Funding {
 }
 
 /// What went from the owner's account to a service.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Funded {
     /// Whole tokens for its escrow account.
     pub deposit: String,
@@ -170,6 +171,16 @@ impl Funding {
                 .hint("nothing is paid; send ether to this address, or lower --gas"));
         }
         Ok(missing)
+    }
+
+    /// Who pays.
+    pub fn payer(&self) -> &Payer {
+        &self.payer
+    }
+
+    /// The tokens that it moves from the owner's account, in their smallest unit.
+    pub fn deposit(&self) -> U256 {
+        self.deposit
     }
 
     /// The wei for a new signer.

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::num::NonZeroU32;
-use std::path::PathBuf;
 
+use iono_client::Manifest;
 use iono_primitives::Region;
 use iono_snapshots::Method;
 
@@ -54,7 +54,7 @@ pub struct WorkloadOptions {
 /// Where a replica's manifest is from.
 pub enum Source {
     /// A manifest or a Compose file.
-    File(PathBuf),
+    Manifest(Box<Manifest>),
     /// A template.
     Template(Box<TemplateOptions>),
 }

@@ -25,7 +25,7 @@ pub(super) async fn prepare(
     has_snapshots: bool,
 ) -> Result<Prepared> {
     let (manifest, needs_api_key) = match &options.source {
-        Source::File(path) => (Manifest::from_file(path)?, false),
+        Source::Manifest(manifest) => (Manifest::clone(manifest), false),
         Source::Template(template) => from_template(template)?,
     };
     let deployment = manifest.parse()?;
@@ -62,7 +62,7 @@ pub(super) async fn prepare(
     // The manifest has lost its public ports and has got a variable, and still has to be valid.
     workload.manifest.manifest().parse()?;
 
-    let states_price = matches!(options.source, Source::File(_)) && manifest.kind() == FileKind::Manifest;
+    let states_price = matches!(options.source, Source::Manifest(_)) && manifest.kind() == FileKind::Manifest;
     Ok(Prepared { workload, priced_file: states_price.then_some(manifest), needs_api_key })
 }
 

@@ -11,10 +11,10 @@ use futures::TryStreamExt as _;
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_sharing::{Content, Header, Id, Link, LinkKey, LinkState, LinkStatus, LinkUrl, Origins, Overview};
 use iono_vault::{Change, MAX_OBJECT_BYTES, ObjectName, VaultKeys};
+use schemars::JsonSchema;
 use serde::Serialize;
 use tokio::io::{AsyncRead, BufReader};
 use tokio_util::io::StreamReader;
-use ts_rs::TS;
 
 use super::copy::{CopyWriter, StoredCopy};
 use super::{overview, post_to_indexer, remove_copies, require_origins, usage_error};
@@ -45,10 +45,10 @@ pub struct LinkTerms {
 }
 
 /// A link, for its owner.
-#[derive(Clone, Serialize, TS)]
+#[derive(Clone, Serialize, JsonSchema)]
 pub struct LinkInfo {
     /// Names it.
-    #[ts(as = "String")]
+    #[schemars(with = "String")]
     pub id: Id,
     /// With its key; `None` once it has ended.
     pub url: Option<String>,
@@ -57,7 +57,7 @@ pub struct LinkInfo {
     /// The number of bytes of the file, or of the folder's archive.
     pub size: u64,
     /// Whether it works.
-    #[ts(as = "String")]
+    #[schemars(with = "String")]
     pub state: LinkState,
     /// How often it can be downloaded.
     pub downloads: u32,

@@ -13,9 +13,9 @@ use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_sharing::{Content, Overview, Site, SiteFile, SiteName, SiteStatus};
 use iono_storage_api::{Code, Refusal};
 use iono_vault::{Change, Object, ObjectName, decode, encode};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use tokio::io::BufReader;
-use ts_rs::TS;
 
 use self::folder::{LocalFile, SiteFolder};
 use super::copy::{CopyWriter, StoredCopy};
@@ -29,10 +29,10 @@ const DEFAULT_DAILY_TRAFFIC_BYTES: u64 = 10 << 30;
 const MAX_VERSION_STEP: u64 = 1 << 24;
 
 /// A site, for its owner.
-#[derive(Debug, Clone, Serialize, TS)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct SiteInfo {
     /// Within its vault.
-    #[ts(as = "String")]
+    #[schemars(with = "String")]
     pub name: SiteName,
     /// `None` if the indexer serves no sites.
     pub url: Option<String>,
@@ -45,7 +45,7 @@ pub struct SiteInfo {
 }
 
 /// What the indexer does with a site.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, TS)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum SiteState {
     /// It serves it.

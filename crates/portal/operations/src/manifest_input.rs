@@ -1,4 +1,4 @@
-//! A manifest that was written in the page, with the files that it refers to.
+//! A manifest that comes in a request, with the files that it refers to.
 
 use std::collections::BTreeMap;
 use std::path::{Component, Path};
@@ -7,23 +7,28 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use iono_client::{Error, ErrorContext, ErrorKind, Manifest, Result};
 use iono_manifest::{MAX_FILE_BYTES, MAX_TEXT_BYTES};
+use schemars::JsonSchema;
 use serde::Deserialize;
+
+use crate::local_access::LocalAccess;
 
 /// Largest number of attached files.
 const MAX_ATTACHMENTS: usize = 32;
 
-/// The text, and the attached files in Base64 by the names that the manifest uses.
-#[derive(Debug, Deserialize)]
+/// A manifest with the files that it refers to.
+#[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct ManifestInput {
+pub struct ManifestInput {
+    /// ICL, Akash SDL or Compose.
     text: String,
+    /// The files in Base64, by the names that the manifest uses.
     #[serde(default)]
     attachments: BTreeMap<String, String>,
 }
 
 impl ManifestInput {
     /// The manifest with its attachments. It reads no file of this machine.
-    pub(crate) fn decode(self) -> Result<Manifest> {
+    pub fn decode(self) -> Result<Manifest> {
         self.check()?;
         let mut manifest = Manifest::from_text(self.text);
         for (name, content) in &self.attachments {
@@ -36,7 +41,7 @@ impl ManifestInput {
     }
 
     /// Refuses large input, and names that no attachment can have.
-    pub(crate) fn check(&self) -> Result<()> {
+    pub fn check(&self) -> Result<()> {
         let refuse = |message: String| Err(Error::new(ErrorKind::Manifest, message));
         if self.text.len() > MAX_FILE_BYTES {
             return refuse(format!(
@@ -71,6 +76,23 @@ impl ManifestInput {
             )),
             None => Ok(()),
         }
+    }
+}
+
+/// The manifest that a request has or names, if any.
+pub(crate) fn given_manifest(
+    input: Option<ManifestInput>,
+    file: Option<&Path>,
+    access: &LocalAccess,
+) -> Result<Option<Manifest>> {
+    match (input, file) {
+        (Some(_), Some(_)) => Err(Error::new(ErrorKind::Usage, "`manifest` and `file` exclude each other")),
+        (Some(input), None) => input.decode().map(Some),
+        (None, Some(file)) => {
+            access.require_everything("file")?;
+            Manifest::from_file(file).map(Some)
+        }
+        (None, None) => Ok(None),
     }
 }
 

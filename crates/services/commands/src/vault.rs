@@ -1,38 +1,34 @@
-//! What `iono service up` and `down` do with the vault of a service that has volumes.
+//! What the start and the end do with the vault of a service that has volumes.
 
 use iono_client::{Error, ErrorKind, Result};
 use iono_controller::vault::{self, Primary};
 use iono_controller::{Description, ServiceKey};
 use iono_storage::{Access, InitOptions};
 
-use crate::args::service::up::Up;
-use crate::commands::byte_count::progress;
-use crate::context::Context;
+use crate::tenant::Tenant;
 
-pub(super) async fn provide(context: &Context, args: &Up, description: &mut Description) -> Result<()> {
-    let access = context.vault_access(vault::name(&args.name)).await?;
-    let options = InitOptions {
-        indexer: args.snapshots.vault_indexer.clone(),
-        deposit: args.snapshots.vault_deposit.clone(),
-        token: args.money.token.clone(),
-        ..InitOptions::default()
-    };
-    Box::pin(vault::provide(description, &access, &options, &|text| context.output.note(text))).await?;
-    if !context.global.dry_run {
-        fit_daily_limit(context, description, &access).await;
+pub(crate) async fn provide(
+    tenant: &dyn Tenant,
+    options: &InitOptions,
+    description: &mut Description,
+) -> Result<()> {
+    let access = tenant.vault_access(vault::name(&description.name)).await?;
+    Box::pin(vault::provide(description, &access, options, &|text| tenant.note(text))).await?;
+    if !access.client.is_dry_run() {
+        fit_daily_limit(tenant, description, &access).await;
     }
     Ok(())
 }
 
 /// A service has to start also while its vault is away, so a failure is a warning.
-async fn fit_daily_limit(context: &Context, description: &Description, access: &Access) {
+async fn fit_daily_limit(tenant: &dyn Tenant, description: &Description, access: &Access) {
     let vault = &access.name;
     match Box::pin(vault::fit_daily_limit(description, access)).await {
-        Ok(Some(limit)) => context.output.note(&format!(
+        Ok(Some(limit)) => tenant.note(&format!(
             "raised the daily limit of the vault {vault} to {limit}, to fit the snapshots of full volumes"
         )),
         Ok(None) => {}
-        Err(failure) => context.output.warn(&format!(
+        Err(failure) => tenant.warn(&format!(
             "the daily limit of the vault {vault} may be too low for the snapshots until you repeat this: {failure}"
         )),
     }
@@ -40,12 +36,12 @@ async fn fit_daily_limit(context: &Context, description: &Description, access: &
 
 /// A machine without the service's description, or with that of an earlier service of this name, would otherwise
 /// replace a replica with data by one without.
-pub(super) async fn require_no_data(
-    context: &Context,
+pub(crate) async fn require_no_data(
+    tenant: &dyn Tenant,
     service: &ServiceKey,
     has_description: bool,
 ) -> Result<()> {
-    let has_data = match primary(context, service).await {
+    let has_data = match primary(tenant, service).await {
         Ok(primary) => primary.is_some_and(|primary| primary.is_open),
         // The closed vault of an earlier service never opens again, and must not block its name for ever.
         Err(_) if has_description => false,
@@ -63,29 +59,29 @@ pub(super) async fn require_no_data(
 }
 
 /// Takes the last snapshot, if the service has a replica with data.
-pub(super) async fn save(context: &Context, service: &ServiceKey) -> Result<Option<Primary>> {
+pub(crate) async fn save(
+    tenant: &dyn Tenant,
+    service: &ServiceKey,
+    on_stored: &(dyn Fn(u64) + Sync),
+) -> Result<Option<Primary>> {
     let name = &service.name;
-    let access = context.vault_access(vault::name(name)).await?;
+    let access = tenant.vault_access(vault::name(name)).await?;
     vault::require_owners_key(service, &access).await.map_err(|failure| {
         Error::new(failure.kind, format!("cannot take a last snapshot: {failure}"))
             .hint("the leases go on: repeat the command with the owner's key; --no-snapshot gives up the latest writes")
     })?;
     let saved = async {
-        let Some(primary) = primary(context, service).await? else { return Ok(None) };
-        let last = match primary.save(context.client().await?, &progress(&context.output, "stored")).await {
+        let Some(primary) = primary(tenant, service).await? else { return Ok(None) };
+        let last = match primary.save(tenant.client().await?, on_stored).await {
             // Ending the service deletes nothing of a lease that has ended.
             Err(failure) if !primary.is_open => {
-                context
-                    .output
-                    .warn(&format!("what was written since the latest snapshot is not saved: {failure}"));
+                tenant.warn(&format!("what was written since the latest snapshot is not saved: {failure}"));
                 return Ok(None);
             }
             last => last?,
         };
         let vault = vault::name(name);
-        context
-            .output
-            .note(&format!("the last snapshot is {}; the vault {vault} stays, and is billed", last.name()));
+        tenant.note(&format!("the last snapshot is {}; the vault {vault} stays, and is billed", last.name()));
         Ok(Some(primary))
     };
     saved.await.map_err(|failure: Error| {
@@ -96,6 +92,6 @@ pub(super) async fn save(context: &Context, service: &ServiceKey) -> Result<Opti
     })
 }
 
-async fn primary(context: &Context, service: &ServiceKey) -> Result<Option<Primary>> {
-    Box::pin(vault::primary(service, &context.vault_access(vault::name(&service.name)).await?)).await
+async fn primary(tenant: &dyn Tenant, service: &ServiceKey) -> Result<Option<Primary>> {
+    Box::pin(vault::primary(service, &tenant.vault_access(vault::name(&service.name)).await?)).await
 }

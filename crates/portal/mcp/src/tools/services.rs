@@ -1,0 +1,61 @@
+//! The tools of services.
+
+use iono_client::{ErrorKind, Result};
+use iono_operations::{DownOptions, Operations};
+
+use super::Nothing;
+use crate::reply::Reply;
+use crate::target::{AnyService, OwnService, not_own};
+use crate::tool::{Effect, Tool};
+
+pub(super) fn all() -> Vec<Tool> {
+    vec![
+        Tool::new(
+            "start_service",
+            Effect::Spends,
+            "Keeps replicas of a web server at several providers behind one address, or updates them. The service \
+             goes on after these tools have ended, and its whole deposit counts against the limit. Times are in \
+             seconds, and amounts in whole tokens.",
+            |operations, AnyService(name), request| async move {
+                require_new_or_own(&operations, &name).await?;
+                Reply::untrusted(operations.start_service(&name, request).await?)
+            },
+        ),
+        Tool::new(
+            "get_service",
+            Effect::Reads,
+            "How a service is doing.",
+            |operations, AnyService(name), Nothing {}| async move {
+                Reply::untrusted(operations.service(&name).await?)
+            },
+        ),
+        Tool::new(
+            "scale_service",
+            Effect::Spends,
+            "Changes a service's number of replicas.",
+            |operations, OwnService(name), request| async move {
+                Reply::untrusted(operations.scale_service(&name, request).await?)
+            },
+        ),
+        Tool::new(
+            "end_service",
+            Effect::Destroys,
+            "Closes all that a service has, and returns its money.",
+            |operations, OwnService(name), Nothing {}| async move {
+                Reply::new(operations.end_service(&name, DownOptions::default()).await?)
+            },
+        ),
+    ]
+}
+
+/// An update could replace the user's own service by any image.
+async fn require_new_or_own(operations: &Operations, name: &str) -> Result<()> {
+    if operations.has_created_service(name) {
+        return Ok(());
+    }
+    match operations.service(name).await {
+        Ok(_) => Err(not_own("service", name).hint("take another name")),
+        Err(failure) if failure.kind == ErrorKind::NotFound => Ok(()),
+        Err(failure) => Err(failure),
+    }
+}

@@ -1,0 +1,50 @@
+//! What the key has paid.
+
+use iono_client::costs::{CostReport, Grouping, Since};
+use iono_client::{Error, ErrorKind, Result};
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+use crate::operations::Operations;
+
+/// The length of the period unless its beginning is given.
+const DEFAULT_DAYS: u32 = 30;
+
+/// A period, and the rows into which its costs are divided.
+#[derive(Debug, Default, Deserialize, JsonSchema)]
+pub struct CostQuery {
+    /// The first day in UTC, such as `2026-01-31`. By default the period has 30 days.
+    pub since: Option<String>,
+    /// The last day; by default today.
+    pub until: Option<String>,
+    /// Any of `day`, `service` and `name`, with commas between them; by default all three.
+    pub by: Option<String>,
+}
+
+impl Operations {
+    /// All that the key has paid in a period, also through other programs.
+    pub async fn costs(&self, query: CostQuery) -> Result<CostReport> {
+        let grouping = grouping(query.by.as_deref().unwrap_or("day,service,name"))?;
+        let since = match query.since {
+            Some(day) => Since::Day(day.parse()?),
+            None => Since::LastDays(DEFAULT_DAYS),
+        };
+        let until = query.until.as_deref().map(str::parse).transpose()?;
+        let mut costs = self.client.costs(since, until).await?;
+        self.store.name_costs(&self.client, &mut costs).await?;
+        costs.report(grouping)
+    }
+}
+
+fn grouping(columns: &str) -> Result<Grouping> {
+    let mut grouping = Grouping { by_day: false, by_service: false, by_name: false };
+    for column in columns.split(',').map(str::trim).filter(|column| !column.is_empty()) {
+        match column.to_ascii_lowercase().as_str() {
+            "day" => grouping.by_day = true,
+            "service" => grouping.by_service = true,
+            "name" => grouping.by_name = true,
+            _ => return Err(Error::new(ErrorKind::Usage, "`by` takes day, service and name")),
+        }
+    }
+    Ok(grouping)
+}

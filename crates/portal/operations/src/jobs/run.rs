@@ -1,0 +1,204 @@
+//! Starts and resumes jobs. A job takes its budget from the limit while it runs, and gives back what it has not spent.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use iono_client::{Amount, Client, Error, ErrorKind, Level, Result, U256};
+use iono_jobs::{Job, JobSettings, JobSpec, JobState, RunMode, RunOptions};
+
+use super::request::{JobRequest, Places, ResumeRequest};
+use crate::claims::{Claim, Paths};
+use crate::feed::{Feed, JobEvent};
+use crate::job_view::JobView;
+use crate::limit::{Reservation, Subject};
+use crate::operations::Operations;
+
+/// The number of ended runs whose events are kept for late readers.
+const KEPT_FEEDS: usize = 8;
+
+/// One run of a job.
+struct Run {
+    job: Job,
+    mode: RunMode,
+    /// The most that the job may cost with its earlier runs.
+    budget: U256,
+    feed: Feed,
+    claim: Option<Claim>,
+}
+
+impl Operations {
+    /// Creates a job, and returns while it runs.
+    pub async fn start_job(self: &Arc<Self>, request: JobRequest) -> Result<JobView> {
+        let reservation = match &request.budget {
+            Some(budget) => self.limit.reserve(self.token.parse(budget)?)?,
+            None => self.limit.reserve_rest()?,
+        };
+        let budget = reservation.amount();
+        let feed = Feed::default();
+        let own_folder = self.folder.join(format!("{:016x}", rand::random::<u64>()));
+        let created = self.unless_stopped(self.create(&request, budget, &own_folder, &feed)).await;
+        let (job, claim) = created.inspect_err(|_| drop(std::fs::remove_dir_all(&own_folder)))?;
+
+        let subject = Subject::Job(job.id().to_owned());
+        self.created.lock().insert(subject.clone());
+        reservation.assign(subject);
+        Ok(self.run_in_background(Run { job, mode: RunMode::Finish, budget, feed, claim }))
+    }
+
+    /// Continues a job that no process runs, and returns while it runs. All that it has cost counts against the limit.
+    pub async fn resume_job(self: &Arc<Self>, job: &str, request: ResumeRequest) -> Result<JobView> {
+        let job = self.store.open(job).await?;
+        let claim = self.claim_saved_paths(&job)?;
+        let symbol = job.summary().token;
+        self.limit.require_token(&symbol, symbol == self.token.symbol)?;
+
+        let subject = Subject::Job(job.id().to_owned());
+        let taken = self.limit.taken(&subject).unwrap_or_default();
+        let (budget, reservation) = self.reserve_further(request.budget.as_deref(), taken)?;
+        reservation.assign(subject);
+        let mode = if request.only_fetch { RunMode::Fetch } else { RunMode::Finish };
+        Ok(self.run_in_background(Run { job, mode, budget, feed: Feed::default(), claim }))
+    }
+
+    /// Stops a job's command, fetches what it has written, and closes its leases.
+    pub async fn stop_job(&self, job: &str) -> Result<JobView> {
+        let job = self.store.take_over(job).await?;
+        // A process that has followed the job has stopped it by now.
+        if job.summary().state != JobState::Detached {
+            return Ok(self.view(job.status()));
+        }
+        let claim = self.claim_saved_paths(&job)?;
+        job.request_stop()?;
+        // With what it has reserved as its budget, it buys no more time.
+        let budget = job.summary().cost.units;
+        let run = Run { job, mode: RunMode::Fetch, budget, feed: Feed::default(), claim };
+        self.announce(&run);
+        Ok(Box::pin(self.run(run)).await)
+    }
+
+    async fn create(
+        &self,
+        request: &JobRequest,
+        budget: U256,
+        own_folder: &Path,
+        feed: &Feed,
+    ) -> Result<(Job, Option<Claim>)> {
+        let places = Places { access: &self.local_access, own_folder };
+        let mut spec = request.spec(&places)?;
+        let mut settings = request.settings(&places)?;
+        let claim = self.claim(paths_of(&spec, &settings))?;
+        let gpu_choice = request.gpu_choice()?;
+        spec.terms.token = Some(self.token.id.to_string());
+
+        let client = self.reporting_to(feed);
+        let client = if request.attested { client.attested_only() } else { client };
+        if let Some(options) = request.image_options(&self.local_access)? {
+            Box::pin(options.apply(&client, &mut spec, &mut settings)).await?;
+        }
+        // The machine grows with its card only while the job has no budget, so the default one is set afterwards.
+        if let Some(choice) = gpu_choice {
+            Box::pin(choice.apply_to_job(&client, &mut spec)).await?;
+        }
+        spec.terms.budget = Some(self.token.plain(budget));
+        Ok((Box::pin(self.store.create_with(&client, spec, settings)).await?, claim))
+    }
+
+    /// The budget of a further run, and the part of it that is not taken from the limit yet.
+    fn reserve_further(&self, asked: Option<&str>, taken: U256) -> Result<(U256, Reservation<'_>)> {
+        let Some(asked) = asked else {
+            let rest = self.limit.reserve_rest()?;
+            return Ok((taken + rest.amount(), rest));
+        };
+        let budget = self.token.parse(asked)?;
+        Ok((budget, self.limit.reserve(budget.saturating_sub(taken))?))
+    }
+
+    /// A job of `iono run` may have any path, and a run reads and writes them.
+    fn claim_saved_paths(&self, job: &Job) -> Result<Option<Claim>> {
+        let spec = job.spec();
+        let paths = paths_of(spec, job.settings());
+        let uses_buckets = spec.inputs.iter().chain(&spec.output).any(|path| path.bucket.is_some());
+        if !uses_buckets && paths.all().all(|path| self.may_use_path(path)) {
+            return self.claim(paths);
+        }
+        let id = job.id();
+        let why = format!("job {id} has inputs or outputs that this server cannot reach");
+        Err(Error::new(ErrorKind::Usage, why).hint(format!("`iono jobs` can resume, fetch and stop {id}")))
+    }
+
+    fn reporting_to(&self, feed: &Feed) -> Client {
+        let feed = feed.clone();
+        self.client.reporting_to(move |event| {
+            // The job tells of its leases itself, in fewer words.
+            if event.level() == Level::Warning {
+                feed.push(JobEvent::Message { level: Level::Warning, text: event.to_string() });
+            }
+        })
+    }
+
+    fn run_in_background(self: &Arc<Self>, run: Run) -> JobView {
+        self.announce(&run);
+        let mut view = self.view(run.job.status());
+        view.status.summary.state = JobState::Running;
+        let operations = Arc::clone(self);
+        self.tasks.spawn(async move { Box::pin(operations.run(run)).await });
+        view
+    }
+
+    fn announce(&self, run: &Run) {
+        let mut runs = self.runs.lock();
+        runs.errors.remove(run.job.id());
+        runs.running.insert(run.job.id().to_owned(), run.feed.clone());
+    }
+
+    async fn run(&self, run: Run) -> JobView {
+        let Run { job, mode, budget, feed, claim } = run;
+        let id = job.id().to_owned();
+        let client = self.reporting_to(&feed);
+        let options = RunOptions {
+            mode,
+            observer: Box::new(feed.clone()),
+            terminal: None,
+            budget: Some(Amount { units: budget, ..job.summary().cost }.plain()),
+            buckets: None,
+        };
+        let left_alone = async {
+            self.stop.cancelled().await;
+            job.can_be_left().then_some(())
+        };
+        let ran = tokio::select! {
+            biased;
+            Some(()) = left_alone => Ok(()),
+            ran = job.run(&client, options, self.stop.cancelled()) => ran,
+        };
+
+        // Whoever learns of the end finds the limit settled, and the job free to be opened.
+        let status = job.status();
+        self.limit.settle(&Subject::Job(id.clone()), status.summary.cost.units);
+        let view = JobView { status, error: ran.err() };
+        self.remember_end(id, view.error.clone());
+        drop((job, claim));
+        feed.push(JobEvent::Ended { job: Box::new(view.clone()) });
+        view
+    }
+
+    fn remember_end(&self, id: String, error: Option<Error>) {
+        let mut runs = self.runs.lock();
+        if let Some(error) = error {
+            runs.errors.insert(id.clone(), error);
+        }
+        if runs.ended.len() == KEPT_FEEDS {
+            runs.ended.pop_front();
+        }
+        let ended = runs.running.remove_entry(&id);
+        runs.ended.extend(ended);
+    }
+}
+
+fn paths_of(spec: &JobSpec, settings: &JobSettings) -> Paths {
+    let checkpoint = settings.checkpoint.as_ref().map(|checkpoint| &checkpoint.folder);
+    Paths {
+        read: spec.inputs.iter().map(|input| input.local.clone()).collect(),
+        written: spec.output.iter().chain(checkpoint).map(|path| path.local.clone()).collect(),
+    }
+}

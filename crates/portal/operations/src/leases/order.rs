@@ -1,0 +1,159 @@
+//! Orders a lease within the limit.
+
+use std::sync::Arc;
+
+use iono_client::market::{Quote, QuoteOptions};
+use iono_client::order::{Deployed, PendingOrder};
+use iono_client::spending_keys::RenewalStatus;
+use iono_client::{Client, Error, Level, Result, U256};
+use iono_jobs::ServiceManifest;
+use parking_lot::Mutex;
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::has_paid_nothing;
+use super::request::{LeaseRequest, Order};
+use crate::limit::Subject;
+use crate::operations::Operations;
+
+/// A lease whose workload is ready.
+#[derive(Serialize, JsonSchema)]
+pub struct Rented {
+    /// The lease.
+    #[serde(flatten)]
+    pub deployed: Deployed,
+    /// The page to open: the first URL, with the path and the secret of its template.
+    pub url: Option<String>,
+    /// The password or token that its template has made.
+    pub secret: Option<String>,
+    /// Its renewal, if the request has asked for one.
+    pub renewal: Option<RenewalStatus>,
+    /// What the tenant should know.
+    pub warnings: Vec<String>,
+}
+
+impl Operations {
+    /// What a lease would cost. Nothing is ordered.
+    pub async fn quote(&self, request: LeaseRequest) -> Result<Quote> {
+        let client = client_for(&self.client, &request);
+        let order = request.into_order(&client, self.token.id, &self.local_access).await?;
+        let options = QuoteOptions { price: order.options.price, ..QuoteOptions::default() };
+        client.quote(&order.manifest, &options).await
+    }
+
+    /// Orders a lease, and waits until its workload is ready. The price of its whole time counts against the limit.
+    pub async fn rent(&self, request: LeaseRequest) -> Result<Rented> {
+        let warnings = Arc::new(Mutex::new(Vec::new()));
+        let client = collecting_warnings(&client_for(&self.client, &request), Arc::clone(&warnings));
+        let is_temporary = request.temporary;
+        let renewal_budget =
+            request.renew.as_ref().map(|renew| self.token.parse(&renew.budget)).transpose()?;
+        let order =
+            self.unless_stopped(request.into_order(&client, self.token.id, &self.local_access)).await?;
+
+        let (pending, reserved) =
+            Box::pin(self.place(&client, &order, renewal_budget.unwrap_or_default())).await?;
+        let id = pending.id();
+        if is_temporary {
+            self.temporary_leases.lock().insert(id);
+        }
+        let deployed = match self.unless_stopped(pending.wait()).await {
+            Ok(deployed) => deployed,
+            Err(failure) => return Err(self.clean_up(id, is_temporary, failure).await),
+        };
+        let most = deployed.cost_at_end.units + renewal_budget.unwrap_or_default();
+        // Other requests may have paid for this lease meanwhile, and that stays counted.
+        self.limit.give_back(&Subject::Lease(id), reserved.saturating_sub(most));
+        if deployed.lease != id {
+            self.renumber(id, deployed.lease);
+        }
+
+        let mut renewal = None;
+        if renewal_budget.is_some() {
+            // The lease is paid, so a failure to read its renewal must not make the caller order again.
+            renewal = client.lease(deployed.lease).renewal().await.ok().flatten();
+        }
+        let warnings = std::mem::take(&mut *warnings.lock());
+        Ok(Rented {
+            url: deployed.urls.first().map(|url| page_url(url, order.template.as_ref())),
+            secret: order.template.and_then(|template| template.secret),
+            deployed,
+            renewal,
+            warnings,
+        })
+    }
+
+    /// Takes the most that the order and its renewals can cost from the limit, and then sends it. Returns that amount too.
+    async fn place(
+        &self,
+        client: &Client,
+        order: &Order,
+        renewal_budget: U256,
+    ) -> Result<(PendingOrder, U256)> {
+        let quote = QuoteOptions { price: order.options.price.clone(), blocks: 0, timeout: None };
+        let max_cost = client.quote(&order.manifest, &quote).await?.reserve.units;
+        let reservation = self.limit.reserve(max_cost.saturating_add(renewal_budget))?;
+        match client.place_order_within(&order.manifest, &order.options, max_cost).await {
+            Ok(pending) => {
+                self.created.lock().insert(Subject::Lease(pending.id()));
+                let reserved = reservation.amount();
+                reservation.assign(Subject::Lease(pending.id()));
+                Ok((pending, reserved))
+            }
+            Err(failure) if has_paid_nothing(&failure) => Err(failure),
+            Err(failure) => {
+                // The order may still be mined.
+                reservation.keep();
+                Err(failure)
+            }
+        }
+    }
+
+    /// After a deployment has failed: ends a temporary lease, and gives back what an order without a lease has taken.
+    async fn clean_up(&self, order: u64, is_temporary: bool, failure: Error) -> Error {
+        let mut failure = Error { message: format!("order {order}: {failure}"), ..failure };
+        if self.has_ended_unmatched(order).await.unwrap_or(false) {
+            self.note_end(order, Some(U256::ZERO));
+        } else if is_temporary && self.give_up(order).await.is_ok() {
+            failure = failure
+                .hint("the lease is closed; one that is not temporary stays, so that its log can be read");
+        }
+        failure
+    }
+
+    /// A re-organisation of the chain has given an order another number. Its old one may be a stranger's now.
+    fn renumber(&self, old: u64, new: u64) {
+        self.limit.forget(&Subject::Lease(old));
+        let mut created = self.created.lock();
+        created.remove(&Subject::Lease(old));
+        created.insert(Subject::Lease(new));
+        let mut temporary = self.temporary_leases.lock();
+        if temporary.remove(&old) {
+            temporary.insert(new);
+        }
+    }
+}
+
+/// The client that orders by those fields which the options of an order do not hold.
+fn client_for(client: &Client, request: &LeaseRequest) -> Client {
+    let client = if request.attested { client.attested_only() } else { client.clone() };
+    match &request.renew {
+        Some(renew) => client.renewing(renew.plan()),
+        None => client,
+    }
+}
+
+fn collecting_warnings(client: &Client, warnings: Arc<Mutex<Vec<String>>>) -> Client {
+    client.reporting_to(move |event| {
+        if event.level() == Level::Warning {
+            warnings.lock().push(event.to_string());
+        }
+    })
+}
+
+fn page_url(lease_url: &str, template: Option<&ServiceManifest>) -> String {
+    match template.and_then(|template| template.url_path.as_ref()) {
+        Some(path) => format!("{}{path}", lease_url.trim_end_matches('/')),
+        None => lease_url.to_owned(),
+    }
+}

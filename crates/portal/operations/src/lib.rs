@@ -1,0 +1,39 @@
+//! What a program may do with a tenant's key: rent leases, run jobs and keep services, within one spending limit.
+//!
+//! [`Operations`] has a method for each of these. Requests and answers are plain data with JSON schemas, so REST
+//! (`iono-portal-api`) and MCP (`iono-mcp`) only pass them on. Two things bound a caller: the limit says what it can
+//! spend, and [`LocalAccess`] says what it can reach on this machine.
+
+mod claims;
+mod costs;
+mod ending;
+mod feed;
+mod gpus;
+mod job_view;
+mod jobs;
+mod leases;
+mod limit;
+mod local_access;
+mod manifest_input;
+mod market;
+mod operations;
+mod outputs;
+mod services;
+
+pub use self::costs::CostQuery;
+pub use self::feed::JobEvent;
+pub use self::job_view::JobView;
+pub use self::jobs::{JobRequest, ResumeRequest};
+pub use self::leases::{
+    CopyRequest, ExecRequest, Executed, ExtendRequest, LeaseRequest, LogOptions, RateRequest, RemoteFile,
+    Renewal, RenewalRequest, Rented, RestartRequest, UpdateRequest,
+};
+pub use self::limit::Spending;
+pub use self::local_access::LocalAccess;
+pub use self::manifest_input::ManifestInput;
+pub use self::market::MarketFilter;
+pub use self::operations::{Operations, Settings};
+pub use self::outputs::output_file;
+pub use self::services::{
+    ApiKeyRequest, ApiKeys, DownOptions, NewApiKey, ScaleRequest, ServiceRequest, SnapshotRequest,
+};

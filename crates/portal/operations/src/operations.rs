@@ -1,0 +1,171 @@
+//! What all operations share.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use iono_client::token::Token;
+use iono_client::{Client, Error, ErrorContext as _, ErrorKind, Result, files};
+use iono_jobs::JobStore;
+use iono_storage::Access;
+use parking_lot::Mutex;
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
+use url::Url;
+
+use crate::claims::{Claim, Claims, Paths};
+use crate::feed::Feed;
+use crate::limit::{Limit, Spending, Subject};
+use crate::local_access::LocalAccess;
+
+/// What the owner of the key chooses.
+pub struct Settings<'a> {
+    /// The symbol, number or address of the token that pays. Without one the client chooses.
+    pub payment_token: Option<&'a str>,
+    /// The most that all operations spend together, in whole tokens.
+    pub limit: &'a str,
+    /// What requests can reach on this machine.
+    pub local_access: LocalAccess,
+    /// The folder for the files that come with requests, and for the outputs that they give no other place.
+    pub folder: PathBuf,
+    /// Where jobs keep their journals.
+    pub jobs: JobStore,
+    /// The folder in which each service has its folder.
+    pub services_folder: PathBuf,
+    /// The key, and the way to the vaults of services. Its name is not used.
+    pub vaults: Access,
+    /// The chain's RPCs, which the controller of a service gets.
+    pub rpc: Vec<Url>,
+    /// Whether the account exists only to sign for a spending key. No other account's secret goes to a controller.
+    pub is_mere_signer: bool,
+}
+
+/// The operations of one key within one limit.
+///
+/// One that pays has to run to its end, or the limit would be wrong: start it with [`Operations::run_to_end`] if its
+/// caller can go away. [`Operations::end`] closes what has to end with the server.
+pub struct Operations {
+    pub(crate) client: Client,
+    pub(crate) token: Token,
+    pub(crate) limit: Limit,
+    pub(crate) local_access: LocalAccess,
+    pub(crate) folder: PathBuf,
+    pub(crate) store: JobStore,
+    pub(crate) services_folder: PathBuf,
+    pub(crate) vaults: Access,
+    pub(crate) rpc: Vec<Url>,
+    pub(crate) is_mere_signer: bool,
+    /// What these operations have created.
+    pub(crate) created: Mutex<BTreeSet<Subject>>,
+    /// The orders and leases that have to end with the server.
+    pub(crate) temporary_leases: Mutex<BTreeSet<u64>>,
+    /// For each lease whose time or price was changed, the right to do so.
+    pub(crate) lease_turns: Mutex<BTreeMap<u64, Arc<tokio::sync::Mutex<()>>>>,
+    claims: Claims,
+    pub(crate) runs: Mutex<Runs>,
+    pub(crate) tasks: TaskTracker,
+    pub(crate) stop: CancellationToken,
+}
+
+/// What is known of the jobs that have run here, by their ids.
+#[derive(Default)]
+pub(crate) struct Runs {
+    pub(crate) running: BTreeMap<String, Feed>,
+    /// The latest of those that have ended, the oldest first.
+    pub(crate) ended: VecDeque<(String, Feed)>,
+    pub(crate) errors: BTreeMap<String, Error>,
+}
+
+impl Operations {
+    /// Fails if the payment token is unknown, the limit is no amount, or the folder cannot be written.
+    pub async fn new(client: Client, settings: Settings<'_>) -> Result<Arc<Self>> {
+        let tokens = client.tokens().await?;
+        // A spending key spends only its own token.
+        let token_of_key = client.chosen_spending_key().await?.map(|key| key.token().id.to_string());
+        let token = client.pick_token(&tokens, settings.payment_token.or(token_of_key.as_deref()))?.clone();
+        let limit = Limit::new(token.clone(), token.parse(settings.limit)?);
+        files::private_dir(&settings.folder)?;
+        Ok(Arc::new(Self {
+            client,
+            token,
+            limit,
+            local_access: settings.local_access,
+            folder: std::path::absolute(settings.folder)
+                .or_fail(ErrorKind::Setup, "cannot find IONO_HOME")?,
+            store: settings.jobs,
+            services_folder: settings.services_folder,
+            vaults: settings.vaults,
+            rpc: settings.rpc,
+            is_mere_signer: settings.is_mere_signer,
+            created: Mutex::default(),
+            temporary_leases: Mutex::default(),
+            lease_turns: Mutex::default(),
+            claims: Claims::default(),
+            runs: Mutex::default(),
+            tasks: TaskTracker::new(),
+            stop: CancellationToken::new(),
+        }))
+    }
+
+    /// What is left of the limit.
+    pub fn spending(&self) -> Spending {
+        self.limit.spending()
+    }
+
+    /// Whether these operations have ordered the lease.
+    pub fn has_created_lease(&self, lease: u64) -> bool {
+        self.created.lock().contains(&Subject::Lease(lease))
+    }
+
+    /// Whether they have started the job with this id.
+    pub fn has_created_job(&self, id: &str) -> bool {
+        self.created.lock().contains(&Subject::Job(id.to_owned()))
+    }
+
+    /// Whether they have started the service.
+    pub fn has_created_service(&self, name: &str) -> bool {
+        self.created.lock().contains(&Subject::Service(name.to_owned()))
+    }
+
+    /// Runs an operation in a task of its own, which goes on if the returned future is dropped.
+    pub async fn run_to_end<T: Send + 'static>(
+        &self,
+        operation: impl Future<Output = T> + Send + 'static,
+    ) -> Result<T> {
+        // `end` cancels first and waits afterwards, so it either waits for this token or has cancelled before.
+        let _waited_for = self.tasks.token();
+        if self.stop.is_cancelled() {
+            return Err(server_ends());
+        }
+        self.tasks.spawn(operation).await.or_fail(ErrorKind::Failed, "the request broke off")
+    }
+
+    /// Keeps links out of the way of resolved paths, until the result is dropped. Only a shared folder needs that.
+    pub(crate) fn claim(&self, mut paths: Paths) -> Result<Option<Claim>> {
+        if !matches!(self.local_access, LocalAccess::Folder { .. }) {
+            return Ok(None);
+        }
+        paths.read.retain(|path| !path.starts_with(&self.folder));
+        paths.written.retain(|path| !path.starts_with(&self.folder));
+        let claim = self.claims.claim(paths.clone())?;
+        // A copy may have put a link there since the paths were resolved.
+        for path in paths.all() {
+            if self.local_access.resolve(None, path)? != *path {
+                return Err(Error::new(
+                    ErrorKind::Usage,
+                    format!("{} has got a link in its way", path.display()),
+                ));
+            }
+        }
+        Ok(Some(claim))
+    }
+
+    /// Gives up a long wait when the server ends.
+    pub(crate) async fn unless_stopped<T>(&self, waiting: impl Future<Output = Result<T>>) -> Result<T> {
+        self.stop.run_until_cancelled(Box::pin(waiting)).await.unwrap_or_else(|| Err(server_ends()))
+    }
+}
+
+fn server_ends() -> Error {
+    Error::new(ErrorKind::Failed, "the server ends")
+}

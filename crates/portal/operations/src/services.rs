@@ -1,0 +1,267 @@
+//! Services. One can spend only what its spending key holds, so that balance is what counts against the limit.
+
+mod request;
+mod tenant;
+
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use futures::stream::{self, BoxStream};
+use futures::{FutureExt as _, StreamExt as _};
+use iono_client::lease::LogQuery;
+use iono_client::{Error, ErrorKind, Result, U256};
+use iono_controller::{
+    Control, Description, Ended, ReplicaLine, ServiceKey, State, Status, until_settled, usual_timeout,
+};
+use iono_primitives::money::format_decimal;
+use iono_service_commands::{self as commands, Commitment, Ending, Named, Started};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use tokio::sync::mpsc;
+
+use self::request::replica_range;
+pub use self::request::{ServiceRequest, SnapshotRequest};
+use self::tenant::Tenant;
+use crate::leases::{LogOptions, MAX_ITEMS, first_items};
+use crate::limit::Subject;
+use crate::operations::Operations;
+
+const ETHER_DECIMALS: u8 = 18;
+
+/// Another number of replicas.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ScaleRequest {
+    /// A number such as `3`, or a range such as `0-4` within which the load decides.
+    pub replicas: String,
+    /// Whether the answer comes without waiting for the replicas.
+    #[serde(default)]
+    pub no_wait: bool,
+}
+
+/// How a service ends.
+#[derive(Debug, Default, Deserialize, JsonSchema)]
+pub struct DownOptions {
+    /// Whether it gives up what was written since its latest snapshot.
+    #[serde(default)]
+    pub no_snapshot: bool,
+}
+
+/// A new API key of a service's gateway.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ApiKeyRequest {
+    /// Says whose key it is.
+    pub label: String,
+}
+
+/// An API key that was made. From the first one on, every visitor needs a key.
+#[derive(Serialize, JsonSchema)]
+pub struct NewApiKey {
+    /// Says whose key it is.
+    pub label: String,
+    /// The key, which is shown only here.
+    pub api_key: String,
+}
+
+/// Who may use a service.
+#[derive(Debug, Serialize, JsonSchema)]
+pub struct ApiKeys {
+    /// Whether visitors need no key.
+    pub open: bool,
+    /// The labels of the keys, oldest first.
+    pub labels: Vec<String>,
+}
+
+impl ApiKeys {
+    fn of(description: &Description) -> Self {
+        let labels = description.entrance.api_key_labels().into_iter().map(str::to_owned).collect();
+        Self { open: description.entrance.api_keys.is_none(), labels }
+    }
+}
+
+fn named(name: &str) -> Named<'_> {
+    Named { name, wallet: None }
+}
+
+impl Operations {
+    /// The key's services, by default only those that have not ended.
+    pub async fn services(&self, with_ended: bool) -> Result<Vec<Status>> {
+        let mut services = Box::pin(iono_hosted::list(&self.client, &self.services_folder, None)).await?;
+        services.retain(|status| with_ended || status.state != State::ENDED || !status.warnings.is_empty());
+        Ok(services)
+    }
+
+    /// How a service is doing.
+    pub async fn service(&self, name: &str) -> Result<Status> {
+        Box::pin(commands::status(&Tenant::new(self), named(name))).await
+    }
+
+    /// Starts or updates a service. It outlives the server.
+    pub async fn start_service(&self, name: &str, mut request: ServiceRequest) -> Result<Started> {
+        let tenant = Tenant::new(self);
+        let vault_deposit = request.vault_deposit().map(|text| self.token.parse(text)).transpose()?;
+        let is_new = ServiceKey::find(&self.client, name, None).await?.is_none();
+        // Another request for the same name may be paying, so a failure gives back only what this one has taken.
+        let has_created = AtomicBool::new(false);
+        let approve = |commitment: &Commitment<'_>| {
+            self.commit(name, commitment, vault_deposit.unwrap_or_default())?;
+            if is_new {
+                has_created
+                    .store(self.created.lock().insert(Subject::Service(name.to_owned())), Ordering::Relaxed);
+            }
+            Ok(())
+        };
+        let options = request.options(self, &approve)?;
+        let mut setup = request.setup(self, name)?;
+        if !self.local_access.is_everything() && !self.is_mere_signer {
+            // The provider of a host can take its ether, of which the default may be a quarter of the tenant's.
+            setup.money.gas =
+                Some(format_decimal(self.client.default_gas_allowance().await?, ETHER_DECIMALS));
+        }
+        let installed = match self.unless_stopped(commands::up(&tenant, setup, &options)).await {
+            Ok(installed) => installed,
+            Err(failure) => {
+                if has_created.load(Ordering::Relaxed) {
+                    self.give_back_unless_funded(name).await;
+                }
+                return Err(failure);
+            }
+        };
+        if !request.no_wait {
+            self.wait_for_replicas(&tenant, installed.control(), &installed.description).await;
+        }
+        let mut started = Box::pin(installed.started()).await?;
+        started.status.warnings.extend(tenant.into_warnings());
+        Ok(started)
+    }
+
+    /// Changes a service's number of replicas.
+    pub async fn scale_service(&self, name: &str, request: ScaleRequest) -> Result<Status> {
+        let tenant = Tenant::new(self);
+        let range = replica_range(&request.replicas)?;
+        let service = named(name).find(&tenant).await?;
+        let free = Some(service.key.info().await?.free);
+        let resize = |description: &mut Description| {
+            // More replicas use up the key's balance sooner. Fewer are allowed whatever is left of the limit.
+            if range.min > description.replicas.min || range.max > description.replicas.max {
+                self.commit(
+                    name,
+                    &Commitment { token: service.key.token(), free, deposit: U256::ZERO },
+                    U256::ZERO,
+                )?;
+            }
+            description.replicas.min = range.min;
+            description.replicas.max = range.max;
+            description.check_replica_count()
+        };
+        let changed = self.unless_stopped(commands::change(&tenant, named(name), resize)).await?;
+        if changed.has_controller && !request.no_wait {
+            self.wait_for_replicas(&tenant, &*changed.control, &changed.description).await;
+        }
+        let mut status = Box::pin(changed.status(&tenant, named(name))).await?;
+        status.warnings.extend(tenant.into_warnings());
+        Ok(status)
+    }
+
+    /// Ends a service. What its key returns goes back to the limit.
+    pub async fn end_service(&self, name: &str, options: DownOptions) -> Result<Ended> {
+        let tenant = Tenant::new(self);
+        let service = named(name).find(&tenant).await?;
+        let ending = Ending { skips_snapshot: options.no_snapshot, on_stored: &drop };
+        let mut ended = Box::pin(commands::down(&tenant, &service, ending)).await?;
+        let subject = Subject::Service(name.to_owned());
+        self.limit.give_back(&subject, service.key.token().parse(&ended.returned)?);
+        self.limit.forget(&subject);
+        self.created.lock().remove(&subject);
+        ended.warnings.extend(tenant.into_warnings());
+        Ok(ended)
+    }
+
+    /// What the replicas have written so far.
+    pub async fn service_log(&self, name: &str, options: LogOptions) -> Result<Vec<ReplicaLine>> {
+        first_items(self.replica_lines(name, options, false).await?).await
+    }
+
+    /// The log, with new lines and those of later replicas. It does not end.
+    pub async fn follow_service_log(
+        &self,
+        name: &str,
+        options: LogOptions,
+    ) -> Result<BoxStream<'static, Result<ReplicaLine>>> {
+        self.replica_lines(name, options, true).await
+    }
+
+    async fn replica_lines(
+        &self,
+        name: &str,
+        options: LogOptions,
+        follow: bool,
+    ) -> Result<BoxStream<'static, Result<ReplicaLine>>> {
+        let service = named(name).find(&Tenant::new(self)).await?;
+        let query = LogQuery { follow, ..options.into_query() };
+        let (sender, mut receiver) = mpsc::channel(MAX_ITEMS);
+        let too_slow = |_| Error::new(ErrorKind::Failed, "the replicas write more lines than are read");
+        // A replica whose log cannot be read is about to be replaced, and the service's status tells of that.
+        let reading = async move {
+            service.read_logs(&query, |line| sender.try_send(line).map_err(too_slow), |_, _| {}).await
+        };
+        let failure = reading.into_stream().filter_map(|ended| std::future::ready(ended.err().map(Err)));
+        let lines = stream::poll_fn(move |context| receiver.poll_recv(context)).map(Ok);
+        Ok(stream::select(lines, failure).boxed())
+    }
+
+    /// The labels of a service's API keys.
+    pub async fn api_keys(&self, name: &str) -> Result<ApiKeys> {
+        Ok(ApiKeys::of(&Box::pin(commands::description(&Tenant::new(self), named(name))).await?))
+    }
+
+    /// Makes an API key.
+    pub async fn add_api_key(&self, name: &str, request: ApiKeyRequest) -> Result<NewApiKey> {
+        let mut api_key = String::new();
+        let add = |description: &mut Description| {
+            api_key = description.entrance.add_api_key(&request.label)?;
+            Ok(())
+        };
+        Box::pin(commands::change(&Tenant::new(self), named(name), add)).await?;
+        Ok(NewApiKey { label: request.label, api_key })
+    }
+
+    /// Removes an API key. Without the last one, the gateway refuses everybody.
+    pub async fn remove_api_key(&self, name: &str, label: &str) -> Result<ApiKeys> {
+        let remove = |description: &mut Description| description.entrance.remove_api_key(label);
+        let changed = Box::pin(commands::change(&Tenant::new(self), named(name), remove)).await?;
+        Ok(ApiKeys::of(&changed.description))
+    }
+
+    /// Takes a service's deposit from the limit, and the balance that it had if that is not counted yet. The money of a
+    /// vault never comes back.
+    fn commit(&self, name: &str, commitment: &Commitment<'_>, vault_deposit: U256) -> Result<()> {
+        let subject = Subject::Service(name.to_owned());
+        let is_counted = self.limit.taken(&subject).is_some();
+        let uncounted = commitment.free.filter(|_| !is_counted).unwrap_or_default();
+        let vault = Subject::Vault(name.to_owned());
+        let for_vault =
+            self.limit.reserve(vault_deposit.saturating_sub(self.limit.taken(&vault).unwrap_or_default()))?;
+        self.limit.take(subject, commitment.token, commitment.deposit.saturating_add(uncounted))?;
+        for_vault.assign(vault);
+        Ok(())
+    }
+
+    /// A deposit is sent only to a key that the chain shows.
+    async fn give_back_unless_funded(&self, name: &str) {
+        let subject = Subject::Service(name.to_owned());
+        if matches!(ServiceKey::find(&self.client, name, None).await, Ok(None)) {
+            self.limit.give_back(&subject, U256::MAX);
+            self.limit.forget(&subject);
+            self.created.lock().remove(&subject);
+        }
+    }
+
+    /// A service that does not get there still exists and may have a new API key, so that is a warning in the answer.
+    async fn wait_for_replicas(&self, tenant: &Tenant<'_>, control: &dyn Control, description: &Description) {
+        let settled = until_settled(control, description, usual_timeout(description), drop);
+        if let Err(failure) = self.unless_stopped(settled).await {
+            commands::Tenant::warn(tenant, &failure.message);
+        }
+    }
+}

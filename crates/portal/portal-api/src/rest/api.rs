@@ -1,0 +1,131 @@
+//! A table of requests, from which both the router and the OpenAPI document are made.
+
+use std::sync::Arc;
+
+use axum::Router;
+use axum::extract::{FromRequestParts as _, RawPathParams, Request};
+use axum::http::{Method, StatusCode};
+use axum::response::{IntoResponse as _, Response};
+use axum::routing::{MethodFilter, on};
+use futures::FutureExt as _;
+use futures::future::BoxFuture;
+use iono_client::{Error, ErrorKind, Result};
+use iono_operations::Operations;
+use serde_json::Value;
+
+use super::answer::Answer;
+use super::description::Description;
+use super::input::{Incoming, Input};
+use super::repeats::{Repeatable, Repeats};
+use crate::refusal::Refusal;
+
+const MAX_BODY_BYTES: usize = 32 << 20;
+
+type Handler =
+    dyn Fn(Arc<Operations>, &Incoming) -> Result<BoxFuture<'static, Result<Response>>> + Send + Sync;
+
+#[derive(Default)]
+pub(super) struct Api {
+    routes: Vec<Route>,
+}
+
+struct Route {
+    method: Method,
+    path: &'static str,
+    id: &'static str,
+    summary: &'static str,
+    describe: fn(&mut Description),
+    handler: Box<Handler>,
+}
+
+impl Api {
+    /// Adds a request. `line` is its method and its path, and `id` is the name that generated clients give it.
+    pub(super) fn add<I, A, Work>(
+        &mut self,
+        line: (Method, &'static str),
+        id: &'static str,
+        summary: &'static str,
+        handle: fn(Arc<Operations>, I) -> Work,
+    ) where
+        I: Input + 'static,
+        A: Answer,
+        Work: Future<Output = Result<A>> + Send + 'static,
+    {
+        let (method, path) = line;
+        let describe = |description: &mut Description| {
+            I::describe(description);
+            A::describe(description);
+        };
+        let handler = move |operations, request: &Incoming| {
+            let work = handle(operations, I::read(request)?);
+            Ok(work.map(|answer| answer?.respond()).boxed())
+        };
+        self.routes.push(Route { method, path, id, summary, describe, handler: Box::new(handler) });
+    }
+
+    pub(super) fn description(&self) -> Value {
+        let mut description = Description::new();
+        for route in &self.routes {
+            description.add(&route.method, route.path, route.id, route.summary, route.describe);
+        }
+        description.finish()
+    }
+
+    pub(super) fn into_router(self, operations: &Arc<Operations>, repeats: &Arc<Repeats>) -> Router {
+        let mut router = Router::new();
+        for route in self.routes {
+            let method =
+                MethodFilter::try_from(route.method.clone()).expect("the table has only usual methods");
+            let path = route.path;
+            let served =
+                Arc::new(Served { route, operations: Arc::clone(operations), repeats: Arc::clone(repeats) });
+            router = router.route(path, on(method, move |request: Request| served.answer(request)));
+        }
+        router
+    }
+}
+
+/// A route with all that it needs to answer.
+struct Served {
+    route: Route,
+    operations: Arc<Operations>,
+    repeats: Arc<Repeats>,
+}
+
+impl Served {
+    async fn answer(self: Arc<Self>, request: Request) -> Result<Response, Refusal> {
+        let (mut head, body) = request.into_parts();
+        let parameters = RawPathParams::from_request_parts(&mut head, &()).await;
+        let parameters = parameters.map_err(|refusal| Error::new(ErrorKind::Usage, refusal.body_text()))?;
+        let incoming = Incoming {
+            uri: head.uri.clone(),
+            path_parameters: parameters
+                .iter()
+                .map(|(name, value)| (name.to_owned(), value.to_owned()))
+                .collect(),
+            body: axum::body::to_bytes(body, MAX_BODY_BYTES).await.map_err(|_| too_large())?,
+        };
+        let work = (self.route.handler)(Arc::clone(&self.operations), &incoming)?;
+        if self.route.method == Method::GET {
+            return Ok(work.await?);
+        }
+
+        let repeatable = Repeatable::of(&head, &incoming.body)?;
+        let repeats = Arc::clone(&self.repeats);
+        let work = work.map(|response| response.map_err(Refusal::from).into_response());
+        // A payment that stopped with its caller's connection would leave the limit wrong.
+        let carried_out = self.operations.run_to_end(async move {
+            match repeatable {
+                Some(request) => repeats.carry_out_once(&request, work).await,
+                None => Ok(work.await),
+            }
+        });
+        Ok(carried_out.await??)
+    }
+}
+
+fn too_large() -> Refusal {
+    let error = Error::new(ErrorKind::Usage, "the request is larger than 32 MiB, or has broken off")
+        .hint("a server with --folder takes larger files by their paths");
+    Refusal::new(StatusCode::PAYLOAD_TOO_LARGE, error)
+}

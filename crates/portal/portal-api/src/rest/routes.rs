@@ -1,0 +1,64 @@
+//! All requests of `iono serve`. Their answers are those of the commands with `--json`.
+
+mod jobs;
+mod leases;
+mod services;
+
+use axum::http::Method;
+use iono_jobs::Template;
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+use super::answer::Json;
+use super::api::Api;
+use super::input::{Body, Query};
+
+/// Which entries a list has.
+#[derive(Deserialize, JsonSchema)]
+struct Listing {
+    /// Whether it also has those that have ended.
+    #[serde(default)]
+    all: bool,
+}
+
+pub(super) fn all() -> Api {
+    let mut api = Api::default();
+    add_market_and_money(&mut api);
+    leases::add(&mut api);
+    jobs::add(&mut api);
+    services::add(&mut api);
+    api
+}
+
+fn add_market_and_money(api: &mut Api) {
+    api.add(
+        (Method::GET, "/v1/market"),
+        "getMarket",
+        "Providers, their free capacity, and prices",
+        |operations, Query(filter)| async move { operations.market(filter).await.map(Json) },
+    );
+    api.add(
+        (Method::GET, "/v1/templates"),
+        "listTemplates",
+        "The templates of jobs, leases and services",
+        |_, ()| async { Ok(Json(Template::all())) },
+    );
+    api.add(
+        (Method::POST, "/v1/quotes"),
+        "getQuote",
+        "What a lease would cost; nothing is ordered",
+        |operations, Body(request)| async move { operations.quote(request).await.map(Json) },
+    );
+    api.add(
+        (Method::GET, "/v1/spending"),
+        "getSpending",
+        "What is left of the server's limit",
+        |operations, ()| async move { Ok(Json(operations.spending())) },
+    );
+    api.add(
+        (Method::GET, "/v1/costs"),
+        "getCosts",
+        "All that the key has paid in a period",
+        |operations, Query(query)| async move { operations.costs(query).await.map(Json) },
+    );
+}

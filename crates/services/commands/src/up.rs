@@ -1,0 +1,259 @@
+//! Starts or updates a service, with its controller on this machine or in a lease.
+
+use alloy::primitives::utils::format_ether;
+use iono_client::token::Token;
+use iono_client::{Error, ErrorKind, Result, U256};
+use iono_controller::setup::{Draft, Funded, Funding, Payer, Request, Start, hand_over, install};
+use iono_controller::{Control, Description, Folder, ServiceKey, Status};
+use iono_hosted::{GasNeed, Host, HostOptions, OwnedHost, Owner, Plan, Survey};
+use iono_storage::InitOptions;
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use crate::tenant::Tenant;
+use crate::vault;
+
+/// What [`up`] needs beside its request.
+pub struct UpOptions<'a> {
+    /// Who starts a controller on this machine.
+    pub start: Start,
+    /// Whether the controller is to run in a lease. One that does so already stays there.
+    pub is_hosted: bool,
+    /// The options of that lease.
+    pub host: HostOptions,
+    /// The vault for snapshots, if it has to be created.
+    pub vault: InitOptions,
+    /// Is asked before anything is paid. An error stops the command.
+    pub approve: &'a (dyn Fn(&Commitment<'_>) -> Result<()> + Sync),
+}
+
+/// The money that a service can spend after [`up`], in the token's smallest unit.
+pub struct Commitment<'a> {
+    /// The token of its spending key.
+    pub token: &'a Token,
+    /// The key's free balance until now; `None` if it has no key yet.
+    pub free: Option<U256>,
+    /// What goes from the tenant's account to that key.
+    pub deposit: U256,
+}
+
+/// A service whose controller has got its description. Its replicas may still be starting.
+pub struct Installed {
+    /// The description.
+    pub description: Description,
+    controller: Controller,
+    is_changed: bool,
+    api_key: Option<String>,
+    funded: Option<Funded>,
+}
+
+enum Controller {
+    Local { folder: Folder, service: Box<ServiceKey> },
+    Hosted(Box<OwnedHost>),
+}
+
+/// A service after it was started or updated.
+#[derive(Serialize, JsonSchema)]
+#[schemars(rename = "StartedService")]
+pub struct Started {
+    /// How it is doing.
+    #[serde(flatten)]
+    pub status: Status,
+    /// Whether its description or its limits are new.
+    pub changed: bool,
+    /// A new API key, which is shown only here.
+    pub api_key: Option<String>,
+    /// What has gone from the tenant's account to the service.
+    pub funded: Option<Funded>,
+}
+
+impl Installed {
+    /// The way to the controller.
+    pub fn control(&self) -> &dyn Control {
+        match &self.controller {
+            Controller::Local { folder, .. } => folder,
+            Controller::Hosted(host) => &**host,
+        }
+    }
+
+    /// The service as it is now.
+    pub async fn started(self) -> Result<Started> {
+        let status = match &self.controller {
+            Controller::Hosted(owned) => Box::pin(owned.host.report()).await?,
+            Controller::Local { folder, service } => {
+                let mut status = match folder.status().await? {
+                    Some(status) => status,
+                    None => service.status_on_chain().await?,
+                };
+                status.url.get_or_insert_with(|| self.description.entrance.url());
+                status
+            }
+        };
+        Ok(Started { status, changed: self.is_changed, api_key: self.api_key, funded: self.funded })
+    }
+}
+
+/// Funds a service, and gives its controller the description. It reads what exists, so it can be repeated.
+pub async fn up(tenant: &dyn Tenant, request: Request, options: &UpOptions<'_>) -> Result<Installed> {
+    let client = tenant.client().await?;
+    let folder = tenant.folder_of(&request.name)?;
+    let _lock = folder.lock_for_change().await?;
+    let payer = Payer::find(client, tenant.signer().await?, &request.name, &request.money).await?;
+    let host = match payer.service() {
+        Some(service) => Host::find(client, service).await?,
+        None => None,
+    };
+    let setup = Setup { tenant, options, folder };
+    if options.is_hosted || host.is_some() {
+        Box::pin(setup.in_a_lease(request, payer, host)).await
+    } else {
+        Box::pin(setup.on_this_machine(&request, payer)).await
+    }
+}
+
+struct Setup<'a> {
+    tenant: &'a dyn Tenant,
+    options: &'a UpOptions<'a>,
+    folder: Folder,
+}
+
+impl Setup<'_> {
+    async fn on_this_machine(self, request: &Request, payer: Payer) -> Result<Installed> {
+        let client = self.tenant.client().await?;
+        let previous = self.folder.read_description()?;
+        let mut draft = self.draft(request, &payer, previous.as_ref()).await?;
+        let funding = Funding::plan(payer, &draft, &request.money, None).await?;
+        self.announce(&draft, &funding).await?;
+
+        draft.save_images(client, &self.folder).await?;
+        vault::provide(self.tenant, &self.options.vault, &mut draft.description).await?;
+        let service = Box::pin(funding.carry_out()).await?;
+        let secret = funding.local_signer(&service).await?;
+        // A dry run that had no transaction to show ends here.
+        client.sender().await?.finish()?;
+        draft.description.wallet = service.wallet;
+        let is_changed = draft.count_attempt(previous.as_ref(), self.folder.status().await?.as_ref());
+        install(&self.folder, &draft.description, &secret, self.options.start).await?;
+
+        self.tenant.note(&who_runs_the_controller(self.options.start, &request.name, &self.folder));
+        Ok(Installed {
+            description: draft.description,
+            controller: Controller::Local { folder: self.folder, service: Box::new(service) },
+            is_changed: is_changed || funding.changes_limits(),
+            api_key: draft.api_key,
+            funded: funding.payments(),
+        })
+    }
+
+    async fn in_a_lease(self, mut request: Request, payer: Payer, host: Option<Host>) -> Result<Installed> {
+        require_fitting_options(&request, self.options.start, &payer)?;
+        request.entrance.starts_here = false;
+        let Self { tenant, options, folder } = &self;
+        let progress = |step: &str| tenant.note(step);
+        let client = tenant.client().await?;
+        let account = tenant.signer().await?;
+
+        let survey = match host {
+            Some(host) => Box::pin(Survey::of(&OwnedHost::new(host, &account, folder)?, &progress)).await?,
+            None => Survey::default(),
+        };
+        let previous = survey.description.clone().or(folder.read_description()?);
+        let mut draft = self.draft(&request, &payer, previous.as_ref()).await?;
+        let reported = survey.status().cloned();
+        let plan = Plan::new(
+            client,
+            folder,
+            payer.token(),
+            survey,
+            &mut draft.description,
+            &options.host,
+            &progress,
+        );
+        let plan = Box::pin(plan).await?;
+        let gas = GasNeed::of(client, &draft.description.replicas).await?;
+        if request.money.gas.is_none() {
+            request.money.gas = Some(format_ether(gas.usual_wei(client).await?));
+        }
+        let funding = Funding::plan(payer, &draft, &request.money, Some(plan.max_rate())).await?;
+        self.announce(&draft, &funding).await?;
+        if let Some(days) = gas.days(funding.gas_wei()).filter(|_| reported.is_none()) {
+            tenant.note(&format!(
+                "at today's price of gas, the ether lasts about {days} days; `up` fills it again"
+            ));
+        }
+
+        vault::provide(*tenant, &options.vault, &mut draft.description).await?;
+        let service = Box::pin(funding.carry_out()).await?;
+        draft.description.wallet = service.wallet;
+        let is_changed = draft.count_attempt(previous.as_ref(), reported.as_ref());
+        let owner = Owner { service: &service, account: &account, gas_wei: funding.gas_wei() };
+        let owned = Box::pin(plan.carry_out(&owner, &mut draft.description, &progress)).await?;
+        hand_over(folder).await?;
+        Ok(Installed {
+            description: draft.description,
+            controller: Controller::Hosted(Box::new(owned)),
+            is_changed: is_changed || reported.is_none() || funding.changes_limits(),
+            api_key: draft.api_key,
+            funded: funding.payments(),
+        })
+    }
+
+    async fn draft(&self, request: &Request, payer: &Payer, previous: Option<&Description>) -> Result<Draft> {
+        let draft = Box::pin(Draft::new(request, payer, previous, &self.folder)).await?;
+        if let Some(service) = payer.service().filter(|_| draft.description.snapshots.is_none()) {
+            vault::require_no_data(self.tenant, service, previous.is_some()).await?;
+        }
+        Ok(draft)
+    }
+
+    /// Has the payment approved, and tells the tenant of it.
+    async fn announce(&self, draft: &Draft, funding: &Funding) -> Result<()> {
+        let payer = funding.payer();
+        let free = match payer.service() {
+            Some(service) => Some(service.key.info().await?.free),
+            None => None,
+        };
+        (self.options.approve)(&Commitment { token: payer.token(), free, deposit: funding.deposit() })?;
+        draft.warnings.iter().for_each(|warning| self.tenant.warn(warning));
+        funding.announcements().iter().for_each(|line| self.tenant.note(line));
+        Ok(())
+    }
+}
+
+fn who_runs_the_controller(start: Start, name: &str, folder: &Folder) -> String {
+    match start {
+        Start::ByOwner => {
+            let path = folder.path().to_string_lossy();
+            // The default home of macOS has a space in its path.
+            let shell_word = shlex::try_quote(&path).unwrap_or_else(|_| path.clone());
+            format!("`iono service run --folder {shell_word}` runs the controller")
+        }
+        Start::InBackground => format!(
+            "the controller runs in the background, and the service needs it: after a reboot, run `iono service up {name}`"
+        ),
+    }
+}
+
+fn require_fitting_options(request: &Request, start: Start, payer: &Payer) -> Result<()> {
+    if !payer.is_owner() {
+        let why = "a host gets a signer of its own, which only the spending key's owner can name";
+        return Err(Error::new(ErrorKind::Usage, why).hint("run this command with the owner's key"));
+    }
+    let entrance = &request.entrance;
+    let for_own_machines = [
+        ("--no-start", start == Start::ByOwner),
+        ("--listen", entrance.listen.is_some()),
+        ("--https", entrance.https.is_some()),
+        ("--certificate", entrance.certificate.is_some()),
+        ("--acme-directory", entrance.acme_directory.is_some()),
+        ("--acme-contact", entrance.acme_contact.is_some()),
+    ];
+    let Some((option, _)) = for_own_machines.into_iter().find(|(_, is_given)| *is_given) else {
+        return Ok(());
+    };
+    let why = format!(
+        "{option} does not apply to a hosted service, whose provider has its address and certificate"
+    );
+    Err(Error::new(ErrorKind::Usage, why)
+        .hint(format!("leave it out; a service is hosted until `iono service down {}`", request.name)))
+}
