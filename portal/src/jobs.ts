@@ -67,7 +67,8 @@ export async function passOn(info: Info, job: JobView, again: boolean): Promise<
   if (!prompt || !(await call<boolean>(`jobs/${job.id}/take`, { prompt: prompt.id, again }))) return;
   let answer: unknown;
   try {
-    answer = { result: await sign(prompt.request, info) };
+    // The server's schema says no more of the request than that it is an object.
+    answer = { result: await sign(prompt.request as Parameters<typeof sign>[0], info) };
   } catch (error) {
     answer = { error: toWalletError(error) };
   }

@@ -1,283 +1,1878 @@
-// The answers of the server. `tools/portal types` generates this file from their Rust types.
-
-export type Access = "owner" | "read" | "write";
-
-export type Amount = string;
-
-export type AnnouncedOffer = { cpu_millicores: number, memory_mib: number, storage_mib: number, gpus: number, dollars_per_hour: AnnouncedPrices };
-
-export type AnnouncedPrices = { core: string, memory_gib: string, storage_gib: string, gpu: string };
-
-export type App = { function: string, votes: Spon, due: Spon };
-
-export type AutoClaim = "off" | "pay" | "restake";
-
-export type Backlog = { open_request_count: number, open_requests: Array<OpenRequest>, open_triggers: OpenTriggers | null, dropped_triggers: Array<DroppedTriggers> };
-
-export type Balances = { address: string, ether: string, wei: string, tokens: Array<TokenBalance> };
-
-export type BudgetSummary = { kind: string, caller: string, balance: Amount, reserved: Amount, price_limit: Amount, closes_at: number | null };
-
-export type CallSummary = { call: string, kind: string, time: number, status: "ok" | "failed" | "disagreed" | "expired", paid: number, price: Amount, callback_failed: boolean };
-
-export type Candidate = { candidate: string, is_nominee: boolean, support: Spon, votes: Spon };
-
-export type CommissionChange = { from_era: number, bp: number };
-
-export type Committee = { committee: number, name: string, tokens: Spon, is_active: boolean, own: Spon, locked_until: number | null };
-
-export type Committees = { committees: Array<Committee>, powers: Array<PowerSummary>, banned: Array<string> };
-
-export type CommitteesAndCouncil = { committees: Committees | null, motions: Array<Motion>, council: Council | null };
-
-export type Council = { members: string[], has_power: boolean, phase: "none" | "due" | "nomination" | "vote" | "counting", status: string, candidates: Array<Candidate>, turnout: Spon, quorum: Spon, locked: Spon, motions: Array<CouncilMotion> };
-
-export type CouncilMotion = { motion: number, title: string, changes: Array<string>, state: "open" | "waiting" | "ready" | "executed" | "cancelled" | "expired", status: string, approvals: number, needed: number };
-
-export type CpuSpeed = { tasks_per_second: number, percent: number };
-
-export type CrashWarning = { crashes: number, limit: number, message: string };
-
-export type DeviceRow = { name: string, protocol: VpnProtocol | null };
-
-export type Diagnostic = { line: number, column: number, severity: Severity, message: string };
-
-export type DiskStats = { path: string, used_bytes: number, free_bytes: number };
-
-export type DroppedTriggers = { reason: string, count: number, last_at: number };
-
-export type Earned = { era: number, provider: number | null, spon: Spon };
-
-export type Eligibility = { registered: number, eligible: number, by_tier: Array<TierEligibility>, lacking: { [key in string]: number } };
-
-export type ErrorKind = "failed" | "usage" | "setup" | "rpc" | "refused" | "funds" | "not_found" | "provider" | "timeout" | "manifest" | "no_match" | "workload" | "declined";
-
-export type EscrowBalance = { token: string, id: number, free: Amount, reserved: Amount, locked: Amount, free_units: string };
-
-export type EscrowWallet = { wallet: number, owner: string, balances: Array<EscrowBalance> };
-
-export type Example = { name: string, text: string };
-
-export type Exchange = { dollar: string, pool: string, pool_dollars: Amount, pool_spon: Spon, price: Amount | null, split: string | null, reserve: Array<string>, buys_from: number };
-
-export type Failure = { code: ErrorKind, message: string, hint?: string };
-
-export type Folder = { folders: Array<string>, files: Array<StoredFile>, next: string | null };
-
-export type FreeCapacity = { cpu_millicores: number, memory_mib: number, storage_mib: number, addresses: number };
-
-export type FreeGpus = { model: string, region: string, free: number };
-
-export type FunctionDetails = { function: FunctionSummary, life: FunctionLife, backlog: Backlog, terminal_budgets: Array<BudgetSummary> };
-
-export type FunctionLife = { paid_until: number | null, rent_a_month: Amount, warning: string | null };
-
-export type FunctionReputation = { is_open_source: boolean, bond: Spon, unbonds_at: number | null, flag: string | null, created_at: number, calls: number, uptime: number | null, requests_a_minute: number | null, rating: number | null, ratings: number };
-
-export type FunctionRow = { name: string, id: string, owner: string, state: string, token: string, requests: number };
-
-export type FunctionSummary = { version: string, number: number, code: string, hosts: Array<string>, delay: number, max_price: Amount, spent: Amount, fees: Amount, reputation: FunctionReputation, nodes: Array<NodeSummary>, calls: Array<CallSummary>, budgets: Array<BudgetSummary>, name: string, id: string, owner: string, state: string, token: string, requests: number };
-
-export type Funds = { account: Balances, wallets: Array<EscrowWallet> };
-
-export type GpuCheck = { result: "measured" | "wrong" | "unknown", age_seconds: number, speed: GpuSpeed | null };
-
-export type GpuSpeed = { cards: number, products_per_second: number, steps_per_second: number, products_percent: number | null, steps_percent: number | null, age_seconds: number };
-
-export type GpuStats = { busy_percent: number | null, memory_bytes: number, memory_limit_bytes: number };
-
-export type HolderStatus = { provider: number, health: string, bytes: number, price: number | null, traffic_price: number | null, monthly_rent: Amount, earned: Amount, earned_by_traffic: Amount };
-
-export type HourlyRate = string;
-
-export type Info = { chain_id: number, rpc: string, tokens: Array<string>, token: string | null, is_devnet: boolean, version: string, terminal_account: string | null, examples: Array<Example> };
-
-export type JobDetails = { summary: JobSummary, results: Array<TaskResult>, files: Array<string>, more_files: boolean };
-
-export type JobLease = { lease: number | null, provider: number | null, cost: Amount, is_open: boolean };
-
-export type JobNews = { summary: JobSummary, paid_until: number | null, ended: UnfetchedEnd | null };
-
-export type JobState = "running" | "detached" | "stopped" | "failed" | "done";
-
-export type JobSummary = { job: string, state: JobState, created: number, image: string, command: Array<string>, is_array: boolean, tasks: number, done: number, failed: Array<TaskResult>, result_task: number | null, verified: number, differing: Array<number>, unverified: Array<number>, output: string | null, bucket: string | null, leases: Array<JobLease>, cost: Amount, token: string };
-
-export type JobView = { id: number, action: string, account: string, version: number, running: boolean, waiting: string | null, messages: Array<Message>, prompt: Prompt | null, result: Record<string, unknown> | null, error: Failure | null };
-
-export type LastExit = { code: number, reason: string, at_ms: number };
-
-export type LatestEra = { era: number, rewarded_hours: number, liveness: Spon, bonus: Spon, penalty: Spon, uptime_bp: number, completion_bp: number, response_ms: number | null };
-
-export type LeaseDetails = { lease: number, wallet: number, state: string, close_reason: string | null, paused_reason: string | null, provider: number, endpoint: string, token: string, rate_per_hour: HourlyRate, locked: Amount, match_fee: Amount, cost: Amount | null, spent: Amount | null, spent_at_end: Amount | null, ends_at: number | null, seconds_left: number | null, manifest_hash: string | null, services: Array<ServiceStatus> | null, urls: Array<string>, ports: Array<PublicPort>, warning: MoneyWarning | null, limits_hit: Array<LimitHit>, volumes_kept_until: number | null, provider_error: Failure | null };
-
-export type LeaseEvent = { sequence: number, at_ms: number, service: string | null, replica: number | null, kind: string, message: string };
-
-export type LeaseSummary = { order: number, lease: number | null, wallet: number, access: Access, state: string, close_reason: string | null, provider: number | null, token: string, rate_per_hour: HourlyRate, ends_at: number | null, seconds_left: number | null, warning: MoneyWarning | null, name: string | null, ready: number | null, desired: number | null, urls: Array<string>, services: Array<ServiceSummary> | null, provider_error: string | null };
-
-export type LeaseUsage = { lease: number, replicas: Array<ReplicaUsage> };
-
-export type Level = "waiting" | "done" | "note" | "warning";
-
-export type License = { license: number, owner: string, tier: number, operator: number | null, offered_to: number | null, locked_until: number, banned: boolean };
-
-export type LicenseEarnings = { liquid: Spon, to_delegate: Spon, provider: number | null };
-
-export type LicenseTier = { tier: number, for_sale: number, token: string | null, price: Amount | null, places: number, taken: number };
-
-export type LightNode = { fizz: number, provider: number, owner: string, payout: string, state: string | null, active: boolean, why_not: string | null, min_share_bp: number, pin: string, next_pin: string | null };
-
-export type LightNodeDelegation = { needed: Spon, held: Spon };
-
-export type LightNodeStatus = { share_bp: number, delegation: LightNodeDelegation, to_withdraw?: { [key in string]: string }, offer: AnnouncedOffer | null, fizz: number, provider: number, owner: string, payout: string, state: string | null, active: boolean, why_not: string | null, min_share_bp: number, pin: string, next_pin: string | null };
-
-export type LimitHit = { limit: string, message: string };
-
-export type LinkInfo = { id: string, url: string | null, name: string, size: number, state: string, downloads: number, claimed: number, expires: number };
-
-export type ListPrices = { core: number, memory_gib: number, storage_gib: number | null, gpus: { [key in string]: number } };
-
-export type ListedRange = { low: number, median: number, high: number };
-
-export type Listing = { offer: OfferSummary | null, offer_error: string | null, verified: boolean, cpu_speed: CpuSpeed | null, gpu_check: GpuCheck | null, provider: number, state: string, region: string, endpoint: string, hot_key: string, trust_tier: number, rating: number | null, slashes: number, stake_spon: number, free_units: number, total_units: number, free_gpus: number, gpus: number, gpu_model: string, capacity: unknown, tiers: unknown };
-
-export type LocatedExit = { country: string | null, provider: number, region: string, trust_tier: number, price: string, min_limit: string, has_room: boolean, ipv6: boolean, ports: Array<[number, number]>, abuse_contact: string };
-
-export type Lock = { name: string, address: string, owner: string, held: Spon, releasable: Spon, start: number, end: number };
-
-export type LogLine = { at_ms: number, service: string, replica: number, output: OutputKind, text: string };
-
-export type ManifestCheck = { file: string, ok: boolean, dialect: string | null, errors: Array<Diagnostic>, unavailable: Array<Diagnostic>, warnings: Array<Diagnostic> };
-
-export type ManifestCost = { denomination: string, max_rate_per_hour: HourlyRate, duration_seconds: number, max_cost: Amount, conversion: string };
-
-export type ManifestSummary = { name: string | null, mode: string, services: Array<ServiceImage>, resources: unknown, duration_seconds: number | null, cost: ManifestCost, market: Quote | null, market_unknown: string | null, missing_secrets: Array<Diagnostic> | null };
-
-export type Market = { providers: Array<Listing>, regions: Array<RegionCapacity>, gpus: Array<FreeGpus>, prices: { [key in string]: PriceRange }, price_history: Array<PricePeriod>, unit: string };
-
-export type Message = { kind: Level, text: string };
-
-export type MoneyWarning = { hours: number, message: string };
-
-export type Motion = { motion: number, committee: number, power: Power | null, effect: string, filer: string | null, evidence: string | null, state: "open" | "waiting" | "passed" | "rejected" | "lapsed" | "cancelled", status: string, takes_votes: boolean, is_closed: boolean, yes: Spon, no: Spon, total: Spon, result: Spon, fee: Spon, apps: Array<App> };
-
-export type NetworkProposal = { proposal: number, id: string, title: string, proposer: string, changes: Array<string>, state: ProposalState, until: number | null, status: string, yes: Spon, no: Spon, abstain: Spon, quorum: Spon | null };
-
-export type NextEra = { reward: Spon, proven_units: string, rewarded_units: string, trust_multiplier: string, attribute_multiplier: string, attributes: unknown };
-
-export type NodeReputation = { functions: number, owners: number, minority: number, uptime: number | null, marks: number };
-
-export type NodeSummary = { provider: number, lease: number, ends_at: number, state: string, stake: number, slashes: number, agreed: number, minority: number, absent: number, reputation: NodeReputation };
-
-export type OfferSummary = { free: FreeCapacity, gpus: Array<OfferedGpus>, dollars_per_hour: ListPrices | null, sandbox: string | null, keeps_volumes_seconds: number, features: Array<string> };
-
-export type OfferedGpus = { model: string, free: number, total: number };
-
-export type OpenRequest = { call: string, caller: string, deadline: number, why: string };
-
-export type OpenTriggers = { count: number, oldest_at: number | null, why: string };
-
-export type OrderDetails = { order: number, lease: null, wallet: number, state: string, bids: number, close_block: number, max_rate_per_hour: HourlyRate };
-
-export type OutputKind = "stdout" | "stderr";
-
-export type ParameterKind = "text" | "file" | "tasks" | "count" | "port";
-
-export type PassMode = "metered" | "verified";
-
-export type PassReport = { warning: string | null, pass: string, owner: string, provider: number, mode: PassMode, state: PassState, reason: string | null, token: string, price: Amount, limit: Amount, cost: Amount, paid: Amount, used_bytes: number | null, limit_bytes: number, devices: Array<DeviceRow> };
-
-export type PassState = "active" | "limit_reached" | "unsigned" | "no_chain" | "exit_failing" | "ended" | "unknown";
-
-export type PortStatus = { container_port: number, protocol: string, host: string, port: number };
-
-export type Power = "support" | "flags" | "insurance" | "complaints" | "app-mining";
-
-export type PowerSummary = { power: Power, committee: number | null, delay: number, deposit: Spon | null, pool: Spon | null, available: Spon | null };
-
-export type PriceLists = { asked: number, silent: number, with_room: number, dollars_per_hour: ListedRange | null };
-
-export type PricePeriod = { since: number, until: number, dollars_per_hour: PriceRange | null };
-
-export type PriceRange = { low: number, median: number, high: number, bids: number };
-
-export type Problem = { code: string, message: string };
-
-export type Prompt = { id: number, purpose: string, request: { method: string; params: unknown[] }, is_taken: boolean };
-
-export type ProposalState = "pending" | "open" | "cancelled" | "defeated" | "passed" | "queued" | "ready" | "executed" | "expired";
-
-export type PublicPort = { service: string, container_port: number, protocol: string, host: string, port: number };
-
-export type Quote = { resources: unknown, token: string, duration_seconds: number, recent_bids: RecentBids | null, price_lists: PriceLists | null, max_rate_per_hour: HourlyRate, max_dollars_per_hour: number, max_cost: Amount, payer_fee: Amount, match_fee: Amount, reserve: Amount, min_deposit: Amount, bracket: Amount, wallet_needs: Amount, providers: Eligibility, unavailable: Array<Diagnostic> };
-
-export type RecentBids = { dollars_per_hour: PriceRange, dollars_in_all: PriceRange };
-
-export type RegionCapacity = { region: string, providers: number, free_units: number, free_gpus: number };
-
-export type ReplicaState = "created" | "starting" | "ready" | "restarting" | "exited";
-
-export type ReplicaStatus = { index: number, state: ReplicaState, restarts: number, started_at_ms: number | null, image_digest: string, last_exit: LastExit | null };
-
-export type ReplicaUsage = { cpu_millicores: number | null, received_bytes_per_second: number | null, sent_bytes_per_second: number | null, service: string, replica: number, at_ms: number, cpu_microseconds: number | null, cpu_limit_millicores: number, memory_bytes: number | null, memory_limit_bytes: number, processes: number | null, received_bytes: number | null, sent_bytes: number | null, disks: Array<DiskStats>, gpus: Array<GpuStats>, limits_hit: Array<LimitHit> };
-
-export type RewardPool = { provider: number, tier: number, staked: Spon, claimable: Spon, next_era: Spon | null, commission_bp: number, commission_changes: Array<CommissionChange>, auto: AutoClaim };
-
-export type RewardStatement = { account: string, era: number, claimable: Spon, pools: Array<RewardPool>, licenses: LicenseEarnings, earned: Array<Earned> };
-
-export type ServiceImage = { name: string, image: string, count: number };
-
-export type ServiceManifest = { text: string, secret: string | null, url_path: string | null, connect: string | null, max_rate: string | null };
-
-export type ServiceStatus = { name: string, desired: number, ready: number, restarts: number, last_exit: LastExit | null, urls: Array<string>, ports: Array<PortStatus>, ips: Array<string>, replicas: Array<ReplicaStatus>, problem?: Problem | null, crash_warning?: CrashWarning | null };
-
-export type ServiceSummary = { name: string, ready: number, desired: number, restarts: number, last_exit: LastExit | null, problem: Problem | null, crash_warning: CrashWarning | null };
-
-export type Severity = "error" | "unavailable" | "warning";
-
-export type Shared = { links: Array<LinkInfo>, sites: Array<SiteInfo> };
-
-export type ShownProfile = { name: string, file_name: string, text: string, qr: string | null };
-
-export type SiteInfo = { name: string, url: string | null, state: SiteState, daily_traffic: number | null, traffic_today: number };
-
-export type SiteState = "served" | "missing" | "removed";
-
-export type Spon = string;
-
-export type SponMarket = { exchange: Exchange | null, has_stb: boolean, supply: Supply };
-
-export type Stake = { provider: number, tokens: Spon, shares: string };
-
-export type Stakes = { account: string, stakes: Array<Stake>, unbonding: Array<UnbondingRequest> };
-
-export type Status = OrderDetails | LeaseDetails;
-
-export type StoredFile = { name: string, size: number, modified: number, hash: string, etag: string };
-
-export type SubnetProposal = { proposal: number, provider: number, change: string, state: string, yes: string, no: string, quorum: string, total: string };
-
-export type Supply = { total: Spon, locks: Array<Lock> };
-
-export type TaskResult = { task: number, provider: number, exit_code: number | null, error: string | null, digest: string | null, has_result: boolean };
-
-export type Template = { name: string, title: string, summary: string, kind: TemplateKind, image: string, cpus: string, memory: string, disk: string, parameters: Array<TemplateParameter>, example: string };
-
-export type TemplateKind = "service" | "job";
-
-export type TemplateParameter = { name: string, help: string, kind: ParameterKind, default: string | null };
-
-export type TierEligibility = { tier: number, eligible: number, registered: number };
-
-export type TierMove = { tier: number, eras: number, eras_needed: number, missing: Array<string> };
-
-export type TierStanding = { provider: number, tier: number, latest: LatestEra | null, next_era: NextEra | null, promotion: TierMove | null, demotion: TierMove | null };
-
-export type TokenBalance = { token: string, id: number, asset: string, balance: Amount, units: string };
-
-export type UnbondingRequest = { request: number, provider: number, target: number, tokens: Spon, until: number };
-
-export type UnfetchedEnd = { exit_code: number | null, fetch_by: number | null, are_outputs_gone: boolean };
-
-export type VaultStatus = { fund: string, indexer: string, standby: string | null, commits: number, objects: number, bytes: number, replicas: number, min_replicas: number | null, is_coded: boolean, min_shards: number | null, holders: Array<HolderStatus>, token: string, monthly_rent: Amount, monthly_fee: Amount, money_left: Amount, days_left: number | null, problem: string | null };
-
-export type VpnProtocol = "wireguard" | "openvpn" | "shadowsocks" | "shadowsocks2022";
+// `tools/sdk` generates this file from portal/schemas.json.
+import type * as Rest from "@ionosphere/client/types";
+export type paths = Record<string, never>;
+export type webhooks = Record<string, never>;
+export interface components {
+    schemas: {
+        /** @description The announced capacity and prices of a light node. */
+        AnnouncedOffer: {
+            /**
+             * Format: uint32
+             * @description Processors.
+             */
+            cpu_millicores: number;
+            /** @description Prices. */
+            dollars_per_hour: components["schemas"]["AnnouncedPrices"];
+            /**
+             * Format: uint8
+             * @description Number of GPUs.
+             */
+            gpus: number;
+            /**
+             * Format: uint32
+             * @description Memory.
+             */
+            memory_mib: number;
+            /**
+             * Format: uint32
+             * @description Disk.
+             */
+            storage_mib: number;
+        };
+        /** @description Dollars an hour. */
+        AnnouncedPrices: {
+            /** @description For a core. */
+            core: string;
+            /** @description For a GPU. */
+            gpu: string;
+            /** @description For a GiB of memory. */
+            memory_gib: string;
+            /** @description For a GiB of disk. */
+            storage_gib: string;
+        };
+        /** @description A function in a round of app mining. */
+        App: {
+            /** @description What its owner has not been paid yet. */
+            due: components["schemas"]["Spon"];
+            /** @description Its id. */
+            function: string;
+            /** @description Its votes. */
+            votes: components["schemas"]["Spon"];
+        };
+        /** @description What keepers do with rewards. */
+        AutoClaim: "off" | "pay" | "restake";
+        /** @description What a function has not answered. */
+        Backlog: {
+            /** @description The triggers that get no result, by their reason. */
+            dropped_triggers: components["schemas"]["DroppedTriggers"][];
+            /**
+             * Format: uint
+             * @description The number of the version's requests on the chain that have not ended.
+             */
+            open_request_count: number;
+            /** @description The latest of them, newest first. */
+            open_requests: components["schemas"]["OpenRequest"][];
+            /** @description The triggers that wait or run, if there are any. */
+            open_triggers: components["schemas"]["OpenTriggers"] | null;
+        };
+        /** @description What an account holds outside of escrow. */
+        Balances: {
+            /** @description The account. */
+            address: string;
+            /** @description Its ether, which pays for gas. */
+            ether: string;
+            /** @description Its payment tokens. */
+            tokens: components["schemas"]["TokenBalance"][];
+            /** @description The same in wei. */
+            wei: string;
+        };
+        /** @description A budget. */
+        BudgetSummary: {
+            /** @description What is free. Calls over HTTP are taken from it later. */
+            balance: components["schemas"]["Amount"];
+            /** @description Who can spend it; zero for triggers. */
+            caller: string;
+            /**
+             * Format: uint64
+             * @description When its notice ends, in unix seconds.
+             */
+            closes_at: number | null;
+            /** @description `http`, `chain` or `triggers`. */
+            kind: string;
+            /** @description The highest price of a call that it accepts. */
+            price_limit: components["schemas"]["Amount"];
+            /** @description For open requests, or for what the nodes of a version have not collected. */
+            reserved: components["schemas"]["Amount"];
+        };
+        /** @description A call that has ended. */
+        CallSummary: {
+            /** @description Its id. */
+            call: string;
+            /** @description Whether its callback failed. */
+            callback_failed: boolean;
+            /** @description `chain` if a transaction ended it, else `http` or `triggers`. */
+            kind: string;
+            /**
+             * Format: uint
+             * @description The number of paid nodes.
+             */
+            paid: number;
+            /** @description What it cost. */
+            price: components["schemas"]["Amount"];
+            /**
+             * @description How it ended.
+             * @enum {string}
+             */
+            status: "ok" | "failed" | "disagreed" | "expired";
+            /**
+             * Format: uint64
+             * @description Unix seconds.
+             */
+            time: number;
+        };
+        /** @description A candidate. */
+        Candidate: {
+            /** @description Its account. */
+            candidate: string;
+            /** @description Otherwise it is among the five with the most support. */
+            is_nominee: boolean;
+            /** @description In the pre-election. */
+            support: components["schemas"]["Spon"];
+            /** @description In the vote. */
+            votes: components["schemas"]["Spon"];
+        };
+        /** @description An announced commission. */
+        CommissionChange: {
+            /**
+             * Format: uint16
+             * @description The owner's part of the rewards.
+             */
+            bp: number;
+            /**
+             * Format: uint32
+             * @description The first era in which it counts.
+             */
+            from_era: number;
+        };
+        /** @description One committee. */
+        Committee: {
+            /**
+             * Format: uint64
+             * @description Its number.
+             */
+            committee: number;
+            /** @description Whether that is more than 1% of the supply. */
+            is_active: boolean;
+            /**
+             * Format: uint64
+             * @description Unix seconds until which its votes lock that.
+             */
+            locked_until: number | null;
+            /** @description What its founder has called it. */
+            name: string;
+            /** @description What the account has delegated. */
+            own: components["schemas"]["Spon"];
+            /** @description All that is delegated to it. */
+            tokens: components["schemas"]["Spon"];
+        };
+        /** @description All committees, with their powers. */
+        Committees: {
+            /** @description Activities for which a function can be flagged. */
+            banned: string[];
+            /** @description In the order of their numbers. */
+            committees: components["schemas"]["Committee"][];
+            /** @description The five powers. */
+            powers: components["schemas"]["PowerSummary"][];
+        };
+        /** @description The committees with their motions, and the council. Parts that the market lacks are left out. */
+        CommitteesAndCouncil: {
+            committees: components["schemas"]["Committees"] | null;
+            council: components["schemas"]["Council"] | null;
+            motions: components["schemas"]["Motion"][];
+        };
+        /** @description The council with its latest election. */
+        Council: {
+            /** @description Those of the latest election. */
+            candidates: components["schemas"]["Candidate"][];
+            /** @description Whether a vote has let it use the timelock. */
+            has_power: boolean;
+            /** @description The account's SPON in all elections. */
+            locked: components["schemas"]["Spon"];
+            /** @description Its members, of whom there are up to nine. */
+            members: string[];
+            /** @description The latest, the newest first. */
+            motions: components["schemas"]["CouncilMotion"][];
+            /**
+             * @description What can be done now.
+             * @enum {string}
+             */
+            phase: "none" | "due" | "nomination" | "vote" | "counting";
+            /** @description What these have to reach. */
+            quorum: components["schemas"]["Spon"];
+            /** @description The same in words. */
+            status: string;
+            /** @description Its votes. */
+            turnout: components["schemas"]["Spon"];
+        };
+        /** @description A motion of the council. */
+        CouncilMotion: {
+            /**
+             * Format: uint8
+             * @description Members that have approved it.
+             */
+            approvals: number;
+            /** @description Its calls in words. */
+            changes: string[];
+            /**
+             * Format: uint64
+             * @description Its number.
+             */
+            motion: number;
+            /**
+             * Format: uint8
+             * @description 5, or 7 for an upgrade.
+             */
+            needed: number;
+            /**
+             * @description Where it is.
+             * @enum {string}
+             */
+            state: "open" | "waiting" | "ready" | "executed" | "cancelled" | "expired";
+            /** @description The same in words. */
+            status: string;
+            /** @description What its proposer says about it. */
+            title: string;
+        };
+        /** @description A device in a list. */
+        DeviceRow: {
+            /** @description As the user has named it; its number if this machine has no file for it. */
+            name: string;
+            /** @description `null` without that file. */
+            protocol: components["schemas"]["VpnProtocol"] | null;
+        };
+        /** @description The triggers that were dropped for one reason. */
+        DroppedTriggers: {
+            /**
+             * Format: uint64
+             * @description How many they are.
+             */
+            count: number;
+            /**
+             * Format: uint64
+             * @description When the last one was dropped, in unix seconds.
+             */
+            last_at: number;
+            /** @description Why they were dropped. */
+            reason: string;
+        };
+        /** @description What an era brought, before later slashes. */
+        Earned: {
+            /**
+             * Format: uint32
+             * @description The era.
+             */
+            era: number;
+            /**
+             * Format: uint32
+             * @description `null` for licenses.
+             */
+            provider: number | null;
+            /** @description The amount. */
+            spon: components["schemas"]["Spon"];
+        };
+        /** @description A wallet's funds in one token. */
+        EscrowBalance: {
+            /** @description What can be spent or withdrawn. */
+            free: components["schemas"]["Amount"];
+            /** @description `free` in the smallest unit. */
+            free_units: string;
+            /**
+             * Format: uint16
+             * @description The token's number.
+             */
+            id: number;
+            /** @description What leases hold. */
+            locked: components["schemas"]["Amount"];
+            /** @description What open orders hold. */
+            reserved: components["schemas"]["Amount"];
+            /** @description Symbol of the payment token. */
+            token: string;
+        };
+        /** @description An escrow wallet. */
+        EscrowWallet: {
+            /** @description The tokens in it. */
+            balances: components["schemas"]["EscrowBalance"][];
+            /** @description Its owner, which may be the contract of a spending key. */
+            owner: string;
+            /**
+             * Format: uint64
+             * @description The escrow wallet's number.
+             */
+            wallet: number;
+        };
+        /** @description A manifest to start from. */
+        Example: {
+            name: string;
+            text: string;
+        };
+        /** @description The pool and the reserve. */
+        Exchange: {
+            /**
+             * Format: uint64
+             * @description Unix seconds from which it can buy.
+             */
+            buys_from: number;
+            /** @description The stablecoin's symbol. */
+            dollar: string;
+            /** @description Uniswap's pool, to which anybody can add liquidity. */
+            pool: string;
+            /** @description Its dollars. */
+            pool_dollars: components["schemas"]["Amount"];
+            /** @description Its SPON. */
+            pool_spon: components["schemas"]["Spon"];
+            /** @description The price of one SPON; `null` if the pool is empty. */
+            price: components["schemas"]["Amount"] | null;
+            /** @description What waits for the reserve's purchases, in each token that it takes. */
+            reserve: string[];
+            /** @description The split of the call fees of new versions, in words. */
+            split: string | null;
+        };
+        /** @description A page of a folder. */
+        Folder: {
+            files: components["schemas"]["StoredFile"][];
+            folders: string[];
+            next: string | null;
+        };
+        /** @description A function with the budgets of the connected account, and those of the key of `iono`. */
+        FunctionDetails: {
+            backlog: components["schemas"]["Backlog"];
+            function: components["schemas"]["FunctionSummary"];
+            life: components["schemas"]["FunctionLife"];
+            terminal_budgets: components["schemas"]["BudgetSummary"][];
+        };
+        /** @description What the leases of a function's current version, or else of its latest, say about it. */
+        FunctionLife: {
+            /**
+             * Format: uint64
+             * @description From when too few nodes have a lease, in unix seconds. `null` if that is so already.
+             */
+            paid_until: number | null;
+            /** @description What the leases that have not ended cost in 730 hours, with the market's fee. */
+            rent_a_month: components["schemas"]["Amount"];
+            /** @description What the owner has to do, if the function has stopped or is about to. */
+            warning: string | null;
+        };
+        /** @description Without committees it has no source, bond, flag or ratings. */
+        FunctionReputation: {
+            /** @description What its owner has staked. */
+            bond: components["schemas"]["Spon"];
+            /**
+             * Format: uint32
+             * @description The version's calls on the chain, and its latest over HTTP.
+             */
+            calls: number;
+            /**
+             * Format: uint64
+             * @description Unix seconds of its creation.
+             */
+            created_at: number;
+            /** @description The banned activity for which providers refuse it. */
+            flag: string | null;
+            /** @description Whether the flags committee has attested the version's source. */
+            is_open_source: boolean;
+            /**
+             * Format: double
+             * @description The average stars of its nodes' providers.
+             */
+            rating: number | null;
+            /**
+             * Format: uint32
+             * @description Their number.
+             */
+            ratings: number;
+            /**
+             * Format: uint32
+             * @description Outbound requests a minute; `null` if only the providers limit them.
+             */
+            requests_a_minute: number | null;
+            /**
+             * Format: uint64
+             * @description Unix seconds from which that can be withdrawn.
+             */
+            unbonds_at: number | null;
+            /**
+             * Format: double
+             * @description The share of them that had a result, from 0 to 1.
+             */
+            uptime: number | null;
+        };
+        /** @description A function in a list. */
+        FunctionRow: {
+            /** @description Its id. */
+            id: string;
+            /** @description Its name. */
+            name: string;
+            /** @description Its owner. */
+            owner: string;
+            /**
+             * Format: uint64
+             * @description The number of all requests on the chain.
+             */
+            requests: number;
+            /** @description `running`, `starting` or `closed`; `stopped` if too few nodes have a lease; in a summary `unavailable` if too few are ready. */
+            state: string;
+            /** @description Its token's symbol. */
+            token: string;
+        };
+        /** @description A function with its current version, or else its latest. */
+        FunctionSummary: {
+            /** @description The account's budgets. */
+            budgets: components["schemas"]["BudgetSummary"][];
+            /** @description Its latest calls, newest first. */
+            calls: components["schemas"]["CallSummary"][];
+            /** @description What answers calls. */
+            code: string;
+            /**
+             * Format: uint32
+             * @description Seconds from the last join of a later version to its start.
+             */
+            delay: number;
+            /** @description The owner's fees that are not claimed. */
+            fees: components["schemas"]["Amount"];
+            /** @description What it may connect to. */
+            hosts: string[];
+            /** @description Its id. */
+            id: string;
+            /** @description What a request on the chain reserves. */
+            max_price: components["schemas"]["Amount"];
+            /** @description Its name. */
+            name: string;
+            /** @description Its nodes. */
+            nodes: components["schemas"]["NodeSummary"][];
+            /**
+             * Format: uint32
+             * @description Its number.
+             */
+            number: number;
+            /** @description Its owner. */
+            owner: string;
+            /** @description What the chain says about it. */
+            reputation: components["schemas"]["FunctionReputation"];
+            /**
+             * Format: uint64
+             * @description The number of all requests on the chain.
+             */
+            requests: number;
+            /** @description What the version's calls have cost, as far as the chain has them. */
+            spent: components["schemas"]["Amount"];
+            /** @description `running`, `starting` or `closed`; `stopped` if too few nodes have a lease; in a summary `unavailable` if too few are ready. */
+            state: string;
+            /** @description Its token's symbol. */
+            token: string;
+            /** @description The version's id. */
+            version: string;
+        };
+        /** @description What the account holds, outside of escrow and in it. */
+        Funds: {
+            account: components["schemas"]["Balances"];
+            wallets: components["schemas"]["EscrowWallet"][];
+        };
+        /** @description One holder of a vault. */
+        HolderStatus: {
+            /**
+             * Format: uint64
+             * @description What it was paid for at the last audit.
+             */
+            bytes: number;
+            /** @description What its vouchers promise in total. */
+            earned: components["schemas"]["Amount"];
+            /** @description The part of that for traffic. */
+            earned_by_traffic: components["schemas"]["Amount"];
+            /** @description By the indexer's heartbeats and audits. */
+            health: string;
+            /** @description For 30 days. */
+            monthly_rent: components["schemas"]["Amount"];
+            /**
+             * Format: double
+             * @description Dollars for a terabyte and 30 days.
+             */
+            price: number | null;
+            /**
+             * Format: uint32
+             * @description Its provider.
+             */
+            provider: number;
+            /**
+             * Format: double
+             * @description Dollars for a terabyte that it sends.
+             */
+            traffic_price: number | null;
+        };
+        /** @description The chain for the wallet, and what else the page needs at its start. */
+        Info: {
+            /** Format: uint64 */
+            chain_id: number;
+            examples: components["schemas"]["Example"][];
+            is_devnet: boolean;
+            rpc: string;
+            /** @description The key of `iono` on this machine. */
+            terminal_account: string | null;
+            /** @description The token that is used unless another one is chosen. */
+            token: string | null;
+            tokens: string[];
+            version: string;
+        };
+        /** @description A job with its first tasks and outputs. */
+        JobDetails: {
+            files: string[];
+            more_files: boolean;
+            results: components["schemas"]["TaskResult"][];
+            summary: components["schemas"]["JobSummary"];
+        };
+        /** @description What the chain and the providers know of a job that no process follows. */
+        JobNews: {
+            ended: components["schemas"]["UnfetchedEnd"] | null;
+            /** Format: uint64 */
+            paid_until: number | null;
+            summary: components["schemas"]["JobSummary"];
+        };
+        /** @description A job as its journal tells. */
+        JobSummary: {
+            /** @description Where in a vault they go from there, as `iono://BUCKET/KEY`. */
+            bucket: string | null;
+            /** @description Its command. */
+            command: string[];
+            /** @description The sum of their costs. */
+            cost: components["schemas"]["Amount"];
+            /**
+             * Format: uint64
+             * @description Unix seconds.
+             */
+            created: number;
+            /** @description Tasks with other results at the second one. */
+            differing: number[];
+            /**
+             * Format: uint
+             * @description Those that have succeeded.
+             */
+            done: number;
+            /** @description Those whose last attempt has failed. */
+            failed: components["schemas"]["TaskResult"][];
+            /** @description Its image, as the tenant has named it. */
+            image: string;
+            /** @description Whether it has an array. */
+            is_array: boolean;
+            /** @description Its id. */
+            job: string;
+            /** @description Its orders and leases. */
+            leases: components["schemas"]["JobLease"][];
+            /** @description The folder of its outputs. */
+            output: string | null;
+            /**
+             * Format: uint32
+             * @description The task that has the output which ends the job.
+             */
+            result_task: number | null;
+            /** @description How far it is. */
+            state: components["schemas"]["JobState"];
+            /**
+             * Format: uint
+             * @description The number of its tasks.
+             */
+            tasks: number;
+            /** @description Symbol of the payment token. */
+            token: string;
+            /** @description Finished tasks that a second one was to repeat, and has not. */
+            unverified: number[];
+            /**
+             * Format: uint
+             * @description The number of tasks with the same results at two providers.
+             */
+            verified: number;
+        };
+        /** @description What the page shows of a job. */
+        JobView: {
+            account: string;
+            action: string;
+            error: components["schemas"]["Failure"] | null;
+            /** Format: uint64 */
+            id: number;
+            messages: components["schemas"]["Message"][];
+            prompt: components["schemas"]["Prompt"] | null;
+            result: {
+                [key: string]: unknown;
+            } | null;
+            running: boolean;
+            /**
+             * Format: uint64
+             * @description Grows with each change.
+             */
+            version: number;
+            waiting: string | null;
+        };
+        /** @description A provider's latest record. */
+        LatestEra: {
+            /** @description The reward for leases. */
+            bonus: components["schemas"]["Spon"];
+            /**
+             * Format: uint16
+             * @description The part of its leases that it completed.
+             */
+            completion_bp: number;
+            /**
+             * Format: uint32
+             * @description The record's era.
+             */
+            era: number;
+            /** @description The reward for them. */
+            liveness: components["schemas"]["Spon"];
+            /** @description What downtime cost. */
+            penalty: components["schemas"]["Spon"];
+            /**
+             * Format: uint16
+             * @description `null` without a passed challenge.
+             */
+            response_ms: number | null;
+            /**
+             * Format: uint8
+             * @description Hours that count as online.
+             */
+            rewarded_hours: number;
+            /**
+             * Format: uint16
+             * @description Its uptime.
+             */
+            uptime_bp: number;
+        };
+        /** @description A license of a Slark node. */
+        License: {
+            /** @description Whether governance forbids its use. */
+            banned: boolean;
+            /**
+             * Format: uint32
+             * @description Its number.
+             */
+            license: number;
+            /**
+             * Format: uint64
+             * @description Unix seconds until which it cannot be transferred.
+             */
+            locked_until: number;
+            /**
+             * Format: uint32
+             * @description The operator to which it is offered.
+             */
+            offered_to: number | null;
+            /**
+             * Format: uint32
+             * @description The operator that uses it.
+             */
+            operator: number | null;
+            /** @description Who earns with it. */
+            owner: string;
+            /**
+             * Format: uint8
+             * @description 6 is the best.
+             */
+            tier: number;
+        };
+        /** @description Unclaimed earnings of an account's licenses. */
+        LicenseEarnings: {
+            /** @description The part that is paid out. */
+            liquid: components["schemas"]["Spon"];
+            /**
+             * Format: uint32
+             * @description The provider that was chosen for it.
+             */
+            provider: number | null;
+            /** @description The part that is delegated. */
+            to_delegate: components["schemas"]["Spon"];
+        };
+        /** @description A tier of licenses. */
+        LicenseTier: {
+            /**
+             * Format: uint32
+             * @description Number of licenses for sale.
+             */
+            for_sale: number;
+            /**
+             * Format: uint64
+             * @description Number of licenses that can be promoted into it.
+             */
+            places: number;
+            /** @description The price of one license. */
+            price: components["schemas"]["Amount"] | null;
+            /**
+             * Format: uint64
+             * @description Number of those that were.
+             */
+            taken: number;
+            /**
+             * Format: uint8
+             * @description 6 is the best.
+             */
+            tier: number;
+            /** @description The symbol of the price's token; `null` if none are for sale. */
+            token: string | null;
+        };
+        /** @description A registered light node. */
+        LightNode: {
+            /** @description Whether bids may name it. */
+            active: boolean;
+            /**
+             * Format: uint32
+             * @description Its number.
+             */
+            fizz: number;
+            /**
+             * Format: uint16
+             * @description The part of a lease's net below which it does not work.
+             */
+            min_share_bp: number;
+            /** @description The pin of its next key. */
+            next_pin: string | null;
+            /** @description Who may change it. */
+            owner: string;
+            /** @description Who is paid. */
+            payout: string;
+            /** @description The pin of its key. */
+            pin: string;
+            /**
+             * Format: uint32
+             * @description The provider of its subnet.
+             */
+            provider: number;
+            /** @description `proposed`, `member` or `left`; `null` for a state that this version does not know. */
+            state: string | null;
+            /** @description Why they may not. */
+            why_not: string | null;
+        };
+        /** @description The delegation for all light nodes of an owner in a subnet. */
+        LightNodeDelegation: {
+            /** @description What the owner has delegated. */
+            held: components["schemas"]["Spon"];
+            /** @description What the subnet asks for. */
+            needed: components["schemas"]["Spon"];
+        };
+        /** @description A light node with its terms and earnings. */
+        LightNodeStatus: {
+            /** @description Whether bids may name it. */
+            active: boolean;
+            /** @description Its owner's delegation to the provider. */
+            delegation: components["schemas"]["LightNodeDelegation"];
+            /**
+             * Format: uint32
+             * @description Its number.
+             */
+            fizz: number;
+            /**
+             * Format: uint16
+             * @description The part of a lease's net below which it does not work.
+             */
+            min_share_bp: number;
+            /** @description The pin of its next key. */
+            next_pin: string | null;
+            /** @description What its owner announced last. */
+            offer: components["schemas"]["AnnouncedOffer"] | null;
+            /** @description Who may change it. */
+            owner: string;
+            /** @description Who is paid. */
+            payout: string;
+            /** @description The pin of its key. */
+            pin: string;
+            /**
+             * Format: uint32
+             * @description The provider of its subnet.
+             */
+            provider: number;
+            /**
+             * Format: uint16
+             * @description Its part of a lease's net.
+             */
+            share_bp: number;
+            /** @description `proposed`, `member` or `left`; `null` for a state that this version does not know. */
+            state: string | null;
+            /** @description Symbols and whole tokens that wait in escrow. */
+            to_withdraw?: {
+                [key: string]: string;
+            };
+            /** @description Why they may not. */
+            why_not: string | null;
+        };
+        /** @description A link, for its owner. */
+        LinkInfo: {
+            /**
+             * Format: uint32
+             * @description How many of those have begun.
+             */
+            claimed: number;
+            /**
+             * Format: uint32
+             * @description How often it can be downloaded.
+             */
+            downloads: number;
+            /**
+             * Format: uint64
+             * @description Unix seconds.
+             */
+            expires: number;
+            /** @description Names it. */
+            id: string;
+            /** @description The name of the file, or that of the folder with a slash at its end. */
+            name: string;
+            /**
+             * Format: uint64
+             * @description The number of bytes of the file, or of the folder's archive.
+             */
+            size: number;
+            /** @description Whether it works. */
+            state: string;
+            /** @description With its key; `null` once it has ended. */
+            url: string | null;
+        };
+        /** @description An exit in a list, with its country. */
+        LocatedExit: {
+            /** @description Where to report abuse. */
+            abuse_contact: string;
+            /** @description Where its traffic leaves, by its own word. */
+            country: string | null;
+            /** @description Whether it takes new passes. */
+            has_room: boolean;
+            /** @description Whether it reaches IPv6 addresses. */
+            ipv6: boolean;
+            /** @description The least dollars of a new pass. */
+            min_limit: string;
+            /** @description First and last of each range of ports that devices may reach. */
+            ports: [
+                number,
+                number
+            ][];
+            /** @description Dollars for a gigabyte. */
+            price: string;
+            /**
+             * Format: uint32
+             * @description Its provider.
+             */
+            provider: number;
+            /** @description As the provider states it. */
+            region: string;
+            /**
+             * Format: uint8
+             * @description The provider's, from 1 (best) to 7.
+             */
+            trust_tier: number;
+        };
+        /** @description One allocation. */
+        Lock: {
+            /** @description Its contract. */
+            address: string;
+            /**
+             * Format: uint64
+             * @description Unix seconds at which the release ends.
+             */
+            end: number;
+            /** @description What it holds. */
+            held: components["schemas"]["Spon"];
+            /** @description Such as `team`. */
+            name: string;
+            /** @description Who gets what is released. */
+            owner: string;
+            /** @description The part of that which can be released now. */
+            releasable: components["schemas"]["Spon"];
+            /**
+             * Format: uint64
+             * @description Unix seconds at which the release begins.
+             */
+            start: number;
+        };
+        /** @description The findings about a manifest. */
+        ManifestCheck: {
+            /** @description Its highest cost. */
+            cost?: components["schemas"]["ManifestCost"];
+            /** @description Its language, if that can be told. */
+            dialect: string | null;
+            /**
+             * Format: uint32
+             * @description The time that it names.
+             */
+            duration_seconds?: number | null;
+            /** @description Its mistakes. */
+            errors: components["schemas"]["Diagnostic"][];
+            /** @description Its file. */
+            file: string;
+            /** @description Its cost on the market. */
+            market?: components["schemas"]["Quote"] | null;
+            /** @description Why the market gave no cost. */
+            market_unknown?: string | null;
+            /** @description Secrets that cannot be read here. They do not make it invalid. */
+            missing_secrets?: components["schemas"]["Diagnostic"][] | null;
+            /** @description Whether it is for providers or for light nodes. */
+            mode?: string;
+            /** @description Its name. */
+            name?: string | null;
+            /** @description Whether it can be deployed. */
+            ok: boolean;
+            /** @description The resources of all services together. */
+            resources?: components["schemas"]["Resources"];
+            /** @description Its services. */
+            services?: components["schemas"]["ServiceImage"][];
+            /** @description Features that no provider supports yet. */
+            unavailable: components["schemas"]["Diagnostic"][];
+            /** @description Fields that are ignored or look like mistakes. */
+            warnings: components["schemas"]["Diagnostic"][];
+        };
+        /** @description The highest cost in the manifest's own denomination, before fees. */
+        ManifestCost: {
+            /** @description How the price was read, if it is not in whole tokens an hour. */
+            conversion: string;
+            /** @description The token or currency that the manifest names. */
+            denomination: string;
+            /**
+             * Format: uint32
+             * @description The manifest's time, else a day.
+             */
+            duration_seconds: number;
+            /** @description Highest possible bill, without fees. */
+            max_cost: components["schemas"]["Amount"];
+            /** @description The highest price that the tenant accepts. */
+            max_rate_per_hour: components["schemas"]["HourlyRate"];
+        };
+        /** @description What a valid manifest asks for. */
+        ManifestSummary: {
+            /** @description Its highest cost. */
+            cost: components["schemas"]["ManifestCost"];
+            /**
+             * Format: uint32
+             * @description The time that it names.
+             */
+            duration_seconds: number | null;
+            /** @description Its cost on the market. */
+            market: components["schemas"]["Quote"] | null;
+            /** @description Why the market gave no cost. */
+            market_unknown: string | null;
+            /** @description Secrets that cannot be read here. They do not make it invalid. */
+            missing_secrets: components["schemas"]["Diagnostic"][] | null;
+            /** @description Whether it is for providers or for light nodes. */
+            mode: string;
+            /** @description Its name. */
+            name: string | null;
+            /** @description The resources of all services together. */
+            resources: components["schemas"]["Resources"];
+            /** @description Its services. */
+            services: components["schemas"]["ServiceImage"][];
+        };
+        /** @description What a job has said. */
+        Message: {
+            kind: components["schemas"]["Level"];
+            text: string;
+        };
+        /** @description A case, or a round of app mining. */
+        Motion: {
+            /** @description The functions with votes in a round of app mining. */
+            apps: components["schemas"]["App"][];
+            /**
+             * Format: uint32
+             * @description The committee that decides.
+             */
+            committee: number;
+            /** @description What a vote for it does. */
+            effect: string;
+            /** @description The filer's own text. */
+            evidence: string | null;
+            /** @description What the account can collect: its fee as a voter, and as the filer a held deposit that is due. */
+            fee: components["schemas"]["Spon"];
+            /** @description Who has filed the case. */
+            filer: string | null;
+            /** @description Whether its result was carried out. */
+            is_closed: boolean;
+            /**
+             * Format: uint64
+             * @description Its number.
+             */
+            motion: number;
+            /** @description Votes against it. */
+            no: components["schemas"]["Spon"];
+            /** @description `null` for a power that governance has added, and this release lacks. */
+            power: components["schemas"]["Power"] | null;
+            /** @description What was slashed or paid. */
+            result: components["schemas"]["Spon"];
+            /**
+             * @description Where it is.
+             * @enum {string}
+             */
+            state: "open" | "waiting" | "passed" | "rejected" | "lapsed" | "cancelled";
+            /** @description The same in words. */
+            status: string;
+            /** @description Whether it takes votes. */
+            takes_votes: boolean;
+            /** @description A decision needs more than half of this. */
+            total: components["schemas"]["Spon"];
+            /** @description Votes for it. */
+            yes: components["schemas"]["Spon"];
+        };
+        /** @description A proposal with its votes. */
+        NetworkProposal: {
+            /** @description Votes that count for the quorum only. */
+            abstain: components["schemas"]["Spon"];
+            /** @description Its calls in words. */
+            changes: string[];
+            /** @description The governor's id. */
+            id: string;
+            /** @description Votes against it. */
+            no: components["schemas"]["Spon"];
+            /**
+             * Format: uint
+             * @description Its number, from 1.
+             */
+            proposal: number;
+            /** @description Who made it. */
+            proposer: string;
+            /** @description `null` before the vote. */
+            quorum: components["schemas"]["Spon"] | null;
+            /** @description Where it is. */
+            state: components["schemas"]["ProposalState"];
+            /** @description The state in words. */
+            status: string;
+            /** @description What the proposer says about it. */
+            title: string;
+            /**
+             * Format: uint64
+             * @description Unix seconds at which the state ends by itself.
+             */
+            until: number | null;
+            /** @description Votes for it. */
+            yes: components["schemas"]["Spon"];
+        };
+        /** @description A provider's next era, if it is online throughout. */
+        NextEra: {
+            /** @description For its attributes. */
+            attribute_multiplier: string;
+            /** @description The attributes that count. */
+            attributes: components["schemas"]["Attributes"];
+            /** @description Capacity that challenges have shown. */
+            proven_units: string;
+            /** @description For the provider and its delegators. */
+            reward: components["schemas"]["Spon"];
+            /** @description The part of it that the stake covers. */
+            rewarded_units: string;
+            /** @description For its trust tier. */
+            trust_multiplier: string;
+        };
+        /** @description A provider in the latest calls with a result. An owner can make a node disagree, so each owner counts once. */
+        NodeReputation: {
+            /**
+             * Format: uint32
+             * @description Functions that it has served.
+             */
+            functions: number;
+            /**
+             * Format: uint32
+             * @description Complaints that were upheld, at any time.
+             */
+            marks: number;
+            /**
+             * Format: double
+             * @description The share of calls in which it had another output or was late, from 0 to 1.
+             */
+            minority: number;
+            /**
+             * Format: uint32
+             * @description Their owners.
+             */
+            owners: number;
+            /**
+             * Format: double
+             * @description The share in which it answered.
+             */
+            uptime: number | null;
+        };
+        /** @description A node. Its counts are of the version's calls on the chain and the latest over HTTP, except those without a result. */
+        NodeSummary: {
+            /**
+             * Format: uint32
+             * @description It revealed nothing valid.
+             */
+            absent: number;
+            /**
+             * Format: uint32
+             * @description It had the result in time.
+             */
+            agreed: number;
+            /**
+             * Format: uint64
+             * @description When that ends, in unix seconds.
+             */
+            ends_at: number;
+            /**
+             * Format: uint64
+             * @description Its lease.
+             */
+            lease: number;
+            /**
+             * Format: uint32
+             * @description It had another output, or was late.
+             */
+            minority: number;
+            /**
+             * Format: uint32
+             * @description Its provider.
+             */
+            provider: number;
+            /** @description Its provider in all functions. */
+            reputation: components["schemas"]["NodeReputation"];
+            /**
+             * Format: uint8
+             * @description Slashes of the provider that still count.
+             */
+            slashes: number;
+            /**
+             * Format: uint32
+             * @description Whole SPON.
+             */
+            stake: number;
+            /** @description `ready`, or what is wrong. */
+            state: string;
+        };
+        /** @description A request on the chain that has not ended. */
+        OpenRequest: {
+            /** @description Its id. */
+            call: string;
+            /** @description Who has sent it. */
+            caller: string;
+            /**
+             * Format: uint64
+             * @description The last unix second at which it can get a result.
+             */
+            deadline: number;
+            /** @description Why it is open. */
+            why: string;
+        };
+        /** @description The triggers that wait or run. */
+        OpenTriggers: {
+            /**
+             * Format: uint64
+             * @description How many they are.
+             */
+            count: number;
+            /**
+             * Format: uint64
+             * @description When the oldest fired, in unix seconds.
+             */
+            oldest_at: number | null;
+            /** @description Why they are open. */
+            why: string;
+        };
+        /** @description Who signs the bill. */
+        PassMode: "metered" | "verified";
+        /** @description What `iono vpn status` shows. */
+        PassReport: {
+            /** @description By the exit's count, or what the exit has redeemed if that is more. Without `used_bytes`, the true cost may be higher. */
+            cost: components["schemas"]["Amount"];
+            /** @description Without those of `iono vpn socks`. */
+            devices: components["schemas"]["DeviceRow"][];
+            /** @description The most that it can cost. */
+            limit: components["schemas"]["Amount"];
+            /**
+             * Format: uint64
+             * @description What the limit buys.
+             */
+            limit_bytes: number;
+            /** @description Who signs the bill. */
+            mode: components["schemas"]["PassMode"];
+            /** @description Who has paid for it. */
+            owner: string;
+            /** @description What the exit has redeemed. */
+            paid: components["schemas"]["Amount"];
+            /** @description The id of its fund. */
+            pass: string;
+            /** @description Of a gigabyte. */
+            price: components["schemas"]["Amount"];
+            /**
+             * Format: uint32
+             * @description Whose exit it is for.
+             */
+            provider: number;
+            /** @description Why not, and what to do. */
+            reason: string | null;
+            /** @description Whether traffic flows. */
+            state: components["schemas"]["PassState"];
+            /** @description The symbol of its token. */
+            token: string;
+            /**
+             * Format: uint64
+             * @description By the exit's count; `null` if it does not answer.
+             */
+            used_bytes: number | null;
+            /** @description Says that traffic will stop soon, and what to do. */
+            warning: string | null;
+        };
+        /** @description Whether traffic flows, and why not. */
+        PassState: "active" | "limit_reached" | "unsigned" | "no_chain" | "exit_failing" | "ended" | "unknown";
+        /** @description What a committee can decide. */
+        Power: "support" | "flags" | "insurance" | "complaints" | "app-mining";
+        /** @description One power. */
+        PowerSummary: {
+            /** @description What it can pay of that now. */
+            available: components["schemas"]["Spon"] | null;
+            /**
+             * Format: uint64
+             * @description The committee that has it.
+             */
+            committee: number | null;
+            /**
+             * Format: uint32
+             * @description Seconds for which a decision waits.
+             */
+            delay: number;
+            /** @description What filing a case takes. */
+            deposit: components["schemas"]["Spon"] | null;
+            /** @description What its pool has. */
+            pool: components["schemas"]["Spon"] | null;
+            /** @description The power that is described. */
+            power: components["schemas"]["Power"];
+        };
+        /** @description What the wallet has to do. */
+        Prompt: {
+            /** Format: uint64 */
+            id: number;
+            /** @description Whether a page has passed it to its wallet. */
+            is_taken: boolean;
+            /** @description Completes "sign to …". */
+            purpose: string;
+            /** @description The request for the wallet (EIP-1193). */
+            request: {
+                [key: string]: unknown;
+            };
+        };
+        /** @description Where a proposal is. */
+        ProposalState: "pending" | "open" | "cancelled" | "defeated" | "passed" | "queued" | "ready" | "executed" | "expired";
+        /** @description An account's stake with one provider. */
+        RewardPool: {
+            /** @description What keepers do with the rewards. */
+            auto: components["schemas"]["AutoClaim"];
+            /** @description What a claim would bring. */
+            claimable: components["schemas"]["Spon"];
+            /**
+             * Format: uint16
+             * @description Of the next era.
+             */
+            commission_bp: number;
+            /** @description Those after the next era. */
+            commission_changes: components["schemas"]["CommissionChange"][];
+            /** @description An estimate; `null` before the provider's first record. */
+            next_era: components["schemas"]["Spon"] | null;
+            /**
+             * Format: uint32
+             * @description The provider.
+             */
+            provider: number;
+            /** @description What the account's shares are worth. */
+            staked: components["schemas"]["Spon"];
+            /**
+             * Format: uint8
+             * @description Its trust tier.
+             */
+            tier: number;
+        };
+        /** @description The rewards of an account. */
+        RewardStatement: {
+            /** @description The account. */
+            account: string;
+            /** @description What a claim would pay and delegate, from all pools and licenses. */
+            claimable: components["schemas"]["Spon"];
+            /** @description The newest era first. */
+            earned: components["schemas"]["Earned"][];
+            /**
+             * Format: uint32
+             * @description The present era.
+             */
+            era: number;
+            /** @description What its licenses have earned. */
+            licenses: components["schemas"]["LicenseEarnings"];
+            /** @description The providers that it owns or stakes with. */
+            pools: components["schemas"]["RewardPool"][];
+        };
+        /** @description A service of a manifest. */
+        ServiceImage: {
+            /**
+             * Format: uint16
+             * @description Its number of replicas.
+             */
+            count: number;
+            /** @description Its container image. */
+            image: string;
+            /** @description Its name. */
+            name: string;
+        };
+        /** @description What another program needs to order a service. */
+        ServiceManifest: {
+            /** @description A command line in which `LEASE` stands for the lease's number. */
+            connect: string | null;
+            /** @description The usual highest price in whole tokens an hour; `null` if no provider with room publishes one. */
+            max_rate: string | null;
+            /** @description The password or token. */
+            secret: string | null;
+            /** @description With the secret. Its price is a placeholder. */
+            text: string;
+            /** @description What follows the lease's URL. */
+            url_path: string | null;
+        };
+        Shared: {
+            links: components["schemas"]["LinkInfo"][];
+            sites: components["schemas"]["SiteInfo"][];
+        };
+        ShownProfile: {
+            file_name: string;
+            name: string;
+            /** @description An SVG image, unless the protocol's clients read none. */
+            qr: string | null;
+            text: string;
+        };
+        /** @description A site, for its owner. */
+        SiteInfo: {
+            /**
+             * Format: uint64
+             * @description Bytes that it may serve in a day.
+             */
+            daily_traffic: number | null;
+            /** @description Within its vault. */
+            name: string;
+            /** @description Whether it is served. */
+            state: components["schemas"]["SiteState"];
+            /**
+             * Format: uint64
+             * @description Bytes since midnight, UTC.
+             */
+            traffic_today: number;
+            /** @description `null` if the indexer serves no sites. */
+            url: string | null;
+        };
+        /** @description What the indexer does with a site. */
+        SiteState: "served" | "missing" | "removed";
+        /** @description Wei of SPON, shown in whole tokens: exactly in JSON, and with at most six decimals in text. */
+        Spon: string;
+        /** @description The exchange and the supply of SPON. Parts that the market lacks are left out. */
+        SponMarket: {
+            exchange: components["schemas"]["Exchange"] | null;
+            has_stb: boolean;
+            supply: components["schemas"]["Supply"];
+        };
+        /** @description An account's part of a provider's pool. */
+        Stake: {
+            /**
+             * Format: uint32
+             * @description The provider.
+             */
+            provider: number;
+            /** @description Their number, in decimal digits. */
+            shares: string;
+            /** @description What the shares are worth. */
+            tokens: components["schemas"]["Spon"];
+        };
+        /** @description What an account has staked with providers. */
+        Stakes: {
+            /** @description The staker. */
+            account: string;
+            /** @description One for each provider. */
+            stakes: components["schemas"]["Stake"][];
+            /** @description The oldest first. */
+            unbonding: components["schemas"]["UnbondingRequest"][];
+        };
+        /** @description An object in a listing. */
+        StoredFile: {
+            /** @description As S3 shows it, without quotes. */
+            etag: string;
+            /** @description The BLAKE3 root of its ciphertext. */
+            hash: string;
+            /**
+             * Format: uint64
+             * @description Unix seconds of its upload.
+             */
+            modified: number;
+            /** @description Its bucket and key. */
+            name: string;
+            /**
+             * Format: uint64
+             * @description In bytes.
+             */
+            size: number;
+        };
+        /** @description A proposal in a subnet. Votes are shares of the provider's pool. */
+        SubnetProposal: {
+            /** @description What it asks for, in words. */
+            change: string;
+            /** @description Votes against it. */
+            no: string;
+            /**
+             * Format: uint64
+             * @description Its number.
+             */
+            proposal: number;
+            /**
+             * Format: uint32
+             * @description The provider of the subnet.
+             */
+            provider: number;
+            /** @description The votes for it that it needs. */
+            quorum: string;
+            /** @description Where it is, in words. */
+            state: string;
+            /** @description All possible votes. */
+            total: string;
+            /** @description Votes for it. */
+            yes: string;
+        };
+        /** @description All SPON, and those that are locked. */
+        Supply: {
+            /** @description None in a market without allocations. */
+            locks: components["schemas"]["Lock"][];
+            /** @description All that exist. */
+            total: components["schemas"]["Spon"];
+        };
+        /** @description Progress towards another tier. */
+        TierMove: {
+            /**
+             * Format: uint16
+             * @description Eras in a row so far.
+             */
+            eras: number;
+            /**
+             * Format: uint16
+             * @description Eras in a row after which it moves.
+             */
+            eras_needed: number;
+            /** @description The requirements that it misses, in words. */
+            missing: string[];
+            /**
+             * Format: uint8
+             * @description That tier.
+             */
+            tier: number;
+        };
+        /** @description Where a provider stands between the tiers. */
+        TierStanding: {
+            /** @description `null` while it meets the requirements of its tier. */
+            demotion: components["schemas"]["TierMove"] | null;
+            /** @description `null` before its first record. */
+            latest: components["schemas"]["LatestEra"] | null;
+            /** @description `null` before its first record. */
+            next_era: components["schemas"]["NextEra"] | null;
+            /** @description `null` in the best tier. */
+            promotion: components["schemas"]["TierMove"] | null;
+            /**
+             * Format: uint32
+             * @description The provider.
+             */
+            provider: number;
+            /**
+             * Format: uint8
+             * @description Its trust tier.
+             */
+            tier: number;
+        };
+        /** @description An account's balance of one token. */
+        TokenBalance: {
+            /** @description The token's contract. */
+            asset: string;
+            /** @description The balance. */
+            balance: components["schemas"]["Amount"];
+            /**
+             * Format: uint16
+             * @description The token's number.
+             */
+            id: number;
+            /** @description Symbol of the payment token. */
+            token: string;
+            /** @description The same in the smallest unit. */
+            units: string;
+        };
+        /** @description An unbonding request that was not withdrawn yet. */
+        UnbondingRequest: {
+            /**
+             * Format: uint32
+             * @description The pool that it leaves.
+             */
+            provider: number;
+            /**
+             * Format: uint64
+             * @description Its number.
+             */
+            request: number;
+            /**
+             * Format: uint32
+             * @description The provider that receives it; 0 when the staker does.
+             */
+            target: number;
+            /** @description What it is worth. */
+            tokens: components["schemas"]["Spon"];
+            /**
+             * Format: uint64
+             * @description Unix seconds from which it can be withdrawn.
+             */
+            until: number;
+        };
+        /** @description What the journal, the chain and the indexer say of a vault. */
+        VaultStatus: {
+            /**
+             * Format: uint64
+             * @description Of all objects.
+             */
+            bytes: number;
+            /**
+             * Format: uint64
+             * @description In its journal.
+             */
+            commits: number;
+            /**
+             * Format: uint64
+             * @description How long that pays rent and fee; `null` without them.
+             */
+            days_left: number | null;
+            /** @description The id of its fund. */
+            fund: string;
+            /** @description Empty if the indexer does not answer, or the fund is closed. */
+            holders: components["schemas"]["HolderStatus"][];
+            /** @description Where its indexer is. */
+            indexer: string;
+            /** @description Whether large slices are ten shards, of which six restore them. */
+            is_coded: boolean;
+            /**
+             * Format: uint32
+             * @description The fewest that one has; `null` without slices, or if the indexer does not answer.
+             */
+            min_replicas: number | null;
+            /**
+             * Format: uint32
+             * @description The fewest shards that such a slice has.
+             */
+            min_shards: number | null;
+            /** @description The fund's money that no voucher has promised. */
+            money_left: components["schemas"]["Amount"];
+            /** @description That, for 30 days. */
+            monthly_fee: components["schemas"]["Amount"];
+            /** @description Of all holders, for 30 days. */
+            monthly_rent: components["schemas"]["Amount"];
+            /**
+             * Format: uint64
+             * @description Their number.
+             */
+            objects: number;
+            /** @description What the indexer cannot do, or why it does not answer. */
+            problem: string | null;
+            /**
+             * Format: uint8
+             * @description What each slice should have.
+             */
+            replicas: number;
+            /** @description Where its standby is. */
+            standby: string | null;
+            /** @description The symbol of the fund's token. */
+            token: string;
+        };
+        /** @description How a device connects. */
+        VpnProtocol: "wireguard" | "openvpn" | "shadowsocks" | "shadowsocks2022";
+        Access: Rest.Access;
+        Amount: Rest.Amount;
+        ApiKeyRequest: Rest.ApiKeyRequest;
+        ApiKeys: Rest.ApiKeys;
+        Attributes: Rest.Attributes;
+        Closed: Rest.Closed;
+        ControllerStatus: Rest.ControllerStatus;
+        CopyRequest: Rest.CopyRequest;
+        CostGap: Rest.CostGap;
+        CostKind: Rest.CostKind;
+        CostReport: Rest.CostReport;
+        CostRow: Rest.CostRow;
+        CostTotal: Rest.CostTotal;
+        CpuSpeed: Rest.CpuSpeed;
+        CrashWarning: Rest.CrashWarning;
+        Day: Rest.Day;
+        DeploymentBlocks: Rest.DeploymentBlocks;
+        DeploymentSeconds: Rest.DeploymentSeconds;
+        Diagnostic: Rest.Diagnostic;
+        DiskStats: Rest.DiskStats;
+        Downloaded: Rest.Downloaded;
+        Eligibility: Rest.Eligibility;
+        EndedService: Rest.EndedService;
+        ErrorDocument: Rest.ErrorDocument;
+        ErrorKind: Rest.ErrorKind;
+        ExecRequest: Rest.ExecRequest;
+        Executed: Rest.Executed;
+        ExtendRequest: Rest.ExtendRequest;
+        Extended: Rest.Extended;
+        Failure: Rest.Failure;
+        FreeCapacity: Rest.FreeCapacity;
+        FreeGpus: Rest.FreeGpus;
+        Funded: Rest.Funded;
+        FundsStatus: Rest.FundsStatus;
+        GpuCheck: Rest.GpuCheck;
+        GpuSpeed: Rest.GpuSpeed;
+        GpuStats: Rest.GpuStats;
+        HourlyRate: Rest.HourlyRate;
+        Job: Rest.Job;
+        JobEvent: Rest.JobEvent;
+        JobLease: Rest.JobLease;
+        JobRequest: Rest.JobRequest;
+        JobState: Rest.JobState;
+        LastExit: Rest.LastExit;
+        LeaseDetails: Rest.LeaseDetails;
+        LeaseEvent: Rest.LeaseEvent;
+        LeaseRequest: Rest.LeaseRequest;
+        LeaseSummary: Rest.LeaseSummary;
+        LeaseUsage: Rest.LeaseUsage;
+        Level: Rest.Level;
+        LimitHit: Rest.LimitHit;
+        ListPrices: Rest.ListPrices;
+        ListedRange: Rest.ListedRange;
+        Listing: Rest.Listing;
+        LogLine: Rest.LogLine;
+        ManifestInput: Rest.ManifestInput;
+        Market: Rest.Market;
+        MoneyWarning: Rest.MoneyWarning;
+        NewApiKey: Rest.NewApiKey;
+        OfferSummary: Rest.OfferSummary;
+        OfferedGpus: Rest.OfferedGpus;
+        OrderCost: Rest.OrderCost;
+        OrderDetails: Rest.OrderDetails;
+        OutputKind: Rest.OutputKind;
+        ParameterKind: Rest.ParameterKind;
+        PortStatus: Rest.PortStatus;
+        PriceLists: Rest.PriceLists;
+        PricePeriod: Rest.PricePeriod;
+        PriceRange: Rest.PriceRange;
+        Problem: Rest.Problem;
+        PublicPort: Rest.PublicPort;
+        Quote: Rest.Quote;
+        RateRequest: Rest.RateRequest;
+        Rated: Rest.Rated;
+        RecentBids: Rest.RecentBids;
+        RegionCapacity: Rest.RegionCapacity;
+        Renewal: Rest.Renewal;
+        RenewalRequest: Rest.RenewalRequest;
+        RenewalState: Rest.RenewalState;
+        RenewalStatus: Rest.RenewalStatus;
+        Rented: Rest.Rented;
+        ReplicaLine: Rest.ReplicaLine;
+        ReplicaState: Rest.ReplicaState;
+        ReplicaStatus: Rest.ReplicaStatus;
+        ReplicaUsage: Rest.ReplicaUsage;
+        Resources: Rest.Resources;
+        RestartRequest: Rest.RestartRequest;
+        Restarted: Rest.Restarted;
+        ResumeRequest: Rest.ResumeRequest;
+        ScaleRequest: Rest.ScaleRequest;
+        Service: Rest.Service;
+        ServiceReplica: Rest.ServiceReplica;
+        ServiceRequest: Rest.ServiceRequest;
+        ServiceStatus: Rest.ServiceStatus;
+        ServiceSummary: Rest.ServiceSummary;
+        Severity: Rest.Severity;
+        SnapshotRequest: Rest.SnapshotRequest;
+        SnapshotStatus: Rest.SnapshotStatus;
+        Spending: Rest.Spending;
+        StartedService: Rest.StartedService;
+        Status: Rest.Status;
+        StepReceipt: Rest.StepReceipt;
+        TaskResult: Rest.TaskResult;
+        Template: Rest.Template;
+        TemplateKind: Rest.TemplateKind;
+        TemplateParameter: Rest.TemplateParameter;
+        TierEligibility: Rest.TierEligibility;
+        UnfetchedEnd: Rest.UnfetchedEnd;
+        UpdateRequest: Rest.UpdateRequest;
+        Updated: Rest.Updated;
+        Uploaded: Rest.Uploaded;
+    };
+    responses: never;
+    parameters: never;
+    requestBodies: never;
+    headers: never;
+    pathItems: never;
+}
+export type AnnouncedOffer = components['schemas']['AnnouncedOffer'];
+export type AnnouncedPrices = components['schemas']['AnnouncedPrices'];
+export type App = components['schemas']['App'];
+export type AutoClaim = components['schemas']['AutoClaim'];
+export type Backlog = components['schemas']['Backlog'];
+export type Balances = components['schemas']['Balances'];
+export type BudgetSummary = components['schemas']['BudgetSummary'];
+export type CallSummary = components['schemas']['CallSummary'];
+export type Candidate = components['schemas']['Candidate'];
+export type CommissionChange = components['schemas']['CommissionChange'];
+export type Committee = components['schemas']['Committee'];
+export type Committees = components['schemas']['Committees'];
+export type CommitteesAndCouncil = components['schemas']['CommitteesAndCouncil'];
+export type Council = components['schemas']['Council'];
+export type CouncilMotion = components['schemas']['CouncilMotion'];
+export type DeviceRow = components['schemas']['DeviceRow'];
+export type DroppedTriggers = components['schemas']['DroppedTriggers'];
+export type Earned = components['schemas']['Earned'];
+export type EscrowBalance = components['schemas']['EscrowBalance'];
+export type EscrowWallet = components['schemas']['EscrowWallet'];
+export type Example = components['schemas']['Example'];
+export type Exchange = components['schemas']['Exchange'];
+export type Folder = components['schemas']['Folder'];
+export type FunctionDetails = components['schemas']['FunctionDetails'];
+export type FunctionLife = components['schemas']['FunctionLife'];
+export type FunctionReputation = components['schemas']['FunctionReputation'];
+export type FunctionRow = components['schemas']['FunctionRow'];
+export type FunctionSummary = components['schemas']['FunctionSummary'];
+export type Funds = components['schemas']['Funds'];
+export type HolderStatus = components['schemas']['HolderStatus'];
+export type Info = components['schemas']['Info'];
+export type JobDetails = components['schemas']['JobDetails'];
+export type JobNews = components['schemas']['JobNews'];
+export type JobSummary = components['schemas']['JobSummary'];
+export type JobView = components['schemas']['JobView'];
+export type LatestEra = components['schemas']['LatestEra'];
+export type License = components['schemas']['License'];
+export type LicenseEarnings = components['schemas']['LicenseEarnings'];
+export type LicenseTier = components['schemas']['LicenseTier'];
+export type LightNode = components['schemas']['LightNode'];
+export type LightNodeDelegation = components['schemas']['LightNodeDelegation'];
+export type LightNodeStatus = components['schemas']['LightNodeStatus'];
+export type LinkInfo = components['schemas']['LinkInfo'];
+export type LocatedExit = components['schemas']['LocatedExit'];
+export type Lock = components['schemas']['Lock'];
+export type ManifestCheck = components['schemas']['ManifestCheck'];
+export type ManifestCost = components['schemas']['ManifestCost'];
+export type ManifestSummary = components['schemas']['ManifestSummary'];
+export type Message = components['schemas']['Message'];
+export type Motion = components['schemas']['Motion'];
+export type NetworkProposal = components['schemas']['NetworkProposal'];
+export type NextEra = components['schemas']['NextEra'];
+export type NodeReputation = components['schemas']['NodeReputation'];
+export type NodeSummary = components['schemas']['NodeSummary'];
+export type OpenRequest = components['schemas']['OpenRequest'];
+export type OpenTriggers = components['schemas']['OpenTriggers'];
+export type PassMode = components['schemas']['PassMode'];
+export type PassReport = components['schemas']['PassReport'];
+export type PassState = components['schemas']['PassState'];
+export type Power = components['schemas']['Power'];
+export type PowerSummary = components['schemas']['PowerSummary'];
+export type Prompt = components['schemas']['Prompt'];
+export type ProposalState = components['schemas']['ProposalState'];
+export type RewardPool = components['schemas']['RewardPool'];
+export type RewardStatement = components['schemas']['RewardStatement'];
+export type ServiceImage = components['schemas']['ServiceImage'];
+export type ServiceManifest = components['schemas']['ServiceManifest'];
+export type Shared = components['schemas']['Shared'];
+export type ShownProfile = components['schemas']['ShownProfile'];
+export type SiteInfo = components['schemas']['SiteInfo'];
+export type SiteState = components['schemas']['SiteState'];
+export type Spon = components['schemas']['Spon'];
+export type SponMarket = components['schemas']['SponMarket'];
+export type Stake = components['schemas']['Stake'];
+export type Stakes = components['schemas']['Stakes'];
+export type StoredFile = components['schemas']['StoredFile'];
+export type SubnetProposal = components['schemas']['SubnetProposal'];
+export type Supply = components['schemas']['Supply'];
+export type TierMove = components['schemas']['TierMove'];
+export type TierStanding = components['schemas']['TierStanding'];
+export type TokenBalance = components['schemas']['TokenBalance'];
+export type UnbondingRequest = components['schemas']['UnbondingRequest'];
+export type VaultStatus = components['schemas']['VaultStatus'];
+export type VpnProtocol = components['schemas']['VpnProtocol'];
+export type Access = components['schemas']['Access'];
+export type Amount = components['schemas']['Amount'];
+export type ApiKeyRequest = components['schemas']['ApiKeyRequest'];
+export type ApiKeys = components['schemas']['ApiKeys'];
+export type Attributes = components['schemas']['Attributes'];
+export type Closed = components['schemas']['Closed'];
+export type ControllerStatus = components['schemas']['ControllerStatus'];
+export type CopyRequest = components['schemas']['CopyRequest'];
+export type CostGap = components['schemas']['CostGap'];
+export type CostKind = components['schemas']['CostKind'];
+export type CostReport = components['schemas']['CostReport'];
+export type CostRow = components['schemas']['CostRow'];
+export type CostTotal = components['schemas']['CostTotal'];
+export type CpuSpeed = components['schemas']['CpuSpeed'];
+export type CrashWarning = components['schemas']['CrashWarning'];
+export type Day = components['schemas']['Day'];
+export type DeploymentBlocks = components['schemas']['DeploymentBlocks'];
+export type DeploymentSeconds = components['schemas']['DeploymentSeconds'];
+export type Diagnostic = components['schemas']['Diagnostic'];
+export type DiskStats = components['schemas']['DiskStats'];
+export type Downloaded = components['schemas']['Downloaded'];
+export type Eligibility = components['schemas']['Eligibility'];
+export type EndedService = components['schemas']['EndedService'];
+export type ErrorDocument = components['schemas']['ErrorDocument'];
+export type ErrorKind = components['schemas']['ErrorKind'];
+export type ExecRequest = components['schemas']['ExecRequest'];
+export type Executed = components['schemas']['Executed'];
+export type ExtendRequest = components['schemas']['ExtendRequest'];
+export type Extended = components['schemas']['Extended'];
+export type Failure = components['schemas']['Failure'];
+export type FreeCapacity = components['schemas']['FreeCapacity'];
+export type FreeGpus = components['schemas']['FreeGpus'];
+export type Funded = components['schemas']['Funded'];
+export type FundsStatus = components['schemas']['FundsStatus'];
+export type GpuCheck = components['schemas']['GpuCheck'];
+export type GpuSpeed = components['schemas']['GpuSpeed'];
+export type GpuStats = components['schemas']['GpuStats'];
+export type HourlyRate = components['schemas']['HourlyRate'];
+export type Job = components['schemas']['Job'];
+export type JobEvent = components['schemas']['JobEvent'];
+export type JobLease = components['schemas']['JobLease'];
+export type JobRequest = components['schemas']['JobRequest'];
+export type JobState = components['schemas']['JobState'];
+export type LastExit = components['schemas']['LastExit'];
+export type LeaseDetails = components['schemas']['LeaseDetails'];
+export type LeaseEvent = components['schemas']['LeaseEvent'];
+export type LeaseRequest = components['schemas']['LeaseRequest'];
+export type LeaseSummary = components['schemas']['LeaseSummary'];
+export type LeaseUsage = components['schemas']['LeaseUsage'];
+export type Level = components['schemas']['Level'];
+export type LimitHit = components['schemas']['LimitHit'];
+export type ListPrices = components['schemas']['ListPrices'];
+export type ListedRange = components['schemas']['ListedRange'];
+export type Listing = components['schemas']['Listing'];
+export type LogLine = components['schemas']['LogLine'];
+export type ManifestInput = components['schemas']['ManifestInput'];
+export type Market = components['schemas']['Market'];
+export type MoneyWarning = components['schemas']['MoneyWarning'];
+export type NewApiKey = components['schemas']['NewApiKey'];
+export type OfferSummary = components['schemas']['OfferSummary'];
+export type OfferedGpus = components['schemas']['OfferedGpus'];
+export type OrderCost = components['schemas']['OrderCost'];
+export type OrderDetails = components['schemas']['OrderDetails'];
+export type OutputKind = components['schemas']['OutputKind'];
+export type ParameterKind = components['schemas']['ParameterKind'];
+export type PortStatus = components['schemas']['PortStatus'];
+export type PriceLists = components['schemas']['PriceLists'];
+export type PricePeriod = components['schemas']['PricePeriod'];
+export type PriceRange = components['schemas']['PriceRange'];
+export type Problem = components['schemas']['Problem'];
+export type PublicPort = components['schemas']['PublicPort'];
+export type Quote = components['schemas']['Quote'];
+export type RateRequest = components['schemas']['RateRequest'];
+export type Rated = components['schemas']['Rated'];
+export type RecentBids = components['schemas']['RecentBids'];
+export type RegionCapacity = components['schemas']['RegionCapacity'];
+export type Renewal = components['schemas']['Renewal'];
+export type RenewalRequest = components['schemas']['RenewalRequest'];
+export type RenewalState = components['schemas']['RenewalState'];
+export type RenewalStatus = components['schemas']['RenewalStatus'];
+export type Rented = components['schemas']['Rented'];
+export type ReplicaLine = components['schemas']['ReplicaLine'];
+export type ReplicaState = components['schemas']['ReplicaState'];
+export type ReplicaStatus = components['schemas']['ReplicaStatus'];
+export type ReplicaUsage = components['schemas']['ReplicaUsage'];
+export type Resources = components['schemas']['Resources'];
+export type RestartRequest = components['schemas']['RestartRequest'];
+export type Restarted = components['schemas']['Restarted'];
+export type ResumeRequest = components['schemas']['ResumeRequest'];
+export type ScaleRequest = components['schemas']['ScaleRequest'];
+export type Service = components['schemas']['Service'];
+export type ServiceReplica = components['schemas']['ServiceReplica'];
+export type ServiceRequest = components['schemas']['ServiceRequest'];
+export type ServiceStatus = components['schemas']['ServiceStatus'];
+export type ServiceSummary = components['schemas']['ServiceSummary'];
+export type Severity = components['schemas']['Severity'];
+export type SnapshotRequest = components['schemas']['SnapshotRequest'];
+export type SnapshotStatus = components['schemas']['SnapshotStatus'];
+export type Spending = components['schemas']['Spending'];
+export type StartedService = components['schemas']['StartedService'];
+export type Status = components['schemas']['Status'];
+export type StepReceipt = components['schemas']['StepReceipt'];
+export type TaskResult = components['schemas']['TaskResult'];
+export type Template = components['schemas']['Template'];
+export type TemplateKind = components['schemas']['TemplateKind'];
+export type TemplateParameter = components['schemas']['TemplateParameter'];
+export type TierEligibility = components['schemas']['TierEligibility'];
+export type UnfetchedEnd = components['schemas']['UnfetchedEnd'];
+export type UpdateRequest = components['schemas']['UpdateRequest'];
+export type Updated = components['schemas']['Updated'];
+export type Uploaded = components['schemas']['Uploaded'];
+export type $defs = Record<string, never>;
+export type operations = Record<string, never>;
