@@ -46,6 +46,7 @@ mod networks;
 mod own_images;
 mod portal;
 mod provider_guide;
+mod python;
 mod quorum;
 mod real_images;
 mod real_templates;
