@@ -25,6 +25,7 @@ mod network_test;
 mod nginx;
 mod page;
 mod portal;
+mod python;
 mod quorum_gas;
 mod quorum_market;
 mod refusals;
@@ -102,6 +103,8 @@ enum Part {
     Copy,
     /// `iono run` against `iono deploy`, and arrays against xargs.
     Jobs,
+    /// A job from Python against `iono run`.
+    Python,
     /// The bytes that a second `iono run --build` sends.
     ImageUpload,
     /// A job's 10,000 small input files against tar through ssh.
@@ -164,6 +167,7 @@ impl Part {
             Self::Portal => portal::measure().await,
             Self::Copy => copy::measure().await,
             Self::Jobs => jobs::measure().await,
+            Self::Python => python::measure().await,
             Self::JobInputs => job_inputs::measure().await,
             Self::ImageUpload => image_upload::measure().await,
             Self::Slark => slark::measure().await,
