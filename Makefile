@@ -38,7 +38,7 @@ bench: ## Write bench/results.json; PARTS=copy chooses a part
 site: ## The manual as a searchable site, in target/site
 	@tools/setup site && tools/site
 
-package: ## Debian packages and a tarball of all programs, in target/packages
+package: ## Debian packages, a tarball of all programs and the wheel for Python, in target/packages
 	@tools/setup && tools/package
 
 image: ## The container images: provider with node agent, fizz, storage-node and indexer

@@ -1,0 +1,218 @@
+"""The plain client. It has all the logic; the async form runs its methods in threads."""
+
+import atexit
+import os
+from collections.abc import Iterator, Sequence
+from types import TracebackType
+from typing import TypedDict, cast
+
+from . import types
+from ._api import Api, path_of
+from ._compat import Self, Unpack
+from ._encoding import number_text, task_ranges
+from ._fields import LocalPath, Number, Tasks
+from ._job import Job, Task, logger
+from ._lease import Lease
+from ._server import Server, find_program
+from ._service import Service
+from ._threads import create_or_undo
+from .errors import Error
+
+
+class ClientOptions(TypedDict, total=False):
+    """What is left out comes from the environment and the configuration, as for `iono`."""
+
+    token: str
+    """The symbol, number or address of the token that pays."""
+    key: str
+    """The name of the key that signs."""
+    home: LocalPath
+    """The folder with the configuration and the keys, in place of `IONO_HOME`."""
+    passphrase_file: LocalPath
+    """The file with the keystore's passphrase."""
+    devnet: bool
+    """Whether it uses the devnet although another network is configured."""
+    program: LocalPath
+    """Another `iono` than that of the wheel."""
+
+
+def server_options(limit: Number, options: ClientOptions) -> list[str]:
+    values = {
+        "--limit": number_text(limit),
+        "--token": options.get("token"),
+        "--key": options.get("key"),
+        "--home": options.get("home"),
+        "--passphrase-file": options.get("passphrase_file"),
+    }
+    # A misspelt `key` or `devnet` would let another account pay.
+    if unknown := options.keys() - ClientOptions.__annotations__.keys():
+        raise TypeError(f"a client has no option {', '.join(sorted(unknown))}")
+    arguments = [f"{name}={os.fspath(value)}" for name, value in values.items() if value is not None]
+    if options.get("devnet"):
+        arguments.append("--devnet")
+    return arguments
+
+
+class Client:
+    """Starts an `iono serve` of its own, which spends at most `limit` whole tokens beside gas.
+
+    The end of its `with` block waits for its jobs and then closes it. After an exception it closes at once.
+    Threads may share a client.
+    """
+
+    def __init__(self, *, limit: Number, **options: Unpack[ClientOptions]) -> None:
+        program = os.fspath(options.get("program") or find_program())
+        self._api = Api(Server(program, server_options(limit, options)))
+        # Those that it has started or resumed, by their ids.
+        self._jobs: dict[str, Job] = {}
+        atexit.register(self.close)
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
+    ) -> None:
+        try:
+            if error is None:
+                self.wait()
+        finally:
+            self.close()
+
+    def wait(self) -> None:
+        """Waits for all of its jobs. Then it raises the first failure of which the program has not been told."""
+        failures: list[Error] = []
+        for job in list(self._jobs.values()):
+            try:
+                job._wait_unless_reported()
+            except Error as failure:
+                failures.append(failure)
+        for further_failure in failures[1:]:
+            logger.error("%s", further_failure)
+        if failures:
+            raise failures[0]
+
+    def close(self) -> None:
+        """Stops its jobs and fetches their outputs, closes its temporary leases, and ends its server."""
+        try:
+            for job in list(self._jobs.values()):
+                job._warn_unless_reported()
+        finally:
+            atexit.unregister(self.close)
+            self._api.server.stop()
+
+    def run(
+        self,
+        image: str | None = None,
+        command: Sequence[str] = (),
+        *,
+        array: Tasks | None = None,
+        **options: Unpack[types.JobOptions],
+    ) -> Job:
+        """Starts a job, and returns while it runs. Without `budget` it reserves all that is left of the limit."""
+        request = {"image": image, "command": command, **options}
+        request["directory"] = options.get("directory") or os.getcwd()
+        request["array"] = None if array is None else task_ranges(array)
+        return create_or_undo(lambda: self._own_job(self._api.pay("/jobs", request)), Job.cancel)
+
+    def map(
+        self,
+        image: str | None,
+        command: Sequence[str],
+        tasks: Tasks,
+        *,
+        check: bool = True,
+        **options: Unpack[types.JobOptions],
+    ) -> Iterator[Task]:
+        """Starts an array, and yields its tasks as `Job.results` does. Leaving the loop early stops the job."""
+        job = self.run(image, command, array=tasks, **options)
+        return _results_or_stop(job, check)
+
+    def resume(self, job: str, **request: Unpack[types.ResumeRequest]) -> Job:
+        """Continues a job that was stopped or has failed, by its id or its name."""
+        path = path_of("jobs", job, "resume")
+        return create_or_undo(lambda: self._own_job(self._api.post(path, request)), Job.stop)
+
+    def job(self, job: str) -> Job:
+        """Finds a job of this machine by its id or its name."""
+        status: types.Job = self._api.get(path_of("jobs", job))
+        return self._jobs.get(status["job"]) or Job(self._api, status)
+
+    def jobs(self) -> list[types.Job]:
+        """Lists the jobs of this machine, oldest first."""
+        return cast(list[types.Job], self._api.get("/jobs"))
+
+    def rent(self, image: str | None = None, **options: Unpack[types.LeaseOptions]) -> Lease:
+        """Orders a lease, and waits until its workload is ready. It ends with the client unless `temporary=False`."""
+        request = {"image": image, **options}
+        request["temporary"] = options.get("temporary") is not False
+
+        def order() -> Lease:
+            rented: types.Rented = self._api.pay("/leases", request)
+            _log_warnings(rented["warnings"])
+            return Lease(self._api, rented["lease"], rented)
+
+        return create_or_undo(order, Lease.close)
+
+    def quote(self, image: str | None = None, **options: Unpack[types.LeaseOptions]) -> types.Quote:
+        """Returns what `rent` would cost, and orders nothing."""
+        return cast(types.Quote, self._api.post("/quotes", {"image": image, **options}))
+
+    def lease(self, number: int) -> Lease:
+        """Finds a lease by its number."""
+        lease = Lease(self._api, number)
+        lease.status()
+        return lease
+
+    def leases(self, *, all: bool = False) -> list[types.LeaseSummary]:
+        """Lists the key's leases and orders, with `all` also those that have ended."""
+        return cast(list[types.LeaseSummary], self._api.get("/leases", {"all": all}))
+
+    def up(self, name: str, image: str | None = None, **options: Unpack[types.ServiceOptions]) -> Service:
+        """Starts or updates a service, and waits for its replicas. It outlives the client."""
+        started: types.StartedService = self._api.put(path_of("services", name), {"image": image, **options})
+        _log_warnings(started["warnings"])
+        return Service(self._api, name, started)
+
+    def service(self, name: str) -> Service:
+        """Finds a service by its name."""
+        service = Service(self._api, name)
+        service.status()
+        return service
+
+    def services(self, *, all: bool = False) -> list[types.Service]:
+        """Lists the key's services, with `all` also those that have ended."""
+        return cast(list[types.Service], self._api.get("/services", {"all": all}))
+
+    def market(self, **options: Unpack[types.MarketOptions]) -> types.Market:
+        """Returns the providers, their free capacity, and prices."""
+        return cast(types.Market, self._api.get("/market", options))
+
+    def templates(self) -> list[types.Template]:
+        """Lists the templates of jobs, leases and services."""
+        return cast(list[types.Template], self._api.get("/templates"))
+
+    def costs(self, **options: Unpack[types.CostOptions]) -> types.CostReport:
+        """Returns all that the key has paid in a period, also through other programs."""
+        return cast(types.CostReport, self._api.get("/costs", options))
+
+    def spending(self) -> types.Spending:
+        """Returns what is left of the limit."""
+        return cast(types.Spending, self._api.get("/spending"))
+
+    def _own_job(self, status: types.Job) -> Job:
+        job = Job(self._api, status)
+        self._jobs[job.id] = job
+        return job
+
+
+def _results_or_stop(job: Job, check: bool) -> Iterator[Task]:
+    try:
+        yield from job.results(check=check)
+    finally:
+        job._stop_in_background()
+
+
+def _log_warnings(warnings: Sequence[str]) -> None:
+    for warning in warnings:
+        logger.warning("%s", warning)

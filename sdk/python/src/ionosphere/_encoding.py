@@ -1,0 +1,69 @@
+"""Turns Python's values into those of requests."""
+
+import base64
+import os
+from collections.abc import Mapping
+from decimal import Decimal
+from typing import Any
+
+from ._fields import ABSOLUTE_PATH_FIELDS, CONTENT_FIELDS, NESTED_FIELDS, NUMBER_FIELDS, Content, Number, Tasks
+from .errors import UsageError
+
+
+def encode_request(fields: Mapping[str, Any]) -> dict[str, Any]:
+    """Returns what `json` can write. A field that is `None` gets the server's default."""
+    return {name: _encode_field(name, value) for name, value in fields.items() if value is not None}
+
+
+def _encode_field(name: str, value: Any) -> Any:
+    if name in NUMBER_FIELDS:
+        return number_text(value)
+    if name in ABSOLUTE_PATH_FIELDS:
+        return os.path.abspath(value)
+    if name in CONTENT_FIELDS:
+        return {os.fspath(path): _base64(content) for path, content in value.items()}
+    if name in NESTED_FIELDS and isinstance(value, Mapping):
+        return encode_request(value)
+    return _plain(value)
+
+
+def _plain(value: Any) -> Any:
+    if isinstance(value, os.PathLike):
+        return os.fspath(value)
+    if isinstance(value, Mapping):
+        return {key: _plain(item) for key, item in value.items()}
+    if isinstance(value, list | tuple | range):
+        return [_plain(item) for item in value]
+    return value
+
+
+def number_text(number: Number) -> str:
+    """Writes a number without an exponent. A float keeps the digits with which Python prints it."""
+    if isinstance(number, str):
+        return number
+    return format(Decimal(str(number)), "f")
+
+
+def content_bytes(content: Content) -> bytes:
+    return content.encode() if isinstance(content, str) else content
+
+
+def _base64(content: Content) -> str:
+    return base64.b64encode(content_bytes(content)).decode()
+
+
+def task_ranges(tasks: Tasks) -> str:
+    """Writes the tasks of an array as the server takes them, such as `1,5,7-9`."""
+    if isinstance(tasks, str):
+        return tasks
+    numbers = range(tasks) if isinstance(tasks, int) else sorted(set(tasks))
+    if not numbers:
+        raise UsageError("an array needs at least one task")
+
+    spans: list[range] = []
+    for number in numbers:
+        if spans and spans[-1].stop == number:
+            spans[-1] = range(spans[-1].start, number + 1)
+        else:
+            spans.append(range(number, number + 1))
+    return ",".join(str(span[0]) if len(span) == 1 else f"{span[0]}-{span[-1]}" for span in spans)

@@ -1,0 +1,49 @@
+"""Decides whether a job or a command has failed, and says how."""
+
+from collections.abc import Sequence
+
+from . import types
+from .errors import CommandFailedError, Error, JobFailedError, error_from_json
+
+MAX_NAMED_TASKS = 5
+# A traceback or a compiler's error fits into this number of last lines.
+QUOTED_LINES = 10
+MAX_QUOTED_CHARACTERS = 2000
+
+
+def has_succeeded(result: types.TaskResult) -> bool:
+    return result["exit_code"] == 0 and result["error"] is None
+
+
+def job_failure(job: types.Job, log: str) -> Error:
+    """Returns the exception for a job that is not done. `log` is that of its first failed task."""
+    if job["error"] is not None:
+        return error_from_json(job["error"])
+    hint = f"`iono jobs logs {job['job']}` shows its log, and `iono jobs resume {job['job']}` tries again"
+    return JobFailedError(f"job {job['job']} {_what_went_wrong(job)}{_quote_end(log)}", hint, job)
+
+
+def command_failure(command: Sequence[str], result: types.Executed) -> CommandFailedError:
+    message = f"`{command[0]}` has ended with exit code {result['exit_code']}{_quote_end(result['stderr'])}"
+    return CommandFailedError(message, "`check=False` returns the result instead", result)
+
+
+def _what_went_wrong(job: types.Job) -> str:
+    failed = job["failed"]
+    if failed and not job["is_array"]:
+        return f"has failed: {_cause(failed[0])}"
+    if failed:
+        causes = "; ".join(f"task {result['task']}: {_cause(result)}" for result in failed[:MAX_NAMED_TASKS])
+        return f"has failed in {len(failed)} of {job['tasks']} tasks: {causes}"
+    if job["differing"]:
+        return f"has other results at a second provider in {len(job['differing'])} tasks"
+    return f"is {job['state']}, with {job['done']} of {job['tasks']} tasks done"
+
+
+def _cause(result: types.TaskResult) -> str:
+    return result["error"] or f"exit code {result['exit_code']}"
+
+
+def _quote_end(log: str) -> str:
+    lines = log[-MAX_QUOTED_CHARACTERS:].splitlines()[-QUOTED_LINES:]
+    return "".join(f"\n  | {line}" for line in lines)

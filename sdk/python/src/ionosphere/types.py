@@ -1,0 +1,1929 @@
+"""Requests and answers. `tools/python types` generates this from sdk/openapi.json: do not edit it."""
+
+from __future__ import annotations
+
+from typing import Any, Literal, TypeAlias, TypedDict
+
+from ._compat import NotRequired
+from ._fields import LocalPath, Number
+
+Access: TypeAlias = Literal["owner", "read", "write"]
+"""An account's access to a wallet's leases."""
+
+
+Amount: TypeAlias = str
+"""An exact amount of a token. It is displayed as `12.5 DUSD`, and is `"12.5"` in JSON."""
+
+
+class ApiKeyRequest(TypedDict):
+    """A new API key of a service's gateway."""
+
+    label: str
+    """Says whose key it is."""
+
+
+class ApiKeys(TypedDict):
+    """Who may use a service."""
+
+    labels: list[str]
+    """The labels of the keys, oldest first."""
+    open: bool
+    """Whether visitors need no key."""
+
+
+class Attributes(TypedDict):
+    """The tiers of a provider. A missing one is unknown."""
+
+    compliance: list[str]
+    """Compliance standards."""
+    compute: str | None
+    """Compute tier."""
+    connectivity: str | None
+    """Connectivity tier."""
+    gpu: int
+    """The tier of the GPUs, from 1 to 10; 0 without GPUs."""
+    storage: str
+    """Storage class."""
+
+
+class ControllerStatus(TypedDict):
+    """A running controller."""
+
+    hosted: bool
+    """Whether it runs in a lease."""
+    ordering: bool
+    """Whether it holds the service's claim. Any other controller only passes on requests."""
+    pid: int
+    """The id of its process."""
+
+
+class CostGapRent(TypedDict):
+    """The rent of some leases follows from their paid seconds, and not from their payments."""
+
+    part: Literal["rent"]
+
+
+class CostGapFunds(TypedDict):
+    """Payments for storage and the VPN are missing."""
+
+    part: Literal["funds"]
+
+
+class CostGapFundDays(TypedDict):
+    """The sum for storage and the VPN is exact, but a part of it has no day."""
+
+    part: Literal["fund_days"]
+
+
+class CostGapCalls(TypedDict):
+    """Payments for calls are missing."""
+
+    part: Literal["calls"]
+
+
+class CostGapGas(TypedDict):
+    """The gas of some transactions is missing."""
+
+    part: Literal["gas"]
+    transactions: int
+    """Their number at most."""
+
+
+CostGap: TypeAlias = CostGapRent | CostGapFunds | CostGapFundDays | CostGapCalls | CostGapGas
+"""A part of the costs that the RPC could not give exactly. It is displayed as a sentence with advice."""
+
+
+CostKind: TypeAlias = Literal["lease", "job", "storage", "vpn", "function", "account"]
+"""The kind of thing that was paid for."""
+
+
+class CostTotal(TypedDict):
+    """All costs in one token."""
+
+    fees: Amount
+    """The fees of all rows."""
+    token: str
+    """The token's symbol."""
+    total: Amount
+    """Usage and fees."""
+    unsettled: Amount
+    """The part of the total that leases still lock, since their providers have not collected it."""
+    usage: Amount
+    """The usage of all rows."""
+
+
+class CpuSpeed(TypedDict):
+    """A provider's registered speed."""
+
+    percent: int
+    """The same in percent of the reference core."""
+    tasks_per_second: int
+    """Of one core."""
+
+
+class CrashWarning(TypedDict):
+    """A service that crashes repeatedly."""
+
+    crashes: int
+    """Number of consecutive crashes, without a run of at least a minute between them."""
+    limit: int
+    """Number of crashes at which the provider closes the lease."""
+    message: str
+    """A message that says what happens to the lease."""
+
+
+Day: TypeAlias = str
+"""A day in UTC. It is written as `2026-01-31`, also in JSON."""
+
+
+class DeploymentBlocks(TypedDict):
+    """The blocks in which a deployment took its steps."""
+
+    confirm: int | None
+    """Of the provider's confirmation."""
+    lease: int | None
+    """Of the match."""
+    order: int
+    """Of the order."""
+
+
+class DeploymentSeconds(TypedDict):
+    """Time of each step in seconds since the order was placed or resumed."""
+
+    confirm: float
+    """Until the provider had confirmed."""
+    lease: float
+    """Until the lease existed."""
+    manifest: float
+    """Until the provider had the manifest."""
+    manifest_to_http: NotRequired[float | None]
+    """From sending the manifest to the first answer of the first URL; absent without URLs."""
+    order: float
+    """Until the order was in a block."""
+    ready: float
+    """Until every replica served and every URL answered."""
+
+
+class DiskStats(TypedDict):
+    """The use of one mount."""
+
+    free_bytes: int
+    """What can be added."""
+    path: str
+    """Its path in the replica."""
+    used_bytes: int
+    """Size of its files."""
+
+
+Downloaded = TypedDict(
+    "Downloaded",
+    {
+        "bytes": int,
+        "from": str,
+        "left_out": list[str],
+        "to": str,
+    },
+)
+
+
+class EndedService(TypedDict):
+    """A service that has ended."""
+
+    closed: list[int]
+    """The orders and leases that were still open."""
+    ether_returned: str
+    """The ether that went back to the owner's account."""
+    key_revoked: bool
+    """Whether the spending key was the service's own. Any other one keeps its signer and its money."""
+    name: str
+    """Its name."""
+    returned: str
+    """The whole tokens that went back to the owner's account."""
+    token: str
+    """The token's symbol."""
+    warnings: list[str]
+    """Why some of the ether has not come back."""
+
+
+ErrorKind: TypeAlias = Literal[
+    "failed",
+    "usage",
+    "setup",
+    "rpc",
+    "refused",
+    "funds",
+    "not_found",
+    "provider",
+    "timeout",
+    "manifest",
+    "no_match",
+    "workload",
+    "declined",
+]
+"""The class of a failure: its number is the exit code of `iono` and never changes meaning (docs/reference/cli.md lists them)."""
+
+
+class Executed(TypedDict):
+    """A command that has ended. Bytes that are not UTF-8 are replaced."""
+
+    exit_code: int
+    """Its exit code."""
+    is_truncated: bool
+    """Whether it has written more than that."""
+    stderr: str
+    """The last MiB of its standard error."""
+    stdout: str
+    """The last MiB of its standard output."""
+
+
+class ExtendRequest(TypedDict):
+    """More time for a lease."""
+
+    seconds: int
+    """The time to add."""
+
+
+class Failure(TypedDict):
+    """A failure and a hint how to fix it."""
+
+    code: ErrorKind
+    """Its class."""
+    hint: NotRequired[str | None]
+    """What to do about it."""
+    message: str
+    """What failed, and why."""
+
+
+class FreeCapacity(TypedDict):
+    """Free resources of a provider."""
+
+    addresses: int
+    """Public addresses to lease."""
+    cpu_millicores: int
+    """Thousandths of a core."""
+    memory_mib: int
+    """Memory in MiB."""
+    storage_mib: int
+    """Disk in MiB."""
+
+
+class FreeGpus(TypedDict):
+    """Free GPUs of one model in one region."""
+
+    free: int
+    """Their number."""
+    model: str
+    """The model, or `mixed`."""
+    region: str
+    """The region."""
+
+
+class Funded(TypedDict):
+    """What went from the owner's account to a service."""
+
+    deposit: str
+    """Whole tokens for its escrow account."""
+    ether: str
+    """Ether for its signer."""
+
+
+class FundsStatus(TypedDict):
+    """What a spending key can spend. The amounts are in whole tokens."""
+
+    daily_limit: str
+    """The most that may be locked in 24 hours."""
+    ether: str
+    """The ether that it has for gas."""
+    free: str
+    """The free balance."""
+    signer: str | None
+    """The account that orders. A revoked key has none."""
+    token: str
+    """The token's symbol."""
+    used: str
+    """What counts against that limit now."""
+
+
+class GpuSpeed(TypedDict):
+    """Speeds of the slowest of some cards."""
+
+    age_seconds: int
+    """Seconds since they were measured."""
+    cards: int
+    """Cards that were measured together."""
+    products_per_second: int
+    """Products of two 8-bit numbers in a second."""
+    products_percent: int | None
+    """The products in percent of the model's median; `null` until five owners have that model."""
+    steps_per_second: int
+    """Reads at random places of the memory in a second."""
+    steps_percent: int | None
+    """The same for the steps."""
+
+
+class GpuStats(TypedDict):
+    """The use of one card."""
+
+    busy_percent: int | None
+    """Share of the time in which it was busy."""
+    memory_bytes: int
+    """Its memory in use."""
+    memory_limit_bytes: int
+    """All its memory."""
+
+
+HourlyRate: TypeAlias = str
+"""A price for time. It is displayed as `0.5 DUSD/h`, and is `"0.5"` in JSON."""
+
+
+class JobEventOutput(TypedDict):
+    """What the command of a job without an array has written. It need not be a whole line."""
+
+    is_stderr: bool
+    """Whether it was written to standard error."""
+    kind: Literal["output"]
+    rank: int
+    """The node's number."""
+    text: str
+    """Bytes that are not UTF-8 are replaced."""
+
+
+class JobEventSkipped(TypedDict):
+    """The reader was too slow or too late for some events."""
+
+    events: int
+    """Their number."""
+    kind: Literal["skipped"]
+
+
+class JobLease(TypedDict):
+    """An order of a job, and its lease."""
+
+    cost: Amount
+    """With fees; while it is open, the most that it can cost."""
+    is_open: bool
+    """Whether the job has not closed it."""
+    lease: int | None
+    """Their number; `null` while it is not known."""
+    provider: int | None
+    """`null` without a match."""
+
+
+JobState: TypeAlias = Literal["running", "detached", "stopped", "failed", "done"]
+"""How far a job is."""
+
+
+class LastExit(TypedDict):
+    """How a process ended."""
+
+    at_ms: int
+    """Milliseconds since 1970."""
+    code: int
+    """Exit code; 128 + signal when killed."""
+    reason: str
+    """Why, in words."""
+
+
+class LeaseEvent(TypedDict):
+    """Something that happened to a lease."""
+
+    at_ms: int
+    """Milliseconds since 1970."""
+    kind: str
+    """Such as `pulling`, `started`, `ready`, `exited`, `out-of-memory`."""
+    message: str
+    """A message for people."""
+    replica: int | None
+    """The replica, where it concerns one."""
+    sequence: int
+    """Grows with every event of this provider."""
+    service: str | None
+    """The service, where it concerns one."""
+
+
+Level: TypeAlias = Literal["waiting", "done", "note", "warning"]
+"""How to show an event."""
+
+
+class LimitHit(TypedDict):
+    """A limit that a replica has reached."""
+
+    limit: str
+    """`processes` or `disk`. More may be added."""
+    message: str
+    """The replica, the limit, and what to do."""
+
+
+class ListPrices(TypedDict):
+    """Published prices in dollars an hour. They are only displayed; payments are calculated in integers."""
+
+    core: float
+    """Of one core."""
+    gpus: dict[str, float]
+    """Of one GPU, by model."""
+    memory_gib: float
+    """Of a GiB of memory."""
+    storage_gib: float | None
+    """`null` if it has no price for disk."""
+
+
+class ListedRange(TypedDict):
+    """The range of published prices."""
+
+    high: float
+    """The highest price."""
+    low: float
+    """The lowest price."""
+    median: float
+    """The median."""
+
+
+class ManifestInput(TypedDict):
+    """A manifest with the files that it refers to."""
+
+    attachments: NotRequired[Any]
+    """The contents of files, by the names that the manifest uses."""
+    text: str
+    """ICL, Akash SDL or Compose."""
+
+
+class MoneyWarning(TypedDict):
+    """A warning that the paid time ends soon."""
+
+    hours: int
+    """The threshold that was passed: 24, 6 or 1 hours."""
+    message: str
+    """A message with the command that extends the lease."""
+
+
+class NewApiKey(TypedDict):
+    """An API key that was made. From the first one on, every visitor needs a key."""
+
+    api_key: str
+    """The key, which is shown only here."""
+    label: str
+    """Says whose key it is."""
+
+
+class OfferedGpus(TypedDict):
+    """A provider's GPUs of one model."""
+
+    free: int
+    """How many are free."""
+    model: str
+    """The model."""
+    total: int
+    """How many it has."""
+
+
+class OrderCost(TypedDict):
+    """The amounts of an order."""
+
+    deposit: Amount
+    """What the order moves from the account into escrow."""
+    match_fee: Amount
+    """The fee for deciding the order."""
+    max_cost: Amount
+    """Highest possible bill, without fees."""
+    payer_fee: Amount
+    """The payer's fee on that bill."""
+    reserve: Amount
+    """What the order reserves: bill and fees."""
+
+
+class OrderDetails(TypedDict):
+    """An order without a lease."""
+
+    bids: int
+    """Number of its bids."""
+    close_block: int
+    """The last block that takes bids."""
+    lease: None
+    """`null` in JSON, which tells it from a lease."""
+    max_rate_per_hour: HourlyRate
+    """The highest price that the tenant accepts."""
+    order: int
+    """The order's number."""
+    state: str
+    """Open, void or cancelled."""
+    wallet: int
+    """The escrow wallet's number."""
+
+
+OutputKind: TypeAlias = Literal["stdout", "stderr"]
+"""Standard output or standard error."""
+
+
+ParameterKind: TypeAlias = Literal["text", "file", "tasks", "count", "port"]
+"""What a parameter takes."""
+
+
+class PortStatus(TypedDict):
+    """A public port."""
+
+    container_port: int
+    """In the container."""
+    host: str
+    """Where clients connect."""
+    port: int
+    """The port there."""
+    protocol: str
+    """`tcp` or `udp`."""
+
+
+class PriceLists(TypedDict):
+    """Prices by the providers' price lists, without ports."""
+
+    asked: int
+    """Number of providers that were asked."""
+    dollars_per_hour: ListedRange | None
+    """Their prices."""
+    silent: int
+    """Those that did not answer."""
+    with_room: int
+    """Those with free capacity and prices."""
+
+
+class PriceRange(TypedDict):
+    """Lowest, median and highest price in dollars an hour. Only displayed; payments are calculated in integers."""
+
+    bids: int
+    """Number of bids or price lists behind it."""
+    high: float
+    """The highest price."""
+    low: float
+    """The lowest price."""
+    median: float
+    """The median."""
+
+
+class Problem(TypedDict):
+    """Why a service does not run."""
+
+    code: str
+    """`image_unavailable`, `refused`, `no_answer`, `exited`, `starting` or `not_ready`. More codes may be added."""
+    message: str
+    """A message with details, such as the registry's error, the port or the last exit."""
+
+
+class PublicPort(TypedDict):
+    """A public port and the container port behind it."""
+
+    container_port: int
+    """The port in the container."""
+    host: str
+    """The public host."""
+    port: int
+    """The public port."""
+    protocol: str
+    """`tcp` or `udp`."""
+    service: str
+    """The service's name."""
+
+
+class RateRequest(TypedDict):
+    """A rating of a lease's provider."""
+
+    stars: int
+    """From 0 to 5."""
+
+
+class RecentBids(TypedDict):
+    """Prices by recent bids."""
+
+    dollars_in_all: PriceRange
+    """For the whole time."""
+    dollars_per_hour: PriceRange
+    """For an hour."""
+
+
+class RegionCapacity(TypedDict):
+    """Free capacity in a region."""
+
+    free_gpus: int
+    """Number of free GPUs."""
+    free_units: int
+    """Free units of capacity."""
+    providers: int
+    """Number of its providers."""
+    region: str
+    """The region."""
+
+
+class RenewalRequest(TypedDict):
+    """A renewal by the provider, which needs no program of the tenant."""
+
+    budget: Any
+    """The most that all renewals cost, in whole tokens. All of it counts against the server's limit."""
+    seconds: NotRequired[int | None]
+    """For how many seconds from now the lease is kept; by default 30 days."""
+
+
+RenewalState: TypeAlias = Literal[
+    "waiting", "due", "overdue", "provider_drains", "not_active", "finished", "key_ended", "over_limit", "no_funds"
+]
+"""Whether a lease will be renewed, or why not."""
+
+
+class RenewalStatus(TypedDict):
+    """The renewal of a lease that is marked as renewing."""
+
+    budget: Amount
+    """The most that all further renewals may cost."""
+    due_at: int
+    """From when the next renewal is possible, in unix seconds."""
+    next_cost: Amount
+    """The most that it costs."""
+    period_seconds: int
+    """The time that one renewal adds."""
+    state: RenewalState
+    """Whether the next renewal will happen."""
+    until: int
+    """No renewal extends the lease beyond this time, in unix seconds."""
+
+
+class ReplicaLine(TypedDict):
+    """A line that a container of a replica has written."""
+
+    at_ms: int
+    """Milliseconds since 1970."""
+    lease: int
+    """The replica's lease."""
+    output: OutputKind
+    """Where it was written."""
+    replica: int
+    """The replica's number."""
+    service: str
+    """The service."""
+    text: str
+    """Without the line end; bytes that are not UTF-8 are replaced."""
+
+
+ReplicaState: TypeAlias = Literal["created", "starting", "ready", "restarting", "exited"]
+"""A container's state."""
+
+
+class ReplicaStatus(TypedDict):
+    """One container."""
+
+    image_digest: str
+    """The image's digest, resolved at the first start."""
+    index: int
+    """Number within the service, from 0."""
+    last_exit: LastExit | None
+    """How the run before ended."""
+    restarts: int
+    """Starts after the first one."""
+    started_at_ms: int | None
+    """Start of the present run, milliseconds since 1970."""
+    state: ReplicaState
+    """Its state."""
+
+
+class ReplicaUsage(TypedDict):
+    """A replica's counters, and their rates since the measurement before."""
+
+    at_ms: int
+    """When it was measured, milliseconds since 1970."""
+    cpu_limit_millicores: int
+    """The rented processors."""
+    cpu_microseconds: int | None
+    """Processor time so far."""
+    cpu_millicores: int | None
+    """Processors in use, in thousandths."""
+    disks: list[DiskStats]
+    """Its writable layer at `/`, and its volumes."""
+    gpus: list[GpuStats]
+    """Its cards."""
+    limits_hit: list[LimitHit]
+    """The limits that it has reached."""
+    memory_bytes: int | None
+    """Memory in use, without cached files."""
+    memory_limit_bytes: int
+    """The rented memory."""
+    processes: int | None
+    """Processes and threads."""
+    received_bytes: int | None
+    """Network traffic so far."""
+    received_bytes_per_second: int | None
+    """Network traffic."""
+    replica: int
+    """Its number."""
+    sent_bytes: int | None
+    """Network traffic so far."""
+    sent_bytes_per_second: int | None
+    """Network traffic."""
+    service: str
+    """Its service."""
+
+
+class Resources(TypedDict):
+    """Totals over all services and replicas."""
+
+    cpu: int
+    """Millicores."""
+    endpoints: int
+    """Number of ports that are exposed to the outside."""
+    gpu_model: str
+    """Model of all GPUs."""
+    gpu_tier: int
+    """The tier of the GPUs, from 1 to 10; 0 without GPUs."""
+    gpus: int
+    """Number of GPUs."""
+    memory: int
+    """MiB."""
+    storage: int
+    """MiB, ephemeral and persistent together."""
+    storage_class: str
+    """The fastest class that any volume requires."""
+
+
+class RestartRequest(TypedDict):
+    """What to restart."""
+
+    service: NotRequired[str | None]
+    """One service of the manifest; by default all."""
+
+
+class Restarted(TypedDict):
+    """A restarted workload."""
+
+    lease: int
+    """The lease's number."""
+    service: str | None
+    """The service; `null` for all."""
+
+
+class ResumeRequest(TypedDict):
+    """How a job that exists goes on."""
+
+    budget: NotRequired[Number | None]
+    """The most that the job spends with its earlier runs. By default it reserves all that is left of the server's limit."""
+    only_fetch: NotRequired[bool]
+    """Whether it only follows the tasks that run already, and fetches their outputs."""
+
+
+class ScaleRequest(TypedDict):
+    """Another number of replicas."""
+
+    no_wait: NotRequired[bool]
+    """Whether the answer comes without waiting for the replicas."""
+    replicas: Any
+    """A number such as `3`, or a range such as `0-4` within which the load decides."""
+
+
+class ServiceReplica(TypedDict):
+    """An open order or lease of a service."""
+
+    ends_at: int | None
+    """The end of its paid time in unix seconds."""
+    in_flight: int | None
+    """The number of requests that it is answering."""
+    is_problem_lasting: bool
+    """Whether its provider names a problem that waiting will hardly mend, such as a missing image."""
+    lease: int
+    """The number of the order and of its lease."""
+    problem: str | None
+    """Why it does not serve."""
+    provider: int | None
+    """The provider that has won the order."""
+    rate_per_hour: str | None
+    """Its price in whole tokens an hour."""
+    seconds_left: int | None
+    """The paid time that is left by the chain's clock, rounded down to minutes."""
+    state: str
+    """What it is doing, or `unknown`."""
+    version: str | None
+    """The version that it runs."""
+
+
+class ServiceStatus(TypedDict):
+    """One service of the manifest."""
+
+    crash_warning: NotRequired[CrashWarning | None]
+    """Present when the service crashes repeatedly, for which the lease may be closed."""
+    desired: int
+    """Replicas asked for."""
+    ips: list[str]
+    """Leased addresses."""
+    last_exit: LastExit | None
+    """How a replica ended last."""
+    name: str
+    """Its name."""
+    ports: list[PortStatus]
+    """TCP and UDP ports on the provider's address."""
+    problem: NotRequired[Problem | None]
+    """Why the service does not run as the manifest requires; absent when it does."""
+    ready: int
+    """Replicas that serve."""
+    replicas: list[ReplicaStatus]
+    """One per container."""
+    restarts: int
+    """Starts after the first one, over all replicas."""
+    urls: list[str]
+    """Its HTTP and HTTPS URLs."""
+
+
+class ServiceSummary(TypedDict):
+    """A service in a list."""
+
+    crash_warning: CrashWarning | None
+    """Set when more crashes would end the lease."""
+    desired: int
+    """Replicas in the manifest."""
+    last_exit: LastExit | None
+    """How a replica ended last."""
+    name: str
+    """Its name."""
+    problem: Problem | None
+    """Why it does not run."""
+    ready: int
+    """Replicas that are ready."""
+    restarts: int
+    """Restarts of all replicas."""
+
+
+Severity: TypeAlias = Literal["error", "unavailable", "warning"]
+"""How serious a problem is."""
+
+
+class SnapshotRequest(TypedDict):
+    """The snapshots of a service with persistent volumes."""
+
+    every: NotRequired[int | None]
+    """The seconds between two."""
+    hook: NotRequired[str | None]
+    """A line for the image's `sh` that makes the files consistent. Without one, the replica stops for each snapshot."""
+    keep: NotRequired[int | None]
+    """How many are kept; by default 7."""
+    vault_deposit: NotRequired[Number | None]
+    """Whole tokens for that vault's fund. They count against the server's limit."""
+    vault_indexer: NotRequired[str | None]
+    """The indexer of the service's vault, if that has to be created."""
+
+
+class SnapshotStatus(TypedDict):
+    """The snapshots of a service with persistent volumes."""
+
+    activity: str | None
+    """What the controller is doing with the data."""
+    every_secs: int
+    """The time between two."""
+    failure: str | None
+    """Why the last snapshot or restore has failed, or the vault cannot be used."""
+    latest: str | None
+    """The name of the latest."""
+    primary: int | None
+    """The lease that has the service's data."""
+    taken_at: int | None
+    """When that was taken, in unix seconds."""
+    vault: str
+    """The name of their vault."""
+
+
+class Spending(TypedDict):
+    """The spending limit, in whole tokens."""
+
+    left: Amount
+    """What is neither spent nor reserved."""
+    limit: Amount
+    """The most that all requests may spend together, not counting gas."""
+    token: str
+    """Symbol of the payment token."""
+
+
+class StartedService(TypedDict):
+    """A service after it was started or updated."""
+
+    also: list[str]
+    """The other states that apply."""
+    api_key: str | None
+    """A new API key, which is shown only here."""
+    changed: bool
+    """Whether its description or its limits are new."""
+    controller: ControllerStatus | None
+    """The controller that has written this."""
+    format: int
+    """The version of this format."""
+    funded: Funded | None
+    """What has gone from the tenant's account to the service."""
+    funds: FundsStatus | None
+    """What the spending key can spend."""
+    has_version_answered: bool
+    """Whether a replica of that version has answered."""
+    host_lease: int | None
+    """The lease in which the controller runs."""
+    in_flight: int | None
+    """The number of requests that replicas are answering."""
+    max: int | None
+    """The largest number of replicas."""
+    message: str
+    """What the state means, and what to do about it."""
+    min: int | None
+    """The least number of replicas."""
+    name: str
+    """The service's name."""
+    replicas: list[ServiceReplica]
+    """The open orders and leases."""
+    revision: str | None
+    """The revision of the description that the controller follows."""
+    serving: int
+    """The number of replicas that get the gateway's requests."""
+    snapshots: NotRequired[SnapshotStatus | None]
+    """The snapshots of a service with persistent volumes."""
+    state: str
+    """The most important state that applies."""
+    url: str | None
+    """The gateway's address."""
+    version: str | None
+    """The version that should run."""
+    waiting: int | None
+    """The number of requests that wait for a replica."""
+    wallet: int
+    """The escrow wallet of its spending key."""
+    wanted: int | None
+    """The number of replicas that the load asks for."""
+    warnings: list[str]
+    """What else needs the owner's attention."""
+    written_at: int
+    """When this was true, in unix seconds."""
+
+
+class StepReceipt(TypedDict):
+    """A transaction that was mined and succeeded."""
+
+    block: int
+    """Its block."""
+    gas: int
+    """The gas that it used."""
+    hash: str
+    """The transaction's hash."""
+    step: str
+    """The step's name."""
+
+
+class TaskResult(TypedDict):
+    """How an attempt of a task ended."""
+
+    digest: str | None
+    """SHA-256 of its outputs and its standard output, if it is verified."""
+    error: str | None
+    """Why it failed, if its code does not tell."""
+    exit_code: int | None
+    """Of the command, if it has ended; 124 after its time limit."""
+    has_result: bool
+    """Whether it has the output that ends the job."""
+    provider: int
+    """Who ran it."""
+    task: int
+    """The task's number; without an array 0, or the rank of a spread job's node."""
+
+
+TemplateKind: TypeAlias = Literal["service", "job"]
+"""Whether a template ends by itself."""
+
+
+class TemplateParameter(TypedDict):
+    """A value that the tenant sets."""
+
+    default: str | None
+    """`null` if it has to be set; empty if it may be left out."""
+    help: str
+    """What it means."""
+    kind: ParameterKind
+    """What it takes."""
+    name: str
+    """For `--set`."""
+
+
+class TierEligibility(TypedDict):
+    """The counts of one trust tier."""
+
+    eligible: int
+    """Its providers that could bid."""
+    registered: int
+    """All of its providers."""
+    tier: int
+    """The trust tier."""
+
+
+class UnfetchedEnd(TypedDict):
+    """How a command has ended whose outputs this computer has not fetched."""
+
+    are_outputs_gone: bool
+    """Whether the provider has deleted the outputs."""
+    exit_code: int | None
+    """`null` if the lease has ended first, or if the provider does not tell."""
+    fetch_by: int | None
+    """Until when the outputs can be fetched at least, in Unix seconds, if that is known."""
+
+
+class UpdateRequest(TypedDict):
+    """Another manifest for a lease."""
+
+    delete_volumes: NotRequired[bool]
+    """Whether a Compose file may delete the volumes that it lacks."""
+    file: NotRequired[LocalPath | None]
+    """The path of a manifest or a Compose file on this machine, in place of `manifest`."""
+    manifest: NotRequired[ManifestInput | None]
+    """The new manifest."""
+    max_rate: NotRequired[Number | None]
+    """The highest price of other resources, in whole tokens an hour; by default the manifest's."""
+
+
+class Updated(TypedDict):
+    """A lease after an update."""
+
+    changed: bool
+    """Whether the manifest differs from the one before."""
+    lease: int
+    """The lease's number."""
+    manifest_hash: str
+    """Salted hash of the manifest."""
+    old_rate_per_hour: NotRequired[HourlyRate]
+    """The price until now."""
+    problem: NotRequired[Failure | None]
+    """Why it does not. The lease has the new manifest all the same."""
+    rate_per_hour: NotRequired[HourlyRate]
+    """The price, before fees."""
+    ready: NotRequired[bool]
+    """Whether the workload runs as the new manifest says."""
+    resources_changed: NotRequired[bool]
+    """Whether it needs other resources."""
+    token: NotRequired[str]
+    """Symbol of the payment token."""
+    transactions: list[StepReceipt]
+    """The transactions that were sent."""
+
+
+Uploaded = TypedDict(
+    "Uploaded",
+    {
+        "bytes": int,
+        "from": str,
+        "to": str,
+    },
+)
+
+
+class ReplicaOptions(TypedDict):
+    """A copy of a file or a folder between this machine and a container."""
+
+    replica: NotRequired[int | None]
+    """The replica; by default the first that is ready."""
+    service: NotRequired[str | None]
+    """The service of the manifest, if that has several."""
+
+
+class ExecOptions(TypedDict):
+    """A command to run in a container."""
+
+    replica: NotRequired[int | None]
+    """The replica; by default the first that is ready."""
+    service: NotRequired[str | None]
+    """The service of the manifest, if that has several."""
+    stdin: NotRequired[str]
+    """Its standard input."""
+    timeout: NotRequired[int | None]
+    """The seconds after which the command is ended; by default 600."""
+    user: NotRequired[str | None]
+    """`USER` or `USER:GROUP`; by default the image's."""
+
+
+class JobOptions(TypedDict):
+    """A command that runs on rented machines and then ends. Times are in seconds, and amounts in whole tokens."""
+
+    allow: NotRequired[list[int]]
+    """Only these providers."""
+    attested: NotRequired[bool]
+    """Only attested providers."""
+    budget: NotRequired[Number | None]
+    """The most that the job spends, with fees. By default it reserves all that is left of the server's limit."""
+    build: NotRequired[LocalPath | None]
+    """A folder whose Dockerfile is built in place of `image`."""
+    checkpoint: NotRequired[LocalPath | None]
+    """A folder that is saved here at intervals, and that a further attempt gets back."""
+    checkpoint_every: NotRequired[int | None]
+    """The time between two savings; by default 600."""
+    cpus: NotRequired[float | None]
+    """Cores of each node; by default 1."""
+    deny: NotRequired[list[int]]
+    """Not these providers."""
+    directory: NotRequired[LocalPath | None]
+    """The folder at which relative paths start; by default the current directory."""
+    disk: NotRequired[str | None]
+    """Its disk; by default `2g`."""
+    duration: NotRequired[int | None]
+    """How long a lease is paid ahead; by default 3600."""
+    env: NotRequired[dict[str, str]]
+    """Environment variables."""
+    exclude: NotRequired[list[str]]
+    """Patterns of inputs that are not sent."""
+    files: NotRequired[Any]
+    """The contents of files, by their paths in the working directory."""
+    gpu: NotRequired[str | None]
+    """A GPU model such as `h100`, several with commas between them, or `any`."""
+    gpu_memory: NotRequired[int | None]
+    """The least memory of one GPU in GiB."""
+    gpus: NotRequired[int | None]
+    """The number of GPUs of each node."""
+    include: NotRequired[list[str]]
+    """Patterns of inputs that are sent although `.gitignore` names them."""
+    inputs: NotRequired[Any]
+    """Files and folders of this machine that are copied into the working directory."""
+    join: NotRequired[bool]
+    """Whether a last task of the array gets the outputs of all others."""
+    keep: NotRequired[int | None]
+    """How long the outputs of an unattended job can be fetched after the command's end."""
+    keep_going: NotRequired[bool]
+    """Whether an array runs all its tasks even if the first ones fail alike."""
+    light_nodes: NotRequired[bool]
+    """Light nodes in place of providers' machines."""
+    max_rate: NotRequired[Number | None]
+    """The highest price of a lease for an hour; by default twice the usual one."""
+    memory: NotRequired[str | None]
+    """Its memory, such as `512m`; by default `1g`."""
+    name: NotRequired[str | None]
+    """A name that stands for the job's id."""
+    nodes: NotRequired[int | None]
+    """The number of containers that run a task together."""
+    outputs: NotRequired[LocalPath | None]
+    """The folder that comes back to this machine. By default the command writes into `out`, and the server keeps that."""
+    parallel: NotRequired[int | None]
+    """The most leases of an array at a time; by default 4."""
+    parameters: NotRequired[dict[str, str]]
+    """The template's parameters."""
+    region: NotRequired[str | None]
+    """Only providers of this region."""
+    renew: NotRequired[bool]
+    """Whether the provider renews the lease for as long as the budget lasts, also after the server has ended."""
+    retries: NotRequired[int | None]
+    """Further attempts of a task that fails; by default 2 in an array, and else 0."""
+    setup: NotRequired[str | None]
+    """A line for `/bin/sh` that prepares each lease once."""
+    spread: NotRequired[bool]
+    """Whether each node gets a lease of its own."""
+    stop_grace: NotRequired[int | None]
+    """The time between SIGTERM and SIGKILL when a task is stopped; by default 60."""
+    template: NotRequired[str | None]
+    """A template in place of `image`."""
+    timeout: NotRequired[int | None]
+    """The time after which a task is stopped."""
+    unattended: NotRequired[int | None]
+    """How long the job goes on after the server has ended."""
+    until_output: NotRequired[LocalPath | None]
+    """An array ends when a task has this file among its outputs."""
+    verified: NotRequired[bool]
+    """Only providers whose hardware was checked."""
+    verify: NotRequired[int | None]
+    """The percentage of an array's tasks that another provider repeats."""
+    wait: NotRequired[int | None]
+    """How long to wait while all providers are busy."""
+    workdir: NotRequired[str | None]
+    """The absolute path of the folder in which the command runs."""
+
+
+class LeaseOptions(TypedDict):
+    """Containers that run until their lease ends. Times are in seconds, and amounts in whole tokens."""
+
+    allow: NotRequired[list[int]]
+    """Only these providers."""
+    attested: NotRequired[bool]
+    """Only attested providers."""
+    cpus: NotRequired[float | None]
+    """Its cores."""
+    deny: NotRequired[list[int]]
+    """Not these providers."""
+    disk: NotRequired[str | None]
+    """Its disk, such as `2g`."""
+    duration: NotRequired[int | None]
+    """The time that is paid for; by default the manifest's, or 3600 without one. With `renew` it is one period."""
+    env: NotRequired[dict[str, str]]
+    """Environment variables of the image or the template."""
+    file: NotRequired[LocalPath | None]
+    """The path of a manifest or a Compose file on this machine, in place of `manifest`."""
+    gpu: NotRequired[str | None]
+    """Its GPU model such as `h100`, several with commas between them, or `any`."""
+    gpus: NotRequired[int | None]
+    """The number of its GPUs."""
+    light_nodes: NotRequired[bool]
+    """Light nodes in place of providers' machines."""
+    manifest: NotRequired[ManifestInput | None]
+    """What runs, as a manifest."""
+    max_rate: NotRequired[Number | None]
+    """The highest price for an hour; by default the manifest's, or twice the usual one."""
+    memory: NotRequired[str | None]
+    """Its memory, such as `512m`."""
+    name: NotRequired[str | None]
+    """The lease's name."""
+    parameters: NotRequired[dict[str, str]]
+    """The template's parameters."""
+    port: NotRequired[int | None]
+    """The port on which `image` serves HTTP, which gets a public URL."""
+    region: NotRequired[str | None]
+    """Only providers of this region."""
+    renew: NotRequired[RenewalRequest | None]
+    """Lets the provider renew the lease."""
+    template: NotRequired[str | None]
+    """A template in place of a manifest."""
+    temporary: NotRequired[bool]
+    """Whether it is closed with the client, and at once if its workload does not start; by default true."""
+    verified: NotRequired[bool]
+    """Only providers whose hardware was checked."""
+
+
+class ServiceOptions(TypedDict):
+    """
+    Replicas at several providers behind one address. Times are in seconds, and amounts in whole tokens.
+
+    In an update, what is left out keeps its value. But what runs and where is replaced as a whole.
+    """
+
+    allow: NotRequired[list[int]]
+    """Only these providers."""
+    api_key: NotRequired[bool]
+    """Whether visitors need an API key, which the answer then has."""
+    cpus: NotRequired[float | None]
+    """Its cores."""
+    daily_limit: NotRequired[Number | None]
+    """The most that it can spend in 24 hours. A new service needs this."""
+    deny: NotRequired[list[int]]
+    """Not these providers."""
+    deposit: NotRequired[Number | None]
+    """The balance to which its spending key is filled; by default enough for three days at the daily limit. All of it counts against the server's limit."""
+    disk: NotRequired[str | None]
+    """Its disk, such as `2g`."""
+    domain: NotRequired[str | None]
+    """A domain to serve by HTTPS. With it you agree to the terms of Let's Encrypt."""
+    duration: NotRequired[int | None]
+    """For how long a replica's lease is ordered and extended; by default 6 hours."""
+    env: NotRequired[dict[str, str]]
+    """Environment variables of the image or the template."""
+    file: NotRequired[LocalPath | None]
+    """The path of a manifest or a Compose file on this machine, in place of `manifest`."""
+    gpu: NotRequired[str | None]
+    """Its GPU model such as `h100`, or `any`."""
+    gpus: NotRequired[int | None]
+    """The number of its GPUs."""
+    health_path: NotRequired[str | None]
+    """The path that a healthy replica answers with 2xx or 3xx."""
+    hosted: NotRequired[bool]
+    """Whether controller and gateway run in a lease, so that the service needs no computer of yours."""
+    idle: NotRequired[int | None]
+    """How long the load has to be low before the service shrinks; by default 600."""
+    listen: NotRequired[str | None]
+    """Where the gateway serves HTTP on this machine; by default `127.0.0.1:8080` or a free port."""
+    manifest: NotRequired[ManifestInput | None]
+    """What each replica runs, as a manifest."""
+    max_rate: NotRequired[Number | None]
+    """The highest price of a replica for an hour."""
+    memory: NotRequired[str | None]
+    """Its memory, such as `512m`."""
+    no_wait: NotRequired[bool]
+    """Whether the answer comes without waiting for the replicas."""
+    parameters: NotRequired[dict[str, str]]
+    """The template's parameters."""
+    port: NotRequired[int | None]
+    """The port in the container that gets them."""
+    region: NotRequired[str | None]
+    """Only providers of this region."""
+    replicas: NotRequired[Number | None]
+    """A number such as `3`, or a range such as `0-4` within which the load decides; by default 1."""
+    service: NotRequired[str | None]
+    """Which of the manifest's services gets the requests; by default the one with a public port."""
+    snapshots: NotRequired[SnapshotRequest | None]
+    """How the data of persistent volumes is kept."""
+    target: NotRequired[int | None]
+    """The number of requests in flight that one replica should have; by default 4."""
+    template: NotRequired[str | None]
+    """A template in place of a manifest."""
+    verified: NotRequired[bool]
+    """Only providers whose hardware was checked."""
+
+
+class CostOptions(TypedDict):
+    by: NotRequired[str]
+    """Any of `day`, `service` and `name`, with commas between them; by default all three."""
+    since: NotRequired[str]
+    """The first day in UTC, such as `2026-01-31`. By default the period has 30 days."""
+    until: NotRequired[str]
+    """The last day; by default today."""
+
+
+class LogOptions(TypedDict):
+    service: NotRequired[str]
+    """Only those of this service of the manifest."""
+    since: NotRequired[int]
+    """Only those from this time on, in Unix seconds."""
+    tail: NotRequired[int]
+    """Only this number of last lines of each replica; by default 1,000."""
+
+
+class MarketOptions(TypedDict):
+    gpu: NotRequired[str]
+    """Only those with this GPU model, such as `h100`, or `any`."""
+    region: NotRequired[str]
+    """Only those of this region."""
+
+
+class Closed(TypedDict):
+    """A closed lease."""
+
+    cost: Amount | None
+    """All that it has cost: its time, and the match fee. `null` if the chain did not tell."""
+    deleted_kept_volumes: bool
+    """Whether it had ended before, and the provider has deleted the volumes that it kept."""
+    lease: int
+    """The lease's number."""
+    match_fee: Amount
+    """What its order paid to be matched."""
+    refund: Amount
+    """What is free in the escrow account again."""
+    token: str
+    """Symbol of the payment token."""
+    transactions: list[StepReceipt]
+    """The transactions that were sent."""
+    wallet: int
+    """The escrow wallet's number."""
+
+
+class CostRow(TypedDict):
+    """Some costs in one token. Day, service and name are `null` unless the rows are grouped by them."""
+
+    day: Day | None
+    """The day; also `null` for the payments of `Gap::FundDays`."""
+    fees: Amount | None
+    """Match fees, the payer's fee, and the fees of nodes that join a function."""
+    gas: Amount
+    """The gas, in ether."""
+    name: str | None
+    """The name of the lease, job, vault or function."""
+    service: CostKind | None
+    """The kind of thing that was paid for."""
+    token: str | None
+    """The token's symbol. It and the next three are `null` in a row that has only gas."""
+    total: Amount | None
+    """Usage and fees."""
+    usage: Amount | None
+    """The price of time, storage, traffic and calls."""
+
+
+class Diagnostic(TypedDict):
+    """One problem and its position."""
+
+    column: int
+    """Counted from 1, in characters."""
+    line: int
+    """Counted from 1."""
+    message: str
+    """The problem, and how to fix it."""
+    severity: Severity
+    """How serious it is."""
+
+
+class Eligibility(TypedDict):
+    """Counts of providers that could take an order."""
+
+    by_tier: list[TierEligibility]
+    """The same by trust tier."""
+    eligible: int
+    """Those that could bid."""
+    lacking: dict[str, int]
+    """Number of the others, by the first requirement that they miss."""
+    registered: int
+    """All providers."""
+
+
+class ErrorDocument(TypedDict):
+    """A request that was refused or has failed."""
+
+    error: Failure
+    """What has failed, why, and what to do."""
+
+
+class Extended(TypedDict):
+    """An extended lease."""
+
+    ends_at: int
+    """End of the paid time in unix seconds."""
+    lease: int
+    """The lease's number."""
+    locked: Amount
+    """What was locked for the added time."""
+    seconds_left: int
+    """Paid time that remains."""
+    token: str
+    """Symbol of the payment token."""
+    transactions: list[StepReceipt]
+    """The transactions that were sent."""
+
+
+class GpuCheck(TypedDict):
+    """The latest check of a provider's GPUs."""
+
+    age_seconds: int
+    """Seconds since its slot."""
+    result: Literal["measured", "wrong", "unknown"]
+    """`measured`, `wrong` or `unknown`."""
+    speed: GpuSpeed | None
+    """The latest speeds, unless a check after them was wrong."""
+
+
+class Job(TypedDict):
+    """A job, with its results and its cost."""
+
+    bucket: str | None
+    """Where in a vault they go from there, as `iono://BUCKET/KEY`."""
+    command: list[str]
+    """Its command."""
+    cost: Amount
+    """The sum of their costs."""
+    created: int
+    """Unix seconds."""
+    differing: list[int]
+    """Tasks with other results at the second one."""
+    done: int
+    """Those that have succeeded."""
+    ended: UnfetchedEnd | None
+    """Set by `refresh` if its command has ended while no process followed it."""
+    error: Failure | None
+    """Why its last run here has stopped early. A task that fails is no such error."""
+    failed: list[TaskResult]
+    """Those whose last attempt has failed."""
+    image: str
+    """Its image, as the tenant has named it."""
+    is_array: bool
+    """Whether it has an array."""
+    is_from_elsewhere: bool
+    """Whether another computer has started it."""
+    job: str
+    """Its id."""
+    leases: list[JobLease]
+    """Its orders and leases."""
+    name: str | None
+    """The name that stands for its id."""
+    output: str | None
+    """The folder of its outputs."""
+    paid_until: int | None
+    """When the first of its open leases ends unless it is extended, in Unix seconds."""
+    renews_until: NotRequired[int | None]
+    """Up to when its provider renews its lease, in Unix seconds; `null` if the lease is not going to renew."""
+    resolved_image: str
+    """The image that its leases run: with a digest if a registry has told one, or under the name of its upload."""
+    result_task: int | None
+    """The task that has the output which ends the job."""
+    state: JobState
+    """How far it is."""
+    tasks: int
+    """The number of its tasks."""
+    token: str
+    """Symbol of the payment token."""
+    unverified: list[int]
+    """Finished tasks that a second one was to repeat, and has not."""
+    verified: int
+    """The number of tasks with the same results at two providers."""
+
+
+class JobEventMessage(TypedDict):
+    """A step of the job, in words for people."""
+
+    kind: Literal["message"]
+    level: Level
+    """How to show it."""
+    text: str
+    """The sentence."""
+
+
+class JobEventTaskEnded(TypedDict):
+    """A task has succeeded or has finally failed, and its outputs have arrived."""
+
+    kind: Literal["task_ended"]
+    result: TaskResult
+    """How it has ended."""
+
+
+class JobEventEnded(TypedDict):
+    """The job runs here no more. This is the last event."""
+
+    job: Job
+    """The job as it is now."""
+    kind: Literal["ended"]
+
+
+JobEvent: TypeAlias = JobEventMessage | JobEventOutput | JobEventTaskEnded | JobEventSkipped | JobEventEnded
+"""Something that has happened in a job."""
+
+
+class LeaseDetails(TypedDict):
+    """A lease as chain and provider describe it."""
+
+    close_reason: str | None
+    """Why the lease was closed."""
+    cost: Amount | None
+    """All that it has cost until now: its time, and the match fee. `null` when `spent` is."""
+    endpoint: str
+    """Address of the provider's lease API."""
+    ends_at: int | None
+    """End of the paid time in unix seconds."""
+    lease: int
+    """The lease's number."""
+    limits_hit: list[LimitHit]
+    """Limits that replicas have reached, such as that of processes."""
+    locked: Amount
+    """What it holds for the time that is not settled."""
+    manifest_hash: str | None
+    """Hash of the manifest that the provider has."""
+    match_fee: Amount
+    """What its order paid to be matched."""
+    paused_reason: str | None
+    """Why it is paused."""
+    ports: list[PublicPort]
+    """Public ports."""
+    provider: int
+    """The provider's number."""
+    provider_error: Failure | None
+    """Why the provider gave no answer."""
+    rate_per_hour: HourlyRate
+    """The price, before fees."""
+    seconds_left: int | None
+    """Paid time that remains."""
+    services: list[ServiceStatus] | None
+    """Its services, if the provider answers."""
+    spent: Amount | None
+    """The cost of its time until now, with the payer's fee; exact if its logs take few requests, else but for some of the token's smallest units. `null` for a changed lease on a market of an earlier release, without its logs."""
+    spent_at_end: Amount | None
+    """The same until its end."""
+    state: str
+    """`pending`, `active`, `paused` or `closed`."""
+    token: str
+    """Symbol of the payment token."""
+    urls: list[str]
+    """Public URLs."""
+    volumes_kept_until: int | None
+    """Until when the persistent volumes of an ended lease can be read, in unix seconds."""
+    wallet: int
+    """The escrow wallet's number."""
+    warning: MoneyWarning | None
+    """Set when the paid time ends soon, and no renewal will prolong it."""
+
+
+class LeaseSummary(TypedDict):
+    """An order or lease in a list."""
+
+    access: Access
+    """The account's right to it."""
+    close_reason: str | None
+    """Why the lease was closed."""
+    desired: int | None
+    """Desired replicas of a live lease."""
+    ends_at: int | None
+    """End of the paid time in unix seconds."""
+    lease: int | None
+    """The same number, once it is matched."""
+    name: str | None
+    """The manifest's name, else the names of its services."""
+    order: int
+    """The order's number."""
+    provider: int | None
+    """The provider's number."""
+    provider_error: str | None
+    """Why the provider of a live lease gave no answer."""
+    rate_per_hour: HourlyRate
+    """The lease's price, or the order's highest one."""
+    ready: int | None
+    """Ready replicas of a live lease."""
+    seconds_left: int | None
+    """Paid time that remains."""
+    services: list[ServiceSummary] | None
+    """Its services, if the provider was asked and answered."""
+    state: str
+    """`bidding`, `void`, `cancelled`, `pending`, `active`, `paused` or `closed`."""
+    token: str
+    """Symbol of the payment token."""
+    urls: list[str]
+    """Public URLs."""
+    wallet: int
+    """The escrow wallet's number."""
+    warning: MoneyWarning | None
+    """Set when the paid time ends soon."""
+
+
+class LeaseUsage(TypedDict):
+    """One measurement of a lease."""
+
+    lease: int
+    """The lease's number."""
+    replicas: list[ReplicaUsage]
+    """Its running replicas."""
+
+
+class LogLine(TypedDict):
+    """A line that a container wrote."""
+
+    at_ms: int
+    """Milliseconds since 1970."""
+    output: OutputKind
+    """Where it was written."""
+    replica: int
+    """The replica's number."""
+    service: str
+    """The service."""
+    text: str
+    """Without the line end; bytes that are not UTF-8 are replaced."""
+
+
+class OfferSummary(TypedDict):
+    """A provider's answer as a document."""
+
+    dollars_per_hour: ListPrices | None
+    """Its prices, if it publishes them."""
+    features: list[str]
+    """What it serves beyond the first release."""
+    free: FreeCapacity
+    """What it has free."""
+    gpus: list[OfferedGpus]
+    """Its GPUs."""
+    keeps_volumes_seconds: int
+    """How long persistent volumes stay readable after a lease's end, at most."""
+    sandbox: str | None
+    """The runtime that isolates containers from its kernel, by its own statement."""
+
+
+class PricePeriod(TypedDict):
+    """Prices of one unit in a part of the time that was read."""
+
+    dollars_per_hour: PriceRange | None
+    """`null` without bids."""
+    since: int
+    """Its start in unix seconds."""
+    until: int
+    """Its end."""
+
+
+class Quote(TypedDict):
+    """What a deployment would cost."""
+
+    bracket: Amount
+    """Minimum free balance for resources of this size (SP-25)."""
+    duration_seconds: int
+    """The time that would be paid for."""
+    match_fee: Amount
+    """The fee for deciding the order."""
+    max_cost: Amount
+    """Highest possible bill, without fees."""
+    max_dollars_per_hour: float
+    """The same in dollars, for display."""
+    max_rate_per_hour: HourlyRate
+    """The highest price that the tenant accepts."""
+    min_deposit: Amount
+    """Minimum free balance for any order."""
+    payer_fee: Amount
+    """The payer's fee on that bill."""
+    price_lists: PriceLists | None
+    """What providers publish, if there are no recent bids."""
+    providers: Eligibility
+    """Who could take the order."""
+    recent_bids: RecentBids | None
+    """What such resources were offered for."""
+    reserve: Amount
+    """What the order reserves: bill and fees."""
+    resources: Resources
+    """The resources of all services together."""
+    token: str
+    """Symbol of the payment token."""
+    unavailable: list[Diagnostic]
+    """Features that no provider supports yet."""
+    wallet_needs: Amount
+    """The largest of reserve, minimum and bracket."""
+
+
+class Rated(TypedDict):
+    """A rating of a lease's provider."""
+
+    average: float
+    """The provider's average with it."""
+    lease: int
+    """The lease's number."""
+    provider: int
+    """The provider's number."""
+    stars: int
+    """This rating."""
+    transactions: list[StepReceipt]
+    """The transactions that were sent."""
+
+
+class Renewal(TypedDict):
+    """Whether a lease renews."""
+
+    lease: int
+    """The lease's number."""
+    renewal: RenewalStatus | None
+    """`null` if it ends with its paid time."""
+
+
+class Rented(TypedDict):
+    """A lease whose workload is ready."""
+
+    blocks: DeploymentBlocks
+    """The block of each step."""
+    cost_at_end: Amount
+    """What that time costs, with the payer's fee and the match fee."""
+    endpoint: str
+    """Address of the provider's lease API."""
+    ends_at: int
+    """End of the paid time in unix seconds."""
+    ips: list[str]
+    """Leased addresses."""
+    lease: int
+    """The lease's number."""
+    manifest_hash: str
+    """Salted hash of the manifest."""
+    money: OrderCost | None
+    """The order's amounts; `null` when it was resumed."""
+    order: int
+    """The order's number."""
+    ports: list[PublicPort]
+    """Public ports."""
+    provider: int
+    """The provider's number."""
+    rate_per_hour: HourlyRate
+    """The price, before fees."""
+    renewal: RenewalStatus | None
+    """Its renewal, if the request has asked for one."""
+    seconds: DeploymentSeconds
+    """The time of each step."""
+    secret: str | None
+    """The password or token that its template has made."""
+    token: str
+    """Symbol of the payment token."""
+    transactions: list[StepReceipt]
+    """The transactions that were sent."""
+    url: str | None
+    """The page to open: the first URL, with the path and the secret of its template."""
+    urls: list[str]
+    """Public URLs."""
+    wallet: int
+    """The escrow wallet's number."""
+    warnings: list[str]
+    """What the tenant should know."""
+
+
+class Service(TypedDict):
+    """How a service is doing. What only a controller knows is `null` without one."""
+
+    also: list[str]
+    """The other states that apply."""
+    controller: ControllerStatus | None
+    """The controller that has written this."""
+    format: int
+    """The version of this format."""
+    funds: FundsStatus | None
+    """What the spending key can spend."""
+    has_version_answered: bool
+    """Whether a replica of that version has answered."""
+    host_lease: int | None
+    """The lease in which the controller runs."""
+    in_flight: int | None
+    """The number of requests that replicas are answering."""
+    max: int | None
+    """The largest number of replicas."""
+    message: str
+    """What the state means, and what to do about it."""
+    min: int | None
+    """The least number of replicas."""
+    name: str
+    """The service's name."""
+    replicas: list[ServiceReplica]
+    """The open orders and leases."""
+    revision: str | None
+    """The revision of the description that the controller follows."""
+    serving: int
+    """The number of replicas that get the gateway's requests."""
+    snapshots: NotRequired[SnapshotStatus | None]
+    """The snapshots of a service with persistent volumes."""
+    state: str
+    """The most important state that applies."""
+    url: str | None
+    """The gateway's address."""
+    version: str | None
+    """The version that should run."""
+    waiting: int | None
+    """The number of requests that wait for a replica."""
+    wallet: int
+    """The escrow wallet of its spending key."""
+    wanted: int | None
+    """The number of replicas that the load asks for."""
+    warnings: list[str]
+    """What else needs the owner's attention."""
+    written_at: int
+    """When this was true, in unix seconds."""
+
+
+Status: TypeAlias = OrderDetails | LeaseDetails
+"""What became of an order."""
+
+
+class Template(TypedDict):
+    """A service or a job that needs only its parameters."""
+
+    cpus: str
+    """Cores."""
+    disk: str
+    """Disk."""
+    example: str
+    """A command line."""
+    image: str
+    """Unless the tenant names another, as with the sizes."""
+    kind: TemplateKind
+    """Whether it ends by itself."""
+    memory: str
+    """Memory."""
+    name: str
+    """For `--template`."""
+    parameters: list[TemplateParameter]
+    """What the tenant sets."""
+    summary: str
+    """What it does, and what to know of it."""
+    title: str
+    """For people."""
+
+
+class CostReport(TypedDict):
+    """An account's costs in a period."""
+
+    gaps: list[CostGap]
+    """What the RPC could not give exactly."""
+    gas: Amount
+    """The gas of all rows, in ether."""
+    rows: list[CostRow]
+    """Ordered by day, service and name."""
+    since: Day | None
+    """The first day; `null` from the market's launch on."""
+    totals: list[CostTotal]
+    """The sum of the rows for each token."""
+    until: Day
+    """The last day."""
+
+
+class Listing(TypedDict):
+    """A provider on the market."""
+
+    capacity: Resources | None
+    """Its total capacity."""
+    cpu_speed: CpuSpeed | None
+    """The speed that it has registered for its processors."""
+    endpoint: str
+    """Address of the provider's lease API."""
+    free_gpus: int
+    """Number of free GPUs."""
+    free_units: int
+    """Free units of capacity."""
+    gpu_check: GpuCheck | None
+    """The latest check of its GPUs."""
+    gpu_model: str
+    """Their model, if there is only one."""
+    gpus: int
+    """Number of all GPUs."""
+    hot_key: str
+    """The key that signs its bids and quotes."""
+    offer: OfferSummary | None
+    """What the provider says."""
+    offer_error: str | None
+    """Why it gave no answer."""
+    provider: int
+    """The provider's number."""
+    rating: float | None
+    """Average stars; `null` when unrated."""
+    region: str
+    """The provider's region."""
+    slashes: int
+    """How often it was slashed."""
+    stake_spon: int
+    """Its stake in whole SPON."""
+    state: str
+    """`open`, or why it may not bid."""
+    tiers: Attributes
+    """The tiers that its owner states."""
+    total_units: int
+    """All units of capacity."""
+    trust_tier: int
+    """Trust tier, 1 (best) to 7."""
+    verified: bool
+    """Whether Slark operators have checked its hardware, which an order can ask for."""
+
+
+class Market(TypedDict):
+    """Who offers what, and at which prices."""
+
+    gpus: list[FreeGpus]
+    """Their free GPUs."""
+    price_history: list[PricePeriod]
+    """Bids for a unit over time."""
+    prices: dict[str, PriceRange]
+    """Recent bids for a `unit`, and for each GPU model."""
+    providers: list[Listing]
+    """The providers that match the query."""
+    regions: list[RegionCapacity]
+    """Free capacity of those that may bid."""
+    unit: str
+    """What a unit of capacity is."""
