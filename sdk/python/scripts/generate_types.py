@@ -17,10 +17,7 @@ FIELDS = runpy.run_path(str(Path(__file__).parent.parent / "src/ionosphere/_fiel
 
 HEADER = '''"""Requests and answers. `tools/python types` generates this from sdk/openapi.json: do not edit it."""'''
 GENERATOR_IMPORT = "from typing_extensions import NotRequired\n"
-OWN_IMPORTS = """from collections.abc import Mapping, Sequence
-from ._compat import NotRequired
-from ._fields import Content, LocalPath, Number
-"""
+OWN_IMPORTS = "from ._compat import NotRequired\nfrom ._fields import Contents, LocalPath, LocalPaths, Number\n"
 
 # The new name of each of these requests, and its fields that methods take as arguments of their own.
 OPTIONS = {
@@ -63,9 +60,9 @@ def python_type(name: str, field: Schema) -> str | None:
     if name in FIELDS["NUMBER_FIELDS"]:
         return "Number"
     if name in FIELDS["ABSOLUTE_PATH_FIELDS"] | FIELDS["JOB_PATH_FIELDS"]:
-        return "Sequence[LocalPath]" if field["type"] == "array" else "LocalPath"
+        return "LocalPaths" if field["type"] == "array" else "LocalPath"
     if name in FIELDS["CONTENT_FIELDS"]:
-        return "Mapping[str, Content]"
+        return "Contents"
     return None
 
 
@@ -75,7 +72,11 @@ def widen(request: Schema) -> None:
             field["description"] = DESCRIPTIONS[name]
         if wider := python_type(name, field):
             annotation = f"{wider} | None" if "null" in field["type"] else wider
-            request["properties"][name] = {"description": field["description"], "x-python-type": annotation}
+            # The generator takes an annotation of ours only in place of a simple type.
+            field["type"] = "string"
+            field["x-python-type"] = annotation
+            field.pop("items", None)
+            field.pop("additionalProperties", None)
 
 
 def query_as_object(operation: Schema) -> Schema:

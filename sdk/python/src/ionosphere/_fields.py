@@ -1,15 +1,17 @@
 """The fields of requests that take more than JSON has. Both `_encoding` and the generator of `types` go by these."""
 
 import os
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping, Sequence
 from decimal import Decimal
 
 Number = str | int | float | Decimal
 """A number such as an amount of whole tokens: `5`, `0.25` or `"0.25"`."""
 LocalPath = str | os.PathLike[str]
 """A path on this machine. A relative one starts at the current directory."""
+LocalPaths = Sequence[LocalPath]
 Content = str | bytes
 """What a file has. Text is written as UTF-8."""
+Contents = Mapping[str, Content]
 Tasks = int | Iterable[int] | str
 """The tasks of an array: their count, their numbers, or a text such as `"1,5,7-9"`."""
 

@@ -60,7 +60,7 @@ class Lease:
         return result
 
     def upload(self, local: LocalPath, remote: str, **options: Unpack[types.ReplicaOptions]) -> types.Uploaded:
-        """Copies a file or a folder into a container. If the absolute path `remote` ends with `/`, it keeps its name."""
+        """Copies a file or a folder into a container. It keeps its name if `remote`, an absolute path, ends in `/`."""
         request = {"local": local, "remote": remote, **options}
         return cast(types.Uploaded, self._api.post(f"{self._path}/upload", request))
 

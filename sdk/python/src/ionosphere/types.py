@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from typing import Any, Literal, TypeAlias, TypedDict
+from typing import Literal, TypeAlias, TypedDict
 
 from ._compat import NotRequired
-from ._fields import LocalPath, Number
+from ._fields import Contents, LocalPath, LocalPaths, Number
 
 Access: TypeAlias = Literal["owner", "read", "write"]
 """An account's access to a wallet's leases."""
@@ -441,7 +441,7 @@ class ListedRange(TypedDict):
 class ManifestInput(TypedDict):
     """A manifest with the files that it refers to."""
 
-    attachments: NotRequired[Any]
+    attachments: NotRequired[Contents]
     """The contents of files, by the names that the manifest uses."""
     text: str
     """ICL, Akash SDL or Compose."""
@@ -613,14 +613,22 @@ class RegionCapacity(TypedDict):
 class RenewalRequest(TypedDict):
     """A renewal by the provider, which needs no program of the tenant."""
 
-    budget: Any
+    budget: Number
     """The most that all renewals cost, in whole tokens. All of it counts against the server's limit."""
     seconds: NotRequired[int | None]
     """For how many seconds from now the lease is kept; by default 30 days."""
 
 
 RenewalState: TypeAlias = Literal[
-    "waiting", "due", "overdue", "provider_drains", "not_active", "finished", "key_ended", "over_limit", "no_funds"
+    "waiting",
+    "due",
+    "overdue",
+    "provider_drains",
+    "not_active",
+    "finished",
+    "key_ended",
+    "over_limit",
+    "no_funds",
 ]
 """Whether a lease will be renewed, or why not."""
 
@@ -768,7 +776,7 @@ class ScaleRequest(TypedDict):
 
     no_wait: NotRequired[bool]
     """Whether the answer comes without waiting for the replicas."""
-    replicas: Any
+    replicas: Number
     """A number such as `3`, or a range such as `0-4` within which the load decides."""
 
 
@@ -1119,7 +1127,7 @@ class JobOptions(TypedDict):
     """Environment variables."""
     exclude: NotRequired[list[str]]
     """Patterns of inputs that are not sent."""
-    files: NotRequired[Any]
+    files: NotRequired[Contents]
     """The contents of files, by their paths in the working directory."""
     gpu: NotRequired[str | None]
     """A GPU model such as `h100`, several with commas between them, or `any`."""
@@ -1129,7 +1137,7 @@ class JobOptions(TypedDict):
     """The number of GPUs of each node."""
     include: NotRequired[list[str]]
     """Patterns of inputs that are sent although `.gitignore` names them."""
-    inputs: NotRequired[Any]
+    inputs: NotRequired[LocalPaths]
     """Files and folders of this machine that are copied into the working directory."""
     join: NotRequired[bool]
     """Whether a last task of the array gets the outputs of all others."""
