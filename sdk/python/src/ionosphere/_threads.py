@@ -34,8 +34,10 @@ def undo_when_done(future: Future[T], undo: Callable[[T], object]) -> None:
     """Ends what a call makes after its caller has gone. If that fails, the end of the server tries it again."""
 
     def wait_and_undo() -> None:
-        with contextlib.suppress(Error):
-            undo(future.result())
+        # Raising the call's own exception here would add this thread to the traceback that its caller shows.
+        if future.exception() is None:
+            with contextlib.suppress(Error):
+                undo(future.result())
 
     start_thread(wait_and_undo)
 

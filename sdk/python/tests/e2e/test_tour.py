@@ -22,7 +22,7 @@ def run_a_job(cloud: ionosphere.Client) -> None:
 
 async def use_a_lease() -> None:
     async with ionosphere.AsyncClient(limit=5, program=PROGRAM) as cloud:
-        async with await cloud.rent(IMAGE, **SMALL) as lease:
+        async with await cloud.rent(IMAGE, max_rate=1, **SMALL) as lease:
             result = await lease.exec(["cat"], stdin="echo")
             assert result["stdout"] == "echo"
         assert (await lease.status())["state"] == "closed"
