@@ -84,6 +84,8 @@ fn expected_events() -> BTreeSet<Event> {
     ]);
     events.extend(Fault::ALL.map(Event::Fault));
     events.extend(State::ALL.map(Event::State));
+    // The simulated services have no volumes. The tables of the succession reach this state.
+    events.remove(&Event::State(State::HandoverFails));
     events.extend(reasons.map(Event::Close));
     events
 }
