@@ -326,7 +326,10 @@ async fn data_that_cannot_be_copied_pauses_an_update_and_is_saved_without_its_re
     inside(owner, primary, "echo 'buy milk' > /data/todo; truncate -s 1G /data/endless").await;
     let update =
         format!("service up notes {} --snapshot-every 1h", notes_file(&storage.network, "data", "6m"));
-    assert_refused(owner, &update, "sends far more than").await;
+    // Two replicas have to use up all their handovers, which takes longer than a command usually may.
+    let refused = owner.command(&words(&update)).output().await.unwrap();
+    let message = String::from_utf8_lossy(&refused.stderr);
+    assert!(!refused.status.success() && message.contains("sends far more than"), "{message}");
     let is_paused = |status: &Value| status["replicas"].as_array().unwrap().len() == 1;
     let paused = until(owner, "service status notes", is_paused).await;
     assert_eq!(paused["state"], "handover_fails", "{paused:#}");
