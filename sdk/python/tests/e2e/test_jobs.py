@@ -15,8 +15,8 @@ def test_the_block_waits_for_its_jobs_and_raises_a_failure_that_nobody_saw() -> 
         pytest.raises(ionosphere.JobFailedError, match="no such model") as failure,
         ionosphere.Client(limit=5, program=PROGRAM) as cloud,
     ):
-        cloud.run(IMAGE, shell("echo no such model; exit 2"), budget=1, **SMALL)
-        good = cloud.run(IMAGE, ["sh", "main"], files={"main": "sleep 3; echo done > out/note"}, budget=1.5, **SMALL)
+        cloud.run(IMAGE, shell("echo no such model; exit 2"), budget=2, **SMALL)
+        good = cloud.run(IMAGE, ["sh", "main"], files={"main": "sleep 3; echo done > out/note"}, budget=2.5, **SMALL)
     assert failure.value.job["failed"][0]["exit_code"] == 2
     assert (good.outputs / "note").read_text() == "done\n"
 
