@@ -1,5 +1,6 @@
 //! `iono serve` and `iono mcp`: start a server of the operations, and end what has to end with it.
 
+use std::io::IsTerminal as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -49,6 +50,7 @@ pub(crate) async fn rest(context: &Context, args: &Serve) -> Result<Report> {
         tokio::select! {
             served = server.serve() => served,
             () = until_stdin_is_closed(), if args.attached => Ok(()),
+            () = until_terminal_is_closed(), if has_terminal() => Ok(()),
         }
     };
     serve_until_signal(context, &operations, serving).await
@@ -115,7 +117,11 @@ async fn serve_until_signal(
     Ok(Report::streamed(failures.first().map_or(0, |failure| failure.kind as u8)))
 }
 
-/// `iono serve` does not wait for this, since it has to outlive its terminal under `nohup`.
+/// A server under `nohup` has none, and has to outlive the terminal from which it was started.
+fn has_terminal() -> bool {
+    std::io::stdin().is_terminal() || std::io::stdout().is_terminal() || std::io::stderr().is_terminal()
+}
+
 async fn until_terminal_is_closed() {
     match signal(SignalKind::hangup()) {
         Ok(mut hangup) => _ = hangup.recv().await,

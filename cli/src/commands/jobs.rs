@@ -56,11 +56,7 @@ pub(crate) async fn run(context: &Context, args: Jobs) -> Result<Report> {
 
 async fn resume(context: &Context, id: &str, mode: RunMode, budget: Option<String>) -> Result<Report> {
     let job = context.home.jobs().open(&find::id(context, id).await?).await?;
-    let status = job.status();
-    // A single task of another computer cannot start again here, so all that is left is to follow it.
-    let can_only_follow =
-        status.is_from_elsewhere && !status.summary.is_array && status.summary.state == JobState::Detached;
-    let mode = if can_only_follow { RunMode::Fetch } else { mode };
+    let mode = if job.status().can_only_be_followed() { RunMode::Fetch } else { mode };
     let progress = JobProgress::new(&context.output, job.spec());
     let client = progress.client(context).await?;
     follow(context, &client, &job, progress.options(mode, None, budget)).await

@@ -4,7 +4,6 @@ pub(super) mod origin;
 
 use std::sync::Arc;
 
-use iono_client::lease::check_name;
 use iono_client::size::format_bytes;
 use iono_client::time::format_span;
 use iono_client::{Error, ErrorKind, Lease, Level, Result};
@@ -59,9 +58,10 @@ async fn perform(context: &Context, vault: Arc<Vault>, command: Command) -> Resu
 async fn take(context: &Context, vault: Arc<Vault>, args: Take) -> Result<Report> {
     let output = &context.output;
     let lease = lease_name::find(context, &args.lease).await?;
-    let own_name =
-        context.client().await?.lease_name(lease.id()).await?.filter(|name| check_name(name).is_ok());
-    let name = args.name.or(own_name).unwrap_or_else(|| format!("lease-{}", lease.id()));
+    let name = match args.name {
+        Some(name) => name,
+        None => iono_snapshots::default_series(context.client().await?, lease.id()).await?,
+    };
     let series = Series::new(vault, &name)?;
     let method = args.consistency.method().unwrap_or(Method::Stop);
     output.show(
@@ -95,9 +95,7 @@ async fn restore(
 async fn list(output: &Output, all: &[Series]) -> Result<Report> {
     let mut snapshots = Vec::new();
     for series in all {
-        for number in series.numbers().await? {
-            snapshots.push(series.find(Some(number)).await?);
-        }
+        snapshots.extend(series.snapshots().await?);
     }
     if snapshots.is_empty() {
         output.note("no snapshots; `iono snapshot take` takes one");

@@ -1,6 +1,6 @@
 //! `iono storage`: vaults and their objects.
 
-mod advice;
+pub(super) mod advice;
 mod credential;
 mod keys;
 mod lists;
@@ -17,7 +17,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use iono_client::{Error, ErrorKind, Result};
-use iono_storage::{Access, InitOptions, Vault};
+use iono_storage::{InitOptions, Vault};
 
 use self::advice::{name_vault, name_vault_in_failure};
 use self::credential::ChosenAccess;
@@ -70,14 +70,8 @@ async fn run_on_vault(context: &Context, args: Storage) -> Result<Report> {
     report.map_err(|failure| money::with_true_cause(failure, &vault))
 }
 
-/// Opens a vault that exists, and shows its warning if it has one.
-pub(super) async fn open(access: &Access, output: &Output) -> Result<Arc<Vault>> {
-    let vault = Vault::open(access).await?;
-    show_warning(&vault, &access.name, output);
-    Ok(Arc::new(vault))
-}
-
-/// [`open`] by the credential of the environment if there is one, and otherwise by the wallet's key.
+/// Opens a vault that exists, and shows its warning if it has one. This uses the credential of the environment if there
+/// is one, and otherwise the wallet's key.
 pub(super) async fn open_named(context: &Context, name: String) -> Result<Arc<Vault>> {
     let vault = ChosenAccess::of(context, &name, DEFAULT_SLICE_MIB).await?.open().await?;
     show_warning(&vault, &name, &context.output);

@@ -1,7 +1,8 @@
 //! The Python package. Its tests are in `sdk/python/tests`; those here give them a market and start them.
 
+use iono_e2e::storage::StorageNetwork;
 use iono_e2e::workload::output;
-use iono_e2e::{Market, jobs};
+use iono_e2e::{Iono, Market, Network, hello, jobs};
 use iono_testkit::guide::Guide;
 use iono_testkit::{binary, repo_root};
 use tokio::process::Command;
@@ -22,12 +23,16 @@ fn pytest(tests: &str) -> Command {
 
 async fn run_on_a_market(tests: &str) {
     let market = Market::open().await.unwrap();
+    run_as(&market.tenant, tests).await;
+}
+
+async fn run_as(tenant: &Iono, tests: &str) {
     let mut command = pytest(tests);
-    command.env("IONO_HOME", market.tenant.home());
+    command.env("IONO_HOME", tenant.home());
     command.env("IONO_TEST_PROGRAM", binary("iono").unwrap());
     command.env_remove("IONO_PASSPHRASE_FILE");
     output(command).await.unwrap();
-    assert_eq!(jobs::leases_left(&market.tenant).await.unwrap(), 0);
+    assert_eq!(jobs::leases_left(tenant).await.unwrap(), 0);
 }
 
 #[tokio::test]
@@ -48,6 +53,15 @@ async fn jobs_and_arrays_give_their_results_and_failures() {
 #[tokio::test(flavor = "multi_thread")]
 async fn leases_and_services_are_used_and_changed() {
     run_on_a_market("e2e/test_leases.py").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn jobs_use_buckets_and_leases_start_from_snapshots() {
+    let mut storage = StorageNetwork::start(Network::start().await.unwrap(), 3, 3_600).await.unwrap();
+    hello::build(storage.network.engine).await.unwrap();
+    let _matchmaker = storage.network.matchmaker("matchmaker").await.unwrap();
+    storage.create_vault().await.unwrap();
+    run_as(&storage.owner, "e2e/test_vaults.py").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

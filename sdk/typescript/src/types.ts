@@ -35,6 +35,23 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/jobs-elsewhere": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** The jobs that other computers have started with this key */
+        get: operations["listJobsElsewhere"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/jobs/{job}": {
         parameters: {
             query?: never;
@@ -48,6 +65,23 @@ export interface paths {
         post?: never;
         /** End a job's billing, also if outputs are not fetched */
         delete: operations["cancelJob"];
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/jobs/{job}/adopt": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Save another computer's job here by its id, to resume, stop or cancel it */
+        post: operations["adoptJob"];
+        delete?: never;
         options?: never;
         head?: never;
         patch?: never;
@@ -432,6 +466,23 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/leases/{lease}/snapshots": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Copy the lease's persistent volumes into a vault */
+        post: operations["takeSnapshot"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/leases/{lease}/stats": {
         parameters: {
             query?: never;
@@ -617,6 +668,40 @@ export interface paths {
         put: operations["scaleService"];
         post?: never;
         delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/snapshots": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** The snapshots in a vault */
+        get: operations["listSnapshots"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/snapshots/{series}/{number}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        post?: never;
+        /** Remove one snapshot */
+        delete: operations["removeSnapshot"];
         options?: never;
         head?: never;
         patch?: never;
@@ -1406,7 +1491,7 @@ export interface components {
              */
             include?: string[];
             /**
-             * @description Files and folders of this machine that are copied into the working directory.
+             * @description Files and folders of this machine, or `iono://BUCKET/KEY`, that are copied into the working directory.
              * @default []
              */
             inputs?: string[];
@@ -1441,7 +1526,7 @@ export interface components {
              * @description The number of containers that run a task together.
              */
             nodes?: number | null;
-            /** @description The folder that comes back to this machine. By default the command writes into `out`, and the server keeps that. */
+            /** @description The folder that comes back to this machine, or `iono://BUCKET/KEY` to store it there. By default the command writes into `out`, and the server keeps that. */
             outputs?: string | null;
             /**
              * Format: uint32
@@ -1493,6 +1578,8 @@ export interface components {
             unattended?: number | null;
             /** @description An array ends when a task has this file among its outputs. */
             until_output?: string | null;
+            /** @description The vault that has the buckets; by default `default`. */
+            vault?: string | null;
             /**
              * @description Only providers whose hardware was checked.
              * @default false
@@ -1513,6 +1600,13 @@ export interface components {
         };
         /** @description How far a job is. */
         JobState: "running" | "detached" | "stopped" | "failed" | "done";
+        /** @description The result of a search for the jobs of other computers. */
+        JobsElsewhere: {
+            /** @description An error for each lease that may belong to a job, and whose provider did not tell. */
+            failures: components["schemas"]["Failure"][];
+            /** @description Those with a lease that runs or has kept its outputs, oldest first. */
+            jobs: components["schemas"]["Job"][];
+        };
         /** @description How a process ended. */
         LastExit: {
             /**
@@ -1697,6 +1791,8 @@ export interface components {
             region?: string | null;
             /** @description Lets the provider renew the lease. */
             renew?: components["schemas"]["RenewalRequest"] | null;
+            /** @description A snapshot that fills the volumes before the first start: `NAME/NUMBER`, or `NAME` for the latest. The lease is closed if it does not start. */
+            snapshot?: string | null;
             /** @description A template in place of a manifest. */
             template?: string | null;
             /**
@@ -1704,6 +1800,8 @@ export interface components {
              * @default false
              */
             temporary?: boolean;
+            /** @description The vault that has the snapshot; by default `default`. */
+            vault?: string | null;
             /**
              * @description Only providers whose hardware was checked.
              * @default false
@@ -2843,6 +2941,37 @@ export interface components {
         };
         /** @description How serious a problem is. */
         Severity: "error" | "unavailable" | "warning";
+        /** @description A complete snapshot. */
+        Snapshot: {
+            /**
+             * Format: uint64
+             * @description The size of its archive.
+             */
+            bytes: number;
+            /**
+             * Format: uint64
+             * @description The lease whose volumes it has.
+             */
+            lease: number;
+            /**
+             * Format: uint32
+             * @description Its number among those.
+             */
+            number: number;
+            /** @description The name that it shares with earlier snapshots. */
+            series: string;
+            /** @description Its name with its number, such as `db/3`, by which a new lease starts from it. */
+            snapshot: string;
+            /** @description Whether the workload stood still. Otherwise a hook has run. */
+            stopped: boolean;
+            /**
+             * Format: uint64
+             * @description When it was begun, in Unix seconds.
+             */
+            taken_at: number;
+            /** @description Its volumes, each as `SERVICE/REPLICA/VOLUME`. */
+            volumes: string[];
+        };
         /** @description The snapshots of a service with persistent volumes. */
         SnapshotRequest: {
             /**
@@ -3000,6 +3129,50 @@ export interface components {
             hash: string;
             /** @description The step's name. */
             step: string;
+        };
+        /** @description A copy of all persistent volumes of a lease. */
+        TakeSnapshotRequest: {
+            /** @description A line for the image's `sh` that makes the files consistent. Without one, the workload stops during the copy. */
+            hook?: string | null;
+            /** @description The service in which the hook runs; by default the only one with a persistent volume. */
+            hook_service?: string | null;
+            /** @description The snapshot's name, to which a number is added; by default the lease's. */
+            name?: string | null;
+            /** @description The vault that gets it; by default `default`. */
+            vault?: string | null;
+        };
+        /** @description A new snapshot. */
+        TakenSnapshot: {
+            /**
+             * Format: uint64
+             * @description The size of its archive.
+             */
+            bytes: number;
+            /**
+             * Format: uint64
+             * @description The lease whose volumes it has.
+             */
+            lease: number;
+            /**
+             * Format: uint32
+             * @description Its number among those.
+             */
+            number: number;
+            /** @description The name that it shares with earlier snapshots. */
+            series: string;
+            /** @description Its name with its number, such as `db/3`, by which a new lease starts from it. */
+            snapshot: string;
+            /** @description Whether the workload stood still. Otherwise a hook has run. */
+            stopped: boolean;
+            /**
+             * Format: uint64
+             * @description When it was begun, in Unix seconds.
+             */
+            taken_at: number;
+            /** @description Its volumes, each as `SERVICE/REPLICA/VOLUME`. */
+            volumes: string[];
+            /** @description What the tenant should know of its vault, such as that the fund runs out. */
+            warnings: string[];
         };
         /** @description How an attempt of a task ended. */
         TaskResult: {
@@ -3218,6 +3391,7 @@ export type JobEvent = components['schemas']['JobEvent'];
 export type JobLease = components['schemas']['JobLease'];
 export type JobRequest = components['schemas']['JobRequest'];
 export type JobState = components['schemas']['JobState'];
+export type JobsElsewhere = components['schemas']['JobsElsewhere'];
 export type LastExit = components['schemas']['LastExit'];
 export type LeaseDetails = components['schemas']['LeaseDetails'];
 export type LeaseEvent = components['schemas']['LeaseEvent'];
@@ -3271,12 +3445,15 @@ export type ServiceRequest = components['schemas']['ServiceRequest'];
 export type ServiceStatus = components['schemas']['ServiceStatus'];
 export type ServiceSummary = components['schemas']['ServiceSummary'];
 export type Severity = components['schemas']['Severity'];
+export type Snapshot = components['schemas']['Snapshot'];
 export type SnapshotRequest = components['schemas']['SnapshotRequest'];
 export type SnapshotStatus = components['schemas']['SnapshotStatus'];
 export type Spending = components['schemas']['Spending'];
 export type StartedService = components['schemas']['StartedService'];
 export type Status = components['schemas']['Status'];
 export type StepReceipt = components['schemas']['StepReceipt'];
+export type TakeSnapshotRequest = components['schemas']['TakeSnapshotRequest'];
+export type TakenSnapshot = components['schemas']['TakenSnapshot'];
 export type TaskResult = components['schemas']['TaskResult'];
 export type Template = components['schemas']['Template'];
 export type TemplateKind = components['schemas']['TemplateKind'];
@@ -3367,6 +3544,27 @@ export interface operations {
             default: components["responses"]["Failure"];
         };
     };
+    listJobsElsewhere: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["JobsElsewhere"];
+                };
+            };
+            default: components["responses"]["Failure"];
+        };
+    };
     getJob: {
         parameters: {
             query?: {
@@ -3395,6 +3593,33 @@ export interface operations {
         };
     };
     cancelJob: {
+        parameters: {
+            query?: never;
+            header?: {
+                /** @description Any text that only this request has. For a day, its repetitions get the first answer. */
+                "Idempotency-Key"?: components["parameters"]["IdempotencyKey"];
+            };
+            path: {
+                /** @description The job's id or name. */
+                job: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Job"];
+                };
+            };
+            default: components["responses"]["Failure"];
+        };
+    };
+    adoptJob: {
         parameters: {
             query?: never;
             header?: {
@@ -4180,6 +4405,37 @@ export interface operations {
             default: components["responses"]["Failure"];
         };
     };
+    takeSnapshot: {
+        parameters: {
+            query?: never;
+            header?: {
+                /** @description Any text that only this request has. For a day, its repetitions get the first answer. */
+                "Idempotency-Key"?: components["parameters"]["IdempotencyKey"];
+            };
+            path: {
+                /** @description The number of the lease, which is that of its order. */
+                lease: number;
+            };
+            cookie?: never;
+        };
+        requestBody?: {
+            content: {
+                "application/json": components["schemas"]["TakeSnapshotRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["TakenSnapshot"];
+                };
+            };
+            default: components["responses"]["Failure"];
+        };
+    };
     getLeaseStats: {
         parameters: {
             query?: never;
@@ -4570,6 +4826,62 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["Service"];
+                };
+            };
+            default: components["responses"]["Failure"];
+        };
+    };
+    listSnapshots: {
+        parameters: {
+            query?: {
+                /** @description The vault's name; by default `default`. That of a service is `service-NAME`. */
+                vault?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Snapshot"][];
+                };
+            };
+            default: components["responses"]["Failure"];
+        };
+    };
+    removeSnapshot: {
+        parameters: {
+            query?: {
+                /** @description The vault's name; by default `default`. That of a service is `service-NAME`. */
+                vault?: string;
+            };
+            header?: {
+                /** @description Any text that only this request has. For a day, its repetitions get the first answer. */
+                "Idempotency-Key"?: components["parameters"]["IdempotencyKey"];
+            };
+            path: {
+                /** @description The snapshot's name without its number. */
+                series: string;
+                /** @description The snapshot's number. */
+                number: number;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Snapshot"];
                 };
             };
             default: components["responses"]["Failure"];

@@ -1,4 +1,4 @@
-//! `iono deploy --from`. The manifest names the snapshot as `NAME/NUMBER@VAULT`, so `--resume` finds it again.
+//! `iono deploy --from`, and its continuation by `--resume`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -6,12 +6,12 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use iono_client::lease::Restorer;
 use iono_client::{Client, Error, ErrorKind, Manifest, Result};
-use iono_lease_api::{RESTORE_VARIABLE, restore_source};
-use iono_snapshots::{Series, SnapshotName, declared_volumes};
+use iono_lease_api::restore_source;
+use iono_snapshots::Origin;
 use iono_storage::Vault;
 
 use crate::args::lease::Deploy;
-use crate::args::snapshot::Origin;
+use crate::args::snapshot as args;
 use crate::commands::storage::open_named;
 use crate::context::Context;
 use crate::output::Output;
@@ -31,8 +31,9 @@ pub(crate) async fn restoring(context: &Context, client: &Client, args: &Deploy)
     }
     if args.resume {
         for manifest in client.unfinished().await?.iter().filter_map(|record| record.salted().ok()) {
-            let source = restore_source(&manifest.manifest().services).and_then(parse_source);
-            names.extend(source.map(|(_, vault)| vault.to_owned()));
+            let source = restore_source(&manifest.manifest().services);
+            let origin = source.and_then(|source| source.parse::<Origin>().ok());
+            names.extend(origin.map(|origin| origin.vault));
         }
     }
     let mut vaults = BTreeMap::new();
@@ -46,47 +47,23 @@ pub(crate) async fn restoring(context: &Context, client: &Client, args: &Deploy)
     })))
 }
 
-/// Names the snapshot in the manifest. One that is missing or does not fit is refused before anything is paid.
-pub(crate) async fn apply(context: &Context, origin: &Origin, manifest: Manifest) -> Result<Manifest> {
-    let deployment = manifest.parse()?;
-    let services = || deployment.services.iter().map(|entry| &entry.service);
-    let Some(name) = &origin.from else {
-        // A file from a stranger must not choose which of the wallet's data its image gets.
-        if restore_source(services()).is_some() {
-            let why =
-                format!("the manifest has the variable {RESTORE_VARIABLE}, so it would wait for a snapshot");
-            return Err(
-                Error::new(ErrorKind::Manifest, why).hint("name one with --from, or remove the variable")
-            );
-        }
+/// Names the snapshot of `--from` in the manifest.
+pub(crate) async fn apply(context: &Context, args: &args::Origin, manifest: Manifest) -> Result<Manifest> {
+    let Some(snapshot) = args.from.clone() else {
+        Origin::require_none_in(&manifest)?;
         return Ok(manifest);
     };
-    if services().any(|service| service.sealed) {
-        return Err(Error::new(
-            ErrorKind::Manifest,
-            "a sealed lease takes no files, so it cannot start from a snapshot",
-        ));
-    }
-    let declared = declared_volumes(services())?;
-    let vault = open_named(context, origin.vault.clone()).await?;
-    let snapshot = Series::new(Arc::clone(&vault), &name.series)?.find(name.number).await?;
-    vault.close().await;
-    snapshot.require_fit(&declared)?;
-    Ok(manifest.restored_from(&format!("{}@{}", snapshot.name(), origin.vault)))
-}
-
-fn parse_source(source: &str) -> Option<(SnapshotName, &str)> {
-    let (name, vault) = source.split_once('@')?;
-    Some((name.parse().ok()?, vault))
+    let origin = Origin { snapshot, vault: args.vault.clone() };
+    origin.write_into(manifest, open_named(context, args.vault.clone())).await
 }
 
 impl FromVaults {
     async fn send(&self, lease: u64, source: &str) -> Result<()> {
-        let unknown = || Error::new(ErrorKind::Manifest, format!("{RESTORE_VARIABLE} names no snapshot"));
-        let (name, vault) = parse_source(source).ok_or_else(unknown)?;
-        let vault = self.vaults.get(vault).ok_or_else(unknown)?.clone()?;
-        let restored =
-            super::restore(&self.output, Arc::clone(&vault), &name, &self.client.lease(lease)).await;
+        let origin: Origin = source.parse()?;
+        let unopened = || Error::new(ErrorKind::Manifest, format!("the vault of {origin} is not open"));
+        let vault = self.vaults.get(&origin.vault).ok_or_else(unopened)?.clone()?;
+        let lease = self.client.lease(lease);
+        let restored = super::restore(&self.output, Arc::clone(&vault), &origin.snapshot, &lease).await;
         vault.close().await;
         restored.map(drop)
     }

@@ -13,7 +13,7 @@ pub(super) fn name_vault_in_failure(mut failure: Error, vault_name: &str) -> Err
     failure
 }
 
-pub(super) fn name_vault(message: &str, vault_name: &str) -> String {
+pub(crate) fn name_vault(message: &str, vault_name: &str) -> String {
     if vault_name == DEFAULT_VAULT {
         return message.to_owned();
     }

@@ -63,6 +63,11 @@ pub struct UnfetchedEnd {
 }
 
 impl JobStatus {
+    /// Whether it is a single task that runs, and that another computer has started. That cannot start again here.
+    pub fn can_only_be_followed(&self) -> bool {
+        self.is_from_elsewhere && !self.summary.is_array && self.summary.state == JobState::Detached
+    }
+
     /// `is_running` tells whether a process runs the job.
     pub(crate) fn new(job: &Description, state: &State, is_running: bool) -> Self {
         let attempts = state

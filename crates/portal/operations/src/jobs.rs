@@ -1,5 +1,6 @@
-//! Jobs: the requests that read and end them. The modules below start and run them.
+//! Jobs: the requests that read and end them. The modules below start, find and run them.
 
+mod elsewhere;
 mod request;
 mod run;
 
@@ -12,6 +13,7 @@ use futures::{StreamExt as _, TryStreamExt as _};
 use iono_client::{Error, ErrorKind, Result};
 use iono_jobs::{JobState, JobStatus, JobStore, TaskResult};
 
+pub use self::elsewhere::JobsElsewhere;
 pub use self::request::{JobRequest, ResumeRequest};
 use crate::feed::{Feed, JobEvent};
 use crate::job_view::JobView;

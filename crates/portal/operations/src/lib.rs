@@ -19,11 +19,13 @@ mod market;
 mod operations;
 mod outputs;
 mod services;
+mod snapshots;
+mod vaults;
 
 pub use self::costs::CostQuery;
 pub use self::feed::JobEvent;
 pub use self::job_view::JobView;
-pub use self::jobs::{JobRequest, ResumeRequest};
+pub use self::jobs::{JobRequest, JobsElsewhere, ResumeRequest};
 pub use self::leases::{
     CopyRequest, ExecRequest, Executed, ExtendRequest, LeaseRequest, LogOptions, RateRequest, RemoteFile,
     Renewal, RenewalRequest, Rented, RestartRequest, UpdateRequest,
@@ -37,3 +39,4 @@ pub use self::outputs::output_file;
 pub use self::services::{
     ApiKeyRequest, ApiKeys, DownOptions, NewApiKey, ScaleRequest, ServiceRequest, SnapshotRequest,
 };
+pub use self::snapshots::{SnapshotView, TakeSnapshotRequest, TakenSnapshot, VaultChoice};

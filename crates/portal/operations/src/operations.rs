@@ -32,7 +32,7 @@ pub struct Settings<'a> {
     pub jobs: JobStore,
     /// The folder in which each service has its folder.
     pub services_folder: PathBuf,
-    /// The key, and the way to the vaults of services. Its name is not used.
+    /// The key, and the way to its vaults. Its name is not used.
     pub vaults: Access,
     /// The chain's RPCs, which the controller of a service gets.
     pub rpc: Vec<Url>,

@@ -9,6 +9,7 @@
 mod allowance;
 mod hook;
 mod name;
+mod origin;
 mod restore;
 mod scan;
 mod series;
@@ -17,7 +18,8 @@ mod take;
 mod volumes;
 
 pub use self::hook::Hook;
-pub use self::name::SnapshotName;
+pub use self::name::{SnapshotName, default_series};
+pub use self::origin::Origin;
 pub use self::restore::restore;
 pub use self::series::Series;
 pub use self::snapshot::{Snapshot, StoredVolume};

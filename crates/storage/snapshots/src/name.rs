@@ -3,6 +3,7 @@
 use std::fmt;
 use std::str::FromStr;
 
+use iono_client::Client;
 use iono_client::lease::check_name;
 
 /// `db/3` is the third snapshot of the series `db`, and `db` is its latest.
@@ -12,6 +13,12 @@ pub struct SnapshotName {
     pub series: String,
     /// `None` for the latest.
     pub number: Option<u32>,
+}
+
+/// The series of a lease's snapshots unless the tenant names another: the lease's name, or `lease-N`.
+pub async fn default_series(client: &Client, lease: u64) -> iono_client::Result<String> {
+    let own_name = client.lease_name(lease).await?.filter(|name| check_name(name).is_ok());
+    Ok(own_name.unwrap_or_else(|| format!("lease-{lease}")))
 }
 
 impl FromStr for SnapshotName {

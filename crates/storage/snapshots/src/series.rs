@@ -63,6 +63,15 @@ impl Series {
         Ok(numbers)
     }
 
+    /// Its snapshots, oldest first.
+    pub async fn snapshots(&self) -> Result<Vec<Snapshot>> {
+        let mut snapshots = Vec::new();
+        for number in self.numbers().await? {
+            snapshots.push(self.find(Some(number)).await?);
+        }
+        Ok(snapshots)
+    }
+
     /// Its newest snapshot. It is an error if the vault cannot tell which one that is.
     pub async fn latest(&self) -> Result<Option<Snapshot>> {
         self.vault.catch_up().await?;

@@ -7,6 +7,9 @@ Arguments: the program `iono`, and an image with a shell and a web server.
 import base64
 import json
 import os
+import pty
+import shutil
+import signal
 import subprocess
 import sys
 import tempfile
@@ -33,9 +36,9 @@ TIMEOUT_SECONDS = 600
 class Server:
     """A server that shares a folder."""
 
-    def __init__(self, folder: Path) -> None:
-        command = [IONO, "serve", "--json", "--port", "0", "--limit", str(LIMIT), "--folder", str(folder)]
-        self.process = subprocess.Popen(command, stdout=subprocess.PIPE, text=True)
+    def __init__(self, folder: Path, limit: Decimal = LIMIT, stdin: int = subprocess.DEVNULL) -> None:
+        command = [IONO, "serve", "--json", "--port", "0", "--limit", str(limit), "--folder", str(folder)]
+        self.process = subprocess.Popen(command, stdin=stdin, stdout=subprocess.PIPE, text=True)
         location = json.loads(self.process.stdout.readline())
         self.url = location["url"]
         self.authorization = "Bearer " + Path(location["token_file"]).read_text().strip()
@@ -239,7 +242,36 @@ def costs_are_what_the_limit_has_counted(server: Server) -> None:
     assert Decimal(total["total"]) == server.spent(), (total, server.spent())
 
 
-def random_requests_get_described_answers(server: Server, folder: Path) -> None:
+def job_of_another_computer_is_fetched(server: Server, other_home: Path) -> None:
+    options = ["--cpus", "0.25", "--memory", "64m", "--disk", "64m", "--out", "out", "--detach"]
+    options += ["--duration", "1h", "--budget", "2"]
+    command = [IONO, "run", "--home", other_home, *options, IMAGE, "--", "sh", "-c", "echo far > out/place"]
+    subprocess.run(command, cwd=other_home, check=True)
+    [found] = server.get("listJobsElsewhere")["jobs"]
+    job = found["job"]
+    assert "no job of another computer" in server.refusal("adoptJob", job="00000000")
+    server.get("adoptJob", job=job)
+    before = server.spent()
+    server.get("resumeJob", {}, job=job)
+    assert server.spent() == before
+    assert server.get("getJob", query={"wait": TIMEOUT_SECONDS}, job=job)["state"] == "done"
+    assert server.get("getJobOutput", job=job, path="place") == b"far\n"
+
+
+def vaults_are_out_of_reach(server: Server) -> None:
+    """The tests of the Python package use them, through a server that is attached."""
+    refusals = [
+        server.refusal("createJob", SMALL | {"inputs": ["iono://data"]}),
+        server.refusal("createLease", {"manifest": {"text": MANIFEST}, "snapshot": "db"}),
+        server.refusal("takeSnapshot", {}, lease=1),
+        server.refusal("listSnapshots"),
+        server.refusal("removeSnapshot", series="db", number=1),
+    ]
+    assert all("beyond a limit and a folder" in refusal for refusal in refusals), refusals
+    server.unused -= {"takeSnapshot", "listSnapshots", "removeSnapshot"}
+
+
+def random_requests_get_described_answers(server: Server, folder: Path, lease: int) -> None:
     checks = "status_code_conformance,content_type_conformance,response_schema_conformance,ignored_auth,no_crash"
     command = [
         *[sys.executable, "-m", "schemathesis.cli", "run", f"{server.url}/openapi.json"],
@@ -247,20 +279,23 @@ def random_requests_get_described_answers(server: Server, folder: Path) -> None:
         *["--phases", "fuzzing", "--max-examples", "20", "--seed", "1"],
         *["--request-timeout", str(TIMEOUT_SECONDS), "--suppress-health-check", "all"],
     ]
-    hooks = {"SCHEMATHESIS_HOOKS": str(Path(__file__).with_name("hooks.py")), "IMAGE": IMAGE}
+    hooks = {"SCHEMATHESIS_HOOKS": str(Path(__file__).with_name("hooks.py")), "IMAGE": IMAGE, "LEASE": str(lease)}
     subprocess.run(command, cwd=folder, env=os.environ | hooks, check=True)
 
 
-def temporary_lease_ends_with_the_server(server: Server) -> None:
+def temporary_lease_ends_with(server: Server, ending: signal.Signals) -> None:
     server.get("createLease", SMALL | {"temporary": True})
-    server.end()
+    server.process.send_signal(ending)
+    assert server.process.wait(TIMEOUT_SECONDS) == 0
     listed = subprocess.run([IONO, "ps", "--json"], capture_output=True, check=True)
     assert json.loads(listed.stdout) == []
 
 
 def main() -> None:
     with tempfile.TemporaryDirectory() as name:
-        folder = Path(name)
+        folder, other_home = Path(name, "shared"), Path(name, "other-home")
+        folder.mkdir()
+        shutil.copytree(os.environ["IONO_HOME"], other_home)
         server = Server(folder)
         try:
             region = market(server)
@@ -272,13 +307,22 @@ def main() -> None:
             job_is_stopped_and_resumed(server)
             service_counts_with_its_deposit(server)
             costs_are_what_the_limit_has_counted(server)
+            job_of_another_computer_is_fetched(server, other_home)
+            vaults_are_out_of_reach(server)
             assert server.unused == set(), server.unused
-            temporary_lease_ends_with_the_server(server)
+            temporary_lease_ends_with(server, signal.SIGTERM)
+
+            _, terminal = pty.openpty()
+            server = Server(folder, stdin=terminal)
+            temporary_lease_ends_with(server, signal.SIGHUP)
 
             server = Server(folder)
-            # This job takes the whole limit, so that no random request rents anything.
-            server.get("createJob", SMALL | {"command": ["sleep", "100000"]})
-            random_requests_get_described_answers(server, folder)
+            lease = server.get("createLease", SMALL | {"duration": 86_400})["lease"]
+            server.end()
+            # With this limit no random request rents anything.
+            server = Server(folder, Decimal(0))
+            random_requests_get_described_answers(server, folder, lease)
+            server.get("closeLease", lease=lease)
         finally:
             server.end()
 

@@ -65,6 +65,7 @@ class AsyncLease(Wrapper[Lease]):
     extend = awaitable(Lease.extend)
     update = awaitable(Lease.update)
     restart = awaitable(Lease.restart)
+    snapshot = awaitable(Lease.snapshot)
     close = awaitable(Lease.close)
 
     @property
@@ -117,10 +118,14 @@ class AsyncClient(Wrapper[Client]):
     resume = wrapping(AsyncJob, Client.resume, undo=Job.stop)
     job = wrapping(AsyncJob, Client.job)
     jobs = awaitable(Client.jobs)
+    jobs_elsewhere = awaitable(Client.jobs_elsewhere)
+    adopt = wrapping(AsyncJob, Client.adopt)
     rent = wrapping(AsyncLease, Client.rent, undo=Lease.close)
     quote = awaitable(Client.quote)
     lease = wrapping(AsyncLease, Client.lease)
     leases = awaitable(Client.leases)
+    snapshots = awaitable(Client.snapshots)
+    remove_snapshot = awaitable(Client.remove_snapshot)
     up = wrapping(AsyncService, Client.up)
     service = wrapping(AsyncService, Client.service)
     services = awaitable(Client.services)

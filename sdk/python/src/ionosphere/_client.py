@@ -11,7 +11,7 @@ from ._api import Api, path_of
 from ._compat import Self, Unpack
 from ._encoding import number_text, task_ranges
 from ._fields import LocalPath, Number, Tasks
-from ._job import Job, Task, logger
+from ._job import Job, Task, log_warnings, logger
 from ._lease import Lease
 from ._server import Server, find_program
 from ._service import Service
@@ -142,6 +142,16 @@ class Client:
         """Lists the jobs of this machine, oldest first."""
         return cast(list[types.Job], self._api.get("/jobs"))
 
+    def jobs_elsewhere(self) -> list[types.Job]:
+        """Lists the jobs that other computers have started with this key, and that still have a lease or outputs."""
+        found: types.JobsElsewhere = self._api.get("/jobs-elsewhere")
+        log_warnings([failure["message"] for failure in found["failures"]])
+        return found["jobs"]
+
+    def adopt(self, job: str) -> Job:
+        """Saves one of those on this machine by its id. `resume` then follows it, and fetches its outputs."""
+        return Job(self._api, self._api.post(path_of("jobs", job, "adopt"), {}))
+
     def rent(self, image: str | None = None, **options: Unpack[types.LeaseOptions]) -> Lease:
         """Orders a lease, and waits until its workload is ready. It ends with the client unless `temporary=False`."""
         request = {"image": image, **options}
@@ -149,7 +159,7 @@ class Client:
 
         def order() -> Lease:
             rented: types.Rented = self._api.pay("/leases", request)
-            _log_warnings(rented["warnings"])
+            log_warnings(rented["warnings"])
             return Lease(self._api, rented["lease"], rented)
 
         return create_or_undo(order, Lease.close)
@@ -168,10 +178,18 @@ class Client:
         """Lists the key's leases and orders, with `all` also those that have ended."""
         return cast(list[types.LeaseSummary], self._api.get("/leases", {"all": all}))
 
+    def snapshots(self, *, vault: str = "default") -> list[types.Snapshot]:
+        """Lists the snapshots in a vault. `rent` starts a lease from one."""
+        return cast(list[types.Snapshot], self._api.get("/snapshots", {"vault": vault}))
+
+    def remove_snapshot(self, series: str, number: int, *, vault: str = "default") -> None:
+        """Removes one snapshot, such as number 3 of `db`."""
+        self._api.delete(path_of("snapshots", series, number), {"vault": vault})
+
     def up(self, name: str, image: str | None = None, **options: Unpack[types.ServiceOptions]) -> Service:
         """Starts or updates a service, and waits for its replicas. It outlives the client."""
         started: types.StartedService = self._api.put(path_of("services", name), {"image": image, **options})
-        _log_warnings(started["warnings"])
+        log_warnings(started["warnings"])
         return Service(self._api, name, started)
 
     def service(self, name: str) -> Service:
@@ -211,8 +229,3 @@ def _results_or_stop(job: Job, check: bool) -> Iterator[Task]:
         yield from job.results(check=check)
     finally:
         job._stop_in_background()
-
-
-def _log_warnings(warnings: Sequence[str]) -> None:
-    for warning in warnings:
-        logger.warning("%s", warning)

@@ -4,7 +4,7 @@ import contextlib
 import logging
 import math
 import time
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
 from types import TracebackType
@@ -25,6 +25,11 @@ LOG_LEVELS = {"waiting": logging.DEBUG, "warning": logging.WARNING}
 JOIN_TASK = 2**32 - 1
 JOIN_FOLDER = "joined"
 LEFT_RUNNING = "job %s still runs, and is stopped now unless it is unattended; `iono jobs resume %s` continues it"
+
+
+def log_warnings(warnings: Iterable[str]) -> None:
+    for warning in warnings:
+        logger.warning("%s", warning)
 
 
 @dataclass(frozen=True)

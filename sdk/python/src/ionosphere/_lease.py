@@ -11,6 +11,7 @@ from ._compat import Self, Unpack
 from ._encoding import content_bytes
 from ._failures import command_failure
 from ._fields import Content, LocalPath
+from ._job import log_warnings
 from .errors import Error
 
 
@@ -97,6 +98,12 @@ class Lease:
     def restart(self, **request: Unpack[types.RestartRequest]) -> types.Restarted:
         """Restarts its containers."""
         return cast(types.Restarted, self._api.post(f"{self._path}/restart", request))
+
+    def snapshot(self, **request: Unpack[types.TakeSnapshotRequest]) -> types.TakenSnapshot:
+        """Copies its persistent volumes into a vault. Without a `hook`, the workload stops meanwhile."""
+        taken: types.TakenSnapshot = self._api.pay(f"{self._path}/snapshots", request)
+        log_warnings(taken["warnings"])
+        return taken
 
     def close(self) -> types.Closed:
         """Ends its billing, and deletes its data."""

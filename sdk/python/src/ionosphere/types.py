@@ -847,6 +847,27 @@ Severity: TypeAlias = Literal["error", "unavailable", "warning"]
 """How serious a problem is."""
 
 
+class Snapshot(TypedDict):
+    """A complete snapshot."""
+
+    bytes: int
+    """The size of its archive."""
+    lease: int
+    """The lease whose volumes it has."""
+    number: int
+    """Its number among those."""
+    series: str
+    """The name that it shares with earlier snapshots."""
+    snapshot: str
+    """Its name with its number, such as `db/3`, by which a new lease starts from it."""
+    stopped: bool
+    """Whether the workload stood still. Otherwise a hook has run."""
+    taken_at: int
+    """When it was begun, in Unix seconds."""
+    volumes: list[str]
+    """Its volumes, each as `SERVICE/REPLICA/VOLUME`."""
+
+
 class SnapshotRequest(TypedDict):
     """The snapshots of a service with persistent volumes."""
 
@@ -960,6 +981,42 @@ class StepReceipt(TypedDict):
     """The transaction's hash."""
     step: str
     """The step's name."""
+
+
+class TakeSnapshotRequest(TypedDict):
+    """A copy of all persistent volumes of a lease."""
+
+    hook: NotRequired[str | None]
+    """A line for the image's `sh` that makes the files consistent. Without one, the workload stops during the copy."""
+    hook_service: NotRequired[str | None]
+    """The service in which the hook runs; by default the only one with a persistent volume."""
+    name: NotRequired[str | None]
+    """The snapshot's name, to which a number is added; by default the lease's."""
+    vault: NotRequired[str | None]
+    """The vault that gets it; by default `default`."""
+
+
+class TakenSnapshot(TypedDict):
+    """A new snapshot."""
+
+    bytes: int
+    """The size of its archive."""
+    lease: int
+    """The lease whose volumes it has."""
+    number: int
+    """Its number among those."""
+    series: str
+    """The name that it shares with earlier snapshots."""
+    snapshot: str
+    """Its name with its number, such as `db/3`, by which a new lease starts from it."""
+    stopped: bool
+    """Whether the workload stood still. Otherwise a hook has run."""
+    taken_at: int
+    """When it was begun, in Unix seconds."""
+    volumes: list[str]
+    """Its volumes, each as `SERVICE/REPLICA/VOLUME`."""
+    warnings: list[str]
+    """What the tenant should know of its vault, such as that the fund runs out."""
 
 
 class TaskResult(TypedDict):
@@ -1130,7 +1187,7 @@ class JobOptions(TypedDict):
     include: NotRequired[list[str]]
     """Patterns of inputs that are sent although `.gitignore` names them."""
     inputs: NotRequired[LocalPaths]
-    """Files and folders of this machine that are copied into the working directory."""
+    """Files and folders of this machine, or `iono://BUCKET/KEY`, that are copied into the working directory."""
     join: NotRequired[bool]
     """Whether a last task of the array gets the outputs of all others."""
     keep: NotRequired[int | None]
@@ -1148,7 +1205,7 @@ class JobOptions(TypedDict):
     nodes: NotRequired[int | None]
     """The number of containers that run a task together."""
     outputs: NotRequired[LocalPath | None]
-    """The folder that comes back to this machine. By default the command writes into `out`, and the server keeps that."""
+    """The folder that comes back to this machine, or `iono://BUCKET/KEY` to store it there. By default the command writes into `out`, and the server keeps that."""
     parallel: NotRequired[int | None]
     """The most leases of an array at a time; by default 4."""
     parameters: NotRequired[dict[str, str]]
@@ -1173,6 +1230,8 @@ class JobOptions(TypedDict):
     """How long the job goes on after the server has ended."""
     until_output: NotRequired[LocalPath | None]
     """An array ends when a task has this file among its outputs."""
+    vault: NotRequired[str | None]
+    """The vault that has the buckets; by default `default`."""
     verified: NotRequired[bool]
     """Only providers whose hardware was checked."""
     verify: NotRequired[int | None]
@@ -1224,10 +1283,14 @@ class LeaseOptions(TypedDict):
     """Only providers of this region."""
     renew: NotRequired[RenewalRequest | None]
     """Lets the provider renew the lease."""
+    snapshot: NotRequired[str | None]
+    """A snapshot that fills the volumes before the first start: `NAME/NUMBER`, or `NAME` for the latest. The lease is closed if it does not start."""
     template: NotRequired[str | None]
     """A template in place of a manifest."""
     temporary: NotRequired[bool]
     """Whether it is closed with the client, and at once if its workload does not start; by default true."""
+    vault: NotRequired[str | None]
+    """The vault that has the snapshot; by default `default`."""
     verified: NotRequired[bool]
     """Only providers whose hardware was checked."""
 
@@ -1512,6 +1575,15 @@ class JobEventEnded(TypedDict):
 
 JobEvent: TypeAlias = JobEventMessage | JobEventOutput | JobEventTaskEnded | JobEventSkipped | JobEventEnded
 """Something that has happened in a job."""
+
+
+class JobsElsewhere(TypedDict):
+    """The result of a search for the jobs of other computers."""
+
+    failures: list[Failure]
+    """An error for each lease that may belong to a job, and whose provider did not tell."""
+    jobs: list[Job]
+    """Those with a lease that runs or has kept its outputs, oldest first."""
 
 
 class LeaseDetails(TypedDict):

@@ -17,6 +17,7 @@ use serde::Deserialize;
 
 use crate::gpus::gpu_models;
 use crate::local_access::LocalAccess;
+use crate::vaults::DEFAULT_VAULT;
 
 /// The output folder in the working directory, unless the request or its template names one.
 const DEFAULT_OUTPUTS: &str = "out";
@@ -54,7 +55,7 @@ pub struct JobRequest {
     pub files: BTreeMap<PathBuf, String>,
     /// The folder of this machine at which relative paths start; by default the server's shared folder.
     pub directory: Option<PathBuf>,
-    /// Files and folders of this machine that are copied into the working directory.
+    /// Files and folders of this machine, or `iono://BUCKET/KEY`, that are copied into the working directory.
     #[serde(default)]
     pub inputs: Vec<PathBuf>,
     /// Patterns of inputs that are sent although `.gitignore` names them.
@@ -63,8 +64,11 @@ pub struct JobRequest {
     /// Patterns of inputs that are not sent.
     #[serde(default)]
     pub exclude: Vec<String>,
-    /// The folder that comes back to this machine. By default the command writes into `out`, and the server keeps that.
+    /// The folder that comes back to this machine, or `iono://BUCKET/KEY` to store it there. By default the command
+    /// writes into `out`, and the server keeps that.
     pub outputs: Option<PathBuf>,
+    /// The vault that has the buckets; by default `default`.
+    pub vault: Option<String>,
     /// A folder that is saved here at intervals, and that a further attempt gets back.
     pub checkpoint: Option<PathBuf>,
     /// The time between two savings; by default 600.
@@ -251,8 +255,8 @@ impl JobRequest {
 
     fn job_path(&self, places: &Places<'_>, path: &Path) -> Result<JobPath> {
         if path.starts_with("iono://") {
-            let why = format!("{} is in a vault, which requests cannot use", path.display());
-            return Err(Error::new(ErrorKind::Usage, why).hint("`iono run` can"));
+            places.access.require_everything(&path.to_string_lossy())?;
+            return JobPath::parse(path, self.vault.as_deref().unwrap_or(DEFAULT_VAULT));
         }
         JobPath::resolved(path, places.access.resolve(self.directory.as_deref(), path)?)
     }
@@ -386,7 +390,7 @@ mod tests {
             (json!({"template": "blender", "parameters": {"Scene": "/etc/passwd"}}), "not below"),
             (json!({"image": "a", "files": {"../x": ""}}), "outside of the working directory"),
             (json!({"image": "a", "files": {"./out/x": ""}}), "gets empty"),
-            (json!({"image": "a", "inputs": ["iono://data"]}), "vault"),
+            (json!({"image": "a", "inputs": ["iono://data"]}), "beyond a limit and a folder"),
             (json!({"command": ["true"]}), "needs one of"),
         ];
         for (request, cause) in cases {

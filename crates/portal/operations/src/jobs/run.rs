@@ -54,9 +54,13 @@ impl Operations {
 
         let subject = Subject::Job(job.id().to_owned());
         let taken = self.limit.taken(&subject).unwrap_or_default();
-        let (budget, reservation) = self.reserve_further(request.budget.as_deref(), taken)?;
+        // If another computer has given the job a budget, its copy here has none left, and extends no lease.
+        let budget_of_copy = job.spec().terms.budget.as_deref().filter(|_| job.status().is_from_elsewhere);
+        let (budget, reservation) =
+            self.reserve_further(request.budget.as_deref().or(budget_of_copy), taken)?;
         reservation.assign(subject);
-        let mode = if request.only_fetch { RunMode::Fetch } else { RunMode::Finish };
+        let only_fetches = request.only_fetch || job.status().can_only_be_followed();
+        let mode = if only_fetches { RunMode::Fetch } else { RunMode::Finish };
         Ok(self.run_in_background(Run { job, mode, budget, feed: Feed::default(), claim }))
     }
 
@@ -118,7 +122,8 @@ impl Operations {
         let spec = job.spec();
         let paths = paths_of(spec, job.settings());
         let uses_buckets = spec.inputs.iter().chain(&spec.output).any(|path| path.bucket.is_some());
-        if !uses_buckets && paths.all().all(|path| self.may_use_path(path)) {
+        let reaches_buckets = !uses_buckets || self.local_access.is_everything();
+        if reaches_buckets && paths.all().all(|path| self.may_use_path(path)) {
             return self.claim(paths);
         }
         let id = job.id();
@@ -160,7 +165,7 @@ impl Operations {
             observer: Box::new(feed.clone()),
             terminal: None,
             budget: Some(Amount { units: budget, ..job.summary().cost }.plain()),
-            buckets: None,
+            buckets: self.buckets(&feed),
         };
         let left_alone = async {
             self.stop.cancelled().await;

@@ -45,11 +45,14 @@ impl Operations {
     pub async fn rent(&self, request: LeaseRequest) -> Result<Rented> {
         let warnings = Arc::new(Mutex::new(Vec::new()));
         let client = collecting_warnings(&client_for(&self.client, &request), Arc::clone(&warnings));
+        let client = self.restoring(&client);
         let is_temporary = request.temporary;
+        let origin = request.origin()?;
         let renewal_budget =
             request.renew.as_ref().map(|renew| self.token.parse(&renew.budget)).transpose()?;
-        let order =
+        let mut order =
             self.unless_stopped(request.into_order(&client, self.token.id, &self.local_access)).await?;
+        order.manifest = self.unless_stopped(self.with_origin(order.manifest, origin.as_ref())).await?;
 
         let (pending, reserved) =
             Box::pin(self.place(&client, &order, renewal_budget.unwrap_or_default())).await?;
@@ -59,7 +62,11 @@ impl Operations {
         }
         let deployed = match self.unless_stopped(pending.wait()).await {
             Ok(deployed) => deployed,
-            Err(failure) => return Err(self.clean_up(id, is_temporary, failure).await),
+            Err(failure) => {
+                // A lease that waits for its snapshot has no data of its own, and no request could send it again.
+                let closes_lease = is_temporary || origin.is_some();
+                return Err(self.clean_up(id, closes_lease, failure).await);
+            }
         };
         let most = deployed.cost_at_end.units + renewal_budget.unwrap_or_default();
         // Other requests may have paid for this lease meanwhile, and that stays counted.
@@ -109,14 +116,14 @@ impl Operations {
         }
     }
 
-    /// After a deployment has failed: ends a temporary lease, and gives back what an order without a lease has taken.
-    async fn clean_up(&self, order: u64, is_temporary: bool, failure: Error) -> Error {
+    /// After a deployment has failed: ends the lease if asked to, and gives back what an order without a lease has taken.
+    async fn clean_up(&self, order: u64, closes_lease: bool, failure: Error) -> Error {
         let mut failure = Error { message: format!("order {order}: {failure}"), ..failure };
         if self.has_ended_unmatched(order).await.unwrap_or(false) {
             self.note_end(order, Some(U256::ZERO));
-        } else if is_temporary && self.give_up(order).await.is_ok() {
+        } else if closes_lease && self.give_up(order).await.is_ok() {
             failure = failure
-                .hint("the lease is closed; one that is not temporary stays, so that its log can be read");
+                .hint("the lease is closed; without `temporary` and `snapshot` it stays, so that its log can be read");
         }
         failure
     }

@@ -8,12 +8,14 @@ use iono_client::spending_keys::RenewalPlan;
 use iono_client::{Client, Error, ErrorKind, Manifest, OrderOptions, Result};
 use iono_jobs::{GpuChoice, Service, ServiceManifest, Template, TemplateKind, Terms, Workload};
 use iono_primitives::Region;
+use iono_snapshots::Origin;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
 use crate::gpus::gpu_models;
 use crate::local_access::LocalAccess;
 use crate::manifest_input::{ManifestInput, given_manifest};
+use crate::vaults::DEFAULT_VAULT;
 
 /// The template that gives a port of any image a URL.
 const WEB_TEMPLATE: &str = "web";
@@ -50,6 +52,12 @@ pub struct LeaseRequest {
     pub gpu: Option<String>,
     /// The number of its GPUs.
     pub gpus: Option<u32>,
+
+    /// A snapshot that fills the volumes before the first start: `NAME/NUMBER`, or `NAME` for the latest. The lease is
+    /// closed if it does not start.
+    pub snapshot: Option<String>,
+    /// The vault that has the snapshot; by default `default`.
+    pub vault: Option<String>,
 
     /// The lease's name.
     pub name: Option<String>,
@@ -147,6 +155,14 @@ impl LeaseRequest {
             ..OrderOptions::default()
         };
         Ok(Order { manifest, options, template })
+    }
+
+    /// The snapshot from which the lease starts, if any.
+    pub(super) fn origin(&self) -> Result<Option<Origin>> {
+        let Some(snapshot) = &self.snapshot else { return Ok(None) };
+        let snapshot =
+            snapshot.parse().map_err(|why| Error::new(ErrorKind::Usage, format!("`snapshot`: {why}")))?;
+        Ok(Some(Origin { snapshot, vault: self.vault.as_deref().unwrap_or(DEFAULT_VAULT).to_owned() }))
     }
 
     fn providers(&self) -> Result<ProviderFilter> {

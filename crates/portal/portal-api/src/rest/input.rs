@@ -118,6 +118,8 @@ path_parameter!(Job(String), "job", "The job's id or name.");
 path_parameter!(Task(u32), "task", "The task's number; 0 without an array.");
 path_parameter!(OutputPath(String), "path", "The file's path in the output folder.");
 path_parameter!(Service(String), "service", "The service's name.");
+path_parameter!(Series(String), "series", "The snapshot's name without its number.");
+path_parameter!(SnapshotNumber(u32), "number", "The snapshot's number.");
 path_parameter!(Label(String), "label", "The API key's label.");
 
 impl Incoming {

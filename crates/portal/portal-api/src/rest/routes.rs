@@ -1,8 +1,9 @@
-//! All requests of `iono serve`. Their answers are those of the commands with `--json`.
+//! All requests of `iono serve`. Most answers are those of the commands with `--json`.
 
 mod jobs;
 mod leases;
 mod services;
+mod snapshots;
 
 use axum::http::Method;
 use iono_jobs::Template;
@@ -25,6 +26,7 @@ pub(super) fn all() -> Api {
     let mut api = Api::default();
     add_market_and_money(&mut api);
     leases::add(&mut api);
+    snapshots::add(&mut api);
     jobs::add(&mut api);
     services::add(&mut api);
     api

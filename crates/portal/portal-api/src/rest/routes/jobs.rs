@@ -26,6 +26,7 @@ struct Waiting {
 pub(super) fn add(api: &mut Api) {
     add_life(api);
     add_results(api);
+    add_other_computers(api);
 }
 
 fn add_life(api: &mut Api) {
@@ -109,6 +110,21 @@ fn add_results(api: &mut Api) {
             let folder = operations.job_output_folder(&job)?;
             Ok(Binary(job_files::output(&job, Some(&folder), Path::new(&path)).await?.into_body()))
         },
+    );
+}
+
+fn add_other_computers(api: &mut Api) {
+    api.add(
+        (Method::GET, "/v1/jobs-elsewhere"),
+        "listJobsElsewhere",
+        "The jobs that other computers have started with this key",
+        |operations, ()| async move { operations.jobs_elsewhere().await.map(Json) },
+    );
+    api.add(
+        (Method::POST, "/v1/jobs/{job}/adopt"),
+        "adoptJob",
+        "Save another computer's job here by its id, to resume, stop or cancel it",
+        |operations, Job(job)| async move { operations.adopt_job(&job).await.map(Json) },
     );
 }
 
