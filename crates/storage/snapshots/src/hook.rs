@@ -1,15 +1,18 @@
 //! A command that makes a running workload's files fit for a copy.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use futures::TryStreamExt as _;
-use iono_client::lease::{ShellInput, ShellOutput, ShellRequest};
+use iono_client::lease::{ShellInput, ShellOutput, ShellRequest, ShellSession};
 use iono_client::{Error, ErrorKind, Lease, Result};
 use iono_manifest::{Service, VolumeKind};
-use iono_time::HOUR;
+use iono_time::{HOUR, MINUTE};
 use serde::{Deserialize, Serialize};
 
 const TIMEOUT: Duration = Duration::from_secs(HOUR);
+/// How long a hook waits for a replica that does not run.
+const START_TIMEOUT: Duration = Duration::from_secs(MINUTE);
+const START_INTERVAL: Duration = Duration::from_secs(1);
 /// So much of the end of a hook's errors is shown.
 const KEPT_ERROR_BYTES: usize = 300;
 
@@ -53,8 +56,21 @@ impl Hook {
     }
 }
 
+/// The replica may be about to start again, as it is just after a snapshot that has stopped it.
+async fn start(lease: &Lease, request: &ShellRequest) -> Result<ShellSession<Error>> {
+    let deadline = Instant::now() + START_TIMEOUT;
+    loop {
+        match lease.shell(request).await {
+            Err(failure) if failure.kind == ErrorKind::NotFound && Instant::now() < deadline => {
+                tokio::time::sleep(START_INTERVAL).await;
+            }
+            started => return started,
+        }
+    }
+}
+
 async fn run_to_end(lease: &Lease, request: &ShellRequest) -> Result<()> {
-    let mut session = lease.shell(request).await?;
+    let mut session = start(lease, request).await?;
     // This fails only if the command has ended already.
     session.input.send(ShellInput::Eof).await.ok();
     let mut errors = Vec::new();
