@@ -51,7 +51,7 @@ impl Tool {
         let handler = move |operations: Arc<Operations>, mut arguments: JsonObject| {
             let named = T::argument().and_then(|(argument, _)| arguments.remove(argument));
             let target = T::read(&named.unwrap_or_default(), &operations)?;
-            let request = serde_json::from_value(Value::Object(arguments));
+            let request = serde_path_to_error::deserialize(Value::Object(arguments));
             let request = request.or_fail(ErrorKind::Usage, "the arguments cannot be read")?;
             Ok(handle(operations, target, request).boxed())
         };

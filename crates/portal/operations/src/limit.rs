@@ -129,8 +129,8 @@ impl Limit {
 
 fn refusal(why: String) -> Error {
     Error::new(ErrorKind::Funds, why).hint(
-        "nothing is paid; lower the budget, price or duration, or end what runs: a job without a budget reserves all \
-         that is left",
+        "nothing is paid; lower the budget, price, duration or a service's deposit, or end what runs: a job without a \
+         budget reserves all that is left",
     )
 }
 

@@ -8,6 +8,7 @@ use axum::http::Uri;
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
+use serde_json::{Map, Value};
 
 use super::description::Description;
 
@@ -63,8 +64,7 @@ pub(super) struct Body<T>(pub(super) T);
 
 impl<T: DeserializeOwned + JsonSchema> Input for Body<T> {
     fn read(request: &Incoming) -> Result<Self> {
-        let hint = "send JSON in UTF-8, as /v1/openapi.json says";
-        parse(&request.body).map(Self).or_hint(ErrorKind::Usage, "the request cannot be read", hint)
+        parse(&request.body).map(Self)
     }
 
     fn describe(description: &mut Description) {
@@ -73,13 +73,14 @@ impl<T: DeserializeOwned + JsonSchema> Input for Body<T> {
 }
 
 /// An empty body is an object without fields.
-fn parse<T: DeserializeOwned>(body: &[u8]) -> serde_json::Result<T> {
+fn parse<T: DeserializeOwned>(body: &[u8]) -> Result<T> {
+    const FAILURE: &str = "the request cannot be read";
     let json = body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body).trim_ascii();
     // Serde would also read a list as the fields of an object, in their order.
-    if json.starts_with(b"[") {
-        return Err(serde::de::Error::custom("expected an object, and found a list"));
-    }
-    serde_json::from_slice(if json.is_empty() { b"{}" } else { json })
+    let fields = serde_json::from_slice(if json.is_empty() { b"{}" } else { json });
+    let hint = "send a JSON object in UTF-8, as /v1/openapi.json says";
+    let fields: Map<String, Value> = fields.or_hint(ErrorKind::Usage, FAILURE, hint)?;
+    serde_path_to_error::deserialize(Value::Object(fields)).or_fail(ErrorKind::Usage, FAILURE)
 }
 
 /// A body of any bytes.
@@ -128,5 +129,24 @@ impl Incoming {
         let text = found.map_or("", |(_, text)| text);
         text.parse()
             .map_err(|why| Error::new(ErrorKind::Usage, format!("the {name} in the path is wrong: {why}")))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use iono_operations::JobRequest;
+
+    use super::*;
+
+    #[test]
+    fn a_refusal_names_the_field_that_is_wrong() {
+        for (body, cause) in [
+            (r#"{"command": ["train", 0.1]}"#, "command[1]: invalid type"),
+            (r#"{"env": {"LR": 0.1}}"#, "env.LR: invalid type"),
+            (r#"["image"]"#, "expected a map"),
+        ] {
+            let refusal = parse::<JobRequest>(body.as_bytes()).err().unwrap();
+            assert!(refusal.message.contains(cause), "{refusal}");
+        }
     }
 }
