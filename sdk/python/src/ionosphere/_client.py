@@ -113,6 +113,7 @@ class Client:
         request = {"image": image, "command": command, **options}
         request["directory"] = options.get("directory") or os.getcwd()
         request["array"] = None if array is None else task_ranges(array)
+        self._wait_for_stops()
         return create_or_undo(lambda: self._own_job(self._api.pay("/jobs", request)), Job.cancel)
 
     def map(
@@ -131,6 +132,7 @@ class Client:
     def resume(self, job: str, **request: Unpack[types.ResumeRequest]) -> Job:
         """Continues a job that was stopped or has failed, by its id or its name."""
         path = path_of("jobs", job, "resume")
+        self._wait_for_stops()
         return create_or_undo(lambda: self._own_job(self._api.post(path, request)), Job.stop)
 
     def job(self, job: str) -> Job:
@@ -162,6 +164,7 @@ class Client:
             log_warnings(rented["warnings"])
             return Lease(self._api, rented["lease"], rented)
 
+        self._wait_for_stops()
         return create_or_undo(order, Lease.close)
 
     def quote(self, image: str | None = None, **options: Unpack[types.LeaseOptions]) -> types.Quote:
@@ -188,6 +191,7 @@ class Client:
 
     def up(self, name: str, image: str | None = None, **options: Unpack[types.ServiceOptions]) -> Service:
         """Starts or updates a service, and waits for its replicas. It outlives the client."""
+        self._wait_for_stops()
         started: types.StartedService = self._api.put(path_of("services", name), {"image": image, **options})
         log_warnings(started["warnings"])
         return Service(self._api, name, started)
@@ -217,6 +221,11 @@ class Client:
     def spending(self) -> types.Spending:
         """Returns what is left of the limit."""
         return cast(types.Spending, self._api.get("/spending"))
+
+    def _wait_for_stops(self) -> None:
+        """The job of a loop that was left early holds its budget until it has stopped."""
+        for job in list(self._jobs.values()):
+            job._wait_for_background_stop()
 
     def _own_job(self, status: types.Job) -> Job:
         job = Job(self._api, status)

@@ -1,6 +1,7 @@
 """Turns Python's values into those of requests."""
 
 import base64
+import operator
 import os
 from collections.abc import Mapping
 from decimal import Decimal
@@ -52,11 +53,19 @@ def _base64(content: Content) -> str:
     return base64.b64encode(content_bytes(content)).decode()
 
 
+def _task_number(task: Any) -> int:
+    try:
+        return operator.index(task)
+    except TypeError:
+        hint = "pass the length of your list, and let the command choose its entry by the variable IONO_TASK"
+        raise UsageError(f"tasks are whole numbers, and {task!r} is none", hint) from None
+
+
 def task_ranges(tasks: Tasks) -> str:
     """Writes the tasks of an array as the server takes them, such as `1,5,7-9`."""
     if isinstance(tasks, str):
         return tasks
-    numbers = range(tasks) if isinstance(tasks, int) else sorted(set(tasks))
+    numbers = range(tasks) if isinstance(tasks, int) else sorted(set(map(_task_number, tasks)))
     if not numbers:
         raise UsageError("an array needs at least one task")
 

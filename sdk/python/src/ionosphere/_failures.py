@@ -19,8 +19,9 @@ def job_failure(job: types.Job, log: str) -> Error:
     """Returns the exception for a job that is not done. `log` is that of its first failed task."""
     if job["error"] is not None:
         return error_from_json(job["error"])
-    hint = f"`iono jobs logs {job['job']}` shows its log, and `iono jobs resume {job['job']}` tries again"
-    return JobFailedError(f"job {job['job']} {_what_went_wrong(job)}{_quote_end(log)}", hint, job)
+    job_id = job["job"]
+    hint = f"`iono jobs logs {job_id}` shows its log; `iono jobs resume {job_id}` tries again with the same size"
+    return JobFailedError(f"job {job_id} {_what_went_wrong(job)}{_quote_end(log)}", hint, job)
 
 
 def command_failure(command: Sequence[str], result: types.Executed) -> CommandFailedError:

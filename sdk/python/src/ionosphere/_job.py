@@ -5,6 +5,7 @@ import logging
 import math
 import time
 from collections.abc import Iterable, Iterator
+from concurrent.futures import Future
 from dataclasses import dataclass
 from pathlib import Path
 from types import TracebackType
@@ -66,6 +67,7 @@ class Job:
         self._is_reported = False
         # Whether the program has ended it, which is no failure.
         self._is_given_up = False
+        self._background_stop: Future[types.Job] | None = None
 
     def __repr__(self) -> str:
         return f"<ionosphere.Job {self.id}>"
@@ -234,7 +236,12 @@ class Job:
         """A stop can take a minute, and the garbage collector may be the caller."""
         if self._needs_attention:
             self._is_given_up = True
-            start_thread(self.stop)
+            self._background_stop = start_thread(self.stop)
+
+    def _wait_for_background_stop(self) -> None:
+        if self._background_stop is not None:
+            # A stop that fails is tried again at the client's end.
+            self._background_stop.exception()
 
     def _warn_unless_reported(self) -> None:
         """Says what becomes of the job when its client closes without having waited for it."""

@@ -38,6 +38,13 @@ def test_map_yields_results_as_they_come_and_then_the_failure(cloud: ionosphere.
     assert squares == {1: 1, 3: 9, 4: 16}
 
 
+def test_the_budget_of_a_map_that_was_left_is_free_for_the_next_job(cloud: ionosphere.Client) -> None:
+    script = shell("[ $IONO_TASK = 0 ] || exec sleep 1000")
+    for _ in cloud.map(IMAGE, script, 3, parallel=1, stop_grace=1, **SMALL):
+        break
+    assert cloud.run(IMAGE, ["true"], **SMALL).wait()["state"] == "done"
+
+
 def test_leaving_an_async_map_stops_its_job() -> None:
     async def search() -> int:
         async with ionosphere.AsyncClient(limit=5, program=PROGRAM) as cloud:

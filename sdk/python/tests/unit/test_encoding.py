@@ -38,3 +38,9 @@ def test_tasks(tasks: Any, text: str) -> None:
 def test_an_array_without_tasks_is_refused() -> None:
     with pytest.raises(UsageError):
         task_ranges([])
+
+
+def test_tasks_are_whole_numbers() -> None:
+    rates: Any = [0.1, 0.01]
+    with pytest.raises(UsageError, match="IONO_TASK"):
+        task_ranges(rates)
