@@ -10,9 +10,9 @@ import type { Diagnostic } from "./types";
 
 /** In the colours of the page, which differ by day and night. */
 const COLOURS = HighlightStyle.define([
-  { tag: [tags.propertyName, tags.definition(tags.propertyName)], color: "var(--accent)" },
-  { tag: tags.comment, color: "var(--quiet)" },
-  { tag: tags.string, color: "var(--string)" },
+  { tag: [tags.propertyName, tags.definition(tags.propertyName)], color: "var(--color-primary)" },
+  { tag: tags.comment, color: "var(--color-quiet)" },
+  { tag: tags.string, color: "var(--color-string)" },
 ]);
 
 export function createEditor(parent: HTMLElement, text: string, onChange: (text: string) => void) {

@@ -48,6 +48,11 @@ export function amount(text: string): string {
   return text.includes(".") ? text.replace(/0+$/, "").replace(/\.$/, "") : text;
 }
 
+/** An estimate of an amount of tokens. Small prices keep four decimals. */
+export function rounded(tokens: number): string {
+  return tokens.toLocaleString("en", { maximumFractionDigits: tokens < 1 ? 4 : 2 });
+}
+
 export function short(address: string): string {
   return `${address.slice(0, 6)}…${address.slice(-4)}`;
 }

@@ -1,4 +1,5 @@
 // The GPUs that providers offer.
+import { takesOrders } from "./providers";
 import type { Listing } from "./types";
 
 /** `price`: of one card in dollars an hour, if it is published. */
@@ -25,7 +26,7 @@ function priceOf(model: string, list: Record<string, number>): number | null {
 
 /** Each model of the providers that take orders, with its lowest price. */
 export function gpuOffers(providers: Listing[]): GpuOffer[] {
-  const all = providers.filter((provider) => provider.state === "open").flatMap(gpusOf);
+  const all = providers.filter(takesOrders).flatMap(gpusOf);
   const models = [...new Set(all.map((gpu) => gpu.model))].filter(Boolean).sort();
   return models.map((model) => {
     const same = all.filter((gpu) => gpu.model === model);

@@ -1,8 +1,7 @@
 // Parts that several pages use.
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
-import { hide, passOn } from "./jobs";
-import type { Failure, Info, JobView } from "./types";
+import type { Failure } from "./types";
 
 export function Problem({ failure }: { failure: Failure | null }) {
   if (!failure) return null;
@@ -25,7 +24,8 @@ export function Field({
 }) {
   return (
     <label>
-      {label} <input value={value} onInput={(event) => onInput(event.currentTarget.value.trim())} />
+      {label}{" "}
+      <input class="input" value={value} onInput={(event) => onInput(event.currentTarget.value.trim())} />
     </label>
   );
 }
@@ -45,6 +45,7 @@ export function Copyable({ label, text, isSecret }: { label: string; text: strin
       <code>{isHidden ? "••••••••••••" : text}</code>
       {isSecret && (
         <button
+          class="btn"
           type="button"
           aria-label={`${isHidden ? "Show" : "Hide"} ${label}`}
           onClick={() => setHidden(!isHidden)}
@@ -52,7 +53,12 @@ export function Copyable({ label, text, isSecret }: { label: string; text: strin
           {isHidden ? "Show" : "Hide"}
         </button>
       )}
-      <button type="button" aria-label={`${copied === text ? "Copied" : "Copy"} ${label}`} onClick={copy}>
+      <button
+        class="btn"
+        type="button"
+        aria-label={`${copied === text ? "Copied" : "Copy"} ${label}`}
+        onClick={copy}
+      >
         {copied === text ? "Copied" : "Copy"}
       </button>
     </span>
@@ -72,7 +78,7 @@ export function Table({
   return (
     // biome-ignore lint/a11y/noNoninteractiveTabindex: what scrolls has to be reachable with the keyboard.
     <section class="scroll" aria-label={label} tabIndex={0}>
-      <table>
+      <table class="table">
         <thead>
           <tr>
             {head.map((name) => (
@@ -107,51 +113,15 @@ export function ActionButton(properties: {
   };
   return (
     <>
-      <button type="button" class={primary ? "primary" : ""} disabled={disabled || isBusy} onClick={click}>
+      <button
+        type="button"
+        class={primary ? "btn btn-primary" : "btn"}
+        disabled={disabled || isBusy}
+        onClick={click}
+      >
         {label}
       </button>
       <Problem failure={failure} />
     </>
-  );
-}
-
-/** What a command has done, waits for and needs to be signed. */
-export function JobCard({ job, info }: { job: JobView; info: Info }) {
-  const name = job.action.replaceAll("_", " ");
-  const url = (job.result?.urls as string[] | undefined)?.[0];
-  return (
-    <article class="job" aria-label={name}>
-      <header>
-        <strong>{name}</strong>
-        <span class="quiet">{job.running ? "running" : job.error ? "failed" : "done"}</span>
-        {!job.running && (
-          <button type="button" class="plain" aria-label={`Hide ${name}`} onClick={() => hide(job.id)}>
-            ✕
-          </button>
-        )}
-      </header>
-      <ul>
-        {job.messages.map((message, index) => (
-          <li key={index} class={message.kind}>
-            {message.text}
-          </li>
-        ))}
-      </ul>
-      {job.prompt && (
-        <p class="notice">
-          Your browser wallet asks you to <strong>{job.prompt.purpose}</strong>.{" "}
-          <button type="button" onClick={() => job.prompt && void passOn(info, job, true)}>
-            The browser wallet shows nothing: ask again
-          </button>
-        </p>
-      )}
-      {job.running && !job.prompt && job.waiting && <p class="quiet">{job.waiting}…</p>}
-      <Problem failure={job.error} />
-      {url && (
-        <p>
-          Your service answers: <a href={url}>{url}</a>
-        </p>
-      )}
-    </article>
   );
 }

@@ -5,8 +5,8 @@ import { chromium } from "playwright-core";
 import { addWallet } from "./wallet.mjs";
 
 const TIMEOUT = 90_000;
-const NARROW = { width: 360, height: 800 };
-const WIDE = { width: 1100, height: 760 };
+const NARROW = { width: 390, height: 800 };
+const WIDE = { width: 1366, height: 760 };
 const axe = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
 
 /** Opens the link and runs `steps`. Prints their result with all problems as JSON, or what the page shows when they fail. */
@@ -24,7 +24,7 @@ export async function usePortal(link, rpc, account, steps) {
   try {
     const started = Date.now();
     await page.goto(link);
-    await page.getByRole("heading", { name: "Market" }).waitFor();
+    await page.getByRole("heading", { name: "Overview" }).waitFor();
     const seconds_to_page = (Date.now() - started) / 1_000;
     const result = await steps({ portal, page, context, wallet });
     console.log(JSON.stringify({ ...result, seconds_to_page, problems: portal.problems }));
@@ -51,6 +51,9 @@ class Portal {
 
   /** Opens a page by its link, whose heading may be longer. */
   async open(name) {
+    // On a narrow screen, the list of pages is behind a button.
+    const inList = this.page.locator("#navigation").getByText(name, { exact: true });
+    if ((await inList.count()) > 0 && !(await inList.isVisible())) await this.click("Menu");
     await this.page.getByRole("link", { name, exact: true }).click();
     await this.page.getByRole("heading", { name, level: 1 }).waitFor();
   }
@@ -69,44 +72,41 @@ class Portal {
     return text;
   }
 
-  /** Checks a page that the documentation shows. */
+  /** Checks a page that the manual shows. */
   async inspect(name) {
-    await this.takePictures(name);
+    await this.takePicture(name);
     await this.check(name);
   }
 
-  /** Records what axe-core finds, and whether the page is wider than the screen. */
+  /** Records what axe-core finds and whether the page is wider than the screen, in both colours at both widths. */
   async check(name) {
     const { page, problems } = this;
     await page.evaluate(axe);
-    for (const colorScheme of ["dark", "light"]) {
-      await page.emulateMedia({ colorScheme });
-      const { violations } = await page.evaluate(() => window.axe.run());
-      for (const { id, nodes } of violations)
-        problems.push(`${name}, ${colorScheme}: ${id} at ${nodes[0].html}`);
+    for (const size of [WIDE, NARROW]) {
+      await page.setViewportSize(size);
+      for (const colorScheme of ["dark", "light"]) {
+        await page.emulateMedia({ colorScheme });
+        const { violations } = await page.evaluate(() => window.axe.run());
+        for (const { id, nodes } of violations)
+          problems.push(`${name}, ${size.width}, ${colorScheme}: ${id} at ${nodes[0].html}`);
+      }
+      if (await page.evaluate(() => document.documentElement.scrollWidth > innerWidth))
+        problems.push(`${name}, ${size.width}: too wide`);
     }
-    if (await page.evaluate(() => document.documentElement.scrollWidth > innerWidth))
-      problems.push(`${name}: too wide`);
   }
 
-  /** Takes pictures of the page as it is: light, dark and narrow. */
-  async takePictures(name) {
+  /** Takes a picture of the whole page on a wide screen. */
+  async takePicture(name) {
     const folder = process.env.PICTURES;
     if (!folder) return;
+    await this.page.setViewportSize(WIDE);
+    const height = await this.page.evaluate(() => document.documentElement.scrollHeight);
+    const clip = { x: 0, y: 0, width: WIDE.width, height, scale: 1 };
+    const picture = { format: "webp", quality: 80, clip, captureBeyondViewport: true };
     // Playwright itself does not write WebP.
     const browser = await this.page.context().newCDPSession(this.page);
-    for (const [kind, colorScheme, size] of [
-      ["light", "light", WIDE],
-      ["dark", "dark", WIDE],
-      ["narrow", "light", NARROW],
-    ]) {
-      await this.page.emulateMedia({ colorScheme });
-      await this.page.setViewportSize(size);
-      const height = await this.page.evaluate(() => document.documentElement.scrollHeight);
-      const clip = { x: 0, y: 0, width: size.width, height, scale: 1 };
-      const picture = { format: "webp", quality: 80, clip, captureBeyondViewport: true };
-      const { data } = await browser.send("Page.captureScreenshot", picture);
-      writeFileSync(`${folder}/${name}-${kind}.webp`, data, "base64");
-    }
+    const { data } = await browser.send("Page.captureScreenshot", picture);
+    writeFileSync(`${folder}/${name}.webp`, data, "base64");
+    await this.page.setViewportSize(NARROW);
   }
 }

@@ -18,7 +18,7 @@ await usePortal(link, rpc, account, async ({ portal, page, wallet }) => {
   await page.getByRole("cell", { name: "120", exact: true }).waitFor();
   await portal.click("Yes");
   await portal.finish("vote");
-  await portal.inspect("stake");
+  await portal.check("stake");
 
   await portal.open("Light nodes");
   await page.getByLabel("Provider", { exact: true }).fill("1");
@@ -30,7 +30,7 @@ await usePortal(link, rpc, account, async ({ portal, page, wallet }) => {
   await node.getByLabel("Dollars an hour for a core").fill("0.025");
   await portal.click("Announce");
   await portal.finish("announce prices");
-  await portal.inspect("light-nodes");
+  await portal.check("light-nodes");
 
   await portal.open("Slark");
   await portal.click("Buy");
@@ -42,6 +42,6 @@ await usePortal(link, rpc, account, async ({ portal, page, wallet }) => {
   await page.getByLabel("Promote it up to tier").selectOption("3");
   await portal.click("Agree");
   await portal.finish("consent");
-  await portal.inspect("slark");
+  await portal.check("slark");
   return { refusal };
 });

@@ -8,7 +8,7 @@ await usePortal(link, rpc, account, async ({ portal, page }) => {
   await portal.connect();
   await portal.open("Money");
   await page.getByLabel("Amount to pay").fill("10");
-  await portal.inspect("exchange");
+  await portal.check("exchange");
   await portal.click("Buy SPON");
   await portal.finish("swap");
   await portal.click("Wrap as STB");
@@ -17,7 +17,7 @@ await usePortal(link, rpc, account, async ({ portal, page }) => {
   await portal.open("Votes");
   await page.getByText("A vote for it is to ban the activity spam.").waitFor();
   await page.getByText("says: <b>why</b>").waitFor();
-  await portal.inspect("committees");
+  await portal.check("committees");
   await portal.click("Yes");
   await portal.finish("vote on motion");
   await page.getByLabel("SPON to delegate").fill("5");

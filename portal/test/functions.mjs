@@ -16,7 +16,7 @@ await usePortal(link, rpc, account, async ({ portal, page }) => {
 
   await portal.open("Functions");
   await table("Functions").getByText("the key of iono").waitFor();
-  await portal.inspect("functions");
+  await portal.check("functions");
   await page.getByRole("link", { name: "price" }).click();
   await table("Nodes").getByText("2 of 2").waitFor();
   for (const name of ["HTTP", "chain"]) await table("Calls").getByRole("cell", { name }).waitFor();

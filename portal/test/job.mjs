@@ -50,7 +50,7 @@ export async function readJob(portal, page) {
   await portal.open("Jobs");
   await page.getByText("2 of 3 done").waitFor();
   await page.getByRole("cell", { name: "finished" }).waitFor();
-  await portal.inspect("jobs");
+  await portal.check("jobs");
   await portal.open(summary.job);
   await page.getByText(`iono jobs resume ${summary.job}`).waitFor();
   await portal.click("Show the log of task 3");

@@ -12,19 +12,21 @@ async function expectAnswer(context, url, text) {
 }
 
 await usePortal(link, rpc, account, async ({ portal, page, context, wallet }) => {
+  await portal.inspect("first-visit");
+  await portal.open("Market");
   await page.getByText(/([1-9]) of \1 providers take orders/).waitFor();
   await portal.connect();
   await portal.open("Money");
   await portal.click("Get test money");
   await portal.finish("faucet");
-  await portal.inspect("money");
+  await portal.check("money");
 
   await portal.open("Deploy");
   await page.getByRole("link", { name: "write a manifest" }).click();
   await page.getByLabel("or open a file").setInputFiles(manifest);
   const before = wallet.confirmed.length;
   await page.getByText(/([1-9]) of \1 can take it/).waitFor();
-  await portal.inspect("editor");
+  await portal.check("editor");
   const started = Date.now();
   await portal.click("Deploy");
   await page.getByText("Your service answers").waitFor();
@@ -33,6 +35,12 @@ await usePortal(link, rpc, account, async ({ portal, page, context, wallet }) =>
   const url = await page.getByRole("article").getByRole("link").getAttribute("href");
   await portal.finish("deploy");
   const lease = Number(new URL(page.url()).hash.split("/").pop());
+
+  await portal.open("Overview");
+  await page.getByRole("region", { name: "Active leases" }).getByText("1", { exact: true }).waitFor();
+  await page.getByRole("cell", { name: "1/1" }).waitFor();
+  await portal.inspect("overview");
+  await page.getByRole("link", { name: String(lease), exact: true }).click();
 
   // A reload keeps the wallet, the session and the lease.
   await page.reload();
@@ -59,11 +67,15 @@ await usePortal(link, rpc, account, async ({ portal, page, context, wallet }) =>
   await page.getByText(/^1 day/).waitFor();
   await portal.click("Close");
   await portal.finish("close");
+  // The log of a lease outlasts it.
+  await page.reload();
+  await page.getByRole("heading", { name: "closed", level: 1 }).waitFor();
+  await page.getByLabel("Lines").getByText("<b>changed").first().waitFor();
 
   await portal.open("Leases");
   await page.getByLabel("ended ones too").check();
   await page.getByRole("cell", { name: "closed" }).first().waitFor();
-  await portal.inspect("leases");
+  await portal.check("leases");
   await portal.open("Market");
   await page.getByRole("img", { name: "Bids for a unit" }).waitFor();
   await portal.inspect("market");

@@ -38,7 +38,7 @@ await usePortal(link, rpc, account, async ({ portal, page }) => {
     await skipDays(days);
     await portal.open("Votes");
     await page.getByText("commission 2000 → 1500 bp").waitFor();
-    if (button === "Yes") await portal.inspect("votes");
+    if (button === "Yes") await portal.check("votes");
     await portal.click(button);
     await portal.finish(action);
   }

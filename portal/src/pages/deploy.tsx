@@ -53,6 +53,7 @@ export function Deploy({
             <label>
               Start from{" "}
               <select
+                class="select"
                 onChange={(event) => write(info.examples[Number(event.currentTarget.value)]?.text ?? text)}
               >
                 <option value="">an example</option>
@@ -66,6 +67,7 @@ export function Deploy({
             <label>
               or open a file{" "}
               <input
+                class="file-input"
                 type="file"
                 accept=".yaml,.yml"
                 onChange={(event) => openFile(event.currentTarget.files?.[0])}
@@ -135,7 +137,8 @@ function Attach({
         A manifest names them as <code>./secrets/NAME</code>. Only what you attach here is read.
       </p>
       <label>
-        Attach <input type="file" multiple onChange={(event) => add(event.currentTarget.files)} />
+        Attach{" "}
+        <input class="file-input" type="file" multiple onChange={(event) => add(event.currentTarget.files)} />
       </label>
       <ul>
         {Object.keys(attachments).map((name) => (

@@ -98,7 +98,7 @@ function Filling({
       <div class="fields filling">
         <label>
           For calls by
-          <select value={kind} onChange={(event) => setKind(event.currentTarget.value)}>
+          <select class="select" value={kind} onChange={(event) => setKind(event.currentTarget.value)}>
             <option value="http">HTTP</option>
             <option value="chain">chain</option>
             {isSame(summary.owner, account.value) && <option value="triggers">triggers</option>}

@@ -1,6 +1,8 @@
 // One function: what it runs, how often each node agreed, its calls and its costs (SS-10).
+
 import { amount, date, fileName, short, span, spon } from "../format";
 import { useLoaded } from "../load";
+import { Pending } from "../states";
 import type { CallSummary, FunctionDetails, FunctionSummary, Info, NodeSummary } from "../types";
 import { Copyable, Problem, Table } from "../ui";
 import { WaitingCalls } from "./function-backlog";
@@ -21,7 +23,7 @@ export function FunctionPage({ name, info }: { name: string; info: Info }) {
     return (
       <>
         <h1>Function</h1>
-        {failure ? <Problem failure={failure} /> : <p class="quiet">Asking its nodes…</p>}
+        <Pending failure={failure} doing="Asking its nodes" />
         <a href="#/functions">All functions</a>
       </>
     );

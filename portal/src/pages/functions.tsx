@@ -1,8 +1,11 @@
 // The functions of the wallet and of the key of `iono`, and a field that opens anybody's.
+
 import { useState } from "preact/hooks";
 import { account } from "../api";
+import { Badge } from "../badge";
 import { fileName, short } from "../format";
 import { useLoaded } from "../load";
+import { Pending } from "../states";
 import type { FunctionRow, Info } from "../types";
 import { Copyable, Field, Problem, Table } from "../ui";
 
@@ -20,7 +23,7 @@ export function Functions({ info }: { info: Info }) {
       <h1>Functions</h1>
       <p>Several providers compute each call, and its result counts when more than two thirds agree.</p>
       <Problem failure={failure} />
-      {!data && !failure && <p class="quiet">Looking for functions…</p>}
+      {!data && !failure && <Pending failure={null} doing="Looking for functions" />}
       {data?.length === 0 && <FirstSteps />}
       {data && data.length > 0 && (
         <Table label="Functions" head={["Function", "State", "Owner", "Requests on the chain", "Token"]}>
@@ -29,7 +32,9 @@ export function Functions({ info }: { info: Info }) {
               <th scope="row">
                 <a href={`#/functions/${row.id}`}>{fileName(row.name) || short(row.id)}</a>
               </th>
-              <td>{row.state}</td>
+              <td>
+                <Badge state={row.state} />
+              </td>
               <td>{nameOf(row.owner, info)}</td>
               <td>{row.requests}</td>
               <td>{row.token}</td>
@@ -68,7 +73,7 @@ function Opener() {
       <h2>Anybody's function</h2>
       <form class="row" onSubmit={open}>
         <Field label="Id or OWNER/NAME" value={typed} onInput={setTyped} />
-        <button type="submit" disabled={!typed}>
+        <button class="btn" type="submit" disabled={!typed}>
           Open
         </button>
       </form>

@@ -1,8 +1,49 @@
 // The templates, and the page of one of them.
+import {
+  BookOpen,
+  Box,
+  Clapperboard,
+  Database,
+  Film,
+  Flame,
+  Globe,
+  KeyRound,
+  type LucideIcon,
+  MessageSquare,
+  MessagesSquare,
+  Network,
+  NotebookPen,
+  SquareTerminal,
+} from "lucide-preact";
 import { useLoaded } from "../load";
+import { Pending, PendingPage } from "../states";
 import type { Info, Template } from "../types";
-import { Copyable, Problem } from "../ui";
+import { Copyable } from "../ui";
 import { describeSize, TemplateForm } from "./template-form";
+
+const ICONS: Record<string, LucideIcon> = {
+  blender: Clapperboard,
+  ffmpeg: Film,
+  hashcat: KeyRound,
+  jupyter: NotebookPen,
+  livebook: BookOpen,
+  "llama-cpp": MessageSquare,
+  postgres: Database,
+  ray: Network,
+  ssh: SquareTerminal,
+  torchrun: Flame,
+  vllm: MessagesSquare,
+  web: Globe,
+};
+
+function TemplateIcon({ name }: { name: string }) {
+  const Icon = ICONS[name] ?? Box;
+  return (
+    <span class="symbol">
+      <Icon />
+    </span>
+  );
+}
 
 export function Gallery() {
   const { data, failure } = useLoaded<Template[]>("templates");
@@ -13,7 +54,7 @@ export function Gallery() {
       <p>
         Choose what to run, or <a href="#/deploy/yaml">write a manifest</a>.
       </p>
-      <Problem failure={failure} />
+      {!data && <Pending failure={failure} />}
       {data && (
         <>
           <h2>Services</h2>
@@ -37,9 +78,12 @@ function Cards({ templates }: { templates: Template[] }) {
     <ul class="cards">
       {templates.map((template) => (
         <li class="card" key={template.name}>
-          <a href={`#/deploy/templates/${template.name}`}>{template.title}</a>
-          <span>{template.summary}</span>
-          <small class="quiet">{describeSize(template)}</small>
+          <strong class="card-title">
+            <TemplateIcon name={template.name} />
+            <a href={`#/deploy/templates/${template.name}`}>{template.title}</a>
+          </strong>
+          <span class="quiet">{template.summary}</span>
+          <small>{describeSize(template)}</small>
         </li>
       ))}
     </ul>
@@ -48,7 +92,7 @@ function Cards({ templates }: { templates: Template[] }) {
 
 export function TemplatePage({ info, name }: { info: Info; name: string }) {
   const { data, failure } = useLoaded<Template[]>("templates");
-  if (!data) return <Problem failure={failure} />;
+  if (!data) return <PendingPage title="Deploy" failure={failure} />;
   const template = data.find((one) => one.name === name);
   return (
     <>

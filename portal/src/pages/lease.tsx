@@ -1,18 +1,21 @@
 // One lease: its state, its services, its log, and what can be done with it.
-import { useEffect, useRef, useState } from "preact/hooks";
-import { account, send } from "../api";
+
+import { account } from "../api";
+import { Badge } from "../badge";
 import { loginOf } from "../deployments";
 import { amount, span } from "../format";
-import { start, toFailure } from "../jobs";
+import { start } from "../jobs";
 import { useLoaded } from "../load";
-import type { Failure, Info, LeaseEvent, LeaseSummary, LogLine, Status } from "../types";
+import { NeedsWallet, PendingPage } from "../states";
+import type { Failure, Info, LeaseEvent, LeaseSummary, Status } from "../types";
 import { ActionButton, Problem, Table } from "../ui";
+import { Log } from "./lease-log";
 import { LoginDetails } from "./login";
 import { Shell } from "./shell";
 import { Usage } from "./usage";
 
-const MAX_LINES = 2_000;
 const MAX_EVENTS = 50;
+const NOT_OWN: Failure = { code: "not_found", message: "This account has no such lease." };
 
 export function LeasePage({ lease, info }: { lease: number; info: Info }) {
   const { data: all, failure, reload } = useLoaded<LeaseSummary[]>(account.value ? "leases" : null, 10_000);
@@ -20,9 +23,9 @@ export function LeasePage({ lease, info }: { lease: number; info: Info }) {
     account.value ? `leases/${lease}` : null,
     10_000,
   );
-  if (!account.value) return <p>Connect the browser wallet that pays for lease {lease}.</p>;
+  if (!account.value) return <NeedsWallet title={`Lease ${lease}`} what="a lease that it pays" />;
   const found = all?.find((one) => one.order === lease);
-  if (!found) return all ? <p>This account has no lease {lease}.</p> : <Problem failure={failure} />;
+  if (!found) return <PendingPage title={`Lease ${lease}`} failure={all ? NOT_OWN : failure} />;
   const run = (action: string, more: object = {}) =>
     start(info, { action, lease, ...more }, () => {
       reload();
@@ -34,11 +37,11 @@ export function LeasePage({ lease, info }: { lease: number; info: Info }) {
   return (
     <>
       <h1>
-        Lease {lease} {found.name && <span class="quiet">{found.name}</span>}
+        Lease {lease} {found.name && <span class="quiet">{found.name}</span>} <Badge state={found.state} />
       </h1>
       <Problem failure={failure} />
       {found.warning && found.seconds_left !== null && (
-        <p class="notice">
+        <p class="notice urgent">
           This lease ends in {span(found.seconds_left)}. Extend it to keep it running and to keep its data.
         </p>
       )}
@@ -57,8 +60,20 @@ export function LeasePage({ lease, info }: { lease: number; info: Info }) {
       )}
       {isLive && login && <LoginDetails lease={lease} login={login} url={status?.urls[0]} />}
       <dl>
-        <dt>State</dt>
-        <dd>{found.state}</dd>
+        {found.close_reason && (
+          <>
+            <dt>Why it has ended</dt>
+            <dd>{found.close_reason}</dd>
+          </>
+        )}
+        {status && (
+          <>
+            <dt>Provider</dt>
+            <dd>
+              {status.provider} <span class="quiet">at {status.endpoint}</span>
+            </dd>
+          </>
+        )}
         <dt>Price</dt>
         <dd>
           {amount(found.rate_per_hour)} {found.token} an hour
@@ -99,7 +114,9 @@ export function LeasePage({ lease, info }: { lease: number; info: Info }) {
         <div class="row">
           <ActionButton label="Extend by a day" run={() => run("extend", { duration: 86_400 })} />
           <ActionButton label="Restart" run={() => run("restart")} />
-          <a href={`#/leases/${lease}/update`}>Change its manifest</a>
+          <a class="btn" href={`#/leases/${lease}/update`}>
+            Change its manifest
+          </a>
           <ActionButton
             label="Close"
             confirm={`End lease ${lease}? Its data is deleted. What was not used returns to your escrow account.`}
@@ -129,7 +146,7 @@ export function LeasePage({ lease, info }: { lease: number; info: Info }) {
             </Table>
             {isLive && <Usage lease={lease} />}
             <Events lease={lease} />
-            {isLive && <Log lease={lease} />}
+            <Log lease={lease} isLive={isLive} />
             {isLive && <Shell lease={lease} services={status.services.map((service) => service.name)} />}
           </>
         )
@@ -155,53 +172,4 @@ function Events({ lease }: { lease: number }) {
       </Table>
     </details>
   );
-}
-
-function Log({ lease }: { lease: number }) {
-  const [lines, setLines] = useState<LogLine[]>([]);
-  const [search, setSearch] = useState("");
-  const [failure, setFailure] = useState<Failure | null>(null);
-  const end = useRef<HTMLPreElement>(null);
-  useEffect(() => {
-    const stop = new AbortController();
-    const add = (more: LogLine[]) => setLines((known) => [...known, ...more].slice(-MAX_LINES));
-    follow(lease, add, stop.signal).catch((error) => !stop.signal.aborted && setFailure(toFailure(error)));
-    return () => stop.abort();
-  }, [lease]);
-  const shown = lines.filter((line) => line.text.toLowerCase().includes(search));
-  useEffect(() => end.current?.scrollTo(0, end.current.scrollHeight), [shown.length]);
-  const text = shown.map((line) => line.text).join("\n");
-  return (
-    <section aria-label="Log">
-      <h2>Log</h2>
-      <div class="row">
-        <label>
-          Search{" "}
-          <input type="search" onInput={(event) => setSearch(event.currentTarget.value.toLowerCase())} />
-        </label>
-        <a download={`lease-${lease}.log`} href={`data:text/plain;charset=utf-8,${encodeURIComponent(text)}`}>
-          Download
-        </a>
-      </div>
-      <Problem failure={failure} />
-      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: what scrolls has to be reachable with the keyboard. */}
-      <pre ref={end} role="log" tabIndex={0} aria-label="Lines">
-        {text || "Nothing was written yet."}
-      </pre>
-    </section>
-  );
-}
-
-/** Reads the newest lines and then those that come. */
-async function follow(lease: number, add: (lines: LogLine[]) => void, signal: AbortSignal): Promise<void> {
-  const response = await send(`leases/${lease}/logs?follow=true&tail=200`, undefined, signal);
-  const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
-  let rest = "";
-  for (;;) {
-    const piece = await reader?.read();
-    if (!piece || piece.done) return;
-    const documents = (rest + piece.value).split("\n");
-    rest = documents.pop() ?? "";
-    add(documents.filter(Boolean).map((text) => JSON.parse(text) as LogLine));
-  }
 }

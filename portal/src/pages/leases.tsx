@@ -1,32 +1,36 @@
 // The orders and leases of the connected account.
+import { Boxes } from "lucide-preact";
 import { useState } from "preact/hooks";
 import { account } from "../api";
+import { Badge } from "../badge";
 import { amount, span } from "../format";
 import { start } from "../jobs";
+import { hasEnded } from "../lease-figures";
 import { useLoaded } from "../load";
+import { Empty, NeedsWallet, Pending } from "../states";
 import type { Info, LeaseSummary } from "../types";
 import { ActionButton, Problem, Table } from "../ui";
 import { UnfinishedLogins } from "./login";
-
-const ENDED = ["closed", "void", "cancelled"];
 
 export function Leases({ info }: { info: Info }) {
   const { data, failure } = useLoaded<LeaseSummary[]>(account.value ? "leases" : null, 10_000);
   const [search, setSearch] = useState("");
   const [showsEnded, setShowsEnded] = useState(false);
-  if (!account.value) return <p>Connect a browser wallet to see its leases.</p>;
+  if (!account.value) return <NeedsWallet title="Leases" what="its leases" />;
   const fits = (lease: LeaseSummary) =>
     `${lease.order} ${lease.name} ${lease.urls.join(" ")}`.toLowerCase().includes(search);
-  const shown = (data ?? [])
-    .filter((lease) => fits(lease) && (showsEnded || !ENDED.includes(lease.state)))
-    .reverse();
+  const shown = (data ?? []).filter((lease) => fits(lease) && (showsEnded || !hasEnded(lease)));
   return (
     <>
       <h1>Leases</h1>
       <div class="row">
         <label>
           Search{" "}
-          <input type="search" onInput={(event) => setSearch(event.currentTarget.value.toLowerCase())} />
+          <input
+            class="input"
+            type="search"
+            onInput={(event) => setSearch(event.currentTarget.value.toLowerCase())}
+          />
         </label>
         <label>
           <input type="checkbox" checked={showsEnded} onChange={() => setShowsEnded(!showsEnded)} /> ended
@@ -37,32 +41,41 @@ export function Leases({ info }: { info: Info }) {
           run={() => start(info, { action: "resume" })}
         />
       </div>
-      <Problem failure={failure} />
+      {data ? <Problem failure={failure} /> : <Pending failure={failure} />}
       <UnfinishedLogins info={info} />
       {data && shown.length === 0 && (
-        <p>
-          No lease here. <a href="#/deploy">Deploy a container</a>
-        </p>
+        <Empty Icon={Boxes} title="No lease here">
+          <a class="btn btn-primary" href="#/deploy">
+            Deploy a container
+          </a>
+        </Empty>
       )}
-      {shown.length > 0 && (
-        <Table label="Leases" head={["Lease", "Name", "State", "Ready", "URL", "Left", "Price an hour"]}>
-          {shown.map((lease) => (
-            <tr key={lease.order}>
-              <th scope="row">
-                <a href={`#/leases/${lease.order}`}>{lease.order}</a>
-              </th>
-              <td>{lease.name ?? "–"}</td>
-              <td>{lease.state}</td>
-              <td>{lease.desired === null ? "–" : `${lease.ready}/${lease.desired}`}</td>
-              <td>{lease.urls[0] ? <a href={lease.urls[0]}>{lease.urls[0]}</a> : "–"}</td>
-              <td>{lease.seconds_left === null ? "–" : span(lease.seconds_left)}</td>
-              <td>
-                {amount(lease.rate_per_hour)} {lease.token}
-              </td>
-            </tr>
-          ))}
-        </Table>
-      )}
+      {shown.length > 0 && <LeaseTable leases={shown} />}
     </>
+  );
+}
+
+/** The newest lease comes first. */
+export function LeaseTable({ leases }: { leases: LeaseSummary[] }) {
+  return (
+    <Table label="Leases" head={["Lease", "Name", "State", "Ready", "URL", "Left", "Price an hour"]}>
+      {leases.toReversed().map((lease) => (
+        <tr key={lease.order}>
+          <th scope="row">
+            <a href={`#/leases/${lease.order}`}>{lease.order}</a>
+          </th>
+          <td>{lease.name ?? "–"}</td>
+          <td>
+            <Badge state={lease.state} />
+          </td>
+          <td>{lease.desired === null ? "–" : `${lease.ready}/${lease.desired}`}</td>
+          <td>{lease.urls[0] ? <a href={lease.urls[0]}>{lease.urls[0]}</a> : "–"}</td>
+          <td>{lease.seconds_left === null ? "–" : span(lease.seconds_left)}</td>
+          <td>
+            {amount(lease.rate_per_hour)} {lease.token}
+          </td>
+        </tr>
+      ))}
+    </Table>
   );
 }

@@ -1,9 +1,11 @@
 // The account's light nodes: what is missing, earnings and announced prices.
+
 import { useState } from "preact/hooks";
 import { account } from "../api";
 import { amount } from "../format";
 import { start } from "../jobs";
 import { useLoaded } from "../load";
+import { NeedsWallet, PendingPage } from "../states";
 import type { AnnouncedOffer, Info, LightNode, LightNodeStatus } from "../types";
 import { ActionButton, Field, Problem } from "../ui";
 
@@ -29,8 +31,8 @@ const FIRST_OFFER: WrittenOffer = {
 
 export function LightNodes({ info }: { info: Info }) {
   const { data, failure, reload } = useLoaded<LightNode[]>(account.value ? "light-nodes" : null, 15_000);
-  if (!account.value) return <p>Connect a browser wallet to see its light nodes.</p>;
-  if (!data) return <Problem failure={failure} />;
+  if (!account.value) return <NeedsWallet title="Light nodes" what="its light nodes" />;
+  if (!data) return <PendingPage title="Light nodes" failure={failure} />;
   return (
     <>
       <h1>Light nodes</h1>

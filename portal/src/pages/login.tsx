@@ -70,7 +70,7 @@ export function UnfinishedLogins({ info }: { info: Info }) {
         <p class="row" key={secret}>
           {title}, {date(started)}
           <Copyable label={`the secret of ${title}`} text={secret} isSecret />
-          <button type="button" onClick={() => forget(secret)}>
+          <button class="btn" type="button" onClick={() => forget(secret)}>
             Forget
           </button>
         </p>

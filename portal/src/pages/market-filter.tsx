@@ -1,8 +1,10 @@
 // Which providers the market shows, and in which order.
+
 import { gpuOffers, gpusOf } from "../gpus";
+import { freeCores } from "../providers";
 import type { Listing } from "../types";
 
-export const NO_FILTER = { region: "", gpu: "", units: "", order: "Number", isVerified: false };
+export const NO_FILTER = { region: "", gpu: "", cores: "", order: "Number", isVerified: false };
 type Filter = typeof NO_FILTER;
 
 const LAST = Number.MAX_VALUE;
@@ -17,7 +19,7 @@ const ORDERS: Record<string, (provider: Listing, filter: Filter) => number> = {
   "Price of a core": (provider) => provider.offer?.dollars_per_hour?.core ?? LAST,
   "Price of a GPU": (provider, { gpu }) =>
     Math.min(LAST, ...freeGpus(provider, gpu).map((one) => one.price ?? LAST)),
-  "Free units": (provider) => -provider.free_units,
+  "Free cores": (provider) => -freeCores(provider),
   "Trust tier": (provider) => provider.trust_tier,
   Rating: (provider) => -(provider.rating ?? -1),
 };
@@ -26,7 +28,7 @@ export function applyFilter(providers: Listing[], filter: Filter): Listing[] {
   const fits = (provider: Listing) =>
     (!filter.region || provider.region === filter.region) &&
     (!filter.gpu || freeGpus(provider, filter.gpu).length > 0) &&
-    provider.free_units >= Number(filter.units) &&
+    freeCores(provider) >= Number(filter.cores) &&
     (!filter.isVerified || provider.verified);
   const rank = (provider: Listing) => ORDERS[filter.order]?.(provider, filter) ?? 0;
   return providers.filter(fits).sort((a, b) => rank(a) - rank(b));
@@ -38,7 +40,7 @@ export function Filters(properties: {
   onChange: (filter: Filter) => void;
 }) {
   const { providers, filter, onChange } = properties;
-  const field = (name: "region" | "gpu" | "units" | "order") => ({
+  const field = (name: "region" | "gpu" | "cores" | "order") => ({
     value: filter[name],
     onInput: (event: { currentTarget: { value: string } }) =>
       onChange({ ...filter, [name]: event.currentTarget.value }),
@@ -49,26 +51,28 @@ export function Filters(properties: {
       <div class="fields">
         <label>
           Region
-          <select {...field("region")}>
+          <select class="select" {...field("region")}>
             <option value="">all</option>
             {options(providers.map((provider) => provider.region).sort())}
           </select>
         </label>
         <label>
           Free GPU
-          <select {...field("gpu")}>
+          <select class="select" {...field("gpu")}>
             <option value="">not needed</option>
             <option value="any">any model</option>
             {options(gpuOffers(providers).map((gpu) => gpu.model))}
           </select>
         </label>
         <label>
-          Least free units
-          <input type="number" min={0} {...field("units")} />
+          Least free cores
+          <input class="input" type="number" min={0} {...field("cores")} />
         </label>
         <label>
           Sort by
-          <select {...field("order")}>{options(Object.keys(ORDERS))}</select>
+          <select class="select" {...field("order")}>
+            {options(Object.keys(ORDERS))}
+          </select>
         </label>
       </div>
       <label>

@@ -1,9 +1,13 @@
 // Who offers what, and at which price.
+import { Gpu } from "lucide-preact";
 import { useState } from "preact/hooks";
+import { Badge } from "../badge";
 import { PriceChart } from "../chart";
-import { dollars, scaled, span } from "../format";
+import { bytes, dollars, scaled, span } from "../format";
 import { gpuOffers, gpusOf } from "../gpus";
 import { useLoaded } from "../load";
+import { freeCores, takesOrders } from "../providers";
+import { PendingPage } from "../states";
 import type { GpuCheck, Listing, Market } from "../types";
 import { Problem, Table } from "../ui";
 import { applyFilter, Filters, NO_FILTER } from "./market-filter";
@@ -11,21 +15,17 @@ import { applyFilter, Filters, NO_FILTER } from "./market-filter";
 export function MarketPage() {
   const { data, failure } = useLoaded<Market>("market", 30_000);
   const [filter, setFilter] = useState(NO_FILTER);
-  if (!data) {
-    return (
-      <>
-        <h1>Market</h1>
-        {failure ? <Problem failure={failure} /> : <p class="quiet">Asking the providers…</p>}
-      </>
-    );
-  }
+  if (!data) return <PendingPage title="Market" failure={failure} doing="Asking the providers" />;
   const open = data.providers.filter((provider) => provider.state === "open");
+  const answering = open.filter(takesOrders).length;
+  const silent = open.length - answering;
   const shown = applyFilter(open, filter);
   return (
     <>
       <h1>Market</h1>
       <p>
-        {open.length} of {data.providers.length} providers take orders.{" "}
+        {answering} of {data.providers.length} providers take orders.{" "}
+        {silent > 0 && `${silent} ${silent === 1 ? "does" : "do"} not answer. `}
         <a href="#/deploy">Deploy a container</a>
       </p>
       <Problem failure={failure} />
@@ -43,7 +43,8 @@ export function MarketPage() {
             "Region",
             "Core",
             "GiB of memory",
-            "Free units",
+            "Free cores",
+            "Free memory",
             "Core speed",
             "Free GPUs",
             "Trust tier",
@@ -74,7 +75,12 @@ function Gpus({ market }: { market: Market }) {
           const bids = market.prices[model];
           return (
             <li class="card" key={model}>
-              <strong>{model}</strong>
+              <strong class="card-title">
+                <span class="symbol">
+                  <Gpu />
+                </span>
+                {model}
+              </strong>
               <span>{price === null ? "No published price" : `From ${dollars(price)} an hour`}</span>
               <small class="quiet">
                 {free} of {total} free{bids && `; median of recent bids ${dollars(bids.median)}`}
@@ -93,15 +99,14 @@ function ProviderRow({ provider }: { provider: Listing }) {
   return (
     <tr>
       <th scope="row">
-        {provider.provider} {provider.verified && <span class="mark">✓ verified</span>}
+        Provider {provider.provider} {provider.verified && <Badge state="verified" />}{" "}
+        {provider.offer_error !== null && <Badge state="no answer" />}
       </th>
       <td>{provider.region}</td>
       <td>{prices ? dollars(prices.core) : "–"}</td>
       <td>{prices ? dollars(prices.memory_gib) : "–"}</td>
-      <td>
-        <meter value={provider.free_units} max={provider.total_units} aria-label="free units" />{" "}
-        {provider.free_units}/{provider.total_units}
-      </td>
+      <td>{provider.offer ? freeCores(provider) : "–"}</td>
+      <td>{provider.offer ? bytes(provider.offer.free.memory_mib * 2 ** 20) : "–"}</td>
       <td title="In percent of the reference core">
         {provider.cpu_speed ? `${provider.cpu_speed.percent}%` : "–"}
       </td>

@@ -1,9 +1,11 @@
 // What the account holds, and what orders and leases hold of it.
+
 import { useState } from "preact/hooks";
 import { account } from "../api";
 import { amount, short } from "../format";
 import { start } from "../jobs";
 import { useLoaded } from "../load";
+import { NeedsWallet, PendingPage } from "../states";
 import type { Funds, Info } from "../types";
 import { ActionButton, Field, Problem, Table } from "../ui";
 import { ExchangeSections } from "./exchange";
@@ -13,8 +15,8 @@ const MONTH = 2_592_000;
 export function Money({ info }: { info: Info }) {
   const { data, failure, reload } = useLoaded<Funds>(account.value ? "account" : null, 10_000);
   const [deposit, setDeposit] = useState("");
-  if (!account.value) return <p>Connect a browser wallet to see its money.</p>;
-  if (!data) return <Problem failure={failure} />;
+  if (!account.value) return <NeedsWallet title="Money" what="its money" />;
+  if (!data) return <PendingPage title="Money" failure={failure} />;
   const run = (action: string, more: object = {}) => start(info, { action, ...more }, reload);
   const terminal = info.terminal_account;
   return (

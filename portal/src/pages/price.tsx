@@ -27,6 +27,7 @@ export function PriceFields(properties: {
       <label>
         For
         <select
+          class="select"
           value={price.duration ?? 0}
           onChange={(event) => onChange({ ...price, duration: Number(event.currentTarget.value) || null })}
         >
@@ -41,6 +42,7 @@ export function PriceFields(properties: {
       <label>
         Pay with
         <select
+          class="select"
           value={price.token ?? ""}
           onChange={(event) => onChange({ ...price, token: event.currentTarget.value || null })}
         >
@@ -53,6 +55,7 @@ export function PriceFields(properties: {
       <label class="whole">
         Most you pay an hour, in {price.token ?? "whole tokens"}
         <input
+          class="input"
           inputMode="decimal"
           placeholder={usualRate}
           value={price.max_rate ?? ""}

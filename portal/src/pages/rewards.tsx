@@ -1,9 +1,11 @@
 // What the account's stakes and licenses earn, and what keeps its providers from the next tier.
+
 import { useState } from "preact/hooks";
 import { account } from "../api";
 import { spon } from "../format";
 import { start } from "../jobs";
 import { useLoaded } from "../load";
+import { NeedsWallet, PendingPage } from "../states";
 import type { Failure, Info, RewardPool, RewardStatement, TierMove, TierStanding } from "../types";
 import { ActionButton, Field, Problem, Table } from "../ui";
 
@@ -19,8 +21,8 @@ const MODES = [
 
 export function RewardsPage({ info }: { info: Info }) {
   const { data, failure, reload } = useLoaded<RewardStatement>(account.value ? "rewards" : null, RELOAD);
-  if (!account.value) return <p>Connect a browser wallet to see its rewards.</p>;
-  if (!data) return <Problem failure={failure} />;
+  if (!account.value) return <NeedsWallet title="Rewards" what="its rewards" />;
+  if (!data) return <PendingPage title="Rewards" failure={failure} />;
   const run: Run = (action, more = {}) => start(info, { action, ...more }, reload);
   const { pools, licenses, earned } = data;
   const fromLicenses = Number(licenses.liquid) + (licenses.provider ? Number(licenses.to_delegate) : 0);

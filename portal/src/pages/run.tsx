@@ -1,6 +1,8 @@
 // One job of `iono run`. Its logs and outputs come from strangers: logs are shown as text, outputs only saved.
+
 import { useEffect, useRef, useState } from "preact/hooks";
 import { send } from "../api";
+import { Badge } from "../badge";
 import { Download } from "../download";
 import { amount, bytes, date } from "../format";
 import { toFailure } from "../jobs";
@@ -60,7 +62,7 @@ function Overview({ news }: { news: JobNews }) {
     <dl>
       <dt>State</dt>
       <dd>
-        {stateOf(news)} {meaning && <span class="quiet">({meaning})</span>}
+        <Badge state={stateOf(news)} /> {meaning && <span class="quiet">({meaning})</span>}
       </dd>
       <dt>Tasks</dt>
       <dd>

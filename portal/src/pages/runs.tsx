@@ -1,6 +1,9 @@
 // The jobs of `iono run` on this machine.
+import { ListChecks } from "lucide-preact";
+import { Badge } from "../badge";
 import { amount, date } from "../format";
 import { useLoaded } from "../load";
+import { Empty, Pending } from "../states";
 import type { JobNews, JobSummary } from "../types";
 import { Copyable, Problem, Table } from "../ui";
 
@@ -13,11 +16,11 @@ export function Runs() {
         A job runs a command, fetches its outputs and stops paying. Start one in the terminal, from a{" "}
         <a href="#/deploy">template</a> or with any image.
       </p>
-      <Problem failure={failure} />
+      {data ? <Problem failure={failure} /> : <Pending failure={failure} />}
       {data?.length === 0 && (
-        <p class="notice">
-          No job yet. Try <Copyable label="the command" text="iono run debian:13 -- uname -a" />
-        </p>
+        <Empty Icon={ListChecks} title="No job yet">
+          <Copyable label="the command" text="iono run debian:13 -- uname -a" />
+        </Empty>
       )}
       {data && data.length > 0 && (
         <Table label="Jobs" head={["Job", "State", "Tasks", "Image", "Started", "Cost"]}>
@@ -40,7 +43,9 @@ function Row({ saved }: { saved: JobSummary }) {
       <th scope="row">
         <a href={`#/jobs/${job.job}`}>{job.job}</a>
       </th>
-      <td>{stateOf(news)}</td>
+      <td>
+        <Badge state={stateOf(news)} />
+      </td>
       <td>
         <Progress job={job} />
       </td>

@@ -36,14 +36,18 @@ export function Shell({ lease, services }: { lease: number; services: string[] }
         {!shell && services.length > 1 && (
           <label>
             In{" "}
-            <select value={service} onChange={(event) => setService(event.currentTarget.value)}>
+            <select
+              class="select"
+              value={service}
+              onChange={(event) => setService(event.currentTarget.value)}
+            >
               {services.map((name) => (
                 <option key={name}>{name}</option>
               ))}
             </select>
           </label>
         )}
-        <button type="button" onClick={shell ? close : open}>
+        <button class="btn" type="button" onClick={shell ? close : open}>
           {shell ? "End the shell" : "Open a shell"}
         </button>
       </div>

@@ -88,7 +88,11 @@ function OwnLicense({ license, info, done }: { license: License; info: Info; don
         )}
         <label>
           Promote it up to tier{" "}
-          <select value={highest} onChange={(event) => setHighest(Number(event.currentTarget.value))}>
+          <select
+            class="select"
+            value={highest}
+            onChange={(event) => setHighest(Number(event.currentTarget.value))}
+          >
             {TIERS.map((number) => (
               <option key={number}>{number}</option>
             ))}

@@ -1,9 +1,11 @@
 // SPON that the account delegates to providers, and votes of the subnets in which it has a stake.
+
 import { useState } from "preact/hooks";
 import { account } from "../api";
 import { amount, remaining, shares } from "../format";
 import { start } from "../jobs";
 import { useLoaded } from "../load";
+import { NeedsWallet, PendingPage } from "../states";
 import type { Info, Stakes, SubnetProposal } from "../types";
 import { ActionButton, Field, Problem, Table } from "../ui";
 
@@ -11,8 +13,8 @@ export function StakePage({ info }: { info: Info }) {
   const { data, failure, reload } = useLoaded<Stakes>(account.value ? "stakes" : null, 10_000);
   const [provider, setProvider] = useState("");
   const [tokens, setTokens] = useState("");
-  if (!account.value) return <p>Connect a browser wallet to see its stakes.</p>;
-  if (!data) return <Problem failure={failure} />;
+  if (!account.value) return <NeedsWallet title="Stake" what="its stakes" />;
+  if (!data) return <PendingPage title="Stake" failure={failure} />;
   const run = (action: string, more: object = {}) => start(info, { action, ...more }, reload);
   return (
     <>

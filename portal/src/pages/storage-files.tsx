@@ -51,7 +51,7 @@ export function Files({
         <td>{bytes(size)}</td>
         <td>{date(modified)}</td>
         <td>
-          <button type="button" aria-label={`Share ${short}`} onClick={() => setSharing(name)}>
+          <button class="btn" type="button" aria-label={`Share ${short}`} onClick={() => setSharing(name)}>
             Share
           </button>{" "}
           <ActionButton label="Delete" confirm={`Delete ${name}?`} run={remove} />
@@ -80,7 +80,7 @@ export function Files({
         </Table>
       )}
       {data?.next && (
-        <button type="button" onClick={() => setPlace({ prefix, after: data.next ?? "" })}>
+        <button class="btn" type="button" onClick={() => setPlace({ prefix, after: data.next ?? "" })}>
           Next page
         </button>
       )}
@@ -117,6 +117,7 @@ function Upload({ path, prefix, onChange }: { path: string; prefix: string; onCh
         <label>
           Upload files{" "}
           <input
+            class="file-input"
             type="file"
             multiple
             disabled={sending !== null}

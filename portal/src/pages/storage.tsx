@@ -1,7 +1,9 @@
 // A vault of the key of `iono`: its health and costs, with its files and links.
+
 import { useState } from "preact/hooks";
 import { amount, bytes } from "../format";
 import { useLoaded } from "../load";
+import { Pending } from "../states";
 import type { Shared, VaultStatus } from "../types";
 import { Copyable, Field, Problem, Table } from "../ui";
 import { Files } from "./storage-files";
@@ -22,7 +24,7 @@ export function StoragePage() {
       <h2>Another vault</h2>
       <div class="row">
         <Field label="Vault" value={typed} onInput={setTyped} />
-        <button type="button" disabled={!typed || typed === name} onClick={() => setName(typed)}>
+        <button class="btn" type="button" disabled={!typed || typed === name} onClick={() => setName(typed)}>
           Open
         </button>
       </div>
@@ -33,7 +35,7 @@ export function StoragePage() {
 function Vault({ path }: { path: string }) {
   const { data, failure, reload } = useLoaded<VaultStatus>(path, 15_000);
   const shared = useLoaded<Shared>(data && `${path}/shared`, 15_000);
-  if (!data) return failure ? <Problem failure={failure} /> : <p class="quiet">Opening the vault…</p>;
+  if (!data) return <Pending failure={failure} doing="Opening the vault" />;
   return (
     <>
       <Problem failure={failure} />

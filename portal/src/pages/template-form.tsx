@@ -71,6 +71,7 @@ export function TemplateForm({ info, template }: { info: Info; template: Templat
           <label class="whole">
             Image
             <input
+              class="input"
               value={choices.image}
               spellcheck={false}
               autocapitalize="off"
@@ -83,6 +84,7 @@ export function TemplateForm({ info, template }: { info: Info; template: Templat
                 {name.charAt(0).toUpperCase() + name.slice(1)} <span class="quiet">({help})</span>
               </span>
               <input
+                class="input"
                 value={values[name]}
                 spellcheck={false}
                 autocapitalize="off"
@@ -134,6 +136,7 @@ export function TemplateForm({ info, template }: { info: Info; template: Templat
             disabled={!account.value || !isReady}
           />
           <button
+            class="btn"
             type="button"
             disabled={!written.isCurrent || !service}
             onClick={() => service && login && editTemplate(template.name, service.text, price, login)}
@@ -178,7 +181,7 @@ function Choice(properties: {
   return (
     <label>
       {label}
-      <select value={value} onChange={(event) => onChange(event.currentTarget.value)}>
+      <select class="select" value={value} onChange={(event) => onChange(event.currentTarget.value)}>
         {[...new Set(options)].map((option) => (
           <option key={option} value={option}>
             {size(option)}
@@ -195,7 +198,7 @@ function GpuChoice({ value, onChange }: { value: string; onChange: (value: strin
   return (
     <label class="whole">
       GPU
-      <select value={value} onChange={(event) => onChange(event.currentTarget.value)}>
+      <select class="select" value={value} onChange={(event) => onChange(event.currentTarget.value)}>
         <option value="">none</option>
         <option value="any">any model</option>
         {gpuOffers(data?.providers ?? []).map(({ model, free, price }) => (

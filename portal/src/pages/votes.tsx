@@ -1,14 +1,16 @@
 // Proposals of the network in words, and the account's votes.
+
 import { short, spon } from "../format";
 import { start } from "../jobs";
 import { useLoaded } from "../load";
+import { PendingPage } from "../states";
 import type { Info, NetworkProposal } from "../types";
 import { ActionButton, Problem } from "../ui";
 import { CommitteeSections } from "./committees";
 
 export function VotesPage({ info }: { info: Info }) {
   const { data, failure, reload } = useLoaded<NetworkProposal[]>("proposals", 60_000);
-  if (!data) return <Problem failure={failure} />;
+  if (!data) return <PendingPage title="Votes" failure={failure} />;
   const run = (action: string, more: object) => start(info, { action, ...more }, reload);
   return (
     <>

@@ -54,7 +54,11 @@ export function Devices({ pass: { pass, devices }, onChange }: { pass: PassRepor
         <Field label="Name of a new device" value={name} onInput={setName} />
         <label>
           Client{" "}
-          <select value={protocol} onChange={(event) => setProtocol(event.currentTarget.value)}>
+          <select
+            class="select"
+            value={protocol}
+            onChange={(event) => setProtocol(event.currentTarget.value)}
+          >
             {Object.entries(PROTOCOLS).map(([value, label]) => (
               <option key={value} value={value}>
                 {label}

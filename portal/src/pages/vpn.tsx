@@ -1,9 +1,11 @@
 // The passes of this machine, and the exits at which the wallet can buy one (ST-5).
+
 import { useState } from "preact/hooks";
 import { account } from "../api";
 import { amount, bytes } from "../format";
 import { start } from "../jobs";
 import { useLoaded } from "../load";
+import { Pending } from "../states";
 import type { Info, LocatedExit, PassReport } from "../types";
 import { ActionButton, Copyable, Field, Problem, Table } from "../ui";
 import { isSame, nameOf } from "./functions";
@@ -81,7 +83,7 @@ function Exits({ info, onBought }: { info: Info; onBought: () => void }) {
     <>
       <h2>Buy a pass</h2>
       <Problem failure={failure} />
-      {!data && !failure && <p class="quiet">Asking the providers…</p>}
+      {!data && !failure && <Pending failure={null} doing="Asking the providers" />}
       {data?.length === 0 && <p>No provider offers an exit.</p>}
       {data && data.length > 0 && (
         <>
@@ -90,7 +92,7 @@ function Exits({ info, onBought }: { info: Info; onBought: () => void }) {
             <Field label="Token, if not the default" value={token} onInput={setToken} />
             <label>
               For
-              <select value={mode} onChange={(event) => setMode(event.currentTarget.value)}>
+              <select class="select" value={mode} onChange={(event) => setMode(event.currentTarget.value)}>
                 <option value="metered">any client; the exit counts</option>
                 <option value="verified">SOCKS5 alone; both count</option>
               </select>
