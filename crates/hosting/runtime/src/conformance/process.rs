@@ -105,9 +105,10 @@ pub async fn the_process_fits_its_lease(harness: &dyn Harness) {
             inside("dd if=/dev/zero of=/dev/shm/batch bs=1M count=100 && rm /dev/shm/batch; echo $?").await,
             "0\n"
         );
-        inside("for n in 1 2 3; do (true &); done").await;
-        eventually("no zombies", async || (inside("ps -o stat | grep -c Z").await == "0\n").then_some(()))
-            .await;
+        // Only these orphans count: `nc` can miss the end of its first child, which no init may reap.
+        inside("for n in 1 2 3; do (/bin/sleep 0 &); done").await;
+        let count_orphans = "ps -o comm | grep -c sleep";
+        eventually("no zombies", async || (inside(count_orphans).await == "0\n").then_some(())).await;
 
         let mut connection = runtime.connect(lease, "app", None, PORT).await.expect("connected");
         connection.write_all(b"echo").await.expect("written");
