@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use axum::Router;
 use futures::future::BoxFuture;
+use tokio::io::BufReader;
 use tokio::net::TcpStream;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::rustls::ServerConfig;
@@ -15,6 +16,10 @@ use tokio_rustls::server::TlsStream;
 use tokio_util::sync::CancellationToken;
 
 use crate::protocol::Protocol;
+
+/// rustls asks its socket for at most one record of 16 KiB, and gives it 64 KiB at a time.
+const BULK_READ_BYTES: usize = 128 << 10;
+const BULK_WRITE_BYTES: usize = 256 << 10;
 
 /// A TCP connection from which nothing was read yet.
 pub struct Connection {
@@ -27,7 +32,7 @@ pub struct Connection {
 
 /// A connection after its TLS handshake.
 pub struct TlsConnection {
-    stream: TlsStream<TcpStream>,
+    stream: TlsStream<BufReader<TcpStream>>,
     draining: CancellationToken,
 }
 
@@ -43,7 +48,33 @@ impl Connection {
     /// # Errors
     /// When the handshake fails, or takes longer than `timeout`.
     pub async fn accept_tls(self, config: Arc<ServerConfig>, timeout: Duration) -> io::Result<TlsConnection> {
-        let handshake = TlsAcceptor::from(config).accept(self.stream);
+        // A reader without a buffer passes each call on to the socket.
+        self.handshake(config, timeout, 0).await
+    }
+
+    /// Does the same for bodies of megabytes. Larger buffers save most of their system calls, and take up to 384 KiB.
+    ///
+    /// # Errors
+    /// When the handshake fails, or takes longer than `timeout`.
+    pub async fn accept_bulk_tls(
+        self,
+        config: Arc<ServerConfig>,
+        timeout: Duration,
+    ) -> io::Result<TlsConnection> {
+        let mut connection = self.handshake(config, timeout, BULK_READ_BYTES).await?;
+        let (_, session) = connection.stream.get_mut();
+        session.set_buffer_limit(Some(BULK_WRITE_BYTES));
+        Ok(connection)
+    }
+
+    async fn handshake(
+        self,
+        config: Arc<ServerConfig>,
+        timeout: Duration,
+        read_buffer_bytes: usize,
+    ) -> io::Result<TlsConnection> {
+        let socket = BufReader::with_capacity(read_buffer_bytes, self.stream);
+        let handshake = TlsAcceptor::from(config).accept(socket);
         let stream = tokio::time::timeout(timeout, handshake).await??;
         Ok(TlsConnection { stream, draining: self.draining })
     }

@@ -30,6 +30,13 @@ const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(30);
 const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 const PROTOCOL: Protocol = Protocol::Http1(Http1 { header_timeout: IDLE_TIMEOUT, max_buffer_bytes: None });
 
+/// What the connections of a server mostly carry.
+#[derive(Clone, Copy)]
+enum Traffic {
+    Bulk,
+    ShortRequests,
+}
+
 /// Starts a server that proves the dialer's key, and accepts connections until the shutdown. Each request has its
 /// [`Caller`] as an extension.
 pub async fn serve(
@@ -38,11 +45,22 @@ pub async fn serve(
     routes: Router,
     shutdown: &Shutdown,
 ) -> anyhow::Result<()> {
-    serve_up_to(MAX_CONNECTIONS, listen, dialer, routes, shutdown).await
+    start(Traffic::Bulk, MAX_CONNECTIONS, listen, dialer, routes, shutdown).await
 }
 
-/// Does the same as [`serve`] with another limit on connections, for a process that may open more files.
+/// Does the same as [`serve`] for many connections with short requests, in a process that may open more files.
 pub async fn serve_up_to(
+    connections: usize,
+    listen: SocketAddr,
+    dialer: &Dialer,
+    routes: Router,
+    shutdown: &Shutdown,
+) -> anyhow::Result<()> {
+    start(Traffic::ShortRequests, connections, listen, dialer, routes, shutdown).await
+}
+
+async fn start(
+    traffic: Traffic,
     connections: usize,
     listen: SocketAddr,
     dialer: &Dialer,
@@ -60,8 +78,8 @@ pub async fn serve_up_to(
     let mut server = Server::new(listener, limits);
     let stop = shutdown.token();
     shutdown.spawn("server", async move {
-        let accepting = server
-            .serve_with(move |connection| serve_connection(connection, Arc::clone(&tls), routes.clone()));
+        let serve = move |connection| serve_connection(connection, traffic, Arc::clone(&tls), routes.clone());
+        let accepting = server.serve_with(serve);
         stop.run_until_cancelled(accepting).await;
         // Requests in progress go on while the daemon finishes its other work.
         server.detach();
@@ -77,19 +95,26 @@ pub fn serve_on(
     routes: Router,
 ) -> anyhow::Result<impl Future<Output = ()> + Send + use<>> {
     let tls = tls_of(dialer)?;
-    Ok(async move {
-        server
-            .serve_with(move |connection| serve_connection(connection, Arc::clone(&tls), routes.clone()))
-            .await;
-    })
+    let serve = move |connection| {
+        serve_connection(connection, Traffic::ShortRequests, Arc::clone(&tls), routes.clone())
+    };
+    Ok(async move { server.serve_with(serve).await })
 }
 
 fn tls_of(dialer: &Dialer) -> anyhow::Result<Arc<ServerConfig>> {
     Ok(Arc::new(peer_server_config(&dialer.identity, vec![b"http/1.1".to_vec()])?))
 }
 
-async fn serve_connection(connection: Connection, tls: Arc<ServerConfig>, routes: Router) -> io::Result<()> {
-    let connection = connection.accept_tls(tls, HANDSHAKE_TIMEOUT).await?;
+async fn serve_connection(
+    connection: Connection,
+    traffic: Traffic,
+    tls: Arc<ServerConfig>,
+    routes: Router,
+) -> io::Result<()> {
+    let connection = match traffic {
+        Traffic::Bulk => connection.accept_bulk_tls(tls, HANDSHAKE_TIMEOUT).await?,
+        Traffic::ShortRequests => connection.accept_tls(tls, HANDSHAKE_TIMEOUT).await?,
+    };
     let key = connection.client_certificate().and_then(|certificate| Pin::of_certificate(certificate));
     let key = key.ok_or_else(|| io::Error::other("no certificate"))?;
     connection.serve(routes.layer(Extension(Caller(key))), PROTOCOL).await
