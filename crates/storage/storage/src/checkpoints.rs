@@ -82,8 +82,13 @@ impl Checkpoint {
     }
 }
 
+/// The beginning of the names of all checkpoints.
+pub(crate) fn prefix() -> String {
+    format!("/{FOLDER}/")
+}
+
 pub(crate) async fn has_any(vault: &Vault) -> Result<bool> {
-    Ok(!vault.list(&format!("/{FOLDER}/"), None, 1).await?.is_empty())
+    Ok(!vault.list(&prefix(), None, 1).await?.is_empty())
 }
 
 /// Finds what earlier uploads have stored of a file, and leaves the file at the first byte after that.
@@ -174,7 +179,7 @@ pub(crate) async fn superseded(
 
 /// Removes the checkpoints of uploads that nobody has continued.
 pub(crate) async fn remove_abandoned(vault: &Arc<Vault>) -> Result<()> {
-    let abandoned = abandoned_folders(&vault.list_all(&format!("/{FOLDER}/")).await?, now());
+    let abandoned = abandoned_folders(&vault.list_all(&prefix()).await?, now());
     if abandoned.is_empty() {
         return Ok(());
     }

@@ -20,7 +20,7 @@ use iono_vault::Change;
 use self::plan::{NewSlice, OldSlice, Promisers, Step};
 use crate::vault::Vault;
 use crate::write::Write;
-use crate::{continuations, snapshot, undo};
+use crate::{checkpoints, continuations, snapshot, undo};
 
 /// A short step writes so many pages of a snapshot, which are about 4 MiB. The next one continues it.
 const SHORT_STEP_PAGES: usize = 16;
@@ -62,9 +62,9 @@ pub(crate) async fn tidy(vault: &Arc<Vault>) -> Result<usize> {
     rewritten
 }
 
-/// Removes the continuations of objects that are gone, which ends the rent of their slices.
+/// Removes the continuations that no object needs, which ends the rent of their slices.
 pub(crate) async fn remove_orphans(vault: &Vault) -> Result<()> {
-    for name in continuations::orphans(vault.index()).await? {
+    for name in continuations::orphans(vault.index(), &checkpoints::prefix()).await? {
         // One commit could not free the slices of all.
         vault.commit(&[], &[Change::Delete(name)]).await?;
     }

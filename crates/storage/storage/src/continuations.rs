@@ -4,9 +4,9 @@
 //! only its first extent and its last ones. Those between them lie in internal objects, its **continuations**, each of
 //! which has a commit of its own. They keep their slices from being freed like any other object, also for an older program.
 //!
-//! The first slice is the **anchor**. The upload's first checkpoint uses it before there is a continuation, and then the
-//! record does, with all its copies and earlier versions. No commit may name a slice again that has become unused. So the
-//! continuations of an unused anchor are of no use to anybody, and only those are removed.
+//! The first slice is the **anchor**, which the upload's first checkpoint uses. The record is committed only while that
+//! checkpoint exists, and then it and all its copies and earlier versions have one hash. So continuations that have
+//! neither such a checkpoint nor an object of their hash are of no use to anybody, and only those are removed.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -123,15 +123,17 @@ fn put_back(mut object: Object, moved: Vec<Extent>) -> Option<Object> {
     extents.next().is_none().then_some(object)
 }
 
-/// The continuations of objects that are gone.
-pub(crate) async fn orphans(index: &Index) -> Result<Vec<ObjectName>> {
+/// The continuations of objects that are gone, or that can no longer be committed. The names of checkpoints begin with
+/// `checkpoints_prefix`.
+pub(crate) async fn orphans(index: &Index, checkpoints_prefix: &str) -> Result<Vec<ObjectName>> {
     let mut orphans = Vec::new();
     for name in names_in(index, &format!("{FOLDER}/")).await? {
         let Some((hash, anchor)) = hash_and_anchor(&name) else { continue };
-        // Nothing moves a slice that is used whole. Should that ever happen, the hash still finds the object.
-        let select = "SELECT EXISTS (SELECT 1 FROM slices WHERE root = ? AND used > 0)
-                      OR EXISTS (SELECT 1 FROM objects WHERE hash = ?)";
-        let query = sqlx::query_scalar(select).bind(&anchor[..]).bind(&hash[..]);
+        let select = "SELECT EXISTS (SELECT 1 FROM objects WHERE hash = ?1)
+                      OR EXISTS (SELECT 1 FROM users JOIN objects USING (name)
+                                 WHERE root = ?2 AND SUBSTR(name, 1, LENGTH(?3)) = ?3)";
+        let query =
+            sqlx::query_scalar(select).bind(&hash[..]).bind(&anchor[..]).bind(checkpoints_prefix.as_bytes());
         let is_needed: bool = query.fetch_one(&index.pool).await.map_err(Refusal::from)?;
         if !is_needed {
             orphans.push(name);

@@ -16,7 +16,7 @@ use crate::limit::Growth;
 use crate::lock::require_unlocked_at;
 use crate::stage::Staged;
 use crate::vault::Vault;
-use crate::write::{Write, WriteError};
+use crate::write::{Condition, Write, WriteError};
 
 /// A batch is committed when it has so many changes.
 const BATCH_CHANGES: usize = 1_000;
@@ -166,15 +166,44 @@ impl Writer {
         let mut staged = staging.finish(resumed.parts);
         staged.object.headers = headers;
         let hash = staged.object.hash;
-        for Continuation { name, record } in staged.split_off_continuations(self.max_record_slices) {
-            Box::pin(vault.commit(&[], &[Change::Put(name, record)])).await?;
+        let continuations = staged.split_off_continuations(self.max_record_slices);
+        if continuations.is_empty() {
+            self.add_object(name, staged).await?;
+        } else {
+            // Continuations have only slices that checkpoints have committed.
+            let first_checkpoint = checkpoints.remove(0);
+            Box::pin(self.commit_large_object(name, staged, continuations, first_checkpoint)).await?;
         }
-        self.add_object(name, staged).await?;
         // The object comes first, or its slices would be freed.
         for checkpoint in checkpoints {
             self.delete(checkpoint).await?;
         }
         Ok(Taken { bytes, hash: Some(hash) })
+    }
+
+    /// Commits an object after its continuations. These are kept for it only while the upload's first checkpoint exists.
+    /// That goes with the same commit, so that no later upload takes the object's anchor for its own.
+    async fn commit_large_object(
+        &mut self,
+        name: ObjectName,
+        staged: Staged,
+        continuations: Vec<Continuation>,
+        first_checkpoint: ObjectName,
+    ) -> Result<(), WriteError> {
+        self.flush().await?;
+        for Continuation { name, record } in continuations {
+            self.vault.commit(&[], &[Change::Put(name, record)]).await?;
+        }
+        self.growth.add(staged.object.size());
+        let mut write = Write::default();
+        write.require(Condition::Exists(first_checkpoint.clone()));
+        write.put(name, staged).await?;
+        write.change(Change::Delete(first_checkpoint));
+        match self.vault.write(write).await {
+            // Another upload to this name has finished with the same checkpoints.
+            Err(WriteError::Unmet(_)) => Err(WriteError::Freed),
+            written => written,
+        }
     }
 
     /// Removes an object, if it is there.

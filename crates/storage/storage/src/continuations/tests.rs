@@ -1,8 +1,11 @@
+use std::path::Path;
+
 use alloy::primitives::{Address, U256};
 use iono_client::PrivateKeySigner;
 use iono_vault::{BLOCK_BYTES, Change, Commit, Piece, SEALED_BLOCK_BYTES, SHARDS, Slice, VaultKeys};
 
 use super::*;
+use crate::checkpoints::{self, Run};
 use crate::commit::prepare::prepare;
 use crate::write::{Write, WriteError};
 use crate::writer::MAX_UNCOMMITTED_SLICES;
@@ -78,44 +81,79 @@ async fn commit(index: &Index, change: Change, added: Vec<Slice>) -> Result<(), 
     Ok(index.apply_draft(prepared.draft).await?)
 }
 
-#[tokio::test]
-async fn continuations_stay_while_an_upload_or_any_copy_of_their_object_needs_them() {
+async fn empty_index(folder: &Path) -> Index {
     let keys = VaultKeys::derive(&PrivateKeySigner::random(), (1, Address::ZERO), B256::ZERO, B256::ZERO);
-    let folder = tempfile::tempdir().unwrap();
-    let index = Index::open(folder.path(), Arc::new(keys)).await.unwrap();
-    let change = async |change| commit(&index, change, Vec::new()).await;
-    let name = |key| ObjectName::new("bucket", key).unwrap();
-    let whole = object_of(&[6]);
+    Index::open(folder, Arc::new(keys)).await.unwrap()
+}
+
+fn name(key: &str) -> ObjectName {
+    ObjectName::new("bucket", key).unwrap()
+}
+
+async fn orphans_of(index: &Index) -> Vec<ObjectName> {
+    orphans(index, &checkpoints::prefix()).await.unwrap()
+}
+
+/// Commits the slices of an object with a checkpoint, and then its continuations. Returns the checkpoint and the record.
+async fn upload_all_but_the_record(index: &Index, whole: &Object) -> (ObjectName, Object) {
     let slice = |root| {
         let piece = Piece { root, size: SLICE_BYTES };
         Slice { piece, shards: Vec::new(), holders: vec![1, 2, 3], is_temporary: false }
     };
+    let checkpoint_name = Run::new(&name("large"), 0).name_after(whole.size());
     let checkpoint = Object { hash: B256::repeat_byte(1), ..whole.clone() };
-    commit(&index, Change::Put(name("checkpoint"), checkpoint), whole.roots().map(slice).collect())
-        .await
-        .unwrap();
+    let slices = whole.roots().map(slice).collect();
+    commit(index, Change::Put(checkpoint_name.clone(), checkpoint), slices).await.unwrap();
 
     let mut record = whole.clone();
     for continuation in split_off(&mut record, 6, 2) {
-        change(Change::Put(continuation.name, continuation.record)).await.unwrap();
+        commit(index, Change::Put(continuation.name, continuation.record), Vec::new()).await.unwrap();
     }
+    (checkpoint_name, record)
+}
+
+#[tokio::test]
+async fn continuations_stay_while_an_upload_or_any_copy_of_their_object_needs_them() {
+    let folder = tempfile::tempdir().unwrap();
+    let index = empty_index(folder.path()).await;
+    let change = async |change| commit(&index, change, Vec::new()).await;
+    let whole = object_of(&[6]);
+    let (checkpoint, record) = upload_all_but_the_record(&index, &whole).await;
     for step in [
         Change::Put(name("large"), record.clone()),
-        Change::Delete(name("checkpoint")),
+        Change::Delete(checkpoint),
         Change::Put(name("copy"), record.clone()),
         Change::Delete(name("large")),
         Change::Delete(name("copy")),
     ] {
-        assert_eq!(orphans(&index).await.unwrap(), []);
+        assert_eq!(orphans_of(&index).await, []);
         assert!(complete(&index, record.clone()).await.unwrap() == whole);
         change(step).await.unwrap();
     }
 
     let late_copy = change(Change::Put(name("late"), record.clone())).await;
     assert!(matches!(late_copy, Err(WriteError::Freed)), "nothing may need an orphan again");
-    for orphan in orphans(&index).await.unwrap() {
+    for orphan in orphans_of(&index).await {
         change(Change::Delete(orphan)).await.unwrap();
     }
     assert_eq!(index.live_slices().await.unwrap(), 0);
     assert!(complete(&index, record).await.is_err());
+}
+
+#[tokio::test]
+async fn what_a_killed_upload_has_left_is_freed_when_a_changed_file_continues_it() {
+    let folder = tempfile::tempdir().unwrap();
+    let index = empty_index(folder.path()).await;
+    let change = async |change| commit(&index, change, Vec::new()).await.unwrap();
+    let (checkpoint, _) = upload_all_but_the_record(&index, &object_of(&[6])).await;
+
+    // The changed file still has the first two slices.
+    let changed = Object { hash: B256::repeat_byte(2), ..object_of(&[2]) };
+    change(Change::Put(name("large"), changed)).await;
+    assert_eq!(orphans_of(&index).await, [], "the first upload could still be running");
+    change(Change::Delete(checkpoint)).await;
+    for orphan in orphans_of(&index).await {
+        change(Change::Delete(orphan)).await;
+    }
+    assert_eq!(index.live_slices().await.unwrap(), 2);
 }
