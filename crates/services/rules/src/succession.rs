@@ -4,6 +4,8 @@
 //! latest snapshot, and is then the **successor**. It becomes the primary when it serves. Meanwhile nobody gets
 //! requests, so the old primary can go on without a loss if the successor never starts.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
 use crate::observation::ReplicaId;
@@ -30,6 +32,8 @@ pub struct Member {
     pub is_given_up: bool,
     /// Whether it wants to close it, as it does after the abandon time.
     pub is_abandoned: bool,
+    /// Whether it serves, or its provider says that a container of it has run.
+    pub has_run: bool,
 }
 
 /// What a replica does.
@@ -179,6 +183,32 @@ impl Roles {
         }
         let successor = self.successor.filter(|successor| *successor > known);
         Self { primary: Some(known), successor, is_lossy: self.is_lossy && successor.is_some() }
+    }
+
+    /// The replica that may have become the primary after this record was written. `inherited` are the replicas that a
+    /// controller has found at its start, and has not seen waiting for their volumes.
+    ///
+    /// An honest provider runs a replica only after a controller has given it the data. A dishonest one gains nothing by
+    /// being believed, since it could also have waited for the data and then changed it.
+    #[must_use]
+    pub fn unrecorded_primary<'a>(
+        self,
+        members: &'a [Member],
+        inherited: &BTreeSet<ReplicaId>,
+        saved: Option<ReplicaId>,
+    ) -> Option<&'a Member> {
+        if find(self.primary, members).is_some() {
+            return None;
+        }
+        let newest_recorded = self.primary.max(self.successor);
+        let is_candidate =
+            |member: &&Member| inherited.contains(&member.id) && Some(member.id) > newest_recorded;
+        let candidates = || members.iter().filter(is_candidate);
+        // Only a primary gets into a snapshot. Of two others that have run, the newer one may be a failed version.
+        let by_snapshot = candidates().find(|member| member.has_run && Some(member.id) == saved);
+        let by_provider = candidates().find(|member| member.has_run);
+        let unheard = candidates().find(|member| !member.is_abandoned);
+        by_snapshot.or(by_provider).or(unheard)
     }
 
     /// The replica that may get requests.

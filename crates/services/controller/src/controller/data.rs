@@ -3,6 +3,7 @@
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use iono_client::time::format_span;
@@ -40,6 +41,8 @@ const OVERDUE_MARGIN_SECS: u64 = 15 * MINUTE;
 #[derive(Default)]
 pub(super) struct Data {
     members: Vec<Member>,
+    /// The members that were there when the vault was first read, and have not been seen waiting for their volumes.
+    inherited: BTreeSet<u64>,
     holdings: Option<Holdings>,
     /// Whether the roles in the holdings were corrected, so that the vault has others.
     is_record_outdated: bool,
@@ -120,6 +123,7 @@ impl Setback {
 impl Data {
     pub(super) fn observe(&mut self, members: Vec<Member>, start_timeout: Duration) {
         self.members = members;
+        self.adopt_unrecorded_primary();
         if let Some(Stop { primary, ended: Some(ended), .. }) = self.stop {
             let is_restarting =
                 self.primary() == Some(primary) && self.activity_of(primary) == Some(Activity::NotServing);
@@ -354,7 +358,30 @@ impl Data {
             holdings.stored.roles = recorded.with_known_primary(known);
         }
         self.is_record_outdated = holdings.stored.roles != recorded;
+        if self.holdings.is_none() {
+            self.inherited = self.members.iter().map(|member| member.id).collect();
+        }
         self.holdings = Some(holdings);
+        self.adopt_unrecorded_primary();
+    }
+
+    /// The record may have been removed, or restored to an earlier time, while no controller ran.
+    fn adopt_unrecorded_primary(&mut self) {
+        for waiting in self.members.iter().filter(|member| member.activity == Activity::AwaitingRestore) {
+            self.inherited.remove(&waiting.id);
+        }
+        let Some(Member { id, has_run: true, .. }) = self.unrecorded_primary() else { return };
+        let Some(holdings) = &mut self.holdings else { return };
+        tracing::warn!(
+            lease = id,
+            "the vault's record lacks the replica that has the data, and is corrected"
+        );
+        holdings.stored.roles = holdings.stored.roles.with_known_primary(id);
+        self.is_record_outdated = true;
+    }
+
+    fn unrecorded_primary(&self) -> Option<Member> {
+        self.roles()?.unrecorded_primary(&self.members, &self.inherited, self.saved_lease()).copied()
     }
 
     fn failure(&self) -> Option<String> {
@@ -370,6 +397,10 @@ impl Data {
         } else {
             roles.next_step(&self.members, self.saved_lease(), is_snapshot_due)?
         };
+        // A replica whose provider has not answered yet may have newer data than the vault.
+        if matches!(step, Step::HandOver(..)) && self.unrecorded_primary().is_some() {
+            return None;
+        }
         if let Step::HandOver(_, successor) = step
             && let Some(earlier) = self.handovers_to(successor)
             && (earlier.count >= MAX_HANDOVERS || earlier.last_ended.elapsed() < HANDOVER_PAUSE)

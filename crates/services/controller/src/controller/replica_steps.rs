@@ -23,6 +23,8 @@ pub(super) struct ProviderReport {
     pub(super) message: Option<String>,
     pub(super) has_lost_manifest: bool,
     pub(super) awaits_restore: bool,
+    /// Whether a container runs or has ended, so that the volumes are in use.
+    pub(super) has_run: bool,
 }
 
 /// What the search for a replica's manifest has found.
@@ -96,6 +98,7 @@ pub(super) async fn ask_provider(api: ApiClient, id: u64) -> Option<ProviderRepo
             message: None,
             has_lost_manifest: false,
             awaits_restore: false,
+            has_run: false,
         }),
         Err(_) => None,
     }
@@ -111,6 +114,7 @@ fn report_of(status: &LeaseStatus) -> ProviderReport {
         message: telling.map(|problem| problem.message.chars().take(MAX_MESSAGE_CHARS).collect()),
         has_lost_manifest: status.paused_reason == Some(PausedReason::AwaitingManifest),
         awaits_restore: awaits_restore(&status.services),
+        has_run: status.services.iter().any(|service| service.ready > 0 || service.last_exit.is_some()),
     }
 }
 

@@ -121,6 +121,10 @@ impl Replica {
         }
     }
 
+    fn has_run(&self) -> bool {
+        self.is_serving() || self.report.as_ref().is_some_and(|report| report.has_run)
+    }
+
     fn health(&self) -> Health {
         match &self.report {
             _ if self.is_serving() => Health::Serving,
@@ -306,7 +310,7 @@ impl Replicas {
             let state = judged.find(|known| known.id == id).map(|known| known.state);
             let is_abandoned = state == Some(ReplicaState::Closing);
             let is_given_up = is_abandoned || state == Some(ReplicaState::Failed);
-            Member { id, activity: replica.activity(), is_given_up, is_abandoned }
+            Member { id, activity: replica.activity(), is_given_up, is_abandoned, has_run: replica.has_run() }
         };
         self.iter().map(member).collect()
     }

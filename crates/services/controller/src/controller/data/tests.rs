@@ -4,15 +4,20 @@ use super::*;
 use crate::vault::StoredRoles;
 
 fn observe(data: &mut Data, replicas: &[(u64, Activity)]) {
-    let member =
-        |&(id, activity): &(u64, Activity)| Member { id, activity, is_given_up: false, is_abandoned: false };
+    let member = |&(id, activity): &(u64, Activity)| {
+        let has_run = activity == Activity::Serving;
+        Member { id, activity, is_given_up: false, is_abandoned: false, has_run }
+    };
     data.observe(replicas.iter().map(member).collect(), Duration::from_secs(HOUR));
+}
+
+fn settings() -> Snapshots {
+    Snapshots { every_secs: DAY, keep: NonZeroU32::MIN, hook: None, credential: String::new() }
 }
 
 /// Begins the next job, after the drain that it may need.
 fn begin(data: &mut Data) -> Option<Step> {
-    let settings =
-        Snapshots { every_secs: DAY, keep: NonZeroU32::MIN, hook: None, credential: String::new() };
+    let settings = settings();
     let task = data.begin_task(&settings, 0).or_else(|| data.begin_task(&settings, 0));
     task.expect("a job is due").step
 }
@@ -47,6 +52,37 @@ fn a_vault_that_goes_back_in_time_does_not_close_the_primary() {
         data.end_task(found(Some(2)));
         assert_eq!(begin(&mut data), Some(Step::Snapshot(2)));
     }
+}
+
+#[test]
+fn a_controller_that_starts_with_an_old_record_waits_for_the_primary_and_keeps_it() {
+    let mut data = Data::default();
+    observe(&mut data, &[(2, Activity::Unreachable), (3, Activity::AwaitingRestore)]);
+    assert_eq!(begin(&mut data), None);
+    data.end_task(found(Some(1)));
+    assert_eq!(data.next_step(&settings()), None, "no replica starts from the snapshot meanwhile");
+
+    observe(&mut data, &[(2, Activity::Serving), (3, Activity::AwaitingRestore)]);
+    let mut actions = vec![Action::Close { replica: 2, reason: CloseReason::Surplus }];
+    data.correct_actions(&mut actions, true);
+    assert_eq!(actions, []);
+    assert_eq!(data.open_replica(), Some(2));
+    assert_eq!(begin(&mut data), Some(Step::Record(Roles { primary: Some(2), ..Roles::default() })));
+    data.end_task(found(Some(2)));
+    assert_eq!(begin(&mut data), Some(Step::HandOver(LastSnapshot::Required(2), 3)));
+}
+
+#[test]
+fn a_replica_that_was_seen_waiting_and_starts_without_its_data_is_closed() {
+    let mut data = Data::default();
+    observe(&mut data, &[(2, Activity::AwaitingRestore)]);
+    assert_eq!(begin(&mut data), None);
+    data.end_task(found(Some(1)));
+
+    observe(&mut data, &[(2, Activity::Serving)]);
+    let mut actions = Vec::new();
+    data.correct_actions(&mut actions, true);
+    assert_eq!(actions, [Action::Close { replica: 2, reason: CloseReason::Surplus }]);
 }
 
 #[test]

@@ -13,11 +13,11 @@ const PASSING: Roles = Roles { primary: Some(1), successor: Some(2), is_lossy: f
 const SECOND: Roles = Roles { primary: Some(2), successor: None, is_lossy: false };
 
 fn member(id: u64, activity: Activity) -> Member {
-    Member { id, activity, is_given_up: false, is_abandoned: false }
+    Member { id, activity, is_given_up: false, is_abandoned: false, has_run: activity == Serving }
 }
 
 fn given_up(id: u64, activity: Activity) -> Member {
-    Member { id, activity, is_given_up: true, is_abandoned: true }
+    Member { is_given_up: true, is_abandoned: true, ..member(id, activity) }
 }
 
 #[test]
@@ -138,6 +138,29 @@ fn only_a_record_from_before_the_known_primary_is_corrected() {
         (third, third),
     ] {
         assert_eq!(recorded.with_known_primary(2), corrected, "{recorded:?}");
+    }
+}
+
+#[test]
+fn a_new_controller_finds_the_primary_that_its_record_lacks() {
+    let inherited = [1, 2, 3].into();
+    let none = Roles::default();
+    let crashing = Member { has_run: true, ..member(2, NotServing) };
+    for (what, recorded, members, saved, expected) in [
+        ("no record after a handover", none, &[member(2, Serving)][..], Some(1), Some(2)),
+        ("an old record", FIRST, &[member(3, Serving)], Some(1), Some(3)),
+        ("a record of an old handover", PASSING, &[member(3, Serving)], Some(1), Some(3)),
+        ("it crashes", FIRST, &[crashing, member(3, Unreachable)], Some(1), Some(2)),
+        ("a successor has had no request", none, &[crashing, member(3, Serving)], None, Some(2)),
+        ("a former primary", none, &[member(1, Serving), member(2, Serving)], Some(2), Some(2)),
+        ("its provider may be rebooting", FIRST, &[member(2, Unreachable)], Some(1), Some(2)),
+        ("its provider is gone", FIRST, &[given_up(2, Unreachable)], Some(1), None),
+        ("a true record", FIRST, &[member(1, Unreachable), member(2, Serving)], Some(1), None),
+        ("a recorded successor", PASSING, &[member(2, Serving)], Some(1), None),
+        ("this controller has ordered it", FIRST, &[member(4, Serving)], Some(1), None),
+    ] {
+        let found = recorded.unrecorded_primary(members, &inherited, saved);
+        assert_eq!(found.map(|member| member.id), expected, "{what}");
     }
 }
 
