@@ -188,8 +188,8 @@ impl Roles {
     /// The replica that may have become the primary after this record was written. `inherited` are the replicas that a
     /// controller has found at its start, and has not seen waiting for their volumes.
     ///
-    /// An honest provider runs a replica only after a controller has given it the data. A dishonest one gains nothing by
-    /// being believed, since it could also have waited for the data and then changed it.
+    /// An honest provider runs a replica only after a controller has given it the data. A dishonest one could say so too,
+    /// and so an older replica comes first, also while its provider is silent.
     #[must_use]
     pub fn unrecorded_primary<'a>(
         self,
@@ -206,9 +206,8 @@ impl Roles {
         let candidates = || members.iter().filter(is_candidate);
         // Only a primary gets into a snapshot. Of two others that have run, the newer one may be a failed version.
         let by_snapshot = candidates().find(|member| member.has_run && Some(member.id) == saved);
-        let by_provider = candidates().find(|member| member.has_run);
-        let unheard = candidates().find(|member| !member.is_abandoned);
-        by_snapshot.or(by_provider).or(unheard)
+        let oldest = candidates().find(|member| member.has_run || !member.is_abandoned);
+        by_snapshot.or(oldest)
     }
 
     /// The replica that may get requests.

@@ -251,13 +251,16 @@ impl Data {
     pub(super) fn correct_actions(&self, actions: &mut Vec<Action>, is_ordering: bool) {
         let is_changing = matches!(self.running_step(), Some(Step::HandOver(..) | Step::Record(_)));
         let roles = self.roles().filter(|_| !is_changing);
+        // Until a silent provider answers, it is not known which replica has the data.
+        let is_primary_in_doubt = self.unrecorded_primary().is_some();
         actions.retain(|action| match *action {
             Action::Close { reason: CloseReason::Ended, .. }
             | Action::Extend { .. }
             | Action::Order { .. } => true,
+            Action::Close { .. } if is_primary_in_doubt => false,
             Action::Close { replica, .. } => roles.is_some_and(|roles| roles.primary != Some(replica)),
         });
-        if let Some(roles) = roles.filter(|_| is_ordering) {
+        if let Some(roles) = roles.filter(|_| is_ordering && !is_primary_in_doubt) {
             let strays = self.members.iter().filter(|member| roles.is_stray(member, self.saved_lease()));
             actions.extend(
                 strays.map(|stray| Action::Close { replica: stray.id, reason: CloseReason::Surplus }),

@@ -73,6 +73,19 @@ fn a_controller_that_starts_with_an_old_record_waits_for_the_primary_and_keeps_i
 }
 
 #[test]
+fn nothing_is_closed_while_the_replica_that_may_have_the_data_is_silent() {
+    let mut data = Data::default();
+    observe(&mut data, &[(2, Activity::Unreachable), (3, Activity::Serving)]);
+    assert_eq!(begin(&mut data), None);
+    data.end_task(found(Some(1)));
+
+    let mut actions = vec![Action::Close { replica: 2, reason: CloseReason::Surplus }];
+    data.correct_actions(&mut actions, true);
+    assert_eq!(actions, []);
+    assert_ne!(data.open_replica(), Some(3));
+}
+
+#[test]
 fn a_replica_that_was_seen_waiting_and_starts_without_its_data_is_closed() {
     let mut data = Data::default();
     observe(&mut data, &[(2, Activity::AwaitingRestore)]);

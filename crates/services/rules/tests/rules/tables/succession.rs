@@ -154,6 +154,8 @@ fn a_new_controller_finds_the_primary_that_its_record_lacks() {
         ("a successor has had no request", none, &[crashing, member(3, Serving)], None, Some(2)),
         ("a former primary", none, &[member(1, Serving), member(2, Serving)], Some(2), Some(2)),
         ("its provider may be rebooting", FIRST, &[member(2, Unreachable)], Some(1), Some(2)),
+        ("a newer one claims to run", none, &[member(2, Unreachable), member(3, Serving)], Some(2), Some(2)),
+        ("the older one is gone", none, &[given_up(2, Unreachable), member(3, Serving)], Some(2), Some(3)),
         ("its provider is gone", FIRST, &[given_up(2, Unreachable)], Some(1), None),
         ("a true record", FIRST, &[member(1, Unreachable), member(2, Serving)], Some(1), None),
         ("a recorded successor", PASSING, &[member(2, Serving)], Some(1), None),
