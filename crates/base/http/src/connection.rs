@@ -48,8 +48,8 @@ impl Connection {
     /// # Errors
     /// When the handshake fails, or takes longer than `timeout`.
     pub async fn accept_tls(self, config: Arc<ServerConfig>, timeout: Duration) -> io::Result<TlsConnection> {
-        // A reader without a buffer passes each call on to the socket.
-        self.handshake(config, timeout, 0).await
+        // A read that is as large as the buffer goes straight to the socket. Tokio allows no empty buffer.
+        self.handshake(config, timeout, 1).await
     }
 
     /// Does the same for bodies of megabytes. Larger buffers save most of their system calls, and take up to 384 KiB.
