@@ -9,7 +9,7 @@ mod cash_out;
 mod check;
 mod completions;
 mod copy;
-mod costs;
+pub(crate) mod costs;
 mod delegate;
 mod deploy;
 mod escrow;

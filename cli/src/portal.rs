@@ -6,13 +6,15 @@ mod machine;
 use std::net::SocketAddr;
 
 use iono_client::Result;
+use iono_operations::LocalAccess;
 use iono_portal_api::page::PageServer;
 use serde::Serialize;
 
 use self::machine::ThisMachine;
-use crate::args::portal::Portal;
+use crate::args::portal::{Limit, Portal};
 use crate::context::Context;
-use crate::output::{Output, Report, write_out};
+use crate::output::Report;
+use crate::serve::{operations, print_location, serve_until_signal};
 
 #[derive(Serialize)]
 struct PortalLocation<'a> {
@@ -23,6 +25,13 @@ struct PortalLocation<'a> {
 pub(crate) async fn serve_page(context: &Context, args: &Portal) -> Result<Report> {
     // A page without a chain would be of no use.
     context.chain().await?;
+    let operations = match args.limit.clone() {
+        Some(limit) => {
+            let limit = Limit { limit, token: args.token.clone() };
+            Some(operations(context, &limit, LocalAccess::Vaults).await?)
+        }
+        None => None,
+    };
     let output = context.output.clone();
     let show_link = move |link: &str| output.note(&format!("for another browser: {link}"));
     let server = PageServer::bind(args.port, show_link).await?;
@@ -33,13 +42,13 @@ pub(crate) async fn serve_page(context: &Context, args: &Portal) -> Result<Repor
     }
     context.output.note("the link works once, on this machine only; Ctrl-C ends the portal, leases continue");
     let machine = Box::new(ThisMachine { global: context.global.clone() });
+    let serving = server.serve(machine, operations.clone());
+    if let Some(operations) = &operations {
+        return serve_until_signal(context, operations, serving).await;
+    }
     tokio::select! {
-        ended = server.serve(machine) => ended?,
+        ended = serving => ended?,
         _ = tokio::signal::ctrl_c() => {}
     }
     Ok(Report::streamed(0))
-}
-
-pub(crate) fn print_location(output: &Output, url: &str, document: &impl Serialize) -> Result<()> {
-    if output.json { output.document(document, false) } else { write_out(url.as_bytes(), true) }
 }

@@ -14,8 +14,7 @@ use crate::args::portal::{Limit, Mcp, Serve};
 use crate::commands::wait_for_signal;
 use crate::context::Context;
 use crate::home::Home;
-use crate::output::Report;
-use crate::portal::print_location;
+use crate::output::{Output, Report, write_out};
 
 #[derive(Serialize)]
 struct Location<'a> {
@@ -50,7 +49,6 @@ pub(crate) async fn rest(context: &Context, args: &Serve) -> Result<Report> {
         tokio::select! {
             served = server.serve() => served,
             () = until_stdin_is_closed(), if args.attached => Ok(()),
-            () = until_terminal_is_closed(), if has_terminal() => Ok(()),
         }
     };
     serve_until_signal(context, &operations, serving).await
@@ -67,6 +65,10 @@ pub(crate) async fn mcp(context: &Context, args: &Mcp) -> Result<Report> {
     serve_until_signal(context, &operations, serving).await
 }
 
+pub(crate) fn print_location(output: &Output, url: &str, document: &impl Serialize) -> Result<()> {
+    if output.json { output.document(document, false) } else { write_out(url.as_bytes(), true) }
+}
+
 fn own_folder(context: &Context) -> PathBuf {
     context.home.root().join("serve")
 }
@@ -77,7 +79,11 @@ fn access_to(context: &Context, folder: Option<&Path>) -> Result<LocalAccess> {
     LocalAccess::below(folder, Home::find(context.global.home.as_deref())?.root())
 }
 
-async fn operations(context: &Context, limit: &Limit, local_access: LocalAccess) -> Result<Arc<Operations>> {
+pub(crate) async fn operations(
+    context: &Context,
+    limit: &Limit,
+    local_access: LocalAccess,
+) -> Result<Arc<Operations>> {
     if context.global.dry_run {
         return Err(
             Error::new(ErrorKind::Usage, "a server has no --dry-run").hint("--limit 0 lets it rent nothing")
@@ -101,7 +107,7 @@ async fn operations(context: &Context, limit: &Limit, local_access: LocalAccess)
     Operations::new(client, settings).await
 }
 
-async fn serve_until_signal(
+pub(crate) async fn serve_until_signal(
     context: &Context,
     operations: &Operations,
     serving: impl Future<Output = Result<()>>,
@@ -109,6 +115,7 @@ async fn serve_until_signal(
     let served = tokio::select! {
         served = Box::pin(serving) => served,
         () = wait_for_signal() => Ok(()),
+        () = until_terminal_is_closed(), if has_terminal() => Ok(()),
     };
     context.output.note("closing temporary leases and those of running jobs; other leases continue");
     let failures = Box::pin(operations.end()).await;

@@ -110,8 +110,31 @@ pub async fn browse_from<T: DeserializeOwned>(
     script: &str,
     arguments: &[String],
 ) -> Result<T> {
+    browse_with_options(node, iono, &[], script, arguments).await
+}
+
+/// As [`browse`], in a portal that rents with the key of `iono` for at most `limit` whole tokens.
+///
+/// # Errors
+/// As [`browse`].
+pub async fn browse_with_key<T: DeserializeOwned>(
+    iono: &Iono,
+    limit: &str,
+    script: &str,
+    arguments: &[String],
+) -> Result<T> {
+    browse_with_options(Path::new("node"), iono, &["--limit", limit], script, arguments).await
+}
+
+async fn browse_with_options<T: DeserializeOwned>(
+    node: &Path,
+    iono: &Iono,
+    options: &[&str],
+    script: &str,
+    arguments: &[String],
+) -> Result<T> {
     let port = free_port()?.to_string();
-    let mut portal = iono.stream(&["portal", "--port", &port, "--no-open"])?;
+    let mut portal = iono.stream(&[&["portal", "--port", &port, "--no-open"], options].concat())?;
     let link = portal.line_with("#key=", TIMEOUTS[0]).await?;
     let mut browser = Command::new(node);
     browser.arg(repo_root()?.join("portal/test").join(script));

@@ -5,8 +5,10 @@ import type { Failure } from "./types";
 const TOKEN = "ionosphere-session";
 const RETRY_DELAYS_MS = [100, 400, 1_000];
 
-/** The connected account; sent with each request. */
+/** The account of the key of `iono`, or else the connected one; sent with each request. */
 export const account = signal<string | null>(null);
+/** Whether the portal rents with the key of `iono`, and no browser wallet signs. */
+export const usesKey = signal(false);
 /** Set when the server does not know this page any more. */
 export const isSignedOut = signal(false);
 

@@ -43,6 +43,22 @@ export function date(seconds: number): string {
   return new Date(seconds * 1_000).toLocaleString("en", { dateStyle: "medium", timeStyle: "short" });
 }
 
+/** A time in unix seconds without its year, for the axis of a chart. */
+export function moment(seconds: number): string {
+  const parts = { month: "short", day: "numeric", hour: "numeric", minute: "2-digit" } as const;
+  return new Date(seconds * 1_000).toLocaleString("en", parts);
+}
+
+/** A number with its noun, such as `1 lease` or `3 leases`. */
+export function counted(count: number, noun: string): string {
+  return `${count.toLocaleString("en")} ${noun}${count === 1 ? "" : "s"}`;
+}
+
+/** A name of the server's for people: `tenant_closed` becomes `tenant closed`. */
+export function words(name: string): string {
+  return name.replaceAll("_", " ");
+}
+
 /** An amount of tokens without zeros at its end. */
 export function amount(text: string): string {
   return text.includes(".") ? text.replace(/0+$/, "").replace(/\.$/, "") : text;
@@ -51,6 +67,11 @@ export function amount(text: string): string {
 /** An estimate of an amount of tokens. Small prices keep four decimals. */
 export function rounded(tokens: number): string {
   return tokens.toLocaleString("en", { maximumFractionDigits: tokens < 1 ? 4 : 2 });
+}
+
+/** What is left of an amount, which must not look like more than it is. */
+export function roundedDown(tokens: number): string {
+  return tokens.toLocaleString("en", { maximumFractionDigits: 2, roundingMode: "floor" });
 }
 
 export function short(address: string): string {

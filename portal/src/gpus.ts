@@ -41,3 +41,24 @@ export function gpuOffers(providers: Listing[]): GpuOffer[] {
     };
   });
 }
+
+/** The memory of one card, which a full name such as `h100-sxm-80gi` tells. */
+export function memoryOf(model: string): string | null {
+  const gib = /-(\d+)gi$/.exec(model)?.[1];
+  return gib ? `${gib} GiB` : null;
+}
+
+/** The name as vendors write it: `h100-sxm-80gi` becomes `H100 SXM`. */
+export function titleOf(model: string): string {
+  return model
+    .replace(/-\d+gi$/, "")
+    .replaceAll("-", " ")
+    .toUpperCase();
+}
+
+/** The median of what Slark operators have measured at the providers that have only this model, in products a second. */
+export function measuredSpeed(providers: Listing[], model: string): number | null {
+  const withModel = providers.filter((provider) => gpusOf(provider).every((gpu) => gpu.model === model));
+  const speeds = withModel.flatMap((provider) => provider.gpu_check?.speed?.products_per_second ?? []);
+  return speeds.toSorted((a, b) => a - b)[Math.floor(speeds.length / 2)] ?? null;
+}

@@ -1,9 +1,49 @@
-// A command that runs for this page.
+// The commands that run for this page.
+import { signal } from "@preact/signals";
 import { X } from "lucide-preact";
+import { useEffect } from "preact/hooks";
 import { Badge } from "./badge";
-import { hide, passOn } from "./jobs";
+import { words } from "./format";
+import { hide, jobs, passOn } from "./jobs";
 import type { Info, JobView } from "./types";
-import { Problem } from "./ui";
+import { Message, Problem, WebLink } from "./ui";
+
+const FORM_ACTIONS = ["deploy", "start_service", "update"];
+/** While a form is open, the commands with a higher number than this are its own. */
+const lastBeforeForm = signal<number | null>(null);
+
+function isInForm(job: JobView): boolean {
+  return lastBeforeForm.value !== null && job.id > lastBeforeForm.value && FORM_ACTIONS.includes(job.action);
+}
+
+/** The commands at the bottom of the window. */
+export function FloatingJobs({ info }: { info: Info }) {
+  return jobs.value
+    .filter((job) => !isInForm(job))
+    .map((job) => <JobCard key={job.id} job={job} info={info} />);
+}
+
+/** A form shows its own commands below its button, so that a failure does not cover the fields to correct. */
+export function FormJobs({ info }: { info: Info }) {
+  useEffect(() => {
+    lastBeforeForm.value = Math.max(0, ...jobs.value.map((job) => job.id));
+    return () => {
+      lastBeforeForm.value = null;
+    };
+  }, []);
+  return (
+    <div aria-live="polite">
+      {jobs.value.filter(isInForm).map((job) => (
+        <JobCard key={job.id} job={job} info={info} />
+      ))}
+    </div>
+  );
+}
+
+/** A second click would order, and pay, a second time. */
+export function isFormJobRunning(): boolean {
+  return jobs.value.some((job) => job.running && isInForm(job));
+}
 
 function stateOf(job: JobView): string {
   if (job.running) return "running";
@@ -11,8 +51,10 @@ function stateOf(job: JobView): string {
 }
 
 /** What a command has done, waits for and needs to be signed. */
-export function JobCard({ job, info }: { job: JobView; info: Info }) {
-  const name = job.action.replaceAll("_", " ");
+function JobCard({ job, info }: { job: JobView; info: Info }) {
+  const name = words(job.action);
+  // A manifest is read more than once, and each time gives the same warnings.
+  const kindsByText = new Map(job.messages.map(({ text, kind }) => [text, kind]));
   const url = (job.result?.urls as string[] | undefined)?.[0];
   return (
     <article class="command" aria-label={name}>
@@ -31,9 +73,9 @@ export function JobCard({ job, info }: { job: JobView; info: Info }) {
         )}
       </header>
       <ul>
-        {job.messages.map((message, index) => (
-          <li key={index} class={message.kind}>
-            {message.text}
+        {[...kindsByText].map(([text, kind]) => (
+          <li key={text} class={kind}>
+            <Message text={text} />
           </li>
         ))}
       </ul>
@@ -49,7 +91,7 @@ export function JobCard({ job, info }: { job: JobView; info: Info }) {
       <Problem failure={job.error} />
       {url && (
         <p>
-          Your service answers: <a href={url}>{url}</a>
+          Your service answers: <WebLink url={url} />
         </p>
       )}
     </article>

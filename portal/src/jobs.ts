@@ -7,7 +7,11 @@ import { sign, toWalletError } from "./wallet";
 const RETRY_DELAY = 2_000;
 
 export const jobs = signal<JobView[]>([]);
+/** Grows when a command ends, after which the limit and the money may have changed. */
+export const endedCount = signal(0);
 const watched = new Set<number>();
+/** The requests of the commands that this page has started, and that have not ended. */
+const runningRequests = new Set<string>();
 
 function show(job: JobView): void {
   jobs.value = [...jobs.value.filter((other) => other.id !== job.id), job].sort((a, b) => b.id - a.id);
@@ -23,12 +27,22 @@ export async function start(
   action: { action: string } & Record<string, unknown>,
   done?: (result: Record<string, unknown>) => void,
 ): Promise<Failure | null> {
+  const request = JSON.stringify(action);
+  // An impatient second press would pay a second time.
+  if (runningRequests.has(request)) return null;
+  runningRequests.add(request);
   try {
     const job = await call<JobView>("jobs", action);
+    // The cards of ended commands would pile up over the page.
+    jobs.value = jobs.value.filter((other) => other.running);
     show(job);
-    void watch(info, job.id, true).then((ended) => ended?.result && done?.(ended.result));
+    void watch(info, job.id, true).then((ended) => {
+      runningRequests.delete(request);
+      if (ended?.result) done?.(ended.result);
+    });
     return null;
   } catch (error) {
+    runningRequests.delete(request);
     return toFailure(error);
   }
 }
@@ -52,7 +66,10 @@ async function watch(info: Info, id: number, signs: boolean): Promise<JobView | 
       const job = await call<JobView>(`jobs/${id}?version=${version}`);
       version = job.version;
       show(job);
-      if (!job.running) return job;
+      if (!job.running) {
+        endedCount.value += 1;
+        return job;
+      }
       if (signs && job.prompt && !job.prompt.is_taken) void passOn(info, job, false);
     } catch (error) {
       if (!(error instanceof OfflineError)) return null;

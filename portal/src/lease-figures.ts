@@ -1,6 +1,6 @@
-// What a list of leases adds up to, and which of them need their owner.
+// How long money lasts, and which leases need their owner.
 import { span } from "./format";
-import type { Funds, LeaseSummary } from "./types";
+import type { Funds, LeaseSummary, LeaseTotals } from "./types";
 
 const ENDED_STATES = ["closed", "void", "cancelled"];
 
@@ -8,29 +8,33 @@ export function hasEnded(lease: LeaseSummary): boolean {
   return ENDED_STATES.includes(lease.state);
 }
 
-/** The sum of the hourly prices of active leases, by token. Other leases are not billed. */
-export function hourlyRates(leases: LeaseSummary[]): Map<string, number> {
-  const rates = new Map<string, number>();
-  for (const { state, token, rate_per_hour } of leases) {
-    if (state === "active") rates.set(token, (rates.get(token) ?? 0) + Number(rate_per_hour));
-  }
-  return rates;
+/** What the account holds of a token outside of escrow. */
+export function held(funds: Funds, token: string): number {
+  return Number(funds.account.tokens.find((one) => one.token === token)?.balance ?? 0);
+}
+
+function freeIn(wallet: Funds["wallets"][number], token: string): number {
+  return Number(wallet.balances.find((one) => one.token === token)?.free ?? 0);
 }
 
 /** What the account can spend of a token: its own balance, and what is free in escrow. */
 export function available(funds: Funds, token: string): number {
-  const own = funds.account.tokens.filter((one) => one.token === token).map((one) => one.balance);
-  const balances = funds.wallets.flatMap((wallet) => wallet.balances);
-  const free = balances.filter((one) => one.token === token).map((one) => one.free);
-  return [...own, ...free].reduce((sum, amount) => sum + Number(amount), 0);
+  return funds.wallets.reduce((sum, wallet) => sum + freeIn(wallet, token), held(funds, token));
 }
 
-/** The lease whose paid time ends first, with the seconds until then. */
-export function nextEnd(leases: LeaseSummary[]): { lease: number; seconds: number } | undefined {
-  const ends = leases.flatMap(({ order, seconds_left }) =>
-    seconds_left === null ? [] : [{ lease: order, seconds: seconds_left }],
+/** What an order moves into escrow. It is paid from the fullest escrow account that is no spending key's. */
+export function depositFor(needed: number, funds: Funds, token: string): number {
+  const own = funds.wallets.filter((wallet) => wallet.owner === funds.account.address);
+  return Math.max(0, needed - Math.max(0, ...own.map((wallet) => freeIn(wallet, token))));
+}
+
+/** The seconds for which the money pays what runs now, if that is extended; `null` while nothing is billed. */
+export function secondsOfMoney(totals: LeaseTotals, funds: Funds): number | null {
+  const billed = totals.rents.filter((rent) => Number(rent.per_hour) > 0);
+  const hours = billed.map(
+    ({ token, per_hour, paid_ahead }) => (available(funds, token) + Number(paid_ahead)) / Number(per_hour),
   );
-  return ends.toSorted((a, b) => a.seconds - b.seconds)[0];
+  return hours.length > 0 ? Math.min(...hours) * 3_600 : null;
 }
 
 /** What is wrong with a lease that has not ended, as the rest of a sentence about it; `null` if nothing is. */

@@ -10,33 +10,36 @@ export interface Loaded<T> {
   reload: () => void;
 }
 
-/** Loads a path, again whenever the account changes, and every `interval` milliseconds while the page is visible. */
+/**
+ * Loads a path, and again whenever the account changes. While the page is visible, it does so again `interval`
+ * milliseconds after each answer, so that slow requests do not pile up.
+ */
 export function useLoaded<T>(path: string | null, interval = 0): Loaded<T> {
   const [data, setData] = useState<T | null>(null);
   const [failure, setFailure] = useState<Failure | null>(null);
   const [count, setCount] = useState(0);
+  const reload = useCallback(() => setCount((last) => last + 1), []);
   const owner = account.value;
   useEffect(() => {
     if (!path) return;
     let isCurrent = true;
+    let timer: number | undefined;
+    const loadLater = () => {
+      if (!isCurrent || !interval) return;
+      timer = setTimeout(() => (document.visibilityState === "visible" ? reload() : loadLater()), interval);
+    };
     call<T>(path)
       .then((loaded) => {
         if (!isCurrent) return;
         setData(loaded);
         setFailure(null);
       })
-      .catch((error) => isCurrent && setFailure(toFailure(error)));
+      .catch((error) => isCurrent && setFailure(toFailure(error)))
+      .finally(loadLater);
     return () => {
       isCurrent = false;
+      clearTimeout(timer);
     };
   }, [path, owner, count]);
-  useEffect(() => {
-    if (!interval) return;
-    const timer = setInterval(
-      () => document.visibilityState === "visible" && setCount((last) => last + 1),
-      interval,
-    );
-    return () => clearInterval(timer);
-  }, [interval]);
-  return { data, failure, reload: useCallback(() => setCount((last) => last + 1), []) };
+  return { data, failure, reload };
 }

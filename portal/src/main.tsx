@@ -1,45 +1,27 @@
-// The page: navigation, the connected wallet, and running commands.
+// The page: navigation, the account, and running commands.
 import { signal } from "@preact/signals";
 import { render } from "preact";
-import { account, call, isSignedOut, startSession } from "./api";
-import { short } from "./format";
-import { JobCard } from "./job-card";
-import { jobs, loadJobs, toFailure } from "./jobs";
+import { KeyAccount, WalletButtons } from "./account-bar";
+import { account, call, isSignedOut, startSession, usesKey } from "./api";
+import { FloatingJobs } from "./job-card";
+import { loadJobs, toFailure } from "./jobs";
 import { MenuButton, Navigation } from "./navigation";
 import { Page } from "./routes";
 import type { Failure, Info } from "./types";
 import { Problem } from "./ui";
-import { connect, disconnect, findWallets, wallets } from "./wallet";
+import { findWallets } from "./wallet";
 
 const place = signal(location.hash || "#/");
 const info = signal<Info | null>(null);
 const failure = signal<Failure | null>(null);
 
-function WalletButtons({ info }: { info: Info }) {
-  if (account.value) {
-    return (
-      <button class="btn" type="button" title={account.value} onClick={disconnect}>
-        {short(account.value)} · disconnect
-      </button>
-    );
-  }
-  if (wallets.value.length === 0) return <span class="quiet">No browser wallet found</span>;
-  return wallets.value.map((wallet) => (
-    <button
-      type="button"
-      class="btn btn-primary"
-      key={wallet.info.uuid}
-      onClick={() =>
-        connect(wallet, info)
-          .then(() => loadJobs(info))
-          .catch((error) => {
-            failure.value = toFailure(error);
-          })
-      }
-    >
-      Connect {wallet.info.name}
-    </button>
-  ));
+function showFailure(error: unknown): void {
+  failure.value = toFailure(error);
+}
+
+/** The keyboard then goes on in the page, and not in the navigation. */
+function focusPage(): void {
+  document.querySelector("main")?.focus({ preventScroll: true });
 }
 
 function App() {
@@ -58,28 +40,35 @@ function App() {
   return (
     <>
       <header class="top">
+        <button type="button" class="btn skip" onClick={focusPage}>
+          Skip to the page
+        </button>
         <MenuButton />
         <span class="network quiet">
           {present && (present.is_devnet ? "Devnet" : `Chain ${present.chain_id}`)}
         </span>
-        {present && <WalletButtons info={present} />}
+        {present?.key_account && <KeyAccount address={present.key_account} />}
+        {present && !present.key_account && <WalletButtons info={present} onFailure={showFailure} />}
       </header>
       <Navigation place={place.value} />
-      <main>
+      <main tabIndex={-1}>
         <Problem failure={failure.value} />
         {present && <Page place={place.value} info={present} />}
       </main>
       <aside class="commands" aria-label="Running commands" aria-live="polite">
-        {present && jobs.value.map((job) => <JobCard key={job.id} job={job} info={present} />)}
+        {present && <FloatingJobs info={present} />}
       </aside>
     </>
   );
 }
 
 window.addEventListener("hashchange", () => {
+  // A new link in the same tab does not load the page again by itself.
+  if (location.hash.startsWith("#key=")) return location.reload();
   place.value = location.hash || "#/";
   failure.value = null;
   window.scrollTo(0, 0);
+  focusPage();
 });
 
 render(<App />, document.body);
@@ -87,13 +76,13 @@ startSession()
   .then(() => call<Info>("info"))
   .then((loaded) => {
     place.value = location.hash || "#/";
+    usesKey.value = loaded.key_account !== null;
     info.value = loaded;
-    findWallets(loaded);
+    account.value = loaded.key_account;
+    if (!usesKey.value) findWallets(loaded);
   })
-  .catch((error) => {
-    failure.value = toFailure(error);
-  });
-// A wallet that connects again after a reload has jobs that may still run.
+  .catch(showFailure);
+// After a reload, an account may have commands that still run.
 account.subscribe((owner) => {
   if (owner && info.value) void loadJobs(info.value);
 });

@@ -1,8 +1,8 @@
 // What a page shows in place of its data: while that loads, after a failure, and when there is none.
-import { type LucideIcon, Wallet } from "lucide-preact";
+import { KeyRound, type LucideIcon, Wallet } from "lucide-preact";
 import type { ComponentChildren } from "preact";
 import type { Failure } from "./types";
-import { Problem } from "./ui";
+import { Copyable, Problem } from "./ui";
 
 /** Why data has not come, or else that it is on its way. */
 export function Pending({ failure, doing = "Loading" }: { failure: Failure | null; doing?: string }) {
@@ -45,8 +45,23 @@ export function NeedsWallet({ title, what }: { title: string; what: string }) {
     <>
       <h1>{title}</h1>
       <Empty Icon={Wallet} title="No browser wallet is connected">
-        <p>Connect one at the top of the page to see {what}.</p>
+        <p>Connect one at the top of the page to see {what}, or start the portal with the key of iono:</p>
+        <KeyCommand />
       </Empty>
     </>
+  );
+}
+
+export function KeyCommand() {
+  return <Copyable label="the command" text="iono portal --limit 20" />;
+}
+
+/** What stands in place of a part that a browser wallet cannot have. `why` is a sentence. */
+export function NeedsKey({ why }: { why: string }) {
+  return (
+    <Empty Icon={KeyRound} title="This needs the key of iono">
+      <p>{why} Start the portal with the most that it may spend:</p>
+      <KeyCommand />
+    </Empty>
   );
 }

@@ -12,6 +12,8 @@ export function openShell(
   const terminal = new Terminal({ fontSize: 14, screenReaderMode: true });
   const fit = new FitAddon();
   terminal.loadAddon(fit);
+  // Tab completes commands, so Shift-Tab is the keyboard's way out of the terminal.
+  terminal.attachCustomKeyEventHandler((event) => !(event.key === "Tab" && event.shiftKey));
   let socket: WebSocket | undefined;
 
   const connect = () => {

@@ -76,6 +76,13 @@ export interface components {
             /** @description The same in wei. */
             wei: string;
         };
+        /** @description A provider's bids in the blocks that count as recent. */
+        BidHistory: {
+            /** @description For one GPU, with its share of the other resources. */
+            gpus: components["schemas"]["PricePeriod"][];
+            /** @description For one unit, from orders without GPUs. */
+            units: components["schemas"]["PricePeriod"][];
+        };
         /** @description A budget. */
         BudgetSummary: {
             /** @description What is free. Calls over HTTP are taken from it later. */
@@ -93,6 +100,31 @@ export interface components {
             price_limit: components["schemas"]["Amount"];
             /** @description For open requests, or for what the nodes of a version have not collected. */
             reserved: components["schemas"]["Amount"];
+        };
+        Business: {
+            /** Format: uint32 */
+            days: number;
+            /** @description What settlements have paid it in those days after fees, by token. */
+            earned: {
+                [key: string]: components["schemas"]["Amount"];
+            };
+            /**
+             * Format: double
+             * @description The same in dollars.
+             */
+            earned_dollars: number;
+            /** @description What its hot key has paid in those days, in ether. */
+            gas: components["schemas"]["Amount"];
+            /** @description Whether the RPC has told all transactions of the hot key. */
+            is_gas_complete: boolean;
+            /** @description Those that are not closed. */
+            leases: components["schemas"]["HostedLease"][];
+            /** @description Sentences about what its owner has to mend. */
+            problems: string[];
+            /** @description What it has earned and not cashed out, by token. */
+            to_cash_out: {
+                [key: string]: components["schemas"]["Amount"];
+            };
         };
         /** @description A call that has ended. */
         CallSummary: {
@@ -327,6 +359,15 @@ export interface components {
             /** @description The split of the call fees of new versions, in words. */
             split: string | null;
         };
+        /** @description The beginning of the market, which takes the same time for any number of providers. */
+        FirstProviders: {
+            /**
+             * Format: uint32
+             * @description The number of all providers.
+             */
+            count: number;
+            providers: components["schemas"]["Listing"][];
+        };
         /** @description A page of a folder. */
         Folder: {
             files: components["schemas"]["StoredFile"][];
@@ -498,12 +539,23 @@ export interface components {
              */
             traffic_price: number | null;
         };
+        HostedLease: {
+            /** Format: uint64 */
+            lease: number;
+            rate_per_hour: components["schemas"]["HourlyRate"];
+            /** Format: uint64 */
+            seconds_left: number | null;
+            state: string;
+            token: string;
+        };
         /** @description The chain for the wallet, and what else the page needs at its start. */
         Info: {
             /** Format: uint64 */
             chain_id: number;
             examples: components["schemas"]["Example"][];
             is_devnet: boolean;
+            /** @description The account with which the portal rents by itself; `null` if a browser's wallet signs. */
+            key_account: string | null;
             rpc: string;
             /** @description The key of `iono` on this machine. */
             terminal_account: string | null;
@@ -514,8 +566,11 @@ export interface components {
         };
         /** @description A job with its first tasks and outputs. */
         JobDetails: {
+            /** @description Why its last run in this portal has stopped early. */
+            error: components["schemas"]["Failure"] | null;
             files: string[];
             more_files: boolean;
+            name: string | null;
             results: components["schemas"]["TaskResult"][];
             summary: components["schemas"]["JobSummary"];
         };
@@ -633,6 +688,33 @@ export interface components {
              * @description Its uptime.
              */
             uptime_bp: number;
+        };
+        /** @description What a lease's status does not tell. */
+        LeaseFacts: {
+            has_persistent_volume: boolean;
+            /** @description What a further hour costs, with the payer's fee. */
+            hour_with_fee: components["schemas"]["Amount"];
+            /** @description Those of its services. It is empty if neither this machine nor the provider has the manifest. */
+            images: string[];
+            name: string | null;
+            region: string;
+        };
+        /** @description The orders and leases that have not ended. */
+        LeaseTotals: {
+            /**
+             * Format: uint
+             * @description The number of leases that are billed.
+             */
+            active: number;
+            /** @description The active lease whose paid time ends first. */
+            next_end: components["schemas"]["NextEnd"] | null;
+            /** @description One entry for each token in which an active lease is paid. */
+            rents: components["schemas"]["Rent"][];
+            /**
+             * Format: uint
+             * @description The number of orders that take bids, and of leases that are pending or paused.
+             */
+            waiting: number;
         };
         /** @description A license of a Slark node. */
         License: {
@@ -1000,6 +1082,61 @@ export interface components {
             /** @description Votes for it. */
             yes: components["schemas"]["Spon"];
         };
+        /** @description A job in a list. */
+        NamedJob: {
+            /** @description Where in a vault they go from there, as `iono://BUCKET/KEY`. */
+            bucket: string | null;
+            /** @description Its command. */
+            command: string[];
+            /** @description The sum of their costs. */
+            cost: components["schemas"]["Amount"];
+            /**
+             * Format: uint64
+             * @description Unix seconds.
+             */
+            created: number;
+            /** @description Tasks with other results at the second one. */
+            differing: number[];
+            /**
+             * Format: uint
+             * @description Those that have succeeded.
+             */
+            done: number;
+            /** @description Those whose last attempt has failed. */
+            failed: components["schemas"]["TaskResult"][];
+            /** @description Its image, as the tenant has named it. */
+            image: string;
+            /** @description Whether it has an array. */
+            is_array: boolean;
+            /** @description Its id. */
+            job: string;
+            /** @description Its orders and leases. */
+            leases: components["schemas"]["JobLease"][];
+            name: string | null;
+            /** @description The folder of its outputs. */
+            output: string | null;
+            /**
+             * Format: uint32
+             * @description The task that has the output which ends the job.
+             */
+            result_task: number | null;
+            /** @description How far it is. */
+            state: components["schemas"]["JobState"];
+            /**
+             * Format: uint
+             * @description The number of its tasks.
+             */
+            tasks: number;
+            /** @description Symbol of the payment token. */
+            token: string;
+            /** @description Finished tasks that a second one was to repeat, and has not. */
+            unverified: number[];
+            /**
+             * Format: uint
+             * @description The number of tasks with the same results at two providers.
+             */
+            verified: number;
+        };
         /** @description A proposal with its votes. */
         NetworkProposal: {
             /** @description Votes that count for the quorum only. */
@@ -1032,6 +1169,12 @@ export interface components {
             until: number | null;
             /** @description Votes for it. */
             yes: components["schemas"]["Spon"];
+        };
+        NextEnd: {
+            /** Format: uint64 */
+            lease: number;
+            /** Format: uint64 */
+            seconds: number;
         };
         /** @description A provider's next era, if it is online throughout. */
         NextEra: {
@@ -1152,6 +1295,52 @@ export interface components {
             /** @description Why they are open. */
             why: string;
         };
+        /** @description What a deployment would cost. */
+        OrderQuote: {
+            /** @description Minimum free balance for resources of this size (SP-25). */
+            bracket: components["schemas"]["Amount"];
+            /**
+             * Format: uint32
+             * @description The time that would be paid for.
+             */
+            duration_seconds: number;
+            /** @description The fee for deciding the order. */
+            match_fee: components["schemas"]["Amount"];
+            /** @description Highest possible bill, without fees. */
+            max_cost: components["schemas"]["Amount"];
+            /**
+             * Format: double
+             * @description The same in dollars, for display.
+             */
+            max_dollars_per_hour: number;
+            /** @description The highest price that the tenant accepts. */
+            max_rate_per_hour: components["schemas"]["HourlyRate"];
+            /** @description Minimum free balance for any order. */
+            min_deposit: components["schemas"]["Amount"];
+            /** @description The payer's fee on that bill. */
+            payer_fee: components["schemas"]["Amount"];
+            /** @description What providers publish, if there are no recent bids. */
+            price_lists: components["schemas"]["PriceLists"] | null;
+            /**
+             * Format: double
+             * @description What providers add to a whole lease for their gas. The expected prices include it.
+             */
+            provider_gas_dollars: number;
+            /** @description Who could take the order. */
+            providers: components["schemas"]["Eligibility"];
+            /** @description What such resources were offered for. */
+            recent_bids: components["schemas"]["RecentBids"] | null;
+            /** @description What the order reserves: bill and fees. */
+            reserve: components["schemas"]["Amount"];
+            /** @description The resources of all services together. */
+            resources: components["schemas"]["Resources"];
+            /** @description Symbol of the payment token. */
+            token: string;
+            /** @description Features that no provider supports yet. */
+            unavailable: components["schemas"]["Diagnostic"][];
+            /** @description The largest of reserve, minimum and bracket. */
+            wallet_needs: components["schemas"]["Amount"];
+        };
         /** @description Who signs the bill. */
         PassMode: "metered" | "verified";
         /** @description What `iono vpn status` shows. */
@@ -1236,6 +1425,40 @@ export interface components {
         };
         /** @description Where a proposal is. */
         ProposalState: "pending" | "open" | "cancelled" | "defeated" | "passed" | "queued" | "ready" | "executed" | "expired";
+        /** @description What Slark operators have found in one slot. */
+        ProviderCheck: {
+            /** Format: uint16 */
+            download_mbps: number;
+            /** @description The resources that it lacked. */
+            missing: string[];
+            /** Format: uint16 */
+            response_ms: number;
+            /** @description `passed`, `failed` or `no answer`. */
+            result: string;
+            /**
+             * Format: uint64
+             * @description In unix seconds.
+             */
+            time: number;
+            /** Format: uint16 */
+            upload_mbps: number;
+        };
+        ProviderDetails: {
+            listing: components["schemas"]["Listing"];
+            owner: string;
+            /**
+             * Format: uint64
+             * @description The number of tenants' ratings.
+             */
+            ratings: number;
+        };
+        /** @description What the active leases of one token cost, with the payer's fee. */
+        Rent: {
+            /** @description The price of the time that they have left. */
+            paid_ahead: components["schemas"]["Amount"];
+            per_hour: components["schemas"]["Amount"];
+            token: string;
+        };
         /** @description An account's stake with one provider. */
         RewardPool: {
             /** @description What keepers do with the rewards. */
@@ -1339,6 +1562,53 @@ export interface components {
         };
         /** @description What the indexer does with a site. */
         SiteState: "served" | "missing" | "removed";
+        /** @description A template with all that its price depends on. */
+        SizedTemplate: {
+            /** @description Cores. */
+            cpus: string;
+            /** @description Disk. */
+            disk: string;
+            /** @description A command line. */
+            example: string;
+            /** Format: uint32 */
+            gpus: number;
+            /** @description Unless the tenant names another, as with the sizes. */
+            image: string;
+            /**
+             * @description Whether it ends by itself.
+             * @default service
+             */
+            readonly kind: components["schemas"]["TemplateKind"];
+            /** @description Memory. */
+            memory: string;
+            /** @description For `--template`. */
+            name: string;
+            /** Format: uint32 */
+            nodes: number;
+            /**
+             * @description What the tenant sets.
+             * @default []
+             */
+            parameters: components["schemas"]["TemplateParameter"][];
+            /** @description What it does, and what to know of it. */
+            summary: string;
+            /** @description For people. */
+            title: string;
+        };
+        SpendingKeyRow: {
+            /** @description `null` for a key without a limit. */
+            daily_limit: components["schemas"]["Amount"] | null;
+            free: components["schemas"]["Amount"];
+            name: string;
+            signer: string | null;
+            /** @description `active`, `expired` or `revoked`. */
+            state: string;
+            token: string;
+            /** @description What counts against that limit now. */
+            used: components["schemas"]["Amount"];
+            /** Format: uint64 */
+            wallet: number;
+        };
         /** @description Wei of SPON, shown in whole tokens: exactly in JSON, and with at most six decimals in text. */
         Spon: string;
         /** @description The exchange and the supply of SPON. Parts that the market lacks are left out. */
@@ -1367,6 +1637,18 @@ export interface components {
             stakes: components["schemas"]["Stake"][];
             /** @description The oldest first. */
             unbonding: components["schemas"]["UnbondingRequest"][];
+        };
+        StorageKey: {
+            access_key: string;
+            /** Format: uint64 */
+            created_at: number;
+            name: string;
+            /** @description `read`, `write` or `append`. */
+            permission: string;
+            /** @description The bucket, and what the keys of its objects begin with. */
+            scope: string;
+            /** @description Only the answer that has made the key has it. */
+            secret_key: string | null;
         };
         /** @description An object in a listing. */
         StoredFile: {
@@ -1418,6 +1700,16 @@ export interface components {
             locks: components["schemas"]["Lock"][];
             /** @description All that exist. */
             total: components["schemas"]["Spon"];
+        };
+        /** @description The offer of the provider with the lowest listed rent. */
+        TemplatePrice: {
+            /** Format: double */
+            dollars_per_hour: number;
+            /**
+             * Format: double
+             * @description What it adds to a whole lease for its gas.
+             */
+            gas_dollars: number;
         };
         /** @description Progress towards another tier. */
         TierMove: {
@@ -1500,6 +1792,18 @@ export interface components {
              * @description Unix seconds from which it can be withdrawn.
              */
             until: number;
+        };
+        /** @description The leases that have run in a period, also for a part of it. */
+        UsePeriod: {
+            /** Format: uint32 */
+            gpus: number;
+            /** Format: uint */
+            leases: number;
+            /**
+             * Format: uint64
+             * @description In unix seconds.
+             */
+            since: number;
         };
         /** @description What the journal, the chain and the indexer say of a vault. */
         VaultStatus: {
@@ -1689,7 +1993,9 @@ export type App = components['schemas']['App'];
 export type AutoClaim = components['schemas']['AutoClaim'];
 export type Backlog = components['schemas']['Backlog'];
 export type Balances = components['schemas']['Balances'];
+export type BidHistory = components['schemas']['BidHistory'];
 export type BudgetSummary = components['schemas']['BudgetSummary'];
+export type Business = components['schemas']['Business'];
 export type CallSummary = components['schemas']['CallSummary'];
 export type Candidate = components['schemas']['Candidate'];
 export type CommissionChange = components['schemas']['CommissionChange'];
@@ -1705,6 +2011,7 @@ export type EscrowBalance = components['schemas']['EscrowBalance'];
 export type EscrowWallet = components['schemas']['EscrowWallet'];
 export type Example = components['schemas']['Example'];
 export type Exchange = components['schemas']['Exchange'];
+export type FirstProviders = components['schemas']['FirstProviders'];
 export type Folder = components['schemas']['Folder'];
 export type FunctionDetails = components['schemas']['FunctionDetails'];
 export type FunctionLife = components['schemas']['FunctionLife'];
@@ -1713,12 +2020,15 @@ export type FunctionRow = components['schemas']['FunctionRow'];
 export type FunctionSummary = components['schemas']['FunctionSummary'];
 export type Funds = components['schemas']['Funds'];
 export type HolderStatus = components['schemas']['HolderStatus'];
+export type HostedLease = components['schemas']['HostedLease'];
 export type Info = components['schemas']['Info'];
 export type JobDetails = components['schemas']['JobDetails'];
 export type JobNews = components['schemas']['JobNews'];
 export type JobSummary = components['schemas']['JobSummary'];
 export type JobView = components['schemas']['JobView'];
 export type LatestEra = components['schemas']['LatestEra'];
+export type LeaseFacts = components['schemas']['LeaseFacts'];
+export type LeaseTotals = components['schemas']['LeaseTotals'];
 export type License = components['schemas']['License'];
 export type LicenseEarnings = components['schemas']['LicenseEarnings'];
 export type LicenseTier = components['schemas']['LicenseTier'];
@@ -1733,12 +2043,15 @@ export type ManifestCost = components['schemas']['ManifestCost'];
 export type ManifestSummary = components['schemas']['ManifestSummary'];
 export type Message = components['schemas']['Message'];
 export type Motion = components['schemas']['Motion'];
+export type NamedJob = components['schemas']['NamedJob'];
 export type NetworkProposal = components['schemas']['NetworkProposal'];
+export type NextEnd = components['schemas']['NextEnd'];
 export type NextEra = components['schemas']['NextEra'];
 export type NodeReputation = components['schemas']['NodeReputation'];
 export type NodeSummary = components['schemas']['NodeSummary'];
 export type OpenRequest = components['schemas']['OpenRequest'];
 export type OpenTriggers = components['schemas']['OpenTriggers'];
+export type OrderQuote = components['schemas']['OrderQuote'];
 export type PassMode = components['schemas']['PassMode'];
 export type PassReport = components['schemas']['PassReport'];
 export type PassState = components['schemas']['PassState'];
@@ -1746,6 +2059,9 @@ export type Power = components['schemas']['Power'];
 export type PowerSummary = components['schemas']['PowerSummary'];
 export type Prompt = components['schemas']['Prompt'];
 export type ProposalState = components['schemas']['ProposalState'];
+export type ProviderCheck = components['schemas']['ProviderCheck'];
+export type ProviderDetails = components['schemas']['ProviderDetails'];
+export type Rent = components['schemas']['Rent'];
 export type RewardPool = components['schemas']['RewardPool'];
 export type RewardStatement = components['schemas']['RewardStatement'];
 export type ServiceImage = components['schemas']['ServiceImage'];
@@ -1754,17 +2070,22 @@ export type Shared = components['schemas']['Shared'];
 export type ShownProfile = components['schemas']['ShownProfile'];
 export type SiteInfo = components['schemas']['SiteInfo'];
 export type SiteState = components['schemas']['SiteState'];
+export type SizedTemplate = components['schemas']['SizedTemplate'];
+export type SpendingKeyRow = components['schemas']['SpendingKeyRow'];
 export type Spon = components['schemas']['Spon'];
 export type SponMarket = components['schemas']['SponMarket'];
 export type Stake = components['schemas']['Stake'];
 export type Stakes = components['schemas']['Stakes'];
+export type StorageKey = components['schemas']['StorageKey'];
 export type StoredFile = components['schemas']['StoredFile'];
 export type SubnetProposal = components['schemas']['SubnetProposal'];
 export type Supply = components['schemas']['Supply'];
+export type TemplatePrice = components['schemas']['TemplatePrice'];
 export type TierMove = components['schemas']['TierMove'];
 export type TierStanding = components['schemas']['TierStanding'];
 export type TokenBalance = components['schemas']['TokenBalance'];
 export type UnbondingRequest = components['schemas']['UnbondingRequest'];
+export type UsePeriod = components['schemas']['UsePeriod'];
 export type VaultStatus = components['schemas']['VaultStatus'];
 export type VpnProtocol = components['schemas']['VpnProtocol'];
 export type Access = components['schemas']['Access'];

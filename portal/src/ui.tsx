@@ -2,14 +2,83 @@
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import type { Failure } from "./types";
+import { adviceForPage, asSentence, withFieldNames } from "./wording";
+
+/** So many rows of a long table are shown at first, and added by each click. */
+const ROWS_AT_ONCE = 25;
+
+/** A message of the server, in which backticks mark commands and names. */
+export function Message({ text }: { text: string }) {
+  const parts = asSentence(withFieldNames(text)).split(/`([^`]*)`/);
+  return <>{parts.map((part, index) => (index % 2 === 1 ? <code key={index}>{part}</code> : part))}</>;
+}
 
 export function Problem({ failure }: { failure: Failure | null }) {
   if (!failure) return null;
+  const advice = adviceForPage(failure.hint ?? "");
   return (
     <p class="notice bad" role="alert">
-      {failure.message} {failure.hint && <span class="quiet">{failure.hint}</span>}
+      <Message text={failure.message} />{" "}
+      {advice && (
+        <span class="quiet">
+          <Message text={advice} />
+        </span>
+      )}
     </p>
   );
+}
+
+/** A page's title, with its buttons at the side. */
+export function Title({ name, children }: { name: ComponentChildren; children?: ComponentChildren }) {
+  return (
+    <div class="title">
+      <h1>{name}</h1>
+      {children}
+    </div>
+  );
+}
+
+/** An address that a provider has named. It is a link only if it leads to a web page. */
+export function WebLink({ url, children }: { url: string; children?: ComponentChildren }) {
+  if (!/^https?:\/\//.test(url)) return <>{url}</>;
+  return (
+    <a href={url} target="_blank" rel="noreferrer">
+      {children ?? url}
+    </a>
+  );
+}
+
+/** One large number with its meaning. */
+export function Figure(properties: { title: string; value: string; children?: ComponentChildren }) {
+  const { title, value, children } = properties;
+  return (
+    <section class="stat" aria-label={title}>
+      <div class="stat-title">{title}</div>
+      <div class="stat-value">{value}</div>
+      <div class="stat-desc">{children}</div>
+    </section>
+  );
+}
+
+/** A name and its value, within a `dl`. */
+export function Fact({ name, children }: { name: string; children: ComponentChildren }) {
+  return (
+    <>
+      <dt>{name}</dt>
+      <dd>{children}</dd>
+    </>
+  );
+}
+
+/** The first entries of a long list, and the button that shows more. */
+export function useFirst<T>(all: T[]): { shown: T[]; more: ComponentChildren } {
+  const [count, setCount] = useState(ROWS_AT_ONCE);
+  const more = all.length > count && (
+    <button type="button" class="btn" onClick={() => setCount(count + ROWS_AT_ONCE)}>
+      Show more of the other {all.length - count}
+    </button>
+  );
+  return { shown: all.slice(0, count), more };
 }
 
 /** A short text that the user writes. */
@@ -105,7 +174,9 @@ export function ActionButton(properties: {
   const { label, run, confirm, primary, disabled } = properties;
   const [failure, setFailure] = useState<Failure | null>(null);
   const [isBusy, setBusy] = useState(false);
-  const click = async () => {
+  const click = async (event: MouseEvent) => {
+    // The first click of a double click may have paid already.
+    if (event.detail > 1) return;
     if (confirm && !window.confirm(confirm)) return;
     setBusy(true);
     setFailure(await run());

@@ -1,7 +1,8 @@
-// The portal in Chromium, with a wallet. PICTURES names a folder for pictures of each inspected page.
+// The portal in Chromium. PICTURES names a folder for pictures of each inspected page.
 import { readFileSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { chromium } from "playwright-core";
+import { unreachedByKeyboard } from "./keyboard.mjs";
 import { addWallet } from "./wallet.mjs";
 
 const TIMEOUT = 90_000;
@@ -9,22 +10,36 @@ const NARROW = { width: 390, height: 800 };
 const WIDE = { width: 1366, height: 760 };
 const axe = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
 
-/** Opens the link and runs `steps`. Prints their result with all problems as JSON, or what the page shows when they fail. */
-export async function usePortal(link, rpc, account, steps) {
+/** Opens the link in a browser whose wallet has the account. */
+export function usePortal(link, rpc, account, steps) {
+  return browse(link, steps, (context) => addWallet(context, rpc, account));
+}
+
+/** `prepare` gets the browser's context before the link is opened. */
+export function usePortalWithoutWallet(link, steps, prepare = () => null) {
+  return browse(link, steps, prepare);
+}
+
+/** Runs `steps`. Prints their result with all problems as JSON, or what the page shows when they fail. */
+async function browse(link, steps, prepare) {
   // Chromium cannot use its sandbox as root. Without this option Playwright always passes --no-sandbox.
   const chromiumSandbox = process.getuid() !== 0;
   const browser = await chromium.launch({ executablePath: "/usr/bin/chromium", chromiumSandbox });
   const context = await browser.newContext({ viewport: NARROW });
   context.setDefaultTimeout(TIMEOUT);
-  const wallet = await addWallet(context, rpc, account);
+  const wallet = await prepare(context);
   const page = await context.newPage();
   const portal = new Portal(page);
   page.on("pageerror", (error) => portal.problems.push(`error: ${error.message}`));
-  page.on("dialog", (dialog) => dialog.accept());
+  page.on("dialog", (dialog) => dialog.accept(portal.promptAnswer));
+  page.on("request", (request) => {
+    const { protocol, hostname } = new URL(request.url());
+    if (protocol.startsWith("http") && hostname !== "127.0.0.1") portal.problems.push(`asks ${hostname}`);
+  });
   try {
     const started = Date.now();
     await page.goto(link);
-    await page.getByRole("heading", { name: "Overview" }).waitFor();
+    await page.getByRole("heading", { level: 1 }).waitFor();
     const seconds_to_page = (Date.now() - started) / 1_000;
     const result = await steps({ portal, page, context, wallet });
     console.log(JSON.stringify({ ...result, seconds_to_page, problems: portal.problems }));
@@ -40,6 +55,8 @@ export async function usePortal(link, rpc, account, steps) {
 
 class Portal {
   problems = [];
+  /** What is typed when the page asks for a text. */
+  promptAnswer = "";
 
   constructor(page) {
     this.page = page;
@@ -54,7 +71,7 @@ class Portal {
     // On a narrow screen, the list of pages is behind a button.
     const inList = this.page.locator("#navigation").getByText(name, { exact: true });
     if ((await inList.count()) > 0 && !(await inList.isVisible())) await this.click("Menu");
-    await this.page.getByRole("link", { name, exact: true }).click();
+    await this.page.getByRole("link", { name, exact: true }).first().click();
     await this.page.getByRole("heading", { name, level: 1 }).waitFor();
   }
 
@@ -78,14 +95,16 @@ class Portal {
     await this.check(name);
   }
 
-  /** Records what axe-core finds and whether the page is wider than the screen, in both colours at both widths. */
+  /** Records what axe-core finds, what the keyboard misses, and a page wider than the screen, at both widths. */
   async check(name) {
     const { page, problems } = this;
     await page.evaluate(axe);
     for (const size of [WIDE, NARROW]) {
       await page.setViewportSize(size);
+      for (const html of await unreachedByKeyboard(page)) problems.push(`${name}: no key reaches ${html}`);
       for (const colorScheme of ["dark", "light"]) {
         await page.emulateMedia({ colorScheme });
+        await this.keepView(`${name} ${size.width} ${colorScheme}`);
         const { violations } = await page.evaluate(() => window.axe.run());
         for (const { id, nodes } of violations)
           problems.push(`${name}, ${size.width}, ${colorScheme}: ${id} at ${nodes[0].html}`);
@@ -93,6 +112,12 @@ class Portal {
       if (await page.evaluate(() => document.documentElement.scrollWidth > innerWidth))
         problems.push(`${name}, ${size.width}: too wide`);
     }
+  }
+
+  /** VIEWS names a folder for a picture of each checked view, for whoever changes the design. */
+  async keepView(name) {
+    const folder = process.env.VIEWS;
+    if (folder) await this.page.screenshot({ path: `${folder}/${name}.png`, fullPage: true });
   }
 
   /** Takes a picture of the whole page on a wide screen. */

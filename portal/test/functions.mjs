@@ -25,7 +25,7 @@ await usePortal(link, rpc, account, async ({ portal, page }) => {
   for (const [name, problem] of [
     [`${owner}/other`, "there is no function"],
     ["nobody/price", "is no address"],
-    [MARKUP, `\`${MARKUP}\` is no name`],
+    [MARKUP, `${MARKUP} is no name`],
   ]) {
     await open(name);
     await page.getByRole("alert").getByText(problem).waitFor();
@@ -61,7 +61,7 @@ await usePortal(link, rpc, account, async ({ portal, page }) => {
     await fetch(rpc, { method: "POST", headers: { "content-type": "application/json" }, body });
   }
   await portal.click("Withdraw");
-  assert.match(await portal.finish("withdraw budgets"), /withdrew [34]\.\d/);
+  assert.match(await portal.finish("withdraw budgets"), /Withdrew [34]\.\d/);
   await budget.waitFor({ state: "detached" });
 
   // What the owner and the nodes choose stays text, and does not widen the page.

@@ -35,9 +35,18 @@ const results = [result(1, 0), result(2, 0), result(3, 137)];
 const detached = { ...summary, job: "9a7f86", state: "detached", tasks: 1, done: 0, failed: [] };
 const ended = { exit_code: 0, fetch_by: 1_800_086_400, are_outputs_gone: false };
 const ANSWERS = {
-  "": { json: [summary, detached] },
+  "": { json: [{ ...summary, name: MARKUP }, detached] },
   "/9a7f86/news": { json: { summary: { ...detached, done: 1 }, paid_until: null, ended } },
-  "/3fa81c": { json: { summary, results, files: ["1/0001.png", "2/notes #2.html"], more_files: false } },
+  "/3fa81c": {
+    json: {
+      summary,
+      name: "film",
+      error: null,
+      results,
+      files: ["1/0001.png", "2/notes #2.html"],
+      more_files: false,
+    },
+  },
   "/3fa81c/logs/3": { body: `Rendering frame 3\n${MARKUP}\n` },
   "/3fa81c/outputs/2/notes%20%232.html": { body: MARKUP },
 };
@@ -49,6 +58,7 @@ export async function readJob(portal, page) {
   );
   await portal.open("Jobs");
   await page.getByText("2 of 3 done").waitFor();
+  await page.getByRole("rowheader", { name: MARKUP }).waitFor();
   await page.getByRole("cell", { name: "finished" }).waitFor();
   await portal.check("jobs");
   await portal.open(summary.job);

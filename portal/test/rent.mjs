@@ -12,7 +12,7 @@ async function expectAnswer(context, url, text) {
 }
 
 await usePortal(link, rpc, account, async ({ portal, page, context, wallet }) => {
-  await portal.inspect("first-visit");
+  await portal.check("no account");
   await portal.open("Market");
   await page.getByText(/([1-9]) of \1 providers take orders/).waitFor();
   await portal.connect();
@@ -22,7 +22,7 @@ await usePortal(link, rpc, account, async ({ portal, page, context, wallet }) =>
   await portal.check("money");
 
   await portal.open("Deploy");
-  await page.getByRole("link", { name: "write a manifest" }).click();
+  await page.getByRole("link", { name: "Compose file or manifest" }).click();
   await page.getByLabel("or open a file").setInputFiles(manifest);
   const before = wallet.confirmed.length;
   await page.getByText(/([1-9]) of \1 can take it/).waitFor();
@@ -39,7 +39,7 @@ await usePortal(link, rpc, account, async ({ portal, page, context, wallet }) =>
   await portal.open("Overview");
   await page.getByRole("region", { name: "Active leases" }).getByText("1", { exact: true }).waitFor();
   await page.getByRole("cell", { name: "1/1" }).waitFor();
-  await portal.inspect("overview");
+  await portal.check("overview of a wallet");
   await page.getByRole("link", { name: String(lease), exact: true }).click();
 
   // A reload keeps the wallet, the session and the lease.
@@ -51,20 +51,24 @@ await usePortal(link, rpc, account, async ({ portal, page, context, wallet }) =>
   await page.getByRole("cell", { name: "accepts connections" }).first().waitFor();
   await portal.click("Open a shell");
   await page.getByLabel("Terminal input").pressSequentially("echo $((6 * 7))\n", { delay: 20 });
-  await page.locator(".xterm-rows").getByText("42", { exact: true }).waitFor();
+  // The terminal draws its rows only while they are on the screen, and those for screen readers always.
+  await page.locator(".xterm-accessibility-tree").getByText("42", { exact: true }).waitFor();
   await portal.inspect("lease");
   await page.getByRole("link", { name: "Change its manifest" }).click();
   await page.getByRole("textbox", { name: "Manifest" }).getByText("from-the-browser").waitFor();
   await page.getByLabel("or open a file").setInputFiles(changed);
-  await page.getByText(/([1-9]) of \1 can take it/).waitFor();
+  await page.getByRole("textbox", { name: "Manifest" }).getByText("changed").waitFor();
   await portal.click("Update");
   await portal.finish("update");
   await expectAnswer(context, url, "<b>changed");
   await page.getByLabel("Lines").getByText("<b>changed").first().waitFor();
-  await page.getByText(/of which 0\.05\d* is the match fee/).waitFor();
-  await portal.click("Extend by a day");
+  await page.getByText(/with a match fee of 0\.05/).waitFor();
+  await portal.click("Extend");
   await portal.finish("extend");
-  await page.getByText(/^1 day/).waitFor();
+  await page
+    .getByRole("region", { name: "Left" })
+    .getByText(/^1 day/)
+    .waitFor();
   await portal.click("Close");
   await portal.finish("close");
   // The log of a lease outlasts it.
@@ -77,8 +81,8 @@ await usePortal(link, rpc, account, async ({ portal, page, context, wallet }) =>
   await page.getByRole("cell", { name: "closed" }).first().waitFor();
   await portal.check("leases");
   await portal.open("Market");
-  await page.getByRole("img", { name: "Bids for a unit" }).waitFor();
-  await portal.inspect("market");
+  await page.getByRole("img", { name: "Bids for" }).waitFor();
+  await portal.check("market of a wallet");
   await page.getByLabel("Free GPU").selectOption("any");
   await page.getByText("No provider fits.").waitFor();
   await portal.open("Money");

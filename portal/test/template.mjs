@@ -19,15 +19,16 @@ await usePortal(link, rpc, account, async ({ portal, page, context }) => {
   await portal.connect();
   await portal.open("Deploy");
   await page.getByRole("link", { name: "JupyterLab" }).waitFor();
+  await page.getByText(/^From/).first().waitFor();
   await portal.inspect("deploy");
   await portal.open("Web server");
   await page.getByLabel("Image", { exact: true }).fill(image);
   await page.getByLabel(/^Port/).fill("8080");
   await page.getByLabel("Cores").selectOption("0.25");
-  await page.getByLabel("Disk").selectOption("256m");
+  await page.getByRole("combobox", { name: "Disk", exact: true }).selectOption("256m");
   await page.getByText("1 of 1 can take it").waitFor();
   await page.getByRole("button", { name: "Deploy", disabled: false }).waitFor();
-  await portal.inspect("template");
+  await portal.check("template of a wallet");
   await portal.click("Deploy");
   await portal.finish("deploy");
   const url = await page.getByRole("link", { name: "Open Web server" }).getAttribute("href");
@@ -42,7 +43,7 @@ await usePortal(link, rpc, account, async ({ portal, page, context }) => {
   // The editor takes over the form's manifest and time.
   await portal.open("Deploy");
   await portal.open("Web server");
-  await page.getByRole("combobox", { name: "For" }).selectOption("1 day");
+  await page.getByRole("combobox", { name: "For", exact: true }).selectOption("1 day");
   await portal.click("Edit as YAML");
   await page.getByRole("textbox", { name: "Manifest" }).waitFor();
   await page.getByText("for 1 day").and(page.locator("dd")).waitFor();

@@ -4,16 +4,22 @@ use std::path::PathBuf;
 
 use clap::Args;
 
-/// Open a page in the browser, to rent containers and pay with a browser wallet
+/// Open a page in the browser, to rent containers and see what they cost
 ///
-/// The page runs on this machine and nobody else can reach it. It uses the configured chain; the browser wallet signs,
-/// so no key is needed here. Ctrl-C ends it; leases continue.
+/// The page runs on this machine and nobody else can reach it. With --limit it rents with your key, and otherwise a
+/// browser wallet signs. Ctrl-C ends it and the jobs that it runs; leases and services continue.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
-  iono portal
+  iono portal --limit 20
   iono portal --port 8081 --no-open")]
 pub(crate) struct Portal {
+    /// Rent with your key, for at most this many whole tokens until the portal ends [default: a browser wallet pays]
+    #[arg(long, value_name = "AMOUNT")]
+    pub(crate) limit: Option<String>,
+    /// Symbol, number or address of the limit's token
+    #[arg(long, requires = "limit")]
+    pub(crate) token: Option<String>,
     /// Port of this machine. Browser wallets remember the page by it
     #[arg(long, default_value_t = 7460, value_name = "N")]
     pub(crate) port: u16,

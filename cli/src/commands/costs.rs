@@ -44,7 +44,7 @@ pub(crate) async fn run(context: &Context, args: &money::Costs) -> Result<Report
 
 /// Only a vault's journal has its name. The costs are right without it, so slow holders are not waited for.
 #[cfg(feature = "storage")]
-async fn name_vaults(context: &Context, costs: &mut iono_client::costs::Costs) {
+pub(crate) async fn name_vaults(context: &Context, costs: &mut iono_client::costs::Costs) {
     const TIMEOUT: std::time::Duration = std::time::Duration::from_secs(30);
     let list = async { iono_storage::Vault::all(&context.vault_access(String::new()).await?).await };
     let Ok(Ok(vaults)) = tokio::time::timeout(TIMEOUT, list).await else {

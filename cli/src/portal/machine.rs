@@ -42,6 +42,12 @@ impl Machine for ThisMachine {
         self.context()?.vault_access(name).await
     }
 
+    #[cfg(feature = "storage")]
+    async fn name_vaults(&self, costs: &mut iono_client::costs::Costs) -> Result<()> {
+        crate::commands::costs::name_vaults(&self.context()?, costs).await;
+        Ok(())
+    }
+
     #[cfg(feature = "vpn")]
     fn vpn(&self, client: &iono_client::Client) -> Result<iono_vpn::Vpn> {
         Ok(self.context()?.vpn(client))

@@ -4,7 +4,7 @@ use std::io::{BufRead as _, BufReader};
 use std::process::{Child, Command, Stdio};
 
 use alloy::primitives::U256;
-use iono_testkit::free_port;
+use iono_testkit::{ProviderSetup, free_port};
 use iono_time::DAY;
 use serde_json::{Value, json};
 
@@ -66,7 +66,7 @@ async fn owners_earn_with_what_they_have() {
     let seen = portal.browse("earn.mjs", &[&devnet.anvil.url(), &ann.address().to_string(), PIN]);
     assert_eq!(seen["problems"], json!([]));
     let refusal = seen["refusal"].as_str().unwrap();
-    assert!(refusal.contains("you did not sign to"), "{refusal}");
+    assert!(refusal.contains("You did not sign to"), "{refusal}");
 
     assert_eq!(ann.json(&["stake", "show"])["stakes"][0]["tokens"], "120");
     let proposal = &ann.json(&["subnet", "proposals", "1"])[0];
@@ -82,6 +82,21 @@ async fn owners_earn_with_what_they_have() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn an_owner_sees_what_is_wrong_and_manages_a_spending_key() {
+    let devnet = quick_market().await;
+    let key = devnet.anvil.key(7);
+    devnet.provider(&ProviderSetup::new(key.clone(), devnet.anvil.key(8))).await.unwrap();
+    let ann = Person::with_key(&devnet, &key);
+    ann.json(&["faucet"]);
+    let colleague = devnet.anvil.key(9).address().to_string();
+    let seen = Portal::start(&ann)
+        .browse("owner.mjs", &[&devnet.anvil.url(), &ann.address().to_string(), &colleague]);
+    assert_eq!(seen["problems"], json!([]));
+    let key = ann.json(&["spending-key", "show", "bob"]);
+    assert_eq!((&key["signer"], &key["free"]), (&Value::Null, &json!("22.5")), "{key}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn the_page_survives_faults_of_wallet_and_server() {
     let devnet = quick_market().await;
     let ann = Person::with_key(&devnet, &devnet.anvil.key(7));
@@ -90,7 +105,7 @@ async fn the_page_survives_faults_of_wallet_and_server() {
     let seen = portal.browse("faults.mjs", &[&devnet.anvil.url(), &ann.address().to_string()]);
     assert_eq!(seen["problems"], json!([]));
     assert_eq!((&seen["switched"], &seen["prompts"], &seen["typed"]), (&json!(true), &json!(1), &json!("5")));
-    assert!(seen["refusal"].as_str().unwrap().contains("you did not sign to"), "{seen}");
+    assert!(seen["refusal"].as_str().unwrap().contains("You did not sign to"), "{seen}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -6,6 +6,9 @@ use iono_bindings::IERC20;
 use iono_e2e::portal::PortalUser;
 use iono_e2e::{Market, http};
 use iono_primitives::LeaseState;
+use iono_testkit::guide::Guide;
+use iono_testkit::repo_root;
+use serde_json::{Value, json};
 
 /// Test dollars have six decimals; the page asks for a hundred of them.
 const GIFT: U256 = U256::from_limbs([100_000_000, 0, 0, 0]);
@@ -35,4 +38,17 @@ async fn a_browser_wallet_rents_a_container_and_gets_its_money_back() {
     assert_eq!((seen.status, seen.showed_yaml), (200, false));
     market.until_removed(seen.lease).await.unwrap();
     market.check_accounts().await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_key_of_iono_rents_in_a_browser_without_a_wallet() {
+    let mut shell = Guide::open("docs/guides/portal.md").unwrap();
+    shell.hold_fixed_ports().await.unwrap();
+    let advice = shell.check("iono devnet --with storage").await.unwrap();
+    let create_vault = advice.lines().find(|line| line.contains("iono storage init")).unwrap();
+    shell.check(create_vault).await.unwrap();
+    let script = repo_root().unwrap().join("portal/test/key.mjs");
+    let printed = shell.check(&format!("node '{}'", script.display())).await.unwrap();
+    let seen: Value = serde_json::from_str(&printed).unwrap();
+    assert_eq!(seen["problems"], json!([]));
 }

@@ -1,6 +1,6 @@
 // What pays for a function's calls: the budgets of the wallet and of the key of `iono` (SS-6).
 import { useState } from "preact/hooks";
-import { account } from "../api";
+import { account, usesKey } from "../api";
 import { amount, date } from "../format";
 import { start } from "../jobs";
 import type { BudgetSummary, FunctionDetails, FunctionSummary, Info } from "../types";
@@ -16,10 +16,10 @@ export function Budgets(properties: { details: FunctionDetails; info: Info; onCh
   const { details, info, onChange } = properties;
   const { id, owner, budgets, state, max_price, token } = details.function;
   const rows = [
-    ...budgets.map((budget) => ({ payer: "Your browser wallet", budget })),
+    ...(usesKey.value ? [] : budgets).map((budget) => ({ payer: "Your browser wallet", budget })),
     ...details.terminal_budgets.map((budget) => ({ payer: "The key of iono", budget })),
   ];
-  const payer = account.value;
+  const payer = usesKey.value ? null : account.value;
   const needsNotice = budgets.some((budget) => budget.closes_at === null);
   const paysTerminal = budgets.some(
     ({ kind, caller }) => kind === "http" && isSame(caller, info.terminal_account),

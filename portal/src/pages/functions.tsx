@@ -1,7 +1,7 @@
 // The functions of the wallet and of the key of `iono`, and a field that opens anybody's.
 
 import { useState } from "preact/hooks";
-import { account } from "../api";
+import { account, usesKey } from "../api";
 import { Badge } from "../badge";
 import { fileName, short } from "../format";
 import { useLoaded } from "../load";
@@ -88,6 +88,6 @@ export function isSame(address: string, other: string | null): boolean {
 
 /** An account in words, if it is one of the user's. */
 export function nameOf(address: string, info: Info, otherwise = short(address)): string {
-  if (isSame(address, account.value)) return "your browser wallet";
+  if (isSame(address, account.value) && !usesKey.value) return "your browser wallet";
   return isSame(address, info.terminal_account) ? "the key of iono" : otherwise;
 }

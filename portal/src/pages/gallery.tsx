@@ -1,9 +1,10 @@
-// The templates, and the page of one of them.
+// What can be deployed: templates with their prices, any image, and files.
 import {
   BookOpen,
   Box,
   Clapperboard,
   Database,
+  FileCode,
   Film,
   Flame,
   Globe,
@@ -13,13 +14,17 @@ import {
   MessagesSquare,
   Network,
   NotebookPen,
+  Play,
   SquareTerminal,
 } from "lucide-preact";
+import type { ComponentChildren } from "preact";
+import { origin, wantedGpu } from "../deployments";
+import { dollars } from "../format";
+import { titleOf } from "../gpus";
 import { useLoaded } from "../load";
-import { Pending, PendingPage } from "../states";
-import type { Info, Template } from "../types";
-import { Copyable } from "../ui";
-import { describeSize, TemplateForm } from "./template-form";
+import { Pending } from "../states";
+import type { SizedTemplate, TemplatePrice } from "../types";
+import { describeSize } from "./order/workload-fields";
 
 const ICONS: Record<string, LucideIcon> = {
   blender: Clapperboard,
@@ -36,113 +41,113 @@ const ICONS: Record<string, LucideIcon> = {
   web: Globe,
 };
 
-function TemplateIcon({ name }: { name: string }) {
-  const Icon = ICONS[name] ?? Box;
-  return (
-    <span class="symbol">
-      <Icon />
-    </span>
-  );
-}
+/** The lowest price of each template, unless no provider has room for it. */
+type Prices = Record<string, TemplatePrice>;
 
 export function Gallery() {
-  const { data, failure } = useLoaded<Template[]>("templates");
-  const ofKind = (kind: Template["kind"]) => (data ?? []).filter((template) => template.kind === kind);
+  const { data, failure } = useLoaded<SizedTemplate[]>("templates");
+  const prices = useLoaded<Prices>("templates/prices").data;
+  const cardsOf = (kind: SizedTemplate["kind"]) =>
+    data
+      ?.filter((template) => template.kind === kind)
+      .map((template) => <TemplateCard key={template.name} template={template} prices={prices} />);
   return (
     <>
       <h1>Deploy</h1>
-      <p>
-        Choose what to run, or <a href="#/deploy/yaml">write a manifest</a>.
-      </p>
+      <p>Choose what to run. You pay by the second, and see all costs before you order.</p>
+      <WantedGpu />
+      {origin.value && (
+        <p class="notice">
+          Choose what the snapshot <strong>{origin.value.snapshot}</strong> was taken of. Its volumes are
+          filled from it.
+        </p>
+      )}
       {!data && <Pending failure={failure} />}
       {data && (
         <>
-          <h2>Services</h2>
-          <p class="quiet">
-            They run for the time that you choose. You pay by the second, and can end them earlier.
-          </p>
-          <Cards templates={ofKind("service")} />
-          <h2>Jobs</h2>
-          <p class="quiet">
-            They read files of your machine, so they start in the terminal. They end when the work is done.
-          </p>
-          <Cards templates={ofKind("job")} />
+          <h2>Containers that keep running</h2>
+          <ul class="cards">
+            {cardsOf("service")}
+            <Card Icon={FileCode} title="Compose file or manifest" to="#/deploy/yaml">
+              <span class="quiet">Several containers from a Compose file, an Akash SDL or a manifest.</span>
+            </Card>
+          </ul>
+          <h2>Jobs that end by themselves</h2>
+          <ul class="cards">
+            <Card Icon={Play} title="New job" to="#/deploy/job">
+              <span class="quiet">Any command in any image, with uploaded files or a bucket.</span>
+            </Card>
+            {cardsOf("job")}
+          </ul>
         </>
       )}
     </>
   );
 }
 
-function Cards({ templates }: { templates: Template[] }) {
+function WantedGpu() {
+  if (!wantedGpu.value) return null;
+  const forget = () => {
+    wantedGpu.value = "";
+  };
+  return (
+    <p class="notice">
+      It gets a GPU of the model <strong>{titleOf(wantedGpu.value)}</strong>, which the prices below leave
+      out.{" "}
+      <button type="button" class="link" onClick={forget}>
+        Go without it
+      </button>
+    </p>
+  );
+}
+
+/** The cards of a few templates, for a first visit. */
+export function FirstTemplates({ names }: { names: string[] }) {
+  const { data } = useLoaded<SizedTemplate[]>("templates");
+  const prices = useLoaded<Prices>("templates/prices").data;
   return (
     <ul class="cards">
-      {templates.map((template) => (
-        <li class="card" key={template.name}>
-          <strong class="card-title">
-            <TemplateIcon name={template.name} />
-            <a href={`#/deploy/templates/${template.name}`}>{template.title}</a>
-          </strong>
-          <span class="quiet">{template.summary}</span>
-          <small>{describeSize(template)}</small>
-        </li>
-      ))}
+      {data
+        ?.filter((template) => names.includes(template.name))
+        .map((template) => (
+          <TemplateCard key={template.name} template={template} prices={prices} />
+        ))}
     </ul>
   );
 }
 
-export function TemplatePage({ info, name }: { info: Info; name: string }) {
-  const { data, failure } = useLoaded<Template[]>("templates");
-  if (!data) return <PendingPage title="Deploy" failure={failure} />;
-  const template = data.find((one) => one.name === name);
+function Card(properties: { Icon: LucideIcon; title: string; to: string; children: ComponentChildren }) {
+  const { Icon, title, to, children } = properties;
   return (
-    <>
-      <h1>{template?.title ?? "No such template"}</h1>
-      <p>
-        {template?.summary} <a href="#/deploy">All templates</a>
-      </p>
-      {template?.kind === "service" && <TemplateForm info={info} template={template} />}
-      {template?.kind === "job" && <JobTemplate template={template} />}
-    </>
+    <li class="card">
+      <strong class="card-title">
+        <span class="symbol">
+          <Icon />
+        </span>
+        <a href={to}>{title}</a>
+      </strong>
+      {children}
+    </li>
   );
 }
 
-function JobTemplate({ template }: { template: Template }) {
+function TemplateCard({ template, prices }: { template: SizedTemplate; prices: Prices | null }) {
+  const { name, title, summary } = template;
+  const price = prices?.[name];
   return (
-    <>
-      <h2>Start it in the terminal</h2>
-      <p class="notice">
-        <Copyable label="the command" text={template.example} />
-      </p>
-      <p>
-        The key of <code>iono</code> pays for it. <a href="#/jobs">Your jobs</a> then has its tasks and
-        outputs.
-      </p>
-      <dl>
-        <dt>Image</dt>
-        <dd>{template.image}</dd>
-        <dt>Size</dt>
-        <dd>{describeSize(template)}</dd>
-      </dl>
-      {template.parameters.length > 0 && (
-        <>
-          <h2>
-            Parameters, as <code>--set NAME=VALUE</code>
-          </h2>
-          <dl>
-            {template.parameters.map((parameter) => (
-              <>
-                <dt>{parameter.name}</dt>
-                <dd>
-                  {parameter.help}{" "}
-                  <span class="quiet">
-                    ({parameter.default === null ? "required" : `default: ${parameter.default || "empty"}`})
-                  </span>
-                </dd>
-              </>
-            ))}
-          </dl>
-        </>
-      )}
-    </>
+    <Card Icon={ICONS[name] ?? Box} title={title} to={`#/deploy/templates/${name}`}>
+      <span class="quiet">{summary.split(/(?<=\.) /)[0]}</span>
+      <div class="card-end">
+        {price === undefined ? (
+          <span class="quiet">{prices ? "No provider has room for this size" : "…"}</span>
+        ) : (
+          <span>
+            From <strong>{dollars(price.dollars_per_hour)}</strong> an hour
+            {price.gas_dollars > 0 && <small class="quiet"> + ${price.gas_dollars.toFixed(2)} for gas</small>}
+          </span>
+        )}
+        <small class="quiet">{describeSize(template)}</small>
+      </div>
+    </Card>
   );
 }

@@ -1,55 +1,120 @@
-// One lease: its state, its services, its log, and what can be done with it.
-
-import { account } from "../api";
+// One lease: what it runs and where, what it costs, and its log.
+import { account, usesKey } from "../api";
 import { Badge } from "../badge";
 import { loginOf } from "../deployments";
-import { amount, span } from "../format";
+import { amount, counted, date, span, words } from "../format";
 import { start } from "../jobs";
 import { useLoaded } from "../load";
 import { NeedsWallet, PendingPage } from "../states";
-import type { Failure, Info, LeaseEvent, LeaseSummary, Status } from "../types";
-import { ActionButton, Problem, Table } from "../ui";
+import type {
+  Info,
+  LeaseDetails,
+  LeaseEvent,
+  LeaseFacts,
+  OrderDetails,
+  ServiceStatus,
+  Status,
+} from "../types";
+import { ActionButton, Fact, Figure, Problem, Table, Title, WebLink } from "../ui";
+import { Extend, LeaseButtons, Rating, type Run } from "./lease-actions";
 import { Log } from "./lease-log";
 import { LoginDetails } from "./login";
 import { Shell } from "./shell";
 import { Usage } from "./usage";
 
+const REFRESH_MS = 10_000;
 const MAX_EVENTS = 50;
-const NOT_OWN: Failure = { code: "not_found", message: "This account has no such lease." };
 
 export function LeasePage({ lease, info }: { lease: number; info: Info }) {
-  const { data: all, failure, reload } = useLoaded<LeaseSummary[]>(account.value ? "leases" : null, 10_000);
-  const { data: answer, reload: reloadStatus } = useLoaded<Status>(
-    account.value ? `leases/${lease}` : null,
-    10_000,
-  );
+  const { data, failure, reload } = useLoaded<Status>(account.value ? `leases/${lease}` : null, REFRESH_MS);
   if (!account.value) return <NeedsWallet title={`Lease ${lease}`} what="a lease that it pays" />;
-  const found = all?.find((one) => one.order === lease);
-  if (!found) return <PendingPage title={`Lease ${lease}`} failure={all ? NOT_OWN : failure} />;
-  const run = (action: string, more: object = {}) =>
-    start(info, { action, lease, ...more }, () => {
-      reload();
-      reloadStatus();
-    });
-  const status = answer && "services" in answer ? answer : null;
-  const isLive = found.lease !== null && found.state !== "closed";
-  const login = loginOf(info, lease);
+  if (!data) return <PendingPage title={`Lease ${lease}`} failure={failure} />;
+  const run: Run = (action, choices = {}) => start(info, { action, lease, ...choices }, reload);
+  const cancel = () => start(info, { action: "cancel", order: lease }, reload);
   return (
     <>
-      <h1>
-        Lease {lease} {found.name && <span class="quiet">{found.name}</span>} <Badge state={found.state} />
-      </h1>
       <Problem failure={failure} />
-      {found.warning && found.seconds_left !== null && (
+      {"services" in data ? (
+        <Lease info={info} status={data} run={run} />
+      ) : (
+        <Order status={data} cancel={cancel} />
+      )}
+    </>
+  );
+}
+
+/** An order that has no lease. */
+function Order({ status, cancel }: { status: OrderDetails; cancel: () => ReturnType<Run> }) {
+  const { order, state, bids, max_rate_per_hour } = status;
+  const name = (
+    <>
+      Order {order} <Badge state={state} />
+    </>
+  );
+  return (
+    <>
+      <Title name={name}>{state === "open" && <ActionButton label="Cancel the order" run={cancel} />}</Title>
+      <dl>
+        <Fact name="Bids">{counted(bids, "bid")}</Fact>
+        <Fact name="Highest price">{amount(max_rate_per_hour)} an hour</Fact>
+      </dl>
+    </>
+  );
+}
+
+function Lease({ info, status, run }: { info: Info; status: LeaseDetails; run: Run }) {
+  const { lease, state, provider_error } = status;
+  const services = status.services ?? [];
+  // The facts change with the manifest.
+  const facts = useLoaded<LeaseFacts>(`leases/${lease}/facts?manifest=${status.manifest_hash}`).data;
+  const isLive = state !== "closed";
+  // The contract takes no rating of a shorter lease.
+  const hasRunAnHour = Number(status.spent) >= Number(status.rate_per_hour);
+  const name = (
+    <>
+      Lease {lease} {facts?.name && <span class="quiet">{facts.name}</span>} <Badge state={state} />
+    </>
+  );
+  return (
+    <>
+      <Title name={name}>{isLive && <LeaseButtons lease={lease} facts={facts} run={run} />}</Title>
+      <Notices status={status} run={run} />
+      {isLive && <LoginDetails of={lease} login={loginOf(info, lease)} url={status.urls[0]} />}
+      <Figures status={status} />
+      {isLive && facts && <Extend hourWithFee={Number(facts.hour_with_fee)} token={status.token} run={run} />}
+      <Facts status={status} facts={facts} />
+      {!isLive && hasRunAnHour && <Rating provider={status.provider} run={run} />}
+      <Problem failure={provider_error} />
+      {provider_error && isLive && !usesKey.value && (
+        <ActionButton label="Sign to reach the provider" primary run={() => run("connect")} />
+      )}
+      {!provider_error && (
+        <>
+          {isLive && <Containers services={services} />}
+          {isLive && <Usage lease={lease} />}
+          <Log lease={lease} isLive={isLive} />
+          <Events lease={lease} />
+          {isLive && <Shell lease={lease} services={services.map((service) => service.name)} />}
+        </>
+      )}
+    </>
+  );
+}
+
+function Notices({ status, run }: { status: LeaseDetails; run: Run }) {
+  const { lease, warning, seconds_left, paused_reason, volumes_kept_until } = status;
+  return (
+    <>
+      {warning && seconds_left !== null && (
         <p class="notice urgent">
-          This lease ends in {span(found.seconds_left)}. Extend it to keep it running and to keep its data.
+          This lease ends in {span(seconds_left)}. Extend it to keep it running and to keep its data.
         </p>
       )}
-      {status?.volumes_kept_until && (
+      {paused_reason && <p class="notice urgent">It is paused, and not billed: {words(paused_reason)}.</p>}
+      {volumes_kept_until && (
         <div class="notice">
           <p>
-            Until {new Date(status.volumes_kept_until * 1_000).toLocaleString("en")}, <code>iono cp</code>{" "}
-            reads its persistent volumes.
+            Until {date(volumes_kept_until)}, <code>iono cp</code> reads its persistent volumes.
           </p>
           <ActionButton
             label="Delete them now"
@@ -58,110 +123,83 @@ export function LeasePage({ lease, info }: { lease: number; info: Info }) {
           />
         </div>
       )}
-      {isLive && login && <LoginDetails lease={lease} login={login} url={status?.urls[0]} />}
-      <dl>
-        {found.close_reason && (
-          <>
-            <dt>Why it has ended</dt>
-            <dd>{found.close_reason}</dd>
-          </>
-        )}
-        {status && (
-          <>
-            <dt>Provider</dt>
-            <dd>
-              {status.provider} <span class="quiet">at {status.endpoint}</span>
-            </dd>
-          </>
-        )}
-        <dt>Price</dt>
-        <dd>
-          {amount(found.rate_per_hour)} {found.token} an hour
-        </dd>
-        {status?.cost && (
-          <>
-            <dt>Cost so far</dt>
-            <dd>
-              <meter
-                value={Number(status.spent)}
-                max={Number(status.spent_at_end)}
-                aria-label="part of the whole price"
-              />{" "}
-              {amount(status.cost)} {found.token}, of which {amount(status.match_fee)} is the match fee
-            </dd>
-            <dt>Cost until its end</dt>
-            <dd>
-              {amount(status.spent_at_end ?? "")} {found.token} and the match fee
-            </dd>
-          </>
-        )}
-        {found.seconds_left !== null && (
-          <>
-            <dt>Left</dt>
-            <dd>{span(found.seconds_left)}</dd>
-          </>
-        )}
-        {status?.urls?.map((url) => (
-          <>
-            <dt>URL</dt>
-            <dd>
-              <a href={url}>{url}</a>
-            </dd>
-          </>
-        ))}
-      </dl>
-      {isLive && (
-        <div class="row">
-          <ActionButton label="Extend by a day" run={() => run("extend", { duration: 86_400 })} />
-          <ActionButton label="Restart" run={() => run("restart")} />
-          <a class="btn" href={`#/leases/${lease}/update`}>
-            Change its manifest
-          </a>
-          <ActionButton
-            label="Close"
-            confirm={`End lease ${lease}? Its data is deleted. What was not used returns to your escrow account.`}
-            run={() => run("close")}
-          />
-        </div>
-      )}
-      {status?.provider_error ? (
-        <>
-          <Problem failure={status.provider_error} />
-          {isLive && <ActionButton label="Sign to reach the provider" primary run={() => run("connect")} />}
-        </>
-      ) : (
-        status?.services && (
-          <>
-            <Table label="Services" head={["Service", "Ready", "Restarts", "Problem"]}>
-              {status.services.map((service) => (
-                <tr key={service.name}>
-                  <th scope="row">{service.name}</th>
-                  <td>
-                    {service.ready}/{service.desired}
-                  </td>
-                  <td>{service.restarts}</td>
-                  <td>{service.problem?.message ?? "–"}</td>
-                </tr>
-              ))}
-            </Table>
-            {isLive && <Usage lease={lease} />}
-            <Events lease={lease} />
-            <Log lease={lease} isLive={isLive} />
-            {isLive && <Shell lease={lease} services={status.services.map((service) => service.name)} />}
-          </>
-        )
-      )}
     </>
   );
 }
 
+function Figures({ status }: { status: LeaseDetails }) {
+  const { token, state, cost, match_fee, spent_at_end, seconds_left, ends_at } = status;
+  const isLive = state !== "closed";
+  return (
+    <div class="figures">
+      <Figure title="Price of an hour" value={`${amount(status.rate_per_hour)} ${token}`}>
+        before fees
+      </Figure>
+      {cost && (
+        <Figure title={isLive ? "Cost so far" : "Cost"} value={`${amount(cost)} ${token}`}>
+          with a match fee of {amount(match_fee)}
+        </Figure>
+      )}
+      {isLive && spent_at_end && (
+        <Figure title="Cost until its end" value={`${amount(spent_at_end)} ${token}`}>
+          and the match fee
+        </Figure>
+      )}
+      {isLive && seconds_left !== null && (
+        <Figure title="Left" value={span(seconds_left)}>
+          {ends_at && `until ${date(ends_at)}`}
+        </Figure>
+      )}
+    </div>
+  );
+}
+
+function Facts({ status, facts }: { status: LeaseDetails; facts: LeaseFacts | null }) {
+  const { provider, close_reason, state } = status;
+  const urls = state === "closed" ? [] : status.urls;
+  return (
+    <dl>
+      {close_reason && <Fact name="Why it has ended">{words(close_reason)}</Fact>}
+      {facts && facts.images.length > 0 && <Fact name="Image">{facts.images.join(", ")}</Fact>}
+      <Fact name="Provider">
+        <a href={`#/market/providers/${provider}`}>Provider {provider}</a>{" "}
+        <span class="quiet">at {status.endpoint}</span>
+      </Fact>
+      {facts && <Fact name="Region">{facts.region}</Fact>}
+      {urls.map((url) => (
+        <Fact key={url} name="URL">
+          <WebLink url={url} />
+        </Fact>
+      ))}
+    </dl>
+  );
+}
+
+function Containers({ services }: { services: ServiceStatus[] }) {
+  if (services.length === 0) return null;
+  return (
+    <Table label="Containers" head={["Container", "Ready", "Restarts", "Problem"]}>
+      {services.map((service) => (
+        <tr key={service.name}>
+          <th scope="row">{service.name}</th>
+          <td>
+            {service.ready}/{service.desired}
+          </td>
+          <td>{service.restarts}</td>
+          <td class="name">{service.problem?.message ?? "–"}</td>
+        </tr>
+      ))}
+    </Table>
+  );
+}
+
 function Events({ lease }: { lease: number }) {
-  const { data } = useLoaded<LeaseEvent[]>(`leases/${lease}/events`, 10_000);
+  const { data } = useLoaded<LeaseEvent[]>(`leases/${lease}/events`, REFRESH_MS);
   if (!data || data.length === 0) return null;
   return (
     <details>
       <summary>What happened</summary>
-      <Table label="What happened" head={["Time", "Service", "Event"]}>
+      <Table label="What happened" head={["Time", "Container", "Event"]}>
         {data.slice(-MAX_EVENTS).map((event) => (
           <tr key={event.sequence}>
             <td>{new Date(event.at_ms).toLocaleTimeString("en")}</td>

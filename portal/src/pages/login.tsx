@@ -1,20 +1,23 @@
 // How to reach a service that was started from a template.
 import { useState } from "preact/hooks";
+import { usesKey } from "../api";
 import { forgetUnfinished, type Login, unfinishedLogins } from "../deployments";
 import { date } from "../format";
 import type { Info } from "../types";
-import { Copyable } from "../ui";
+import { Copyable, WebLink } from "../ui";
 
-export function LoginDetails({
-  lease,
-  login,
-  url,
-}: {
-  lease: number;
-  login: Login;
+/** `of` is the number of a lease, or the name of a service. Without a `login`, only a service's page is shown. */
+export function LoginDetails(properties: {
+  of: number | string;
+  login: Login | null;
   url: string | undefined;
 }) {
-  const { title, secret, url_path, connect } = login;
+  const { of, login, url } = properties;
+  const isService = typeof of === "string";
+  if (!login && !isService) return null;
+  const { title = of, secret, url_path } = login ?? {};
+  // The command reaches one lease, and the leases of a service come and go.
+  const connect = isService ? null : login?.connect;
   if (!url && !secret && !connect) return null;
   return (
     <section class="notice" aria-label="Access">
@@ -23,9 +26,7 @@ export function LoginDetails({
           <>
             <dt>Page</dt>
             <dd>
-              <a href={url_path ? url.replace(/\/$/, "") + url_path : url} target="_blank" rel="noreferrer">
-                Open {title}
-              </a>
+              <WebLink url={url_path ? url.replace(/\/$/, "") + url_path : url}>Open {title}</WebLink>
             </dd>
           </>
         )}
@@ -42,10 +43,12 @@ export function LoginDetails({
           <>
             <dt>Connect</dt>
             <dd>
-              <Copyable label="the command" text={connect.replace(/\bLEASE\b/g, String(lease))} />
-              <div class="quiet">
-                First <a href="#/money">let the terminal reach your leases</a>.
-              </div>
+              <Copyable label="the command" text={connect.replace(/\bLEASE\b/g, String(of))} />
+              {!usesKey.value && (
+                <div class="quiet">
+                  First <a href="#/money">let the terminal reach your leases</a>.
+                </div>
+              )}
             </dd>
           </>
         )}

@@ -1,29 +1,33 @@
 // What the account holds, and what orders and leases hold of it.
 
 import { useState } from "preact/hooks";
-import { account } from "../api";
+import { account, usesKey } from "../api";
 import { amount, short } from "../format";
 import { start } from "../jobs";
 import { useLoaded } from "../load";
 import { NeedsWallet, PendingPage } from "../states";
-import type { Funds, Info } from "../types";
-import { ActionButton, Field, Problem, Table } from "../ui";
+import type { Failure, Funds, Info } from "../types";
+import { ActionButton, Copyable, Field, Problem, Table } from "../ui";
 import { ExchangeSections } from "./exchange";
 
 const MONTH = 2_592_000;
+const ESCROW_COLUMNS = ["Escrow account", "Token", "Free", "Reserved by orders", "Locked by leases"];
+
+type Run = (action: string, more?: object) => Promise<Failure | null>;
 
 export function Money({ info }: { info: Info }) {
   const { data, failure, reload } = useLoaded<Funds>(account.value ? "account" : null, 10_000);
-  const [deposit, setDeposit] = useState("");
   if (!account.value) return <NeedsWallet title="Money" what="its money" />;
   if (!data) return <PendingPage title="Money" failure={failure} />;
-  const run = (action: string, more: object = {}) => start(info, { action, ...more }, reload);
-  const terminal = info.terminal_account;
+  const run: Run = (action, more = {}) => start(info, { action, ...more }, reload);
   return (
     <>
       <h1>Money</h1>
       <Problem failure={failure} />
       <h2>Your account</h2>
+      <p>
+        <Copyable label="its address" text={data.account.address} />
+      </p>
       <Table label="Account" head={["Token", "Amount"]}>
         <tr>
           <th scope="row">Ether, for gas</th>
@@ -40,10 +44,7 @@ export function Money({ info }: { info: Info }) {
       <h2>Escrow</h2>
       <p class="quiet">Orders and leases are paid from here. Deploying deposits what is missing by itself.</p>
       {data.wallets.length > 0 && (
-        <Table
-          label="Escrow"
-          head={["Escrow account", "Token", "Free", "Reserved by orders", "Locked by leases", "Action"]}
-        >
+        <Table label="Escrow" head={usesKey.value ? ESCROW_COLUMNS : [...ESCROW_COLUMNS, "Action"]}>
           {data.wallets.flatMap(({ wallet, balances }) =>
             balances.map((balance) => (
               <tr key={`${wallet} ${balance.token}`}>
@@ -52,24 +53,44 @@ export function Money({ info }: { info: Info }) {
                 <td>{amount(balance.free)}</td>
                 <td>{amount(balance.reserved)}</td>
                 <td>{amount(balance.locked)}</td>
-                <td>
-                  <ActionButton
-                    label="Withdraw all"
-                    disabled={Number(balance.free) === 0}
-                    run={() => run("withdraw", { amount: "all", wallet, token: balance.token })}
-                  />
-                </td>
+                {!usesKey.value && (
+                  <td>
+                    <ActionButton
+                      label="Withdraw all"
+                      disabled={Number(balance.free) === 0}
+                      run={() => run("withdraw", { amount: "all", wallet, token: balance.token })}
+                    />
+                  </td>
+                )}
               </tr>
             )),
           )}
         </Table>
       )}
+      {usesKey.value ? (
+        <p>
+          The portal never withdraws or sends with the key of iono. The terminal does:{" "}
+          <Copyable label="the command" text="iono withdraw all" />
+        </p>
+      ) : (
+        <WalletActions info={info} funds={data} run={run} onChange={reload} />
+      )}
+    </>
+  );
+}
+
+function WalletActions(properties: { info: Info; funds: Funds; run: Run; onChange: () => void }) {
+  const { info, funds, run, onChange } = properties;
+  const [deposit, setDeposit] = useState("");
+  const terminal = info.terminal_account;
+  return (
+    <>
       <div class="row">
         <Field label="Deposit" value={deposit} onInput={setDeposit} />
         <ActionButton label="Deposit" disabled={!deposit} run={() => run("deposit", { amount: deposit })} />
       </div>
-      <ExchangeSections info={info} onChange={reload} />
-      {terminal && terminal !== account.value && data.wallets[0] && (
+      <ExchangeSections info={info} onChange={onChange} />
+      {terminal && terminal !== account.value && funds.wallets[0] && (
         <>
           <h2>Terminal</h2>
           <p class="quiet">
@@ -79,7 +100,7 @@ export function Money({ info }: { info: Info }) {
           <ActionButton
             label="Let the terminal reach my leases"
             run={() =>
-              run("delegate", { account: terminal, wallet: data.wallets[0]?.wallet, duration: MONTH })
+              run("delegate", { account: terminal, wallet: funds.wallets[0]?.wallet, duration: MONTH })
             }
           />
         </>

@@ -1,140 +1,167 @@
 // The first page: what runs, what it costs and what needs attention. Without a lease it shows the next step.
-import { Check, Coins, type LucideIcon, Rocket, Wallet } from "lucide-preact";
-import type { ComponentChildren } from "preact";
-import { account } from "../api";
-import { rounded, span } from "../format";
-import { available, hasEnded, hourlyRates, nextEnd, troubleOf } from "../lease-figures";
+import { Coins, Wallet } from "lucide-preact";
+import { account, usesKey } from "../api";
+import { rounded, roundedDown, span } from "../format";
+import { available, hasEnded, secondsOfMoney, troubleOf } from "../lease-figures";
 import { useLoaded } from "../load";
-import { PendingPage } from "../states";
-import type { Funds, Info, LeaseSummary } from "../types";
-import { Problem } from "../ui";
+import { Empty, KeyCommand, Pending, PendingPage } from "../states";
+import type { Funds, Info, LeaseSummary, LeaseTotals, Service } from "../types";
+import { Figure, Message, Problem, Title } from "../ui";
 import { wallets } from "../wallet";
+import { RecentCosts } from "./costs";
+import { FirstTemplates } from "./gallery";
 import { LeaseTable } from "./leases";
+import { ServiceTable, troublesOf } from "./services";
 
 const REFRESH_MS = 10_000;
+/** The overview shows so many entries of each list. */
+const MAX_ENTRIES = 5;
+const YEAR_SECONDS = 365 * 86_400;
+const FIRST_TEMPLATES = ["web", "jupyter", "postgres"];
 
 export function Overview({ info }: { info: Info }) {
-  const leases = useLoaded<LeaseSummary[]>(account.value ? "leases" : null, REFRESH_MS);
+  const totals = useLoaded<LeaseTotals>(account.value ? "overview" : null, REFRESH_MS);
   const funds = useLoaded<Funds>(account.value ? "account" : null, REFRESH_MS);
-  const failure = leases.failure ?? funds.failure;
-  if (!account.value) {
-    return (
-      <>
-        <h1>Overview</h1>
-        <p>Rent containers and GPUs from any provider, and pay by the second.</p>
-        <NextSteps info={info} funds={null} />
-      </>
-    );
-  }
-  if (!leases.data || !funds.data) return <PendingPage title="Overview" failure={failure} />;
-  const live = leases.data.filter((lease) => !hasEnded(lease));
+  const failure = totals.failure ?? funds.failure;
+  if (!account.value) return <WithoutAccount />;
+  if (!totals.data || !funds.data) return <PendingPage title="Overview" failure={failure} />;
+  const isIdle = totals.data.active + totals.data.waiting === 0;
+  return (
+    <>
+      <Title name="Overview">
+        <a class="btn btn-primary" href="#/deploy">
+          Deploy a container
+        </a>
+      </Title>
+      <Problem failure={failure} />
+      <Figures totals={totals.data} funds={funds.data} token={info.token ?? info.tokens[0] ?? ""} />
+      {isIdle && <NextStep info={info} funds={funds.data} />}
+      <Running hasLeases={!isIdle} />
+      <RecentCosts />
+    </>
+  );
+}
+
+function WithoutAccount() {
   return (
     <>
       <h1>Overview</h1>
-      <Problem failure={failure} />
-      <Figures leases={live} funds={funds.data} token={info.token ?? info.tokens[0] ?? ""} />
-      <Troubles leases={live} />
-      {live.length === 0 && <NextSteps info={info} funds={funds.data} />}
-      {live.length > 0 && (
+      <p>Rent containers and GPUs from any provider, and pay by the second.</p>
+      <Empty Icon={Wallet} title="Choose who pays">
+        <p>
+          {wallets.value.length > 0
+            ? "Connect your browser wallet at the top of the page, and it confirms each payment. Or start"
+            : "This browser has no wallet, and needs none. Start"}{" "}
+          the portal with the most that it may spend, and it rents with the key of iono:
+        </p>
+        <KeyCommand />
+      </Empty>
+      <h2>What you can start</h2>
+      <FirstTemplates names={FIRST_TEMPLATES} />
+    </>
+  );
+}
+
+function NextStep({ info, funds }: { info: Info; funds: Funds }) {
+  if (info.tokens.some((token) => available(funds, token) > 0)) {
+    return (
+      <>
+        <h2>Start something</h2>
+        <FirstTemplates names={FIRST_TEMPLATES} />
+      </>
+    );
+  }
+  return (
+    <Empty Icon={Coins} title="Your account has no money yet">
+      <p>
+        {info.is_devnet
+          ? "This network gives you test money."
+          : `Send ${info.tokens.join(" or ")} to your account, and some ether for gas.`}
+      </p>
+      <a class="btn" href="#/money">
+        Get money
+      </a>
+    </Empty>
+  );
+}
+
+function describeLasting(seconds: number | null): string {
+  if (seconds === null) return "outside of leases";
+  return `lasts ${seconds > YEAR_SECONDS ? "over a year" : span(seconds)} at this price`;
+}
+
+/** `token` is the one to show while no lease is billed. */
+function Figures({ totals, funds, token }: { totals: LeaseTotals; funds: Funds; token: string }) {
+  const { active, waiting, next_end } = totals;
+  const rents = totals.rents.length > 0 ? totals.rents : [{ token, per_hour: "0" }];
+  const prices = rents.map((rent) => `${rounded(Number(rent.per_hour))} ${rent.token}`);
+  const money = rents.map((rent) => `${roundedDown(available(funds, rent.token))} ${rent.token}`);
+  return (
+    <div class="figures">
+      <Figure title="Active leases" value={active.toLocaleString("en")}>
+        {waiting > 0 && `and ${waiting} waiting or paused`}
+      </Figure>
+      <Figure title="Price of an hour" value={prices.join(", ")}>
+        with fees
+      </Figure>
+      <Figure title="Available" value={money.join(", ")}>
+        {describeLasting(secondsOfMoney(totals, funds))}
+      </Figure>
+      <Figure title="Next end" value={next_end ? span(next_end.seconds) : "–"}>
+        {next_end && <a href={`#/leases/${next_end.lease}`}>Lease {next_end.lease}</a>}
+      </Figure>
+    </div>
+  );
+}
+
+/** These lists take longer than the figures, since every provider is asked. */
+function Running({ hasLeases }: { hasLeases: boolean }) {
+  const { data, failure } = useLoaded<LeaseSummary[]>(hasLeases ? "leases" : null, REFRESH_MS);
+  const services = useLoaded<Service[]>(usesKey.value ? "services" : null, REFRESH_MS).data ?? [];
+  const leases = hasLeases ? (data ?? []).filter((lease) => !hasEnded(lease)) : [];
+  return (
+    <>
+      <Troubles leases={leases} services={services} />
+      {services.length > 0 && (
         <>
-          <h2>What runs</h2>
-          <LeaseTable leases={live} />
+          <h2>Services</h2>
+          <ServiceTable services={services.slice(0, MAX_ENTRIES)} />
+          {services.length > MAX_ENTRIES && <a href="#/services">All {services.length} services</a>}
+        </>
+      )}
+      {hasLeases && (
+        <>
+          <h2>Leases</h2>
+          {data ? <Problem failure={failure} /> : <Pending failure={failure} doing="Asking the providers" />}
+          {leases.length > 0 && <LeaseTable leases={leases.slice(-MAX_ENTRIES)} />}
+          {leases.length > MAX_ENTRIES && <a href="#/leases">All {leases.length} leases</a>}
         </>
       )}
     </>
   );
 }
 
-/** `token` is the one to show while no lease is billed. */
-function Figures({ leases, funds, token }: { leases: LeaseSummary[]; funds: Funds; token: string }) {
-  const rates = hourlyRates(leases);
-  const tokens = rates.size > 0 ? [...rates.keys()] : [token];
-  const amounts = (of: (token: string) => number) =>
-    tokens.map((one) => `${rounded(of(one))} ${one}`).join(", ");
-  const active = leases.filter((lease) => lease.state === "active").length;
-  const end = nextEnd(leases);
-  return (
-    <div class="figures">
-      <Figure title="Active leases" value={String(active)}>
-        {leases.length > active && `and ${leases.length - active} waiting or paused`}
-      </Figure>
-      <Figure title="Price of an hour" value={amounts((one) => rates.get(one) ?? 0)}>
-        before fees
-      </Figure>
-      <Figure title="Available" value={amounts((one) => available(funds, one))}>
-        beside what leases hold
-      </Figure>
-      <Figure title="Next end" value={end ? span(end.seconds) : "–"}>
-        {end && `of the paid time of lease ${end.lease}`}
-      </Figure>
-    </div>
+function Troubles({ leases, services }: { leases: LeaseSummary[]; services: Service[] }) {
+  const ofServices = services.flatMap((service) =>
+    troublesOf(service).map((text) => (
+      <p class="notice urgent" key={`${service.name} ${text}`}>
+        <a href={`#/services/${service.name}`}>Service {service.name}</a>: <Message text={text} />
+      </p>
+    )),
   );
-}
-
-function Figure({ title, value, children }: { title: string; value: string; children: ComponentChildren }) {
-  return (
-    <section class="stat" aria-label={title}>
-      <div class="stat-title">{title}</div>
-      <div class="stat-value">{value}</div>
-      <div class="stat-desc">{children}</div>
-    </section>
-  );
-}
-
-function Troubles({ leases }: { leases: LeaseSummary[] }) {
-  const troubled = leases.filter(troubleOf);
-  if (troubled.length === 0) return null;
+  const soonestFirst = leases.toSorted((a, b) => (a.seconds_left ?? 0) - (b.seconds_left ?? 0));
+  const ofLeases = soonestFirst.filter(troubleOf).map((lease) => (
+    <p class="notice urgent" key={lease.order}>
+      <a href={`#/leases/${lease.order}`}>Lease {lease.order}</a> {troubleOf(lease)}
+    </p>
+  ));
+  const all = [...ofServices, ...ofLeases];
+  if (all.length === 0) return null;
   return (
     <>
       <h2>Needs attention</h2>
-      {troubled.map((lease) => (
-        <p class="notice urgent" key={lease.order}>
-          <a href={`#/leases/${lease.order}`}>Lease {lease.order}</a> {troubleOf(lease)}
-        </p>
-      ))}
+      {all.slice(0, MAX_ENTRIES)}
+      {all.length > MAX_ENTRIES && <p class="quiet">{all.length - MAX_ENTRIES} more need attention.</p>}
     </>
-  );
-}
-
-/** `funds` is `null` while no browser wallet is connected. */
-function NextSteps({ info, funds }: { info: Info; funds: Funds | null }) {
-  const hasMoney = funds !== null && info.tokens.some((token) => available(funds, token) > 0);
-  return (
-    <>
-      <h2>Start a container</h2>
-      <ol class="cards">
-        <Step Icon={Wallet} isDone={funds !== null} title="1. Connect a browser wallet">
-          {wallets.value.length > 0
-            ? "It holds your key, and confirms each payment. Its button is at the top of the page."
-            : "This browser has none. Install one, or rent in the terminal with the key of iono."}
-        </Step>
-        <Step Icon={Coins} isDone={hasMoney} title={<a href="#/money">2. Get money</a>}>
-          {info.is_devnet
-            ? "This network gives you test money."
-            : `Send ${info.tokens.join(" or ")} to your account, and some ether for gas.`}
-        </Step>
-        <Step Icon={Rocket} isDone={false} title={<a href="#/deploy">3. Choose what to run</a>}>
-          A notebook, a language model, a database, or any image.
-        </Step>
-      </ol>
-    </>
-  );
-}
-
-function Step(properties: {
-  Icon: LucideIcon;
-  isDone: boolean;
-  title: ComponentChildren;
-  children: ComponentChildren;
-}) {
-  const { Icon, isDone, title, children } = properties;
-  return (
-    <li class="card">
-      <strong class="card-title">
-        <span class="symbol">{isDone ? <Check /> : <Icon />}</span>
-        {title}
-      </strong>
-      <span class="quiet">{isDone ? "Done." : children}</span>
-    </li>
   );
 }

@@ -1,46 +1,55 @@
 // One job of `iono run`. Its logs and outputs come from strangers: logs are shown as text, outputs only saved.
 
 import { useEffect, useRef, useState } from "preact/hooks";
-import { send } from "../api";
+import { send, usesKey } from "../api";
 import { Badge } from "../badge";
 import { Download } from "../download";
+import { TextField } from "../fields";
 import { amount, bytes, date } from "../format";
-import { toFailure } from "../jobs";
+import { start, toFailure } from "../jobs";
 import { useLoaded } from "../load";
-import type { Failure, JobDetails, JobNews, JobState, JobSummary, TaskResult } from "../types";
-import { Copyable, Problem, Table } from "../ui";
+import { Pending } from "../states";
+import type { Failure, Info, JobDetails, JobNews, JobState, JobSummary, TaskResult } from "../types";
+import { ActionButton, Copyable, Problem, Table } from "../ui";
 import { costOf, hasBillingEnded, Progress, stateOf, useNews } from "./runs";
 
 /** The last step of an array. */
 const JOIN = 4_294_967_295;
+const LOG_REFRESH_MS = 3_000;
 const MAX_LOG_BYTES = 256 * 1_024;
 /** What a state means, and the commands of `iono jobs` that it allows. */
 const STATES: Record<JobState, [string, string[]]> = {
-  running: ["a terminal runs it", ["cancel"]],
-  detached: ["no terminal runs it, and its leases are still paid for", ["fetch", "resume", "cancel"]],
-  stopped: ["some tasks have not run", ["resume"]],
-  failed: ["some tasks have failed or differ", ["resume"]],
+  running: ["", ["cancel"]],
+  detached: ["no program follows it, and its leases are still paid for", ["fetch", "resume", "cancel"]],
+  stopped: ["it has not run to its end", ["resume"]],
+  failed: ["the tasks below say why", ["resume"]],
   done: ["", []],
 };
 
 const taskName = (task: number) => (task === JOIN ? "join" : String(task));
 
-export function RunPage({ job }: { job: string }) {
-  const { data, failure } = useLoaded<JobDetails>(`runs/${job}`, 5_000);
+type Run = (action: string, choices?: object) => Promise<Failure | null>;
+
+export function RunPage({ job, info }: { job: string; info: Info }) {
+  const { data, failure, reload } = useLoaded<JobDetails>(`runs/${job}`, 2_000);
+  const run: Run = (action, choices = {}) => start(info, { action, job, ...choices }, reload);
   return (
     <>
-      <h1>Job {job}</h1>
-      <Problem failure={failure} />
-      {data && <Sections details={data} />}
+      <h1>
+        Job {job} {data?.name && <span class="quiet">{data.name}</span>}
+      </h1>
+      {data ? <Problem failure={failure ?? data.error} /> : <Pending failure={failure} />}
+      {data && <Sections details={data} run={run} />}
     </>
   );
 }
 
-function Sections({ details }: { details: JobDetails }) {
+function Sections({ details, run }: { details: JobDetails; run: Run }) {
   const news = useNews(details.summary);
   return (
     <>
       <Overview news={news} />
+      {usesKey.value && <Buttons news={news} run={run} />}
       <Outputs details={details} />
       <Tasks details={details} />
       <JobLeases news={news} />
@@ -57,7 +66,8 @@ function explainState({ summary, ended }: JobNews): [meaning: string, commands: 
 
 function Overview({ news }: { news: JobNews }) {
   const job = news.summary;
-  const [meaning, commands] = explainState(news);
+  const [meaning, allowed] = explainState(news);
+  const commands = usesKey.value ? [] : allowed;
   return (
     <dl>
       <dt>State</dt>
@@ -97,6 +107,48 @@ function Overview({ news }: { news: JobNews }) {
   );
 }
 
+function Buttons({ news, run }: { news: JobNews; run: Run }) {
+  const { state, cost, token } = news.summary;
+  const [budget, setBudget] = useState(String(Math.ceil(Number(cost)) + 1));
+  const [, commands] = explainState(news);
+  const isAtWork = !news.ended && (state === "running" || state === "detached");
+  if (commands.length === 0) return null;
+  return (
+    <div class="row">
+      {commands.includes("resume") && (
+        <>
+          <TextField
+            label="Budget"
+            help={`${token} in all`}
+            inputMode="decimal"
+            value={budget}
+            onChange={setBudget}
+          />
+          <ActionButton label="Resume" primary run={() => run("resume_job", { budget: budget.trim() })} />
+        </>
+      )}
+      {/* Stopping a job that has ended only fetches its outputs. */}
+      {news.ended && commands.includes("fetch") && (
+        <ActionButton label="Fetch its outputs" primary run={() => run("stop_job")} />
+      )}
+      {isAtWork && (
+        <ActionButton
+          label="Stop"
+          confirm="Stop this job? What it has written so far is fetched."
+          run={() => run("stop_job")}
+        />
+      )}
+      {state === "detached" && commands.includes("cancel") && (
+        <ActionButton
+          label="Cancel the job"
+          confirm="Cancel this job? Its leases are closed, and outputs that were not fetched are lost."
+          run={() => run("cancel_job")}
+        />
+      )}
+    </div>
+  );
+}
+
 function describeResult(result: TaskResult, job: JobSummary): string {
   if (result.error) return result.error;
   if (result.exit_code !== 0)
@@ -108,7 +160,10 @@ function describeResult(result: TaskResult, job: JobSummary): string {
 
 function Tasks({ details: { summary, results } }: { details: JobDetails }) {
   const [opened, setOpened] = useState<number | null>(null);
-  if (results.length === 0) return null;
+  const hasOneTask = !summary.is_array;
+  if (results.length === 0) {
+    return hasOneTask && <TaskLog job={summary.job} task={0} isGrowing={summary.state === "running"} />;
+  }
   // The results are only the first ones; failures come from all.
   const failed = new Set(summary.failed.map((result) => result.task));
   const shown = [...summary.failed, ...results.filter((result) => !failed.has(result.task))];
@@ -132,7 +187,9 @@ function Tasks({ details: { summary, results } }: { details: JobDetails }) {
               </button>
             </td>
             <td>{result.provider || "–"}</td>
-            <td class={failed.has(result.task) ? "mark failed" : ""}>{describeResult(result, summary)}</td>
+            <td class={failed.has(result.task) ? "name mark failed" : ""}>
+              {describeResult(result, summary)}
+            </td>
           </tr>
         ))}
       </Table>
@@ -141,19 +198,22 @@ function Tasks({ details: { summary, results } }: { details: JobDetails }) {
   );
 }
 
-function TaskLog({ job, task }: { job: string; task: number }) {
+function TaskLog({ job, task, isGrowing }: { job: string; task: number; isGrowing?: boolean }) {
   const [log, setLog] = useState<{ text: string; isCut: boolean } | null>(null);
   const [failure, setFailure] = useState<Failure | null>(null);
   const section = useRef<HTMLElement>(null);
   const path = `runs/${job}/logs/${task}`;
   useEffect(() => {
-    section.current?.scrollIntoView({ block: "nearest" });
+    if (!isGrowing) section.current?.scrollIntoView({ block: "nearest" });
     const read = async () => {
       const all = await (await send(path)).blob();
       setLog({ text: await all.slice(-MAX_LOG_BYTES).text(), isCut: all.size > MAX_LOG_BYTES });
     };
-    read().catch((error) => setFailure(toFailure(error)));
-  }, [path]);
+    const show = () => read().catch((error) => setFailure(toFailure(error)));
+    void show();
+    const timer = isGrowing ? setInterval(show, LOG_REFRESH_MS) : undefined;
+    return () => clearInterval(timer);
+  }, [path, isGrowing]);
   return (
     <section ref={section} aria-label="Log">
       <div class="row">

@@ -4,44 +4,46 @@ import { Badge } from "../badge";
 import { amount, date } from "../format";
 import { useLoaded } from "../load";
 import { Empty, Pending } from "../states";
-import type { JobNews, JobSummary } from "../types";
-import { Copyable, Problem, Table } from "../ui";
+import type { JobNews, JobSummary, NamedJob } from "../types";
+import { Copyable, Problem, Table, Title, useFirst } from "../ui";
 
 export function Runs() {
-  const { data, failure } = useLoaded<JobSummary[]>("runs", 5_000);
+  const { data, failure } = useLoaded<NamedJob[]>("runs", 5_000);
+  const { shown, more } = useFirst((data ?? []).toSorted((a, b) => b.created - a.created));
   return (
     <>
-      <h1>Jobs</h1>
-      <p>
-        A job runs a command, fetches its outputs and stops paying. Start one in the terminal, from a{" "}
-        <a href="#/deploy">template</a> or with any image.
-      </p>
+      <Title name="Jobs">
+        <a class="btn btn-primary" href="#/deploy/job">
+          New job
+        </a>
+      </Title>
+      <p class="quiet">A job runs a command, fetches its outputs and stops paying.</p>
       {data ? <Problem failure={failure} /> : <Pending failure={failure} />}
       {data?.length === 0 && (
         <Empty Icon={ListChecks} title="No job yet">
+          <p>Those of the terminal are listed here too:</p>
           <Copyable label="the command" text="iono run debian:13 -- uname -a" />
         </Empty>
       )}
       {data && data.length > 0 && (
         <Table label="Jobs" head={["Job", "State", "Tasks", "Image", "Started", "Cost"]}>
-          {data
-            .toSorted((a, b) => b.created - a.created)
-            .map((job) => (
-              <Row key={job.job} saved={job} />
-            ))}
+          {shown.map((job) => (
+            <Row key={job.job} saved={job} />
+          ))}
         </Table>
       )}
+      {more}
     </>
   );
 }
 
-function Row({ saved }: { saved: JobSummary }) {
+function Row({ saved }: { saved: NamedJob }) {
   const news = useNews(saved);
   const job = news.summary;
   return (
     <tr>
       <th scope="row">
-        <a href={`#/jobs/${job.job}`}>{job.job}</a>
+        <a href={`#/jobs/${job.job}`}>{job.job}</a> {saved.name}
       </th>
       <td>
         <Badge state={stateOf(news)} />

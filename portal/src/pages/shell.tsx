@@ -50,6 +50,7 @@ export function Shell({ lease, services }: { lease: number; services: string[] }
         <button class="btn" type="button" onClick={shell ? close : open}>
           {shell ? "End the shell" : "Open a shell"}
         </button>
+        {shell && <span class="quiet">Shift-Tab leaves it.</span>}
       </div>
       {shell && <div ref={frame} class="terminal-frame" />}
     </section>

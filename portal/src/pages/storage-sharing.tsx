@@ -4,7 +4,7 @@ import { call } from "../api";
 import { bytes, date, fileName } from "../format";
 import { toFailure } from "../jobs";
 import type { LinkInfo, SiteInfo } from "../types";
-import { ActionButton, Copyable, Field, Table } from "../ui";
+import { ActionButton, Copyable, Field, Table, WebLink } from "../ui";
 
 const DAY = 86_400;
 
@@ -69,7 +69,7 @@ export function Sites({ sites }: { sites: SiteInfo[] }) {
       <Table label="Sites" head={["Site", "State", "Traffic today"]}>
         {sites.map(({ name, url, state, traffic_today, daily_traffic }) => (
           <tr key={name}>
-            <th scope="row">{url && /^https?:/.test(url) ? <a href={url}>{name}</a> : name}</th>
+            <th scope="row">{url ? <WebLink url={url}>{name}</WebLink> : name}</th>
             <td>{state}</td>
             <td>{daily_traffic === null ? "–" : `${bytes(traffic_today)} of ${bytes(daily_traffic)}`}</td>
           </tr>

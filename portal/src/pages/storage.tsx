@@ -1,30 +1,41 @@
 // A vault of the key of `iono`: its health and costs, with its files and links.
 
+import { Database } from "lucide-preact";
 import { useState } from "preact/hooks";
 import { amount, bytes } from "../format";
 import { useLoaded } from "../load";
-import { Pending } from "../states";
-import type { Shared, VaultStatus } from "../types";
+import { Empty, Pending } from "../states";
+import type { Failure, Shared, VaultStatus } from "../types";
 import { Copyable, Field, Problem, Table } from "../ui";
 import { Files } from "./storage-files";
+import { StorageKeys } from "./storage-keys";
 import { Links, Sites } from "./storage-sharing";
 
 /** With fewer days of money the page warns. */
 const FEW_DAYS = 30;
 const CENTURY_DAYS = 36_500;
+export const DEFAULT_VAULT = "default";
 
 export function StoragePage() {
-  const [typed, setTyped] = useState("default");
-  const [name, setName] = useState(typed);
+  const [name, setName] = useState(DEFAULT_VAULT);
   return (
     <>
       <h1>Storage</h1>
-      <p>Files are encrypted on this machine, and belong to the key of iono, not to the browser wallet.</p>
+      <p>Files are encrypted on this machine, and belong to the key of iono.</p>
       <Vault key={name} path={`vaults/${encodeURIComponent(name)}`} />
+      <VaultChooser name={name} onChange={setName} />
+    </>
+  );
+}
+
+export function VaultChooser({ name, onChange }: { name: string; onChange: (name: string) => void }) {
+  const [typed, setTyped] = useState(name);
+  return (
+    <>
       <h2>Another vault</h2>
       <div class="row">
         <Field label="Vault" value={typed} onInput={setTyped} />
-        <button class="btn" type="button" disabled={!typed || typed === name} onClick={() => setName(typed)}>
+        <button class="btn" type="button" disabled={!typed || typed === name} onClick={() => onChange(typed)}>
           Open
         </button>
       </div>
@@ -32,10 +43,20 @@ export function StoragePage() {
   );
 }
 
+export function PendingVault({ failure }: { failure: Failure | null }) {
+  if (failure?.code !== "not_found") return <Pending failure={failure} doing="Opening the vault" />;
+  return (
+    <Empty Icon={Database} title="The key of iono has no vault of this name">
+      <p>A vault keeps your files and snapshots, encrypted. Create one in the terminal:</p>
+      <Copyable label="the command" text="iono storage init --deposit 20 --indexer KEY@HOST:PORT" />
+    </Empty>
+  );
+}
+
 function Vault({ path }: { path: string }) {
   const { data, failure, reload } = useLoaded<VaultStatus>(path, 15_000);
   const shared = useLoaded<Shared>(data && `${path}/shared`, 15_000);
-  if (!data) return <Pending failure={failure} doing="Opening the vault" />;
+  if (!data) return <PendingVault failure={failure} />;
   return (
     <>
       <Problem failure={failure} />
@@ -44,6 +65,7 @@ function Vault({ path }: { path: string }) {
       <Problem failure={shared.failure} />
       {shared.data && <Links path={path} links={shared.data.links} onChange={shared.reload} />}
       {shared.data && <Sites sites={shared.data.sites} />}
+      <StorageKeys path={path} />
       <Health status={data} />
       <Costs status={data} />
     </>

@@ -1,12 +1,12 @@
 // What a lease's replicas use, as charts of the last minutes.
 import { useEffect, useState } from "preact/hooks";
-import { bytes, span } from "../format";
+import { Chart } from "../chart";
+import { bytes } from "../format";
 import { useLoaded } from "../load";
 import type { LeaseUsage, ReplicaUsage } from "../types";
 
 const INTERVAL_MS = 5_000;
 const POINTS = 60;
-const SIZE = { width: 240, height: 60 };
 
 interface Reading {
   label: string;
@@ -58,7 +58,7 @@ export function Usage({ lease }: { lease: number }) {
           ))}
           <div class="charts">
             {readings(replica).map((reading) => (
-              <Chart key={reading.label} reading={reading} at={replica.at_ms} />
+              <History key={reading.label} reading={reading} at={replica.at_ms} />
             ))}
           </div>
         </div>
@@ -67,31 +67,20 @@ export function Usage({ lease }: { lease: number }) {
   );
 }
 
-/** A bar for each measurement, the newest at the right. */
-function Chart({ reading: { label, value, limit, format }, at }: { reading: Reading; at: number }) {
+/** The measurements that have come since the page was opened. */
+function History({ reading: { label, value, limit, format }, at }: { reading: Reading; at: number }) {
   const [points, setPoints] = useState<{ at: number; value: number }[]>([]);
   useEffect(() => {
     if (value !== null) setPoints((known) => [...known, { at, value }].slice(-POINTS));
   }, [at]);
   if (points.length === 0) return null;
-  const top = Math.max(limit ?? 0, 1, ...points.map((point) => point.value));
   const text = `${label}: ${value === null ? "–" : format(value)}${limit ? ` of ${format(limit)}` : ""}`;
-  const width = SIZE.width / POINTS;
+  const labels = points.map((point) => new Date(point.at).toLocaleTimeString("en"));
+  const series = [{ name: label, values: points.map((point) => point.value) }];
   return (
     <figure>
       <figcaption>{text}</figcaption>
-      <span class="quiet scale">{format(top)}</span>
-      <svg viewBox={`0 0 ${SIZE.width} ${SIZE.height}`} role="img" aria-label={text}>
-        {points.map((point, index) => {
-          const height = Math.max(1, (SIZE.height * point.value) / top);
-          const x = SIZE.width - (points.length - index) * width;
-          return <rect key={point.at} x={x} y={SIZE.height - height} width={width} height={height} />;
-        })}
-      </svg>
-      <p class="ends quiet scale">
-        <span>{span((POINTS * INTERVAL_MS) / 1_000)} ago</span>
-        <span>now</span>
-      </p>
+      <Chart summary={text} plot={{ kind: "line", labels, series, format, limit }} />
     </figure>
   );
 }

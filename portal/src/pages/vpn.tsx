@@ -69,7 +69,7 @@ function Pass({ pass, info, onChange }: { pass: PassReport; info: Info; onChange
 }
 
 function Exits({ info, onBought }: { info: Info; onBought: () => void }) {
-  const { data, failure } = useLoaded<LocatedExit[]>("vpn/exits");
+  const { data, failure } = useLoaded<LocatedExit[]>("vpn/exits", 30_000);
   const [limit, setLimit] = useState("2");
   const [token, setToken] = useState("");
   const [mode, setMode] = useState("metered");
@@ -84,7 +84,7 @@ function Exits({ info, onBought }: { info: Info; onBought: () => void }) {
       <h2>Buy a pass</h2>
       <Problem failure={failure} />
       {!data && !failure && <Pending failure={null} doing="Asking the providers" />}
-      {data?.length === 0 && <p>No provider offers an exit.</p>}
+      {data?.length === 0 && <p>No exit has answered. The page asks again every 30 seconds.</p>}
       {data && data.length > 0 && (
         <>
           <div class="fields">

@@ -1534,7 +1534,7 @@ export interface components {
              */
             parallel?: number | null;
             /**
-             * @description The template's parameters.
+             * @description The template's parameters. One that takes a file can name one of `files`.
              * @default {}
              */
             parameters?: {

@@ -136,6 +136,17 @@ impl Service {
         Ok(())
     }
 
+    /// Runs a line for the image's `/bin/sh`, in place of the template's program.
+    pub fn run_script(&mut self, line: &str) {
+        self.section.script = Some(line.to_owned());
+    }
+
+    /// Keeps this folder on a persistent volume of the disk's size, in place of the template's folder.
+    pub fn keep_folder(&mut self, path: &str) {
+        self.section.volume = Some(path.to_owned());
+        self.section.volume_is_cache = false;
+    }
+
     /// Whether visitors need an API key. After [`Service::behind_gateway`], the gateway has to ask for one.
     pub fn needs_api_key(&self) -> bool {
         self.section.secret_is_api_key

@@ -155,6 +155,18 @@ impl Template {
         FILES.iter().copied().map(Self::parse).collect()
     }
 
+    /// The number of GPUs without which it does not start.
+    #[must_use]
+    pub fn gpus(&self) -> u32 {
+        self.gpus
+    }
+
+    /// The number of containers that it runs at once, unless the tenant names another.
+    #[must_use]
+    pub fn nodes(&self) -> u32 {
+        self.job.as_ref().and_then(|job| job.nodes).unwrap_or(1)
+    }
+
     fn parse(text: &str) -> Self {
         let mut template: Self = toml::from_str(text).expect("a test reads each template");
         template.kind = if template.job.is_some() { TemplateKind::Job } else { TemplateKind::Service };
@@ -238,7 +250,7 @@ impl Template {
             size: self.size(),
             inputs: settings.inputs,
             output: job.output.as_deref().map(JobPath::new).transpose()?,
-            nodes: job.nodes.unwrap_or(1),
+            nodes: self.nodes(),
             ..JobSpec::new(self.image.clone(), command, array)
         })
     }

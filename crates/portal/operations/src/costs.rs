@@ -1,7 +1,8 @@
 //! What the key has paid.
 
-use iono_client::costs::{CostReport, Grouping, Since};
-use iono_client::{Error, ErrorKind, Result};
+use iono_client::costs::{CostReport, Costs, Grouping, Since};
+use iono_client::{Client, Error, ErrorKind, Result};
+use iono_jobs::JobStore;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
@@ -24,15 +25,23 @@ pub struct CostQuery {
 impl Operations {
     /// All that the key has paid in a period, also through other programs.
     pub async fn costs(&self, query: CostQuery) -> Result<CostReport> {
-        let grouping = grouping(query.by.as_deref().unwrap_or("day,service,name"))?;
-        let since = match query.since {
+        let (costs, grouping) = query.read(&self.client, &self.store).await?;
+        costs.report(grouping)
+    }
+}
+
+impl CostQuery {
+    /// The costs of the client's account, and how to add them up. `jobs` gives the leases of jobs their names.
+    pub async fn read(self, client: &Client, jobs: &JobStore) -> Result<(Costs, Grouping)> {
+        let grouping = grouping(self.by.as_deref().unwrap_or("day,service,name"))?;
+        let since = match self.since {
             Some(day) => Since::Day(day.parse()?),
             None => Since::LastDays(DEFAULT_DAYS),
         };
-        let until = query.until.as_deref().map(str::parse).transpose()?;
-        let mut costs = self.client.costs(since, until).await?;
-        self.store.name_costs(&self.client, &mut costs).await?;
-        costs.report(grouping)
+        let until = self.until.as_deref().map(str::parse).transpose()?;
+        let mut costs = client.costs(since, until).await?;
+        jobs.name_costs(client, &mut costs).await?;
+        Ok((costs, grouping))
     }
 }
 

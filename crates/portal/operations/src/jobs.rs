@@ -89,8 +89,13 @@ impl Operations {
         Ok(view)
     }
 
+    /// Why the last run here of the job with this id has stopped early.
+    pub fn job_error(&self, id: &str) -> Option<Error> {
+        self.runs.lock().errors.get(id).cloned()
+    }
+
     fn view(&self, status: JobStatus) -> JobView {
-        JobView { error: self.runs.lock().errors.get(&status.summary.job).cloned(), status }
+        JobView { error: self.job_error(&status.summary.job), status }
     }
 
     /// Whether a path of a saved job is one that a request could have named.

@@ -91,7 +91,7 @@ impl Operations {
     }
 
     /// Ends an order or its lease, in whichever state it is.
-    pub(crate) async fn give_up(&self, order: u64) -> Result<()> {
+    pub async fn give_up(&self, order: u64) -> Result<()> {
         let failure = match self.end_unless_over(order).await {
             Ok(()) => return Ok(()),
             Err(failure) => failure,

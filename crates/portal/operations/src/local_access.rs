@@ -9,6 +9,8 @@ use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 pub enum LocalAccess {
     /// No file. Requests bring their files with them.
     Nothing,
+    /// No file, but the key's vaults, with their buckets and snapshots.
+    Vaults,
     /// The files below one folder. [`LocalAccess::below`] makes it.
     Folder {
         /// The folder, without links.
@@ -41,6 +43,10 @@ impl LocalAccess {
                     format!("{} is a path of this machine, and the server shares no folder", path.display());
                 return Err(Error::new(ErrorKind::Usage, why).hint("start it with --folder"));
             }
+            Self::Vaults => {
+                let why = format!("{} is a path of this machine, which no request may use", path.display());
+                return Err(Error::new(ErrorKind::Usage, why).hint("upload the file, or use a bucket"));
+            }
         };
         let outside = || {
             let why = format!("{} is not below the shared folder {}", path.display(), root.display());
@@ -60,6 +66,15 @@ impl LocalAccess {
 
     pub(crate) fn is_everything(&self) -> bool {
         matches!(self, Self::Everything)
+    }
+
+    pub(crate) fn has_vaults(&self) -> bool {
+        matches!(self, Self::Vaults | Self::Everything)
+    }
+
+    /// Refuses a field of a request that uses a vault, unless requests may.
+    pub(crate) fn require_vaults(&self, field: &str) -> Result<()> {
+        if self.has_vaults() { Ok(()) } else { self.require_everything(field) }
     }
 
     /// Refuses a field of a request whose use cannot be kept within a limit and a folder.
@@ -121,6 +136,13 @@ mod tests {
         }
         assert_eq!(access.resolve(Some(Path::new("data")), Path::new("x")).ok(), Some(root.join("data/x")));
         assert!(access.resolve(Some(machine.path()), Path::new("x")).is_err());
+    }
+
+    #[test]
+    fn access_to_vaults_reaches_no_file() {
+        assert!(LocalAccess::Vaults.require_vaults("snapshot").is_ok());
+        assert!(LocalAccess::Vaults.resolve(None, Path::new("data")).is_err());
+        assert!(LocalAccess::Vaults.require_everything("file").is_err());
     }
 
     #[test]

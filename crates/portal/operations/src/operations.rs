@@ -107,6 +107,11 @@ impl Operations {
         }))
     }
 
+    /// The client of the key. What it pays does not count against the limit, so use it only for what is free.
+    pub fn client(&self) -> &Client {
+        &self.client
+    }
+
     /// What is left of the limit.
     pub fn spending(&self) -> Spending {
         self.limit.spending()

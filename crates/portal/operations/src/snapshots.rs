@@ -139,7 +139,7 @@ impl Operations {
             Origin::require_none_in(&manifest)?;
             return Ok(manifest);
         };
-        self.local_access.require_everything("snapshot")?;
+        self.local_access.require_vaults("snapshot")?;
         origin.write_into(manifest, self.open_vault(Some(&origin.vault))).await
     }
 

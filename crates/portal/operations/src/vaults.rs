@@ -16,14 +16,14 @@ pub(crate) const DEFAULT_VAULT: &str = "default";
 impl Operations {
     /// Opens a vault for the snapshots of leases, if requests may use vaults.
     pub(crate) async fn open_vault(&self, name: Option<&str>) -> Result<Arc<Vault>> {
-        self.local_access.require_everything("snapshot")?;
+        self.local_access.require_vaults("snapshot")?;
         let access = Access { name: name.unwrap_or(DEFAULT_VAULT).to_owned(), ..self.vaults.clone() };
         Ok(Arc::new(Box::pin(Vault::open(&access)).await?))
     }
 
     /// The buckets for a job with these events; `None` if requests may not use vaults.
     pub(crate) fn buckets(&self, feed: &Feed) -> Option<Box<dyn Buckets>> {
-        if !self.local_access.is_everything() {
+        if !self.local_access.has_vaults() {
             return None;
         }
         Some(Box::new(VaultBuckets { access: self.vaults.clone(), observer: Warnings(feed.clone()) }))

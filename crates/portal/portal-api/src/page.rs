@@ -1,23 +1,36 @@
-//! `iono portal`: answers the page. The page shows what the client reads, runs actions as jobs, and asks the browser's
-//! wallet to sign.
+//! `iono portal`: answers the page. The page shows what the client reads, and runs actions as jobs. Either the browser's
+//! wallet signs them, or the key of `iono` does within a limit, and then only those that rent.
 
 mod action;
 mod browser_account;
+mod business;
+mod commands;
+mod costs;
 mod economy;
 #[cfg(feature = "functions")]
 mod functions;
+mod history;
 mod job;
+mod key_action;
+mod leases;
 mod logs;
 mod machine;
+mod market;
 mod network;
+mod overview;
 mod portal;
+mod provider_gas;
 mod routes;
 mod runs;
 #[cfg(all(test, feature = "functions", feature = "storage", feature = "vpn"))]
 mod schemas;
+mod services;
 mod shell;
+mod spending_keys;
 #[cfg(feature = "storage")]
 mod storage;
+#[cfg(feature = "storage")]
+mod storage_keys;
 mod templates;
 #[cfg(feature = "vpn")]
 mod vpn;
@@ -26,9 +39,11 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use iono_client::{ErrorContext as _, ErrorKind, Result};
+use iono_operations::Operations;
 use iono_portal::Sessions;
 
 pub use self::machine::Machine;
+use self::portal::Portal;
 use crate::listener::LocalListener;
 
 /// The portal's server, which has its port and does not answer yet.
@@ -59,12 +74,14 @@ impl PageServer {
         link_with(self.address(), &self.sessions.key())
     }
 
-    /// Answers requests until the future is dropped.
+    /// Answers requests until the future is dropped. With `operations`, the page rents with their key, and
+    /// [`Operations::end`] has to follow.
     ///
     /// # Errors
     /// When the port fails.
-    pub async fn serve(self, machine: Box<dyn Machine>) -> Result<()> {
-        let ended = self.listener.serve(self.sessions, routes::api(machine)).await;
+    pub async fn serve(self, machine: Box<dyn Machine>, operations: Option<Arc<Operations>>) -> Result<()> {
+        let portal = Portal::new(machine, operations).await?;
+        let ended = self.listener.serve(self.sessions, routes::api(portal)).await;
         ended.or_fail(ErrorKind::Failed, "the portal has ended")
     }
 }

@@ -19,6 +19,11 @@ pub(crate) const FILES: &[Asset] = &[
     },
     Asset { path: "/app.css", kind: "text/css; charset=utf-8", bytes: include_bytes!("../assets/app.css") },
     Asset {
+        path: "/charts.js",
+        kind: "text/javascript; charset=utf-8",
+        bytes: include_bytes!("../assets/charts.js"),
+    },
+    Asset {
         path: "/editor.js",
         kind: "text/javascript; charset=utf-8",
         bytes: include_bytes!("../assets/editor.js"),

@@ -1209,7 +1209,7 @@ class JobOptions(TypedDict):
     parallel: NotRequired[int | None]
     """The most leases of an array at a time; by default 4."""
     parameters: NotRequired[dict[str, str]]
-    """The template's parameters."""
+    """The template's parameters. One that takes a file can name one of `files`."""
     region: NotRequired[str | None]
     """Only providers of this region."""
     renew: NotRequired[bool]

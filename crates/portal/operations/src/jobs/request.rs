@@ -21,6 +21,8 @@ use crate::vaults::DEFAULT_VAULT;
 
 /// The output folder in the working directory, unless the request or its template names one.
 const DEFAULT_OUTPUTS: &str = "out";
+/// The part of a request's own folder for the files that a template's parameters name.
+const PARAMETERS_FOLDER: &str = "parameters";
 /// Each period of a renewal pays the provider's gas once, so a short one is dear.
 const RENEWAL_PERIOD_SECONDS: u32 = iono_time::DAY as u32;
 
@@ -34,7 +36,7 @@ pub struct JobRequest {
     pub build: Option<PathBuf>,
     /// A template in place of `image`.
     pub template: Option<String>,
-    /// The template's parameters.
+    /// The template's parameters. One that takes a file can name one of `files`.
     #[serde(default)]
     pub parameters: BTreeMap<String, String>,
     /// Program and arguments; by default those of the image.
@@ -179,9 +181,8 @@ impl JobRequest {
             array.has_join |= self.join;
         }
         let output = self.output(places, spec.output.as_ref())?;
-        if !self.files.is_empty() {
-            spec.inputs.push(self.write_files(places, &output)?);
-        }
+        let other_files = self.write_other_files(places, &spec.inputs, &output)?;
+        spec.inputs.extend(other_files);
         for path in &self.inputs {
             spec.inputs.push(self.job_path(places, path)?);
         }
@@ -236,7 +237,11 @@ impl JobRequest {
         };
         let mut values = self.parameters.clone();
         for (_, value) in values.iter_mut().filter(|(name, value)| is_file(name) && !value.is_empty()) {
-            let local = places.access.resolve(self.directory.as_deref(), Path::new(value))?;
+            let name = Path::new(value);
+            let local = match self.files.get(name) {
+                Some(base64) => write_file(&places.own_folder.join(PARAMETERS_FOLDER), name, base64)?,
+                None => places.access.resolve(self.directory.as_deref(), name)?,
+            };
             *value = local.to_string_lossy().into_owned();
         }
         Ok(values)
@@ -254,38 +259,37 @@ impl JobRequest {
     }
 
     fn job_path(&self, places: &Places<'_>, path: &Path) -> Result<JobPath> {
-        if path.starts_with("iono://") {
-            places.access.require_everything(&path.to_string_lossy())?;
+        // A comparison of paths would also take `iono:/name`, which is a file of this machine.
+        if path.to_str().is_some_and(|text| text.starts_with("iono://")) {
+            places.access.require_vaults(&path.to_string_lossy())?;
             return JobPath::parse(path, self.vault.as_deref().unwrap_or(DEFAULT_VAULT));
         }
         JobPath::resolved(path, places.access.resolve(self.directory.as_deref(), path)?)
     }
 
-    /// Returns the input that has them all.
-    fn write_files(&self, places: &Places<'_>, output: &JobPath) -> Result<JobPath> {
+    /// Writes the files that are no inputs of the template. Returns the input that has them all, if there are any.
+    fn write_other_files(
+        &self,
+        places: &Places<'_>,
+        of_template: &[JobPath],
+        output: &JobPath,
+    ) -> Result<Option<JobPath>> {
+        let parameters = places.own_folder.join(PARAMETERS_FOLDER);
+        let parameters = parameters.canonicalize().unwrap_or(parameters);
+        let is_parameter = |name: &Path| of_template.iter().any(|input| input.local == parameters.join(name));
+        let others: Vec<_> = self.files.iter().filter(|(name, _)| !is_parameter(name)).collect();
         let input = JobPath::at(places.own_folder.join("in"), "");
-        for (name, base64) in &self.files {
-            let file = format!("the file `{}`", name.display());
-            let is_inside =
-                name.components().all(|part| matches!(part, Component::Normal(_) | Component::CurDir));
-            if !is_inside || name.file_name().is_none() {
-                return Err(Error::new(
-                    ErrorKind::Usage,
-                    format!("{file} is outside of the working directory"),
-                ));
-            }
+        for (name, base64) in &others {
             if Path::new(&input.remote).join(name).starts_with(&output.remote) {
-                let why = format!("{file} is in the output folder, which each task gets empty");
+                let why = format!(
+                    "the file `{}` is in the output folder, which each task gets empty",
+                    name.display()
+                );
                 return Err(Error::new(ErrorKind::Usage, why));
             }
-            let content = STANDARD.decode(base64).or_fail(ErrorKind::Usage, &file)?;
-            let path = input.local.join(name);
-            let doing = format!("cannot write {file}");
-            std::fs::create_dir_all(path.parent().unwrap_or(&input.local))
-                .or_fail(ErrorKind::Failed, &doing)?;
-            std::fs::write(&path, content).or_fail(ErrorKind::Failed, &doing)?;
+            write_file(&input.local, name, base64)?;
         }
-        Ok(input)
+        Ok((!others.is_empty()).then_some(input))
     }
 
     fn terms(&self, usual_seconds: u32) -> Terms {
@@ -352,6 +356,21 @@ impl JobRequest {
     }
 }
 
+/// Writes a file of a request below a folder, and returns its path.
+fn write_file(folder: &Path, name: &Path, base64: &str) -> Result<PathBuf> {
+    let file = format!("the file `{}`", name.display());
+    let is_inside = name.components().all(|part| matches!(part, Component::Normal(_) | Component::CurDir));
+    if !is_inside || name.file_name().is_none() {
+        return Err(Error::new(ErrorKind::Usage, format!("{file} is outside of the working directory")));
+    }
+    let content = STANDARD.decode(base64).or_fail(ErrorKind::Usage, &file)?;
+    let path = folder.join(name);
+    let doing = format!("cannot write {file}");
+    std::fs::create_dir_all(path.parent().unwrap_or(folder)).or_fail(ErrorKind::Failed, &doing)?;
+    std::fs::write(&path, content).or_fail(ErrorKind::Failed, &doing)?;
+    Ok(path)
+}
+
 #[cfg(test)]
 mod tests {
     use serde_json::{Value, json};
@@ -378,6 +397,18 @@ mod tests {
         assert_eq!(remote, ["/job/work", "/job/work/data/x", "/job/work/results"]);
         let project = machine.path().canonicalize().unwrap().join("shared/project");
         assert!(paths().all(|path| path.local.starts_with(&project)));
+    }
+
+    #[test]
+    fn a_parameter_takes_a_file_of_the_request_and_that_is_sent_once() {
+        let machine = tempfile::tempdir().unwrap();
+        let files = json!({"film.blend": STANDARD.encode("scene"), "wood.png": ""});
+        let request = json!({"template": "blender", "parameters": {"scene": "film.blend"}, "files": files});
+        let spec = spec(machine.path(), request).unwrap();
+        let [scene, others] = spec.inputs.as_slice() else { panic!("{:?}", spec.inputs) };
+        assert_eq!(std::fs::read(&scene.local).unwrap(), b"scene");
+        assert_eq!(spec.env["SCENE"], scene.remote);
+        assert!(others.local.join("wood.png").exists() && !others.local.join("film.blend").exists());
     }
 
     #[test]

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use iono_client::{Amount, Client, Error, ErrorKind, Level, Result, U256};
-use iono_jobs::{Job, JobSettings, JobSpec, JobState, RunMode, RunOptions};
+use iono_jobs::{Job, JobPath, JobSettings, JobSpec, JobState, RunMode, RunOptions};
 
 use super::request::{JobRequest, Places, ResumeRequest};
 use crate::claims::{Claim, Paths};
@@ -122,7 +122,7 @@ impl Operations {
         let spec = job.spec();
         let paths = paths_of(spec, job.settings());
         let uses_buckets = spec.inputs.iter().chain(&spec.output).any(|path| path.bucket.is_some());
-        let reaches_buckets = !uses_buckets || self.local_access.is_everything();
+        let reaches_buckets = !uses_buckets || self.local_access.has_vaults();
         if reaches_buckets && paths.all().all(|path| self.may_use_path(path)) {
             return self.claim(paths);
         }
@@ -200,10 +200,18 @@ impl Operations {
     }
 }
 
+/// The copy of an input or output in a bucket lies in the job's own folder, so it is left out.
 fn paths_of(spec: &JobSpec, settings: &JobSettings) -> Paths {
+    let is_local = |path: &&JobPath| path.bucket.is_none();
     let checkpoint = settings.checkpoint.as_ref().map(|checkpoint| &checkpoint.folder);
     Paths {
-        read: spec.inputs.iter().map(|input| input.local.clone()).collect(),
-        written: spec.output.iter().chain(checkpoint).map(|path| path.local.clone()).collect(),
+        read: spec.inputs.iter().filter(is_local).map(|input| input.local.clone()).collect(),
+        written: spec
+            .output
+            .iter()
+            .filter(is_local)
+            .chain(checkpoint)
+            .map(|path| path.local.clone())
+            .collect(),
     }
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use iono_client::market::{Quote, QuoteOptions};
 use iono_client::order::{Deployed, PendingOrder};
 use iono_client::spending_keys::RenewalStatus;
-use iono_client::{Client, Error, Level, Result, U256};
+use iono_client::{Client, Error, Event, Level, Result, U256};
 use iono_jobs::ServiceManifest;
 use parking_lot::Mutex;
 use schemars::JsonSchema;
@@ -15,6 +15,8 @@ use super::has_paid_nothing;
 use super::request::{LeaseRequest, Order};
 use crate::limit::Subject;
 use crate::operations::Operations;
+
+type Progress = Box<dyn Fn(&Event) + Send + Sync>;
 
 /// A lease whose workload is ready.
 #[derive(Serialize, JsonSchema)]
@@ -43,8 +45,13 @@ impl Operations {
 
     /// Orders a lease, and waits until its workload is ready. The price of its whole time counts against the limit.
     pub async fn rent(&self, request: LeaseRequest) -> Result<Rented> {
+        self.rent_with_progress(request, Box::new(|_| {})).await
+    }
+
+    /// [`Operations::rent`] that passes each event on to `report`.
+    pub async fn rent_with_progress(&self, request: LeaseRequest, report: Progress) -> Result<Rented> {
         let warnings = Arc::new(Mutex::new(Vec::new()));
-        let client = collecting_warnings(&client_for(&self.client, &request), Arc::clone(&warnings));
+        let client = collecting_warnings(&client_for(&self.client, &request), Arc::clone(&warnings), report);
         let client = self.restoring(&client);
         let is_temporary = request.temporary;
         let origin = request.origin()?;
@@ -150,8 +157,9 @@ fn client_for(client: &Client, request: &LeaseRequest) -> Client {
     }
 }
 
-fn collecting_warnings(client: &Client, warnings: Arc<Mutex<Vec<String>>>) -> Client {
+fn collecting_warnings(client: &Client, warnings: Arc<Mutex<Vec<String>>>, report: Progress) -> Client {
     client.reporting_to(move |event| {
+        report(&event);
         if event.level() == Level::Warning {
             warnings.lock().push(event.to_string());
         }

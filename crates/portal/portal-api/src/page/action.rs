@@ -1,10 +1,10 @@
-//! What the page may do, and what it may choose.
+//! What the page may do with a browser's wallet, and what it may choose.
 
 use std::time::Duration;
 
 use alloy::primitives::Address;
 use iono_client::funds::DepositTarget;
-use iono_client::lease::{Change, Status};
+use iono_client::lease::{Change, Status, check_name};
 use iono_client::order::Price;
 use iono_client::{Client, Error, ErrorContext, ErrorKind, Level, OrderOptions, Result};
 use iono_operations::ManifestInput;
@@ -16,9 +16,12 @@ use super::economy::EconomyAction;
 use super::job::Job;
 use super::network::NetworkAction;
 use super::portal::{Portal, document};
+use super::spending_keys::{self, NewSpendingKey};
 
 /// How long a deployment may take, with the time that the owner needs to sign.
 const DEPLOY_TIMEOUT: Duration = Duration::from_secs(1_800);
+/// What a faucet gives, in whole tokens.
+pub(super) const FAUCET_TOKENS: &str = "100";
 
 /// What a job does.
 pub(super) enum Action {
@@ -33,6 +36,7 @@ pub(super) enum Action {
 pub(super) enum TenantAction {
     Deploy {
         manifest: ManifestInput,
+        name: Option<String>,
         token: Option<String>,
         max_rate: Option<String>,
         duration: Option<u32>,
@@ -86,6 +90,14 @@ pub(super) enum TenantAction {
         wallet: u64,
         duration: u32,
     },
+    AddSpendingKey(NewSpendingKey),
+    FillSpendingKey {
+        name: String,
+        amount: String,
+    },
+    RevokeSpendingKey {
+        name: String,
+    },
     #[cfg(feature = "functions")]
     FillBudget(super::functions::FillBudget),
     /// Gives the budgets for a function their notice, or withdraws them after it.
@@ -106,6 +118,11 @@ pub(super) enum TenantAction {
     },
 }
 
+/// Serde's errors have no kinds, so only the text tells an unknown action from a wrong field.
+pub(super) fn is_unknown_action(error: &serde_json::Error) -> bool {
+    error.to_string().starts_with("unknown variant")
+}
+
 impl Action {
     /// Reads a request. Wrong input is refused here, before a job exists.
     pub(super) fn parse(request: &Value) -> Result<Self> {
@@ -120,14 +137,12 @@ impl Action {
 
     /// Tries each kind of action in turn. An untagged enum would hide what is wrong with a known action.
     fn deserialize(request: &Value) -> serde_json::Result<Self> {
-        // Serde's errors have no kinds, so only the text tells an unknown action from a wrong field.
-        let is_other_kind = |error: &serde_json::Error| error.to_string().starts_with("unknown variant");
         match TenantAction::deserialize(request) {
-            Err(error) if is_other_kind(&error) => {}
+            Err(error) if is_unknown_action(&error) => {}
             result => return result.map(Self::Tenant),
         }
         match NetworkAction::deserialize(request) {
-            Err(error) if is_other_kind(&error) => {}
+            Err(error) if is_unknown_action(&error) => {}
             result => return result.map(Self::Network),
         }
         EconomyAction::deserialize(request).map(Self::Economy)
@@ -154,9 +169,13 @@ impl TenantAction {
     #[cfg_attr(not(feature = "vpn"), expect(unused_variables, reason = "only passes have files"))]
     async fn run(self, portal: &Portal, client: &Client, job: &Job) -> Result<Value> {
         match self {
-            Self::Deploy { manifest, token, max_rate, duration, region, verified } => {
+            Self::Deploy { manifest, name, token, max_rate, duration, region, verified } => {
                 let price = Price { token, max_rate, duration };
-                let manifest = manifest.decode()?;
+                let mut manifest = manifest.decode()?;
+                if let Some(name) = name {
+                    check_name(&name)?;
+                    manifest = manifest.named(&name);
+                }
                 let timeout = DEPLOY_TIMEOUT + manifest.ready_within();
                 let options = OrderOptions { price, region, verified, timeout, ..OrderOptions::default() };
                 document(client.place_order(&manifest, &options).await?.wait().await?)
@@ -183,7 +202,7 @@ impl TenantAction {
                 }
                 document(status)
             }
-            Self::Faucet { token } => document(client.faucet("100", token.as_deref()).await?),
+            Self::Faucet { token } => document(client.faucet(FAUCET_TOKENS, token.as_deref()).await?),
             Self::Deposit { amount, token } => {
                 document(client.deposit(&amount, token.as_deref(), DepositTarget::Default).await?)
             }
@@ -193,6 +212,9 @@ impl TenantAction {
             Self::Delegate { account, wallet, duration } => {
                 document(client.add_delegate(Some(wallet), account, duration, true).await?)
             }
+            Self::AddSpendingKey(key) => key.create(client).await,
+            Self::FillSpendingKey { name, amount } => spending_keys::fill(client, &name, &amount).await,
+            Self::RevokeSpendingKey { name } => spending_keys::revoke(client, &name).await,
             #[cfg(feature = "functions")]
             Self::FillBudget(choices) => choices.run(client).await,
             #[cfg(feature = "functions")]

@@ -7,7 +7,8 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use alloy::primitives::Address;
-use iono_client::{Error, ErrorKind, Level, Result};
+use futures::future::BoxFuture;
+use iono_client::{Error, ErrorContext as _, ErrorKind, Event, Level, Result};
 use parking_lot::Mutex;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -128,7 +129,24 @@ impl Job {
         });
     }
 
-    pub(crate) fn end(&self, result: Result<Value>) {
+    pub(crate) fn report(&self, event: &Event) {
+        if let Some(text) = event.brief() {
+            self.say(event.level(), text);
+        }
+    }
+
+    /// Does the job's work in a task of its own, and returns the job as it is before that.
+    pub(crate) fn run(self: Arc<Self>, work: BoxFuture<'static, Result<Value>>) -> JobView {
+        let view = self.view();
+        let task = tokio::spawn(work);
+        // A second task ends the job, also after a panic.
+        tokio::spawn(async move {
+            self.end(task.await.or_fail(ErrorKind::Failed, "the command broke off").flatten());
+        });
+        view
+    }
+
+    fn end(&self, result: Result<Value>) {
         self.change(|view| {
             view.running = false;
             view.waiting = None;

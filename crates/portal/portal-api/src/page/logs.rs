@@ -10,7 +10,7 @@ use iono_client::Result;
 use iono_lease_api::{LeaseEvent, LogLine, LogQuery};
 use serde::Deserialize;
 
-use super::portal::Reader;
+use super::portal::Tenant;
 use crate::refusal::{Answered, Refusal};
 
 #[derive(Deserialize)]
@@ -23,7 +23,7 @@ pub(super) struct Wanted {
 }
 
 pub(super) async fn read(
-    Reader(client): Reader,
+    Tenant(client): Tenant,
     Path(lease): Path<u64>,
     Query(wanted): Query<Wanted>,
 ) -> Result<Response, Refusal> {
@@ -34,7 +34,7 @@ pub(super) async fn read(
 }
 
 /// What happened to the lease's containers, oldest first.
-pub(super) async fn events(Reader(client): Reader, Path(lease): Path<u64>) -> Answered<Vec<LeaseEvent>> {
+pub(super) async fn events(Tenant(client): Tenant, Path(lease): Path<u64>) -> Answered<Vec<LeaseEvent>> {
     let events = client.lease(lease).events().await?;
     Ok(Json(events.try_collect().await?))
 }

@@ -22,6 +22,10 @@ pub trait Machine: Send + Sync {
     #[cfg(feature = "storage")]
     async fn vault_access(&self, name: String) -> Result<iono_storage::Access>;
 
+    /// Shows the funds among the costs of the key of `iono` by the names of their vaults, as far as holders answer.
+    #[cfg(feature = "storage")]
+    async fn name_vaults(&self, costs: &mut iono_client::costs::Costs) -> Result<()>;
+
     /// The VPN passes whose keys are on this machine.
     #[cfg(feature = "vpn")]
     fn vpn(&self, client: &iono_client::Client) -> Result<iono_vpn::Vpn>;

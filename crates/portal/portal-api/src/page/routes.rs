@@ -1,36 +1,24 @@
-//! What the page reads and starts. Answers are those of the commands with `--json`.
+//! All requests of the page, and those about the portal and its account. Answers are those of the commands with `--json`.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use alloy::primitives::Address;
-use axum::extract::{DefaultBodyLimit, Path, Query, State};
-use axum::http::header::HeaderMap;
-use axum::routing::{get, post};
+use axum::extract::{DefaultBodyLimit, State};
+use axum::routing::get;
 use axum::{Json, Router};
-use futures::TryStreamExt as _;
 use iono_client::funds::{Balances, EscrowWallet};
-use iono_client::lease::{LeaseSummary, LeaseUsage, Status};
-use iono_client::market::{ManifestCheck, Market, MarketQuery, Quote, QuoteOptions};
-use iono_client::order::Price;
-use iono_client::{Error, ErrorContext, ErrorKind};
 use iono_manifest::MAX_FILE_BYTES;
-use iono_operations::ManifestInput;
+use iono_operations::Spending;
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
-use serde_json::Value;
+use serde::Serialize;
 use url::Url;
 
-use super::action::{Action, TenantAction};
-use super::job::{Answer, Job, JobView, Jobs};
-use super::machine::Machine;
-use super::portal::{Portal, Reader, connected};
-use super::{economy, logs, network, runs, shell, templates};
-
+use super::portal::{Portal, Reader, WithKey};
+use super::{
+    business, commands, costs, economy, history, leases, market, network, overview, runs, services,
+    spending_keys, templates,
+};
 use crate::refusal::Answered;
-
-/// How long a request waits for a job's next change.
-const CHANGE_TIMEOUT: Duration = Duration::from_secs(25);
 
 /// The manifests that the editor offers to start from.
 const EXAMPLES: [Example; 5] = [
@@ -44,38 +32,34 @@ const EXAMPLES: [Example; 5] = [
     Example { name: "Secrets", text: include_str!("../../../../../examples/secrets.yaml") },
 ];
 
-pub(super) fn api(machine: Box<dyn Machine>) -> Router {
-    let portal = Arc::new(Portal { machine, jobs: Jobs::default() });
+pub(super) fn api(portal: Portal) -> Router {
     let router = Router::new();
     #[cfg(feature = "functions")]
     let router = router.merge(super::functions::routes());
     #[cfg(feature = "storage")]
-    let router = router.merge(super::storage::routes());
+    let router = router.merge(super::storage::routes(super::storage_keys::routes()));
     #[cfg(feature = "vpn")]
     let router = router.merge(super::vpn::routes());
     router
         .route("/api/info", get(info))
-        .route("/api/market", get(market))
         .route("/api/account", get(account))
-        .route("/api/leases", get(leases))
-        .route("/api/leases/{lease}", get(status))
-        .route("/api/leases/{lease}/stats", get(stats))
-        .route("/api/leases/{lease}/logs", get(logs::read))
-        .route("/api/leases/{lease}/events", get(logs::events))
-        .route("/api/leases/{lease}/shell", get(shell::open))
-        .merge(network::routes())
+        .route("/api/spending", get(spending))
+        .merge(business::routes())
+        .merge(commands::routes())
+        .merge(costs::routes())
         .merge(economy::routes())
+        .merge(history::routes())
+        .merge(leases::routes())
+        .merge(market::routes())
+        .merge(network::routes())
+        .merge(overview::routes())
         .merge(runs::routes())
+        .merge(services::routes())
+        .merge(spending_keys::routes())
         .merge(templates::routes())
-        .route("/api/manifest/check", post(check))
-        .route("/api/manifest/quote", post(quote))
-        .route("/api/jobs", get(jobs).post(start))
-        .route("/api/jobs/{job}", get(job))
-        .route("/api/jobs/{job}/take", post(take))
-        .route("/api/jobs/{job}/answer", post(answer))
         // A manifest with its attachments, in Base64.
         .layer(DefaultBodyLimit::max(8 * MAX_FILE_BYTES))
-        .with_state(portal)
+        .with_state(Arc::new(portal))
 }
 
 /// The chain for the wallet, and what else the page needs at its start.
@@ -92,6 +76,9 @@ pub(super) struct Info {
     /// The key of `iono` on this machine.
     #[schemars(with = "Option<String>")]
     terminal_account: Option<Address>,
+    /// The account with which the portal rents by itself; `None` if a browser's wallet signs.
+    #[schemars(with = "Option<String>")]
+    key_account: Option<Address>,
     examples: Vec<Example>,
 }
 
@@ -103,23 +90,21 @@ pub(super) struct Example {
 }
 
 async fn info(State(portal): State<Arc<Portal>>, Reader(client): Reader) -> Answered<Info> {
-    let tokens = client.tokens().await?;
-    let is_devnet = client.is_devnet().await;
+    let (tokens, is_devnet) = tokio::join!(client.tokens(), client.is_devnet());
+    let tokens = tokens?;
     let enabled = tokens.0.iter().filter(|token| token.enabled);
+    let usual_token = client.pick_token(&tokens, None).ok().map(|token| token.symbol.clone());
     Ok(Json(Info {
         chain_id: client.chain().book.chain_id,
         rpc: client.chain().url.clone(),
         tokens: enabled.map(|token| token.symbol.clone()).collect(),
-        token: client.pick_token(&tokens, None).ok().map(|token| token.symbol.clone()),
+        token: portal.key.as_ref().map(|key| key.operations.spending().token).or(usual_token),
         is_devnet,
         version: env!("CARGO_PKG_VERSION"),
         terminal_account: portal.machine.terminal_account()?,
+        key_account: portal.key.as_ref().map(|key| key.account),
         examples: EXAMPLES.into(),
     }))
-}
-
-async fn market(Reader(client): Reader) -> Answered<Market> {
-    Ok(Json(client.market(&MarketQuery::default()).await?))
 }
 
 /// What the account holds, outside of escrow and in it.
@@ -130,121 +115,10 @@ pub(super) struct Funds {
 }
 
 async fn account(Reader(client): Reader) -> Answered<Funds> {
-    Ok(Json(Funds { account: client.balances().await?, wallets: client.wallets().await? }))
+    let (account, wallets) = tokio::try_join!(client.balances(), client.wallets())?;
+    Ok(Json(Funds { account, wallets }))
 }
 
-async fn leases(Reader(client): Reader) -> Answered<Vec<LeaseSummary>> {
-    Ok(Json(client.leases(true).await?.leases))
-}
-
-async fn status(Reader(client): Reader, Path(lease): Path<u64>) -> Answered<Status> {
-    Ok(Json(client.lease(lease).status().await?))
-}
-
-async fn stats(Reader(client): Reader, Path(lease): Path<u64>) -> Answered<LeaseUsage> {
-    let first = client.lease(lease).usage().await?.try_next().await?;
-    Ok(Json(first.unwrap_or(LeaseUsage { lease, replicas: Vec::new() })))
-}
-
-async fn check(
-    State(portal): State<Arc<Portal>>,
-    Json(manifest): Json<ManifestInput>,
-) -> Answered<ManifestCheck> {
-    Ok(Json(manifest.decode()?.check(portal.reader(Address::ZERO)).await))
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct QuoteInput {
-    manifest: ManifestInput,
-    token: Option<String>,
-    max_rate: Option<String>,
-    duration: Option<u32>,
-}
-
-async fn quote(Reader(client): Reader, Json(input): Json<QuoteInput>) -> Answered<Quote> {
-    let price = Price { token: input.token, max_rate: input.max_rate, duration: input.duration };
-    let options = QuoteOptions { price, ..QuoteOptions::default() };
-    Ok(Json(client.quote(&input.manifest.decode()?, &options).await?))
-}
-
-async fn jobs(State(portal): State<Arc<Portal>>, headers: HeaderMap) -> Json<Vec<JobView>> {
-    Json(connected(&headers).map(|account| portal.jobs.of(account)).unwrap_or_default())
-}
-
-/// Starts an action for the connected account.
-async fn start(
-    State(portal): State<Arc<Portal>>,
-    headers: HeaderMap,
-    Json(request): Json<Value>,
-) -> Answered<JobView> {
-    let name = request["action"].as_str().unwrap_or_default().to_owned();
-    let action = Action::parse(&request)?;
-    let address = connected(&headers).ok_or_else(|| {
-        Error::new(ErrorKind::Usage, "no browser wallet is connected").hint("connect one first")
-    })?;
-    let is_deploying = |job: &JobView| job.running && matches!(job.action.as_str(), "deploy" | "resume");
-    if matches!(action, Action::Tenant(TenantAction::Resume {}))
-        && portal.jobs.of(address).iter().any(is_deploying)
-    {
-        return Err(Error::new(ErrorKind::Usage, "a deployment is still running").into());
-    }
-    let job = portal.jobs.create(&name, address);
-    let view = job.view();
-    let running = Arc::clone(&job);
-    let task = tokio::spawn(async move {
-        let client = portal.client_for(Arc::clone(&running)).await?;
-        action.run(&portal, &client, &running).await
-    });
-    // A second task ends the job, also after a panic.
-    tokio::spawn(
-        async move { job.end(task.await.or_fail(ErrorKind::Failed, "the command broke off").flatten()) },
-    );
-    Ok(Json(view))
-}
-
-#[derive(Deserialize)]
-struct After {
-    version: Option<u64>,
-}
-
-/// A job as soon as it has changed.
-async fn job(
-    State(portal): State<Arc<Portal>>,
-    Path(id): Path<u64>,
-    Query(after): Query<After>,
-) -> Answered<JobView> {
-    let job: Arc<Job> = portal.jobs.get(id)?;
-    Ok(Json(job.newer_than(after.version.unwrap_or_default(), CHANGE_TIMEOUT).await))
-}
-
-#[derive(Deserialize)]
-struct Take {
-    prompt: u64,
-    #[serde(default)]
-    again: bool,
-}
-
-/// Whether this page may pass a request to its wallet.
-async fn take(
-    State(portal): State<Arc<Portal>>,
-    Path(id): Path<u64>,
-    Json(take): Json<Take>,
-) -> Answered<bool> {
-    Ok(Json(portal.jobs.get(id)?.take_prompt(take.prompt, take.again)))
-}
-
-#[derive(Deserialize)]
-struct PromptAnswer {
-    prompt: u64,
-    answer: Answer,
-}
-
-async fn answer(
-    State(portal): State<Arc<Portal>>,
-    Path(id): Path<u64>,
-    Json(answer): Json<PromptAnswer>,
-) -> Answered<()> {
-    portal.jobs.get(id)?.answer(answer.prompt, answer.answer);
-    Ok(Json(()))
+async fn spending(WithKey(operations): WithKey) -> Json<Spending> {
+    Json(operations.spending())
 }

@@ -1,26 +1,30 @@
-//! The jobs of `iono run`, which the page only reads.
+//! The jobs of this machine. The page starts them with the key of `iono`.
 
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use axum::extract::{Path, State};
+use axum::extract::{DefaultBodyLimit, Path, State};
 use axum::response::Response;
 use axum::routing::get;
 use axum::{Json, Router};
-use iono_jobs::{Summary, TaskResult, UnfetchedEnd};
+use iono_client::Error;
+use iono_jobs::{JobStatus, Summary, TaskResult, UnfetchedEnd};
+use iono_operations::{JobRequest, JobView};
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::portal::Portal;
+use super::portal::{Portal, WithKey};
 use crate::job_files;
 use crate::refusal::{Answered, Refusal};
 
 /// Most results and most files of an answer.
 const MAX_SHOWN: usize = 1_000;
+/// The page uploads at most 100 MiB with a job, which are a third more in Base64.
+const MAX_REQUEST_BYTES: usize = 140 << 20;
 
 pub(super) fn routes() -> Router<Arc<Portal>> {
     Router::new()
-        .route("/api/runs", get(list))
+        .route("/api/runs", get(list).post(start).layer(DefaultBodyLimit::max(MAX_REQUEST_BYTES)))
         .route("/api/runs/{job}", get(show))
         .route("/api/runs/{job}/news", get(news))
         .route("/api/runs/{job}/logs/{task}", get(log))
@@ -31,6 +35,9 @@ pub(super) fn routes() -> Router<Arc<Portal>> {
 #[derive(Serialize, JsonSchema)]
 pub(super) struct JobDetails {
     summary: Summary,
+    name: Option<String>,
+    /// Why its last run in this portal has stopped early.
+    error: Option<Error>,
     results: Vec<TaskResult>,
     files: Vec<String>,
     more_files: bool,
@@ -44,26 +51,42 @@ pub(super) struct JobNews {
     ended: Option<UnfetchedEnd>,
 }
 
-async fn list(State(portal): State<Arc<Portal>>) -> Answered<Vec<Summary>> {
-    Ok(Json(portal.machine.job_store()?.list().into_iter().flatten().collect()))
+/// A job in a list.
+#[derive(Serialize, JsonSchema)]
+pub(super) struct NamedJob {
+    #[serde(flatten)]
+    summary: Summary,
+    name: Option<String>,
+}
+
+async fn list(State(portal): State<Arc<Portal>>) -> Answered<Vec<NamedJob>> {
+    let statuses = portal.machine.job_store()?.statuses().into_iter().flatten();
+    Ok(Json(statuses.map(|status| NamedJob { summary: status.summary, name: status.name }).collect()))
+}
+
+async fn start(WithKey(operations): WithKey, Json(request): Json<JobRequest>) -> Answered<JobView> {
+    let starter = Arc::clone(&operations);
+    // A start that ended with its connection would leave the limit wrong.
+    Ok(Json(operations.run_to_end(async move { starter.start_job(request).await }).await??))
 }
 
 async fn show(State(portal): State<Arc<Portal>>, Path(id): Path<String>) -> Answered<JobDetails> {
     let store = portal.machine.job_store()?;
-    let summary = store.summary(&id)?;
+    let JobStatus { summary, name, .. } = store.status(&id)?;
+    let error = portal.key.as_ref().and_then(|key| key.operations.job_error(&summary.job));
     let results = store.results(&id)?.into_iter().take(MAX_SHOWN).collect();
     let mut names = summary.output.iter().flat_map(|folder| iono_jobs::output_files(folder));
     let files = names.by_ref().take(MAX_SHOWN).map(|name| name.to_string_lossy().into_owned()).collect();
     let more_files = names.next().is_some();
     drop(names);
-    Ok(Json(JobDetails { summary, results, files, more_files }))
+    Ok(Json(JobDetails { summary, name, error, results, files, more_files }))
 }
 
 /// This has a route of its own, so that a slow chain or provider does not hold up what the job's files tell.
 async fn news(State(portal): State<Arc<Portal>>, Path(id): Path<String>) -> Answered<JobNews> {
     let mut status = portal.machine.job_store()?.status(&id)?;
     let account = portal.machine.terminal_account()?.unwrap_or_default();
-    let client = portal.reader(account).await?;
+    let client = portal.tenant(account).await?;
     // Providers answer only while the certificate that `iono` has saved is valid. What the chain has told stays.
     drop(Box::pin(status.refresh(&client)).await);
     Ok(Json(JobNews { summary: status.summary, paid_until: status.paid_until, ended: status.ended }))

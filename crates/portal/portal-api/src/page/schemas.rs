@@ -3,7 +3,10 @@
 use iono_client::{Error, governance, lease, licenses, light_nodes, market, rewards, staking, subnets};
 use serde_json::{Map, Value};
 
-use super::{economy, functions, job, routes, runs, storage, vpn};
+use super::{
+    business, economy, functions, history, job, leases, overview, routes, runs, spending_keys, storage,
+    storage_keys, vpn,
+};
 use crate::schemas::{definitions, generator_of_answers};
 
 const FILE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../portal/schemas.json");
@@ -14,12 +17,24 @@ fn schemas_of_answers() -> Map<String, Value> {
     generator.subschema_for::<routes::Info>();
     generator.subschema_for::<routes::Funds>();
     generator.subschema_for::<job::JobView>();
+    generator.subschema_for::<overview::LeaseTotals>();
+    generator.subschema_for::<leases::LeaseFacts>();
+    generator.subschema_for::<super::market::FirstProviders>();
+    generator.subschema_for::<super::market::ProviderDetails>();
+    generator.subschema_for::<super::market::ProviderCheck>();
+    generator.subschema_for::<history::UsePeriod>();
+    generator.subschema_for::<history::BidHistory>();
+    generator.subschema_for::<business::Business>();
+    generator.subschema_for::<spending_keys::SpendingKeyRow>();
+    generator.subschema_for::<storage_keys::StorageKey>();
+    generator.subschema_for::<runs::NamedJob>();
     generator.subschema_for::<runs::JobDetails>();
     generator.subschema_for::<runs::JobNews>();
-    generator.subschema_for::<iono_jobs::Template>();
+    generator.subschema_for::<super::templates::SizedTemplate>();
+    generator.subschema_for::<super::templates::TemplatePrice>();
     generator.subschema_for::<iono_jobs::ServiceManifest>();
     generator.subschema_for::<market::Market>();
-    generator.subschema_for::<market::Quote>();
+    generator.subschema_for::<super::market::OrderQuote>();
     generator.subschema_for::<market::ManifestCheck>();
     generator.subschema_for::<market::ManifestSummary>();
     generator.subschema_for::<lease::LeaseSummary>();

@@ -45,7 +45,7 @@ pub(super) async fn open(
 }
 
 async fn start(portal: &Portal, lease: u64, wanted: Wanted) -> Result<ShellSession<Error>> {
-    let client = portal.reader(wanted.account).await?;
+    let client = portal.tenant(wanted.account).await?;
     let tty = Some(TtySize { rows: wanted.rows, columns: wanted.columns });
     let request =
         ShellRequest { service: wanted.service, replica: None, command: vec!["/bin/sh".to_owned()], tty };

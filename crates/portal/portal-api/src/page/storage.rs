@@ -29,8 +29,9 @@ const PAGE: usize = 200;
 /// The vaults that are open, by name.
 type Vaults = Arc<Mutex<BTreeMap<String, Arc<Vault>>>>;
 
-pub(super) fn routes() -> Router<Arc<Portal>> {
-    Router::new()
+/// `others` are further routes that [`Open`] a vault.
+pub(super) fn routes(others: Router<Arc<Portal>>) -> Router<Arc<Portal>> {
+    others
         .route("/api/vaults/{vault}", get(status))
         .route("/api/vaults/{vault}/files", get(list))
         .route("/api/vaults/{vault}/file", get(download).post(upload))
@@ -41,7 +42,7 @@ pub(super) fn routes() -> Router<Arc<Portal>> {
 }
 
 /// The vault of a request, with all that has been written so far.
-struct Open(Arc<Vault>);
+pub(super) struct Open(pub(super) Arc<Vault>);
 
 impl FromRequestParts<Arc<Portal>> for Open {
     type Rejection = Refusal;
@@ -82,8 +83,8 @@ struct Place {
 }
 
 #[derive(Deserialize)]
-struct Named {
-    name: String,
+pub(super) struct Named {
+    pub(super) name: String,
 }
 
 #[derive(Deserialize)]
@@ -98,7 +99,7 @@ fn usage(why: impl std::fmt::Display) -> Error {
 }
 
 /// Refuses the vault's internal names.
-fn object_name(text: &str) -> Result<ObjectName> {
+pub(super) fn object_name(text: &str) -> Result<ObjectName> {
     text.parse().map_err(usage)
 }
 

@@ -1,7 +1,7 @@
 // The manifest's text: a plain field at first, with line numbers and marked errors once the editor is loaded.
 import { useEffect, useRef, useState } from "preact/hooks";
-import type { createEditor } from "../editor";
-import type { Diagnostic } from "../types";
+import type { createEditor } from "../../editor";
+import type { Diagnostic } from "../../types";
 
 const EDITOR = "/editor.js";
 

@@ -1,0 +1,179 @@
+//! The market's use and a provider's bids over time.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::sync::Arc;
+
+use axum::extract::Path;
+use axum::routing::get;
+use axum::{Json, Router};
+use iono_bindings::IOrderBook::{BidPlaced, OrderCreated};
+use iono_bindings::{BidWord, LeaseWords, OrderWords};
+use iono_client::chain::{CallContext as _, topic};
+use iono_client::leases::many_lease_words;
+use iono_client::market::{MarketQuery, PricePeriod, PriceRange};
+use iono_client::token::{Token, Tokens};
+use iono_primitives::{Resources, SIXTIETHS};
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::portal::{Portal, Reader};
+use crate::refusal::Answered;
+
+/// The number of equal periods into which a chart divides its time.
+const PERIODS: u64 = 24;
+/// The market's use is that of so many of the newest orders.
+const MAX_ORDERS: u64 = 3_000;
+/// One dollar in the unit of tokens' prices.
+const DOLLAR: f64 = 1e8;
+
+pub(super) fn routes() -> Router<Arc<Portal>> {
+    Router::new().route("/api/market/use", get(market_use)).route("/api/providers/{provider}/bids", get(bids))
+}
+
+/// The leases that have run in a period, also for a part of it.
+#[derive(Debug, PartialEq, Eq, Serialize, JsonSchema)]
+pub(super) struct UsePeriod {
+    /// In unix seconds.
+    since: u64,
+    leases: usize,
+    gpus: u32,
+}
+
+/// A provider's bids in the blocks that count as recent.
+#[derive(Serialize, JsonSchema)]
+pub(super) struct BidHistory {
+    /// For one unit, from orders without GPUs.
+    units: Vec<PricePeriod>,
+    /// For one GPU, with its share of the other resources.
+    gpus: Vec<PricePeriod>,
+}
+
+struct Bid {
+    block: u64,
+    is_for_gpus: bool,
+    /// For one unit or one GPU.
+    dollars_per_hour: f64,
+}
+
+async fn market_use(Reader(client): Reader) -> Answered<Vec<UsePeriod>> {
+    let chain = client.chain();
+    let count = chain.order_book().orderCount().call().await.or_call("cannot read the number of orders")?;
+    let newest: u64 = count.saturating_to();
+    let orders = (newest.saturating_sub(MAX_ORDERS) + 1..=newest).collect();
+    let (leases, (_, now)) = tokio::try_join!(many_lease_words(chain, orders), chain.head())?;
+    let leases: Vec<LeaseWords> = leases.into_iter().map(|(_, words)| words).collect();
+    Ok(Json(use_by_period(&leases, now)))
+}
+
+/// From the start of the first lease until now.
+fn use_by_period(leases: &[LeaseWords], now: u64) -> Vec<UsePeriod> {
+    let runs: Vec<_> = leases.iter().filter_map(|words| Some((running_time(words)?, words.gpus))).collect();
+    let Some(first_start) = runs.iter().map(|(time, _)| time.start).min() else { return Vec::new() };
+    let use_in = |period: Range<u64>| {
+        let running = runs.iter().filter(|(time, _)| time.start < period.end && period.start < time.end);
+        let gpus = running.clone().map(|(_, gpus)| u32::from(*gpus)).sum();
+        UsePeriod { since: period.start, leases: running.count(), gpus }
+    };
+    periods(first_start..now + 1).map(use_in).collect()
+}
+
+/// In unix seconds; `None` for a lease that its provider has not confirmed.
+fn running_time(words: &LeaseWords) -> Option<Range<u64>> {
+    let start = words.end.saturating_sub(words.duration.into());
+    let end = if words.stopped_at == 0 { words.end } else { words.stopped_at };
+    (words.settled_to != 0).then_some(start..end)
+}
+
+fn periods(whole: Range<u64>) -> impl Iterator<Item = Range<u64>> {
+    let start_of = move |number: u64| whole.start + whole.end.saturating_sub(whole.start) * number / PERIODS;
+    (0..PERIODS).map(move |number| start_of(number)..start_of(number + 1))
+}
+
+async fn bids(Reader(client): Reader, Path(provider): Path<u64>) -> Answered<BidHistory> {
+    let chain = client.chain();
+    let (head, now) = chain.head().await?;
+    let first_block =
+        head.saturating_sub(MarketQuery::default().blocks).max(chain.book.start_block).min(head);
+    let order_book = chain.book.order_book;
+    let (placed, created, tokens, first_time) = tokio::try_join!(
+        chain.events::<BidPlaced>(order_book, [None, topic(provider), None], first_block),
+        chain.events::<OrderCreated>(order_book, [None; 3], first_block),
+        client.tokens_at_feed_prices(),
+        chain.time_of(first_block),
+    )?;
+    let orders: BTreeMap<_, _> = created.into_iter().map(|(event, _)| (event.order, event)).collect();
+    let bids = placed
+        .iter()
+        .filter_map(|(event, log)| read_bid(event, log.block_number?, orders.get(&event.order)?, &tokens));
+    let (for_gpus, for_units): (Vec<Bid>, Vec<Bid>) = bids.partition(|bid| bid.is_for_gpus);
+    let by_period = |bids: &[Bid]| prices_by_period(bids, first_block..head + 1, first_time..now);
+    Ok(Json(BidHistory { units: by_period(&for_units), gpus: by_period(&for_gpus) }))
+}
+
+fn read_bid(placed: &BidPlaced, block: u64, order: &OrderCreated, tokens: &Tokens) -> Option<Bid> {
+    let token = tokens.by_id(OrderWords::read([order.word0, order.word1]).token).ok()?;
+    let size = Resources::from_word(order.spec.resources)?;
+    let tokens_per_hour: f64 = BidWord::read([placed.bid]).rate().hourly().parse().ok()?;
+    let units = f64::from(size.sixtieths().max(1)) / f64::from(SIXTIETHS);
+    let is_for_gpus = size.gpus > 0;
+    let count = if is_for_gpus { f64::from(size.gpus) } else { units };
+    Some(Bid { block, is_for_gpus, dollars_per_hour: in_dollars(tokens_per_hour, token) / count })
+}
+
+/// For display only.
+pub(super) fn in_dollars(whole_tokens: f64, token: &Token) -> f64 {
+    whole_tokens * token.price as f64 / DOLLAR
+}
+
+/// The blocks are taken to be evenly spread over the time, so that none has to be read.
+fn prices_by_period(bids: &[Bid], blocks: Range<u64>, time: Range<u64>) -> Vec<PricePeriod> {
+    let period_of = |(blocks, time): (Range<u64>, Range<u64>)| {
+        let within = bids.iter().filter(|bid| blocks.contains(&bid.block));
+        let prices = within.map(|bid| bid.dollars_per_hour).collect();
+        PricePeriod { since: time.start, until: time.end, dollars_per_hour: range_of(prices) }
+    };
+    periods(blocks).zip(periods(time)).map(period_of).collect()
+}
+
+fn range_of(mut prices: Vec<f64>) -> Option<PriceRange> {
+    prices.sort_by(f64::total_cmp);
+    let count = prices.len();
+    let low = *prices.first()?;
+    let median = prices[(count - 1) / 2].midpoint(prices[count / 2]);
+    Some(PriceRange { low, median, high: prices[count - 1], count })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_lease_counts_from_its_start_to_its_close() {
+        let running =
+            LeaseWords { end: 1_000, duration: 900, settled_to: 100, gpus: 2, ..LeaseWords::default() };
+        let closed = LeaseWords { end: 1_000, duration: 890, stopped_at: 120, gpus: 0, ..running };
+        let unconfirmed = LeaseWords { settled_to: 0, ..running };
+        let periods = use_by_period(&[running, closed, unconfirmed], 339);
+        assert_eq!(periods.len(), 24);
+        assert_eq!(periods[0], UsePeriod { since: 100, leases: 1, gpus: 2 });
+        assert_eq!(periods[1], UsePeriod { since: 110, leases: 2, gpus: 2 });
+        assert_eq!(periods[2].leases, 1);
+        assert_eq!(use_by_period(&[unconfirmed], 339), []);
+    }
+
+    #[test]
+    fn bids_are_sorted_into_periods_by_their_blocks() {
+        let bid = |block, dollars_per_hour| Bid { block, is_for_gpus: false, dollars_per_hour };
+        let periods = prices_by_period(&[bid(0, 3.0), bid(9, 1.0), bid(239, 5.0)], 0..240, 1_000..3_400);
+        assert_eq!(
+            periods[0].dollars_per_hour,
+            Some(PriceRange { low: 1.0, median: 2.0, high: 3.0, count: 2 })
+        );
+        assert_eq!(periods[1].dollars_per_hour, None);
+        assert_eq!(
+            (periods[23].since, periods[23].dollars_per_hour.map(|range| range.median)),
+            (3_300, Some(5.0))
+        );
+    }
+}

@@ -1,0 +1,75 @@
+//! What the page reads of leases.
+
+use std::sync::Arc;
+
+use axum::extract::Path;
+use axum::routing::get;
+use axum::{Json, Router};
+use futures::TryStreamExt as _;
+use iono_client::Amount;
+use iono_client::lease::{LeaseSummary, LeaseUsage, Status};
+use iono_client::leases::existing_lease;
+use iono_client::providers::Provider;
+use iono_manifest::VolumeKind;
+use iono_time::HOUR;
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::portal::{Portal, Tenant};
+use super::{logs, shell};
+use crate::refusal::Answered;
+
+pub(super) fn routes() -> Router<Arc<Portal>> {
+    Router::new()
+        .route("/api/leases", get(list))
+        .route("/api/leases/{lease}", get(status))
+        .route("/api/leases/{lease}/facts", get(facts))
+        .route("/api/leases/{lease}/stats", get(stats))
+        .route("/api/leases/{lease}/logs", get(logs::read))
+        .route("/api/leases/{lease}/events", get(logs::events))
+        .route("/api/leases/{lease}/shell", get(shell::open))
+}
+
+/// What a lease's status does not tell.
+#[derive(Serialize, JsonSchema)]
+pub(super) struct LeaseFacts {
+    name: Option<String>,
+    /// Those of its services. It is empty if neither this machine nor the provider has the manifest.
+    images: Vec<String>,
+    has_persistent_volume: bool,
+    region: String,
+    /// What a further hour costs, with the payer's fee.
+    hour_with_fee: Amount,
+}
+
+async fn list(Tenant(client): Tenant) -> Answered<Vec<LeaseSummary>> {
+    Ok(Json(client.leases(true).await?.leases))
+}
+
+async fn status(Tenant(client): Tenant, Path(lease): Path<u64>) -> Answered<Status> {
+    Ok(Json(client.lease(lease).status().await?))
+}
+
+async fn facts(Tenant(client): Tenant, Path(lease): Path<u64>) -> Answered<LeaseFacts> {
+    let words = existing_lease(client.chain(), lease).await?;
+    let tokens = client.tokens().await?;
+    let hour_with_fee = words.rate().extension_cost(0, HOUR, words.decimals, words.payer_fee);
+    let agreed = client.lease(lease).manifest().await;
+    let services = agreed.as_ref().map(|agreed| agreed.manifest.manifest().services.as_slice());
+    let services = services.unwrap_or_default();
+    Ok(Json(LeaseFacts {
+        name: client.lease_name(lease).await?,
+        images: services.iter().map(|service| service.image.clone()).collect(),
+        has_persistent_volume: services
+            .iter()
+            .flat_map(|service| &service.volumes)
+            .any(|volume| volume.kind == VolumeKind::Persistent),
+        region: Provider::load(client.chain(), words.provider).await?.region().to_string(),
+        hour_with_fee: tokens.by_id(words.token)?.amount(hour_with_fee),
+    }))
+}
+
+async fn stats(Tenant(client): Tenant, Path(lease): Path<u64>) -> Answered<LeaseUsage> {
+    let first = client.lease(lease).usage().await?.try_next().await?;
+    Ok(Json(first.unwrap_or(LeaseUsage { lease, replicas: Vec::new() })))
+}
