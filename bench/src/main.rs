@@ -25,6 +25,7 @@ mod network_test;
 mod nginx;
 mod page;
 mod portal;
+mod portal_scale;
 mod python;
 mod quorum_gas;
 mod quorum_market;
@@ -99,6 +100,8 @@ enum Part {
     Memory,
     /// Renting in the portal against `iono deploy`, and its first page.
     Portal,
+    /// The portal's overview and market with 1,000 providers and leases, against 10.
+    PortalScale,
     /// `iono cp` against scp, and `iono port-forward` against `ssh -L`.
     Copy,
     /// `iono run` against `iono deploy`, and arrays against xargs.
@@ -165,6 +168,7 @@ impl Part {
             Self::Tls => tls::measure().await,
             Self::Memory => memory::measure().await,
             Self::Portal => portal::measure().await,
+            Self::PortalScale => portal_scale::measure().await,
             Self::Copy => copy::measure().await,
             Self::Jobs => jobs::measure().await,
             Self::Python => python::measure().await,

@@ -33,7 +33,7 @@ pub(crate) fn secret(operator: u8) -> SecretKey {
 pub(crate) struct QuorumMarket {
     pub(crate) net: Devnet,
     keeper: PrivateKeySigner,
-    tenant: PrivateKeySigner,
+    pub(crate) tenant: PrivateKeySigner,
     wallet: WalletId,
     /// Provider ids and hot keys.
     providers: Vec<(u32, PrivateKeySigner)>,

@@ -16,11 +16,11 @@ pub(crate) fn median(values: &[f64]) -> f64 {
 }
 
 /// Seconds of each run of `a` and of `b`. The runs alternate, and so does the one that starts.
-pub(crate) async fn run_alternating(
+pub(crate) async fn run_alternating<T>(
     runs: usize,
-    mut a: impl AsyncFnMut() -> Result<f64>,
-    mut b: impl AsyncFnMut() -> Result<f64>,
-) -> Result<(Vec<f64>, Vec<f64>)> {
+    mut a: impl AsyncFnMut() -> Result<T>,
+    mut b: impl AsyncFnMut() -> Result<T>,
+) -> Result<(Vec<T>, Vec<T>)> {
     let (mut of_a, mut of_b) = (Vec::new(), Vec::new());
     for run in 0..runs {
         if run % 2 == 0 {
