@@ -93,12 +93,12 @@ function NewNode({ info, done }: { info: Info; done: () => void }) {
   const [provider, setProvider] = useState("");
   const [pin, setPin] = useState("");
   return (
-    <section aria-label="New light node">
+    <section class="panel" aria-label="New light node">
       <h2>Add a light node</h2>
       <p class="quiet">
         Install fizz on the computer first. The command <code>fizz pin</code> shows the pin of its key.
       </p>
-      <div class="row">
+      <div class="fields">
         <Field label="Provider" value={provider} onInput={setProvider} />
         <Field label="Pin" value={pin} onInput={setPin} />
       </div>
@@ -123,17 +123,19 @@ function OfferForm(properties: {
   const { first, label, disabled, submit } = properties;
   const [offer, setOffer] = useState(first);
   return (
-    <div class="row">
-      {Object.entries(OFFER_FIELDS).map(([key, name]) => (
-        <Field
-          key={key}
-          label={name}
-          value={offer[key as keyof typeof OFFER_FIELDS]}
-          onInput={(value) => setOffer({ ...offer, [key]: value })}
-        />
-      ))}
+    <>
+      <div class="fields">
+        {Object.entries(OFFER_FIELDS).map(([key, name]) => (
+          <Field
+            key={key}
+            label={name}
+            value={offer[key as keyof typeof OFFER_FIELDS]}
+            onInput={(value) => setOffer({ ...offer, [key]: value })}
+          />
+        ))}
+      </div>
       <ActionButton label={label} primary disabled={disabled ?? false} run={() => submit(offer)} />
-    </div>
+    </>
   );
 }
 
