@@ -1,5 +1,5 @@
 // The portal with the key of `iono`, in a browser without a wallet. It needs a devnet with storage, and a vault:
-//   node portal/test/key.mjs
+//   node portal/test/key.mjs renting|data|money
 import { usePortalWithoutWallet } from "./browser.mjs";
 import { compareCosts } from "./key/costs.mjs";
 import { earnAndRate } from "./key/earnings.mjs";
@@ -11,27 +11,26 @@ import { rentTemplate, startFromSnapshot } from "./key/leases.mjs";
 import { lookAtProviders } from "./key/providers.mjs";
 import { scaleAndEndService } from "./key/services.mjs";
 
-const STEPS = [
-  rentTemplate,
-  runJobWithFiles,
-  scaleAndEndService,
-  runJobWithBucket,
-  stopJob,
-  startFromSnapshot,
-  addAndRevokeStorageKey,
-  revokeSpendingKey,
-  lookAtProviders,
-  tryWhatTheKeyMustNot,
-  tryFromOtherOrigin,
-  compareCosts,
-  earnAndRate,
-];
+/** Each part has a portal of its own, and goes on where the one before it has ended. */
+const PARTS = {
+  renting: [rentTemplate, runJobWithFiles, scaleAndEndService],
+  data: [runJobWithBucket, stopJob, startFromSnapshot, addAndRevokeStorageKey],
+  money: [
+    revokeSpendingKey,
+    lookAtProviders,
+    tryWhatTheKeyMustNot,
+    tryFromOtherOrigin,
+    compareCosts,
+    earnAndRate,
+  ],
+};
+const steps = PARTS[process.argv[2]];
 
 const server = await startPortal("--limit", "200");
 try {
   await usePortalWithoutWallet(server.link, async (browser) => {
-    for (const step of STEPS) await step(browser);
+    for (const step of steps) await step(browser);
   });
 } finally {
-  server.stop();
+  await server.stop();
 }

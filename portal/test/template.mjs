@@ -20,7 +20,7 @@ await usePortal(link, rpc, account, async ({ portal, page, context }) => {
   await portal.open("Deploy");
   await page.getByRole("link", { name: "JupyterLab" }).waitFor();
   await page.getByText(/^From/).first().waitFor();
-  await portal.inspect("deploy");
+  await portal.check("templates of a wallet");
   await portal.open("Web server");
   await page.getByLabel("Image", { exact: true }).fill(image);
   await page.getByLabel(/^Port/).fill("8080");

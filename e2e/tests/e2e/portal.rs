@@ -48,7 +48,9 @@ async fn the_key_of_iono_rents_in_a_browser_without_a_wallet() {
     let create_vault = advice.lines().find(|line| line.contains("iono storage init")).unwrap();
     shell.check(create_vault).await.unwrap();
     let script = repo_root().unwrap().join("portal/test/key.mjs");
-    let printed = shell.check(&format!("node '{}'", script.display())).await.unwrap();
-    let seen: Value = serde_json::from_str(&printed).unwrap();
-    assert_eq!(seen["problems"], json!([]));
+    for part in ["renting", "data", "money"] {
+        let printed = shell.check(&format!("node '{}' {part}", script.display())).await.unwrap();
+        let seen: Value = serde_json::from_str(&printed).unwrap();
+        assert_eq!(seen["problems"], json!([]), "{part}");
+    }
 }

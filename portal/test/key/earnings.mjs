@@ -4,7 +4,8 @@ import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { iono, printed } from "./iono.mjs";
 
-const SKIPPED_SECONDS = 6_000;
+/** A rating needs a settled hour, and the latest hour of a lease cannot be settled. */
+const SKIPPED_SECONDS = 9_000;
 
 /** Anybody may settle a lease, and so does an account of Anvil's. */
 async function settleLater(lease) {
@@ -19,7 +20,7 @@ async function settleLater(lease) {
 
 export async function earnAndRate({ portal, page }) {
   writeFileSync("hello.yaml", await printed("devnet", "manifest"));
-  const { lease, provider } = await iono("deploy", "hello.yaml");
+  const { lease, provider } = await iono("deploy", "hello.yaml", "--duration", "8h");
   await settleLater(lease);
 
   // The page is told that it owns the provider. All figures of a provider are public.

@@ -21,7 +21,12 @@ export async function startPortal(...options) {
   const words = ["portal", "--no-open", "--port", "0", ...options];
   const portal = spawn("iono", words, { stdio: ["ignore", "pipe", "ignore"] });
   const [link] = await once(createInterface(portal.stdout), "line");
-  return { link, stop: () => portal.kill("SIGINT") };
+  const ended = once(portal, "exit");
+  const stop = () => {
+    portal.kill("SIGINT");
+    return ended;
+  };
+  return { link, stop };
 }
 
 /** The test dollars of the key's account, outside of escrow. */

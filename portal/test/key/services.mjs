@@ -6,6 +6,8 @@ import { fillWebServer } from "./leases.mjs";
 export async function scaleAndEndService({ portal, page }) {
   const serving = (text) => page.getByRole("region", { name: "Serving" }).getByText(text).waitFor();
   await portal.open("Deploy");
+  await page.getByText(/^From/).first().waitFor();
+  await portal.inspect("deploy");
   await portal.open("Web server");
   await fillWebServer(page);
   await page.getByLabel("Run as").selectOption("service");
