@@ -94,7 +94,10 @@ async fn a_compose_file_runs_on_a_light_node() {
     let site = Site::deploy(&market, &[&path(&project, "compose.yaml"), "--light-nodes"]).await;
     let first = site.visit("hello").await;
     assert!(site.visit("hello").await > first);
-    assert_eq!(node.docker(&["ps", "-q"]).await.unwrap().lines().count(), 2, "{}", node.logs());
+    // The node also starts containers of its own for a moment.
+    let has_two = || async { (node.docker(&["ps", "-q"]).await.ok()?.lines().count() == 2).then_some(()) };
+    let counted = eventually("the two containers", TEST_TIMEOUT, has_two).await;
+    assert!(counted.is_ok(), "{}", node.logs());
 
     market.tenant.json(&["close", &site.lease]).await.unwrap();
     let is_empty = || async { node.docker(&["ps", "-q"]).await.ok()?.is_empty().then_some(()) };
