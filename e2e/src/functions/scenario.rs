@@ -179,12 +179,6 @@ pub async fn unaccounted(net: &FunctionNetwork, function: B256) -> Result<u128> 
     }
     let (wallet, escrow) = (book.wallet().call().await?, IEscrow::new(addresses.escrow, chain));
     let held = escrow.balanceOf(wallet, U256::from(DOLLAR)).block(block).call().await?;
-    // Its reads are not of one block, and nodes may be claiming.
-    let mut of_escrow = u128::MAX;
-    for _ in 0..5 {
-        if of_escrow != 0 {
-            of_escrow = balances::read(chain, addresses, DOLLAR).await?.unaccounted().unsigned_abs();
-        }
-    }
+    let of_escrow = balances::read(chain, addresses, DOLLAR).await?.unaccounted().unsigned_abs();
     Ok(held.abs_diff(U256::from(owed)).saturating_to::<u128>() + of_escrow)
 }

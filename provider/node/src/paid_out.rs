@@ -22,23 +22,39 @@ const BLOCKS_PER_SAVE: u64 = 5_000;
 
 /// Sums up to a block.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-struct StoredSums {
+pub struct StoredSums {
     /// The first block that was not read.
     next: u64,
     /// By token, in its smallest unit.
     sums: BTreeMap<u16, U256>,
 }
 
-/// Sums of all cash-outs by token, in its smallest unit. Blocks deeper than `finality` count as final.
+impl StoredSums {
+    /// Sums of all cash-outs up to and including the block `head`, by token, in its smallest unit.
+    ///
+    /// # Errors
+    /// When the chain cannot be read.
+    pub async fn until(
+        mut self,
+        reader: &ChainReader,
+        me: ProviderId,
+        head: u64,
+    ) -> Result<BTreeMap<u16, U256>> {
+        add_cash_outs(reader, me, self.next, head, &mut self.sums).await?;
+        Ok(self.sums)
+    }
+}
+
+/// Brings the stored sums up to the last final block, which is `finality` blocks deep.
 ///
 /// # Errors
 /// When the chain or the store cannot be read.
-pub async fn paid_out(
+pub async fn final_cash_outs(
     store: &SharedStore,
     reader: &ChainReader,
     me: ProviderId,
     finality: u64,
-) -> Result<BTreeMap<u16, U256>> {
+) -> Result<StoredSums> {
     let head = reader.head().await?.number;
     let stored = store.document(STORE_KEY.0, STORE_KEY.1).await?;
     let stored: Option<StoredSums> = stored.map(|stored| stored.parse()).transpose()?;
@@ -56,9 +72,7 @@ pub async fn paid_out(
         kept.next = to + 1;
         store.change(&[Change::put(STORE_KEY.0, STORE_KEY.1, &kept)?]).await?;
     }
-    let mut sums = kept.sums;
-    add_cash_outs(reader, me, kept.next, head, &mut sums).await?;
-    Ok(sums)
+    Ok(kept)
 }
 
 /// A block before a provider could earn anything; `None` while it had no lease.

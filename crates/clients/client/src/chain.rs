@@ -53,6 +53,10 @@ pub struct Chain {
     pub book: AddressBook,
     /// Reads logs in ranges that the RPC accepts.
     pub logs: LogReader,
+    /// The endpoints behind `rpc`; `None` for a WebSocket.
+    endpoints: Option<Arc<Rpc>>,
+    /// The number and the time of the block that a [snapshot](Chain::snapshot) reads.
+    fixed_head: Option<(u64, u64)>,
     cache: Option<Arc<Cache>>,
     on_progress: Arc<dyn Fn(Progress) + Send + Sync>,
 }
@@ -84,11 +88,35 @@ impl Chain {
             return Err(connection_failure(urls, &book).await);
         }
         rpc.provider().client().set_poll_interval(POLL_INTERVAL);
-        Ok(Self::new(rpc.provider().clone(), url, rpc.logs().clone(), book))
+        let chain = Self::new(rpc.provider().clone(), url, rpc.logs().clone(), book);
+        Ok(Self { endpoints: Some(Arc::new(rpc)), ..chain })
     }
 
     fn new(rpc: DynProvider, url: Url, logs: LogReader, book: AddressBook) -> Self {
-        Self { rpc, url, book, logs, cache: None, on_progress: Arc::new(drop) }
+        Self {
+            rpc,
+            url,
+            book,
+            logs,
+            endpoints: None,
+            fixed_head: None,
+            cache: None,
+            on_progress: Arc::new(drop),
+        }
+    }
+
+    /// The chain as it is in its newest block, which stays the head of the result. Amounts that are added or compared
+    /// are read from one snapshot, or a payment between two reads would count twice or not at all.
+    ///
+    /// Nodes keep the state of a block only for minutes, so a snapshot is for one answer, and not for sending. Over a
+    /// WebSocket alone, the result follows the chain.
+    pub async fn snapshot(&self) -> Result<Arc<Self>> {
+        let (Some(endpoints), None) = (&self.endpoints, self.fixed_head) else {
+            return Ok(Arc::new(self.clone()));
+        };
+        let (head, time) = self.head().await?;
+        let (rpc, block) = endpoints.snapshot(head);
+        Ok(Arc::new(Self { rpc, fixed_head: Some((block, time)), ..self.clone() }))
     }
 
     /// Keeps long reads from these RPCs in a folder.
@@ -199,12 +227,18 @@ impl Chain {
 
     /// The newest block's number.
     pub async fn block_number(&self) -> Result<u64> {
+        if let Some((number, _)) = self.fixed_head {
+            return Ok(number);
+        }
         self.rpc.get_block_number().await.or_fail(ErrorKind::Rpc, "cannot read the block number")
     }
 
     /// The newest block's number and its time in unix seconds. Leases end by this clock.
     pub async fn head(&self) -> Result<(u64, u64)> {
-        self.block(BlockId::latest()).await
+        match self.fixed_head {
+            Some(head) => Ok(head),
+            None => self.block(BlockId::latest()).await,
+        }
     }
 
     /// A block's time in unix seconds.

@@ -200,6 +200,12 @@ impl Client {
         &self.chain
     }
 
+    /// A client that reads a [snapshot](Chain::snapshot) of the chain. It is not for sending.
+    pub async fn snapshot(&self) -> Result<Self> {
+        let chain = self.chain.snapshot().await?;
+        Ok(Self { chain, ..self.clone() })
+    }
+
     /// The store of manifests and certificates.
     pub fn store(&self) -> &dyn Store {
         &*self.settings.store

@@ -104,9 +104,11 @@ impl Client {
 
     /// The account's escrow wallets and those of its [usable keys](Client::usable_spending_keys), lowest number first.
     pub async fn wallets(&self) -> Result<Vec<EscrowWallet>> {
-        let (chain, owner, tokens) = (self.chain(), self.address().await?, self.tokens().await?);
+        let (owner, tokens) = (self.address().await?, self.tokens().await?);
         let (mut wallets, mut is_first) = (Vec::new(), true);
         let keys = self.usable_spending_keys().await?;
+        // A match or a refund moves money between what is free, reserved and locked.
+        let chain = &self.chain().snapshot().await?;
         let mut owned = wallets_of(chain, owner).await?;
         owned.extend(keys.iter().map(|key| key.wallet()));
         owned.sort_unstable();

@@ -111,6 +111,8 @@ pub(crate) async fn locked(chain: &Chain, lease: u64) -> Result<U256> {
 
 /// Adds what is settled, and what the time since then costs. `locked` is the money that the lease holds for the rest.
 /// `None` if neither the logs nor the state tell.
+///
+/// All arguments have to be of one [snapshot](Chain::snapshot), or a settlement between the reads counts twice.
 pub async fn cost(
     chain: &Chain,
     lease: u64,

@@ -30,7 +30,7 @@ pub(crate) async fn seconds_left(client: &Client, lease: u64) -> Result<u64> {
 
 /// Reads the bill of an order, whose lease has the same number.
 pub(crate) async fn bill(client: &Client, lease: u64) -> Result<Bill> {
-    let chain = client.chain();
+    let chain = &client.chain().snapshot().await?;
     let (order, words, head) =
         tokio::try_join!(leases::order_words(chain, lease), leases::lease_words(chain, lease), chain.head())?;
     if words.provider == NO_PROVIDER {

@@ -3,8 +3,9 @@
 
 use std::collections::BTreeSet;
 
+use alloy::eips::BlockId;
 use alloy::primitives::{Address, U256};
-use alloy::providers::DynProvider;
+use alloy::providers::{DynProvider, Provider as _};
 use anyhow::{Context, Result};
 use iono_bindings::{
     AddressBook, IERC20, IEscrow, ILeaseBook, IOrderBook, IPaymentTokens, OrderWords, TokenWord,
@@ -52,30 +53,33 @@ pub async fn all(chain: &DynProvider, book: &AddressBook) -> Result<Vec<Balances
     Ok(balances)
 }
 
-/// Reads the balances of one token.
+/// Reads the balances of one token in the newest block.
 ///
 /// # Errors
 /// When the chain does not answer.
 pub async fn read(chain: &DynProvider, book: &AddressBook, token: u16) -> Result<Balances> {
+    // Daemons go on settling meanwhile. Money that moves between two reads would count twice, or not at all.
+    let block = BlockId::number(chain.get_block_number().await?);
     let token_id = U256::from(token);
-    let asset: Address = IPaymentTokens::new(book.payment_tokens, chain).assetOf(token_id).call().await?;
+    let asset: Address =
+        IPaymentTokens::new(book.payment_tokens, chain).assetOf(token_id).block(block).call().await?;
     let escrow = IEscrow::new(book.escrow, chain);
-    let held = IERC20::new(asset, chain).balanceOf(book.escrow).call().await?;
+    let held = IERC20::new(asset, chain).balanceOf(book.escrow).block(block).call().await?;
 
     let mut wallets = U256::ZERO;
-    for wallet in 1..=escrow.walletCount().call().await?.to::<u64>() {
-        wallets += escrow.balanceOf(U256::from(wallet), token_id).call().await?;
+    for wallet in 1..=escrow.walletCount().block(block).call().await?.to::<u64>() {
+        wallets += escrow.balanceOf(U256::from(wallet), token_id).block(block).call().await?;
     }
 
     let orders = IOrderBook::new(book.order_book, chain);
     let leases = ILeaseBook::new(book.lease_book, chain);
     let tokens = IPaymentTokens::new(book.payment_tokens, chain);
-    let decimals = TokenWord::read([tokens.tokenWord(token_id).call().await?]).decimals;
+    let decimals = TokenWord::read([tokens.tokenWord(token_id).block(block).call().await?]).decimals;
     let (mut reserved, mut locked) = (U256::ZERO, U256::ZERO);
     // Everyone who may have been credited: providers by id, keepers and payees of light nodes by address, the foundation.
-    let mut payees = BTreeSet::from([escrow.foundation().call().await?]);
-    for order in 1..=orders.orderCount().call().await?.to::<u64>() {
-        let words = orders.orderWords(U256::from(order)).call().await?;
+    let mut payees = BTreeSet::from([escrow.foundation().block(block).call().await?]);
+    for order in 1..=orders.orderCount().block(block).call().await?.to::<u64>() {
+        let words = orders.orderWords(U256::from(order)).block(block).call().await?;
         let words = OrderWords::read([words.word0, words.word1]);
         if words.token != token {
             continue;
@@ -84,9 +88,11 @@ pub async fn read(chain: &DynProvider, book: &AddressBook, token: u16) -> Result
             let gross = Rate(words.max_rate).gross(u64::from(words.duration), decimals);
             reserved += gross + money::payer_fee(gross, words.payer_fee) + U256::from(words.match_fee);
         }
-        locked += leases.lockedOf(U256::from(order)).call().await?;
+        locked += leases.lockedOf(U256::from(order)).block(block).call().await?;
         // Zero if the lease is not served by a light node; that ledger is empty.
-        payees.insert(U256::from_be_slice(leases.payeeOf(U256::from(order)).call().await?.as_slice()));
+        payees.insert(U256::from_be_slice(
+            leases.payeeOf(U256::from(order)).block(block).call().await?.as_slice(),
+        ));
     }
     for settled in events::all::<ILeaseBook::LeaseSettled>(chain, book.lease_book).await? {
         payees.insert(settled.event.provider);
@@ -100,7 +106,7 @@ pub async fn read(chain: &DynProvider, book: &AddressBook, token: u16) -> Result
     }
     let (mut ledgers, mut fees) = (U256::ZERO, U256::ZERO);
     for payee in payees {
-        let ledger = escrow.ledgerOf(payee, token_id).call().await?;
+        let ledger = escrow.ledgerOf(payee, token_id).block(block).call().await?;
         ledgers += ledger.net;
         fees += ledger.fee;
     }

@@ -108,10 +108,11 @@ impl Market {
 
     /// Reads a fund with its channels, its token, and the chain's time.
     pub async fn fund(&self, id: B256) -> Result<FundView> {
-        let chain = self.client().await?.chain();
-        let usage = self.usage().await?;
-        let (fund, channels, head) = tokio::try_join!(usage.fund(id), usage.channels(id), chain.head())?;
-        let (_block, now) = head;
+        // A redemption lowers the fund's balance, and raises what a channel has paid.
+        let client = self.client().await?.snapshot().await?;
+        let usage = UsageBook::of(&client)?;
+        let (fund, channels) = tokio::try_join!(usage.fund(id), usage.channels(id))?;
+        let (_block, now) = client.chain().head().await?;
         let token = usage.token_of(&fund).await?;
         Ok(FundView { fund, token, channels, now })
     }

@@ -43,6 +43,12 @@ impl UsageBook {
         Ok(Self { client: client.clone(), contract: IUsageBook::new(address, chain.rpc.clone()) })
     }
 
+    /// The contract as it is in the newest block. A redemption changes both a fund and its channel, so whoever compares
+    /// the two reads them from one snapshot.
+    pub async fn snapshot(&self) -> Result<Self> {
+        Self::of(&self.client.snapshot().await?)
+    }
+
     /// The contract's address.
     #[must_use]
     pub fn address(&self) -> Address {

@@ -60,8 +60,9 @@ impl UsageBook {
         }
 
         // Channels that were closed have freed money.
-        let fund = self.fund(id).await?;
-        let repeat_at = end_of_last_notice(&self.channels(id).await?, now);
+        let book = self.snapshot().await?;
+        let fund = book.fund(id).await?;
+        let repeat_at = end_of_last_notice(&book.channels(id).await?, now);
         if !fund.free.is_zero() {
             let call =
                 IUsageBook::withdrawCall { fund: id, token: fund.token, amount: fund.free, to: fund.owner };

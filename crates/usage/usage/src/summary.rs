@@ -100,8 +100,9 @@ impl ChannelSummary {
 impl UsageBook {
     /// Reads a fund and its channels.
     pub async fn summary(&self, id: B256) -> Result<FundSummary> {
-        let fund = self.fund(id).await?;
-        let channels = self.channels(id).await?;
+        let book = self.snapshot().await?;
+        let fund = book.fund(id).await?;
+        let channels = book.channels(id).await?;
         let token = self.token_of(&fund).await?;
         let unless_zero = |address: Address| (!address.is_zero()).then_some(address);
         let open = channels.iter().filter(|channel| !channel.closed);

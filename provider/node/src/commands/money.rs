@@ -14,7 +14,7 @@ use serde::Serialize;
 
 use super::{as_text, daemon};
 use crate::cli::Common;
-use crate::paid_out::paid_out;
+use crate::paid_out::final_cash_outs;
 use crate::registration;
 use crate::requests::Request;
 use crate::settlement::{self, CashedOut};
@@ -64,11 +64,15 @@ struct Gas {
 /// When the chain or the store cannot be read, or this provider is not registered.
 pub async fn earnings(common: &Common, config: &Config) -> Result<()> {
     let reader = sources::chain(config)?;
-    let now = reader.head().await?.timestamp;
     let store = iono_database::connect(&config.store_url(), "provider").await?;
     let me = registration::own_id(config, &store, &reader).await?;
     let book = sources::leases(&store, HostId::provider(me)).await?;
+    // This can take longer than a node keeps the state of a block, so it comes first.
+    let cash_outs = final_cash_outs(&store, &reader, me, config.chain.finality_depth).await?;
 
+    // A settlement moves money to the ledger, and a cash-out from there, so the three amounts are those of one block.
+    let head = reader.head().await?;
+    let reader = reader.at_or_after(head.number);
     let mut by_token: BTreeMap<u16, (U256, u32)> = BTreeMap::new();
     for lease in book.leases().values() {
         // The daemon's store may be older than the lease's state on chain.
@@ -77,10 +81,10 @@ pub async fn earnings(common: &Common, config: &Config) -> Result<()> {
             continue;
         }
         let entry = by_token.entry(words.token).or_default();
-        entry.0 += unsettled(&words, now);
+        entry.0 += unsettled(&words, head.timestamp);
         entry.1 += u32::from(words.lease_state() == Some(LeaseState::Active));
     }
-    let mut paid = paid_out(&store, &reader, me, config.chain.finality_depth).await?;
+    let mut paid = cash_outs.until(&reader, me, head.number).await?;
     // Tokens that are not accepted any more may still have earnings.
     let mut tokens: BTreeSet<u16> = by_token.keys().chain(paid.keys()).copied().collect();
     tokens.extend(reader.accepted_tokens(me).await?.iter().map(|token| token.0));

@@ -35,6 +35,7 @@ const RETRY_DELAY: Duration = Duration::from_millis(300);
 #[derive(Clone)]
 pub struct Rpc {
     pool: Pool,
+    reads: MonotonicReads,
     provider: DynProvider,
     logs: LogReader,
     heads: Arc<Heads>,
@@ -61,7 +62,19 @@ impl Rpc {
     pub fn for_command(config: &ChainConfig, chain_id: u64, check: Check) -> Result<Self, ChainError> {
         let pool = Pool::new(config, chain_id, check, COMMAND_TIMEOUT)?;
         let reads = MonotonicReads::new(pool.clone());
-        Ok(Self::over(pool, config, move |request| Box::pin(reads.clone().send(request))))
+        let transport = reads.clone();
+        let rpc = Self::over(pool, config, move |request| Box::pin(transport.clone().send(request)));
+        Ok(Self { reads, ..rpc })
+    }
+
+    /// A provider whose calls all read one block, and the number of that block. It is `head`, which a node has just
+    /// reported as its newest, unless that node lags behind what a command has seen before.
+    #[must_use]
+    pub fn snapshot(&self, head: u64) -> (DynProvider, u64) {
+        let block = self.reads.record_head(head);
+        let reads = self.reads.fixed_at(block);
+        let provider = provider_over(move |request| Box::pin(reads.clone().send(request)));
+        (provider, block)
     }
 
     /// The same endpoints for reads that can wait: they use only a small part of a rate limit.
@@ -78,11 +91,12 @@ impl Rpc {
         config: &ChainConfig,
         send: impl Fn(RequestPacket) -> TransportFut<'static> + Clone + Send + Sync + 'static,
     ) -> Self {
-        let client = RpcClient::new(tower::service_fn(send), false);
-        let provider = ProviderBuilder::new().disable_recommended_fillers().connect_client(client).erased();
+        let reads = MonotonicReads::new(pool.clone());
+        let provider = provider_over(send);
         let logs = LogReader::new(provider.clone(), config.max_range);
         let heads = Arc::new(Heads::new(provider.clone(), config));
-        Self { pool, provider, logs, heads, recent_blocks: Arc::default(), config: Arc::new(config.clone()) }
+        let config = Arc::new(config.clone());
+        Self { pool, reads, provider, logs, heads, recent_blocks: Arc::default(), config }
     }
 
     /// An alloy provider over all endpoints, also for contract instances.
@@ -127,6 +141,13 @@ impl Rpc {
     pub(crate) fn config(&self) -> &ChainConfig {
         &self.config
     }
+}
+
+fn provider_over(
+    send: impl Fn(RequestPacket) -> TransportFut<'static> + Clone + Send + Sync + 'static,
+) -> DynProvider {
+    let client = RpcClient::new(tower::service_fn(send), false);
+    ProviderBuilder::new().disable_recommended_fillers().connect_client(client).erased()
 }
 
 /// The transport of the alloy provider.

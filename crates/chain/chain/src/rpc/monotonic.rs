@@ -29,6 +29,8 @@ pub(super) struct MonotonicReads {
     newest: Arc<Mutex<NewestBlock>>,
     /// Held while the number is requested, so that concurrent calls share one request.
     requesting: Arc<tokio::sync::Mutex<()>>,
+    /// The block that `latest` stands for in a snapshot, however the chain grows.
+    fixed_block: Option<u64>,
 }
 
 #[derive(Clone, Copy, Default)]
@@ -63,7 +65,17 @@ struct Receipt {
 
 impl MonotonicReads {
     pub(super) fn new(pool: Pool) -> Self {
-        Self { pool, newest: Arc::default(), requesting: Arc::default() }
+        Self { pool, newest: Arc::default(), requesting: Arc::default(), fixed_block: None }
+    }
+
+    /// Takes note of the head that a node has just reported. Returns the newest block that any node has reported.
+    pub(super) fn record_head(&self, head: u64) -> u64 {
+        self.newest.lock().record(head, true, Instant::now())
+    }
+
+    /// The same pool, whose calls at `latest` all read this block.
+    pub(super) fn fixed_at(&self, block: u64) -> Self {
+        Self { fixed_block: Some(block), ..self.clone() }
     }
 
     pub(super) async fn send(self, request: RequestPacket) -> Result<ResponsePacket, TransportError> {
@@ -95,7 +107,11 @@ impl MonotonicReads {
         if params.get(1).is_some_and(|block| !block.is_null() && block != "latest") {
             return Ok(request);
         }
-        let number = Value::from(format!("{:#x}", self.newest().await?));
+        let block = match self.fixed_block {
+            Some(block) => block,
+            None => self.newest().await?,
+        };
+        let number = Value::from(format!("{block:#x}"));
         match params.get_mut(1) {
             Some(block) => *block = number,
             None => params.push(number),

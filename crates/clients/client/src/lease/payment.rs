@@ -182,7 +182,7 @@ impl Lease {
 
     /// What the closed lease has cost. A failure gives `None`, since an error would tell the caller that it still runs.
     async fn final_cost(&self, order: &OrderWords) -> Option<U256> {
-        let chain = self.client.chain();
+        let chain = &self.client.chain().snapshot().await.ok()?;
         let words = existing_lease(chain, self.id).await.ok()?;
         // A node that is behind still shows the lease as running.
         if words.lease_state() != Some(LeaseState::Closed) {

@@ -131,7 +131,7 @@ impl Lease {
     /// Its state, also while the provider does not answer. A provider that has lost the manifest gets it again,
     /// unless the lease has a persistent volume: that takes [`Lease::send_manifest`].
     pub async fn status(&self) -> Result<Status> {
-        let chain = self.client.chain();
+        let chain = &self.client.chain().snapshot().await?;
         let tokens = self.client.tokens().await?;
         let order = order_words(chain, self.id).await?;
         let words = match order.order_state() {

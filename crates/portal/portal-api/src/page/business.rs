@@ -125,7 +125,10 @@ async fn business(Reader(client): Reader, Path(id): Path<u32>) -> Answered<Busin
     let first_block = chain.book.start_block.max(first_block);
     let leases = leases_of(chain, id, first_block).await?;
     let since = (now / DAY + 1).saturating_sub(DAYS.into()) * DAY;
-    let earned = earnings(chain, id, first_block, since, &leases).await?;
+    // The page shows these two side by side, and a settlement adds to both.
+    let snapshot = chain.snapshot().await?;
+    let to_cash_out = iono_operators::providers::holdings(&snapshot, id).await?.to_cash_out;
+    let earned = earnings(&snapshot, id, first_block, since, &leases).await?;
 
     let gas = provider_gas::paid_since(chain, &provider, first_block, since).await?;
     let listed = listing(chain, &provider).await?;
@@ -147,7 +150,7 @@ async fn business(Reader(client): Reader, Path(id): Path<u32>) -> Answered<Busin
         earned_dollars,
         gas: gas.ether,
         is_gas_complete: gas.is_complete,
-        to_cash_out: iono_operators::providers::holdings(chain, id).await?.to_cash_out,
+        to_cash_out,
         problems: health.problems(),
     }))
 }

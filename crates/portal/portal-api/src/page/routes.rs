@@ -115,6 +115,8 @@ pub(super) struct Funds {
 }
 
 async fn account(Reader(client): Reader) -> Answered<Funds> {
+    // A deposit between the two reads would be in both.
+    let client = client.snapshot().await?;
     let (account, wallets) = tokio::try_join!(client.balances(), client.wallets())?;
     Ok(Json(Funds { account, wallets }))
 }
