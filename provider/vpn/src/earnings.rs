@@ -7,13 +7,15 @@ use std::fmt;
 
 use alloy::primitives::{Address, U256};
 use anyhow::Result;
+use iono_bindings::IUsageBook;
 use iono_client::Amount;
+use iono_client::chain::Chain;
 use iono_daemon::data_folder::Presence;
 use iono_daemon::settings::Settings as _;
 use iono_metered::{Dialer, Market};
 use iono_primitives::money::format_decimal;
 use iono_records::SigningKey;
-use iono_usage::net_of;
+use iono_usage::{Channel, net_of};
 use serde::Serialize;
 
 use crate::config::Config;
@@ -70,6 +72,30 @@ impl Totals {
     }
 }
 
+/// Brings the rows of open passes up to date with their channels, which are in the same order.
+///
+/// The daemon saves a redemption some time after it is mined. Until then the store calls an amount unredeemed that the
+/// escrow has already.
+fn catch_up(open_rows: &mut [&mut Row], channels: &[Channel]) {
+    for (row, channel) in open_rows.iter_mut().zip(channels) {
+        let seen_at = row.record.seen_at;
+        row.record.observe(channel, seen_at);
+    }
+}
+
+/// The rows with what their channels have paid on `chain`.
+async fn with_channels(mut rows: Vec<Row>, market: &Market, chain: &Chain) -> Result<Vec<Row>> {
+    // A closed channel pays no more.
+    let mut open_rows: Vec<&mut Row> = rows.iter_mut().filter(|row| !row.record.is_closed).collect();
+    let mut calls = Vec::new();
+    for row in &open_rows {
+        calls.push(IUsageBook::channelOfCall { key: row.record.terms.channel(row.id) });
+    }
+    let channels = chain.view_all(market.usage_book_address(), calls).await?;
+    catch_up(&mut open_rows, &channels);
+    Ok(rows)
+}
+
 pub(crate) async fn read(config: &Config) -> Result<Earnings> {
     let account = config.keys().open().await?.address();
     if config.folder().refuse_if_missing(config).await? == Presence::BeforeFirstStart {
@@ -79,8 +105,10 @@ pub(crate) async fn read(config: &Config) -> Result<Earnings> {
     let store = Store::open(config.data_dir()).await?;
     let dialer = Dialer::new(&SigningKey::random(), true)?;
     let market = Market::for_daemon(config.chain(), &dialer)?;
-    let client = market.client().await?;
-    let rows = store.all_passes().await?;
+    // The store is read first, so that it knows no redemption which the snapshot lacks.
+    let stored = store.all_passes().await?;
+    let client = market.client().await?.snapshot().await?;
+    let rows = with_channels(stored, &market, client.chain()).await?;
 
     let mut tokens = Vec::new();
     for token in client.tokens().await?.0 {
