@@ -1,6 +1,7 @@
 // A chart, which follows its data and the page's colours.
 import { signal } from "@preact/signals";
 import { useEffect, useRef, useState } from "preact/hooks";
+import { loadModule } from "./api";
 import type { draw, Plot } from "./charts";
 import { dollars, moment } from "./format";
 import type { PricePeriod } from "./types";
@@ -19,7 +20,7 @@ export function Chart({ summary, plot }: { summary: string; plot: Plot }) {
   const [library, setLibrary] = useState<{ draw: typeof draw } | null>(null);
   useEffect(() => {
     // Without the library, the caption still has the figures.
-    import(CHARTS).then(setLibrary, () => undefined);
+    loadModule<{ draw: typeof draw }>(CHARTS).then(setLibrary, () => undefined);
   }, []);
   useEffect(
     () => (library && canvas.current ? library.draw(canvas.current, plot) : undefined),

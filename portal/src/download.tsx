@@ -1,6 +1,6 @@
 // A button that saves a file of the server.
 import { useState } from "preact/hooks";
-import { send } from "./api";
+import { getFile } from "./api";
 import { toFailure } from "./jobs";
 import type { Failure } from "./types";
 import { Problem } from "./ui";
@@ -20,7 +20,7 @@ export function Download({ label, path, name }: { label: string; path: string; n
   const [failure, setFailure] = useState<Failure | null>(null);
   const download = async () => {
     setFailure(null);
-    save(await (await send(path)).blob(), name);
+    save(await getFile(path), name);
   };
   return (
     <>

@@ -1,10 +1,8 @@
 // Commands that run for this page. The server keeps them, so that they survive a reload.
 import { signal } from "@preact/signals";
-import { ApiError, call, OfflineError } from "./api";
+import { ApiError, get, post } from "./api";
 import type { Failure, Info, JobView } from "./types";
 import { sign, toWalletError } from "./wallet";
-
-const RETRY_DELAY = 2_000;
 
 export const jobs = signal<JobView[]>([]);
 /** Grows when a command ends, after which the limit and the money may have changed. */
@@ -32,7 +30,7 @@ export async function start(
   if (runningRequests.has(request)) return null;
   runningRequests.add(request);
   try {
-    const job = await call<JobView>("jobs", action);
+    const job = await post<JobView>("jobs", action);
     // The cards of ended commands would pile up over the page.
     jobs.value = jobs.value.filter((other) => other.running);
     show(job);
@@ -49,7 +47,7 @@ export async function start(
 
 /** Shows the jobs that were started before this page was loaded. */
 export async function loadJobs(info: Info): Promise<void> {
-  for (const job of await call<JobView[]>("jobs")) {
+  for (const job of await get<JobView[]>("jobs")) {
     if (!job.running) continue;
     show(job);
     void watch(info, job.id, false);
@@ -63,7 +61,7 @@ async function watch(info: Info, id: number, signs: boolean): Promise<JobView | 
   let version = 0;
   for (;;) {
     try {
-      const job = await call<JobView>(`jobs/${id}?version=${version}`);
+      const job = await get<JobView>(`jobs/${id}?version=${version}`);
       version = job.version;
       show(job);
       if (!job.running) {
@@ -71,9 +69,9 @@ async function watch(info: Info, id: number, signs: boolean): Promise<JobView | 
         return job;
       }
       if (signs && job.prompt && !job.prompt.is_taken) void passOn(info, job, false);
-    } catch (error) {
-      if (!(error instanceof OfflineError)) return null;
-      await new Promise((resolve) => setTimeout(resolve, RETRY_DELAY));
+    } catch {
+      // The server knows the job or the session no more.
+      return null;
     }
   }
 }
@@ -81,7 +79,7 @@ async function watch(info: Info, id: number, signs: boolean): Promise<JobView | 
 /** Passes a job's request to the wallet, unless another page does. `again`: the user insists. */
 export async function passOn(info: Info, job: JobView, again: boolean): Promise<void> {
   const prompt = job.prompt;
-  if (!prompt || !(await call<boolean>(`jobs/${job.id}/take`, { prompt: prompt.id, again }))) return;
+  if (!prompt || !(await post<boolean>(`jobs/${job.id}/take`, { prompt: prompt.id, again }))) return;
   let answer: unknown;
   try {
     // The server's schema says no more of the request than that it is an object.
@@ -89,7 +87,7 @@ export async function passOn(info: Info, job: JobView, again: boolean): Promise<
   } catch (error) {
     answer = { error: toWalletError(error) };
   }
-  await call(`jobs/${job.id}/answer`, { prompt: prompt.id, answer });
+  await post(`jobs/${job.id}/answer`, { prompt: prompt.id, answer });
 }
 
 export function toFailure(error: unknown): Failure {

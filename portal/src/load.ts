@@ -1,13 +1,39 @@
 // Data of the server that a page shows.
 import { useCallback, useEffect, useState } from "preact/hooks";
-import { account, call } from "./api";
+import { ApiError, account, get, isConnectionError } from "./api";
 import { toFailure } from "./jobs";
+import { retry } from "./retry";
 import type { Failure } from "./types";
+
+/** The failures of a chain or a provider that did not answer the server. They can pass by themselves. */
+const TRANSIENT_CODES: Failure["code"][] = ["rpc", "provider", "timeout"];
+/** Each attempt is a request to a chain or a provider. */
+const MAX_PAUSE_MS = 30_000;
 
 export interface Loaded<T> {
   data: T | null;
   failure: Failure | null;
   reload: () => void;
+}
+
+export function isTransient(error: unknown): boolean {
+  return error instanceof ApiError ? TRANSIENT_CODES.includes(error.failure.code) : isConnectionError(error);
+}
+
+/**
+ * Runs `read` until it succeeds, fails for good, or `signal` ends it. `show` gets each failure of the server, and the promise
+ * never rejects. Only for what changes nothing.
+ */
+export async function keepReading(
+  read: () => Promise<void>,
+  show: (failure: Failure) => void,
+  signal?: AbortSignal,
+): Promise<void> {
+  const shouldRepeat = (error: unknown) => {
+    if (!isConnectionError(error)) show(toFailure(error));
+    return isTransient(error);
+  };
+  await retry(read, { shouldRepeat, maxPauseMs: MAX_PAUSE_MS, signal }).catch(() => undefined);
 }
 
 /**
@@ -22,22 +48,22 @@ export function useLoaded<T>(path: string | null, interval = 0): Loaded<T> {
   const owner = account.value;
   useEffect(() => {
     if (!path) return;
-    let isCurrent = true;
+    const stop = new AbortController();
     let timer: number | undefined;
     const loadLater = () => {
-      if (!isCurrent || !interval) return;
+      if (stop.signal.aborted) return;
       timer = setTimeout(() => (document.visibilityState === "visible" ? reload() : loadLater()), interval);
     };
-    call<T>(path)
-      .then((loaded) => {
-        if (!isCurrent) return;
-        setData(loaded);
-        setFailure(null);
-      })
-      .catch((error) => isCurrent && setFailure(toFailure(error)))
-      .finally(loadLater);
+    const load = async () => {
+      setData(await get<T>(path, stop.signal));
+      setFailure(null);
+    };
+    const showFailure = (error: unknown) => stop.signal.aborted || setFailure(toFailure(error));
+    // What is loaded in intervals gets its next attempt from them.
+    if (interval) void load().catch(showFailure).then(loadLater);
+    else void keepReading(load, setFailure, stop.signal);
     return () => {
-      isCurrent = false;
+      stop.abort();
       clearTimeout(timer);
     };
   }, [path, owner, count]);

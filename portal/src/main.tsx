@@ -2,14 +2,21 @@
 import { signal } from "@preact/signals";
 import { render } from "preact";
 import { KeyAccount, WalletButtons } from "./account-bar";
-import { account, call, isSignedOut, startSession, usesKey } from "./api";
+import { account, get, isOffline, isSignedOut, startSession, usesKey } from "./api";
 import { FloatingJobs } from "./job-card";
 import { loadJobs, toFailure } from "./jobs";
+import { keepReading } from "./load";
 import { MenuButton, Navigation } from "./navigation";
 import { Page } from "./routes";
 import type { Failure, Info } from "./types";
 import { Problem } from "./ui";
 import { findWallets } from "./wallet";
+
+const OFFLINE: Failure = {
+  code: "failed",
+  message: "The portal does not answer.",
+  hint: "This page keeps trying. Does `iono portal` still run in the terminal?",
+};
 
 const place = signal(location.hash || "#/");
 const info = signal<Info | null>(null);
@@ -22,6 +29,16 @@ function showFailure(error: unknown): void {
 /** The keyboard then goes on in the page, and not in the navigation. */
 function focusPage(): void {
   document.querySelector("main")?.focus({ preventScroll: true });
+}
+
+async function loadInfo(): Promise<void> {
+  const loaded = await get<Info>("info");
+  failure.value = null;
+  place.value = location.hash || "#/";
+  usesKey.value = loaded.key_account !== null;
+  info.value = loaded;
+  account.value = loaded.key_account;
+  if (!usesKey.value) findWallets(loaded);
 }
 
 function App() {
@@ -56,6 +73,7 @@ function App() {
         {present && <Page place={place.value} info={present} />}
       </main>
       <aside class="commands" aria-label="Running commands" aria-live="polite">
+        <Problem failure={isOffline.value ? OFFLINE : null} />
         {present && <FloatingJobs info={present} />}
       </aside>
     </>
@@ -73,14 +91,11 @@ window.addEventListener("hashchange", () => {
 
 render(<App />, document.body);
 startSession()
-  .then(() => call<Info>("info"))
-  .then((loaded) => {
-    place.value = location.hash || "#/";
-    usesKey.value = loaded.key_account !== null;
-    info.value = loaded;
-    account.value = loaded.key_account;
-    if (!usesKey.value) findWallets(loaded);
-  })
+  .then(() =>
+    keepReading(loadInfo, (shown) => {
+      failure.value = shown;
+    }),
+  )
   .catch(showFailure);
 // After a reload, an account may have commands that still run.
 account.subscribe((owner) => {

@@ -2,6 +2,8 @@
 import { FitAddon } from "@xterm/addon-fit";
 import { Terminal } from "@xterm/xterm";
 
+const RECONNECT_PAUSE_MS = 1_000;
+
 export function openShell(
   lease: number,
   service: string,
@@ -15,8 +17,10 @@ export function openShell(
   // Tab completes commands, so Shift-Tab is the keyboard's way out of the terminal.
   terminal.attachCustomKeyEventHandler((event) => !(event.key === "Tab" && event.shiftKey));
   let socket: WebSocket | undefined;
+  let isClosed = false;
 
   const connect = () => {
+    if (isClosed) return;
     const { rows, cols: columns } = terminal;
     const place = new URLSearchParams({ service, rows: `${rows}`, columns: `${columns}` });
     socket = openSocket(`leases/${lease}/shell?${place}`, "ionosphere-shell");
@@ -25,7 +29,11 @@ export function openShell(
       if (typeof data === "string") terminal.write(`\r\n${JSON.parse(data).end}\r\n`);
       else terminal.write(new Uint8Array(data));
     };
-    socket.onclose = () => terminal.write("\r\nThe connection is closed.\r\n");
+    // The server accepts each socket, and says in it why there is no shell. So one that never opens is tried again.
+    socket.onclose = () => setTimeout(connect, RECONNECT_PAUSE_MS);
+    socket.onopen = function () {
+      this.onclose = () => terminal.write("\r\nThe connection is closed.\r\n");
+    };
   };
   const send = (message: string | Uint8Array<ArrayBuffer>) =>
     socket?.readyState === WebSocket.OPEN && socket.send(message);
@@ -46,6 +54,7 @@ export function openShell(
       terminal.focus();
     },
     close(): void {
+      isClosed = true;
       resized.disconnect();
       socket?.close();
       terminal.dispose();

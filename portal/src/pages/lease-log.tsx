@@ -1,7 +1,7 @@
 // The log of a lease. Its provider keeps the last lines for a week after the end.
 import { useEffect, useRef, useState } from "preact/hooks";
-import { send } from "../api";
-import { toFailure } from "../jobs";
+import { getStream } from "../api";
+import { keepReading } from "../load";
 import type { Failure, LogLine } from "../types";
 import { Problem } from "../ui";
 
@@ -16,10 +16,11 @@ export function Log({ lease, isLive }: { lease: number; isLive: boolean }) {
     setLines([]);
     setFailure(null);
     const stop = new AbortController();
-    const add = (more: LogLine[]) => setLines((known) => [...known, ...more].slice(-MAX_LINES));
-    read(lease, isLive, add, stop.signal).catch(
-      (error) => !stop.signal.aborted && setFailure(toFailure(error)),
-    );
+    const show = (newest: LogLine[]) => {
+      setLines(newest);
+      setFailure(null);
+    };
+    void keepReading(() => read(lease, isLive, show, stop.signal), setFailure, stop.signal);
     return () => stop.abort();
   }, [lease, isLive]);
   const shown = lines.filter((line) => line.text.toLowerCase().includes(search));
@@ -50,21 +51,28 @@ export function Log({ lease, isLive }: { lease: number; isLive: boolean }) {
   );
 }
 
-/** Reads the newest lines, and if it `follows` then those that come. */
+/**
+ * Reads the newest lines, and if it `follows` then those that come. `show` gets all lines of this stream, so that they replace
+ * those of one that broke.
+ */
 async function read(
   lease: number,
   follows: boolean,
-  add: (lines: LogLine[]) => void,
+  show: (lines: LogLine[]) => void,
   signal: AbortSignal,
 ): Promise<void> {
-  const response = await send(`leases/${lease}/logs?follow=${follows}&tail=200`, undefined, signal);
+  const response = await getStream(`leases/${lease}/logs?follow=${follows}&tail=200`, signal);
   const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
+  let lines: LogLine[] = [];
+  show(lines);
   let rest = "";
   for (;;) {
     const piece = await reader?.read();
     if (!piece || piece.done) return;
     const documents = (rest + piece.value).split("\n");
     rest = documents.pop() ?? "";
-    add(documents.filter(Boolean).map((text) => JSON.parse(text) as LogLine));
+    const more = documents.filter(Boolean).map((text) => JSON.parse(text) as LogLine);
+    lines = [...lines, ...more].slice(-MAX_LINES);
+    show(lines);
   }
 }

@@ -1,13 +1,14 @@
 // One job of `iono run`. Its logs and outputs come from strangers: logs are shown as text, outputs only saved.
 
 import { useEffect, useRef, useState } from "preact/hooks";
-import { send, usesKey } from "../api";
+import { getFile, usesKey } from "../api";
 import { Badge } from "../badge";
 import { Download } from "../download";
 import { TextField } from "../fields";
 import { amount, bytes, date } from "../format";
-import { start, toFailure } from "../jobs";
-import { useLoaded } from "../load";
+import { start } from "../jobs";
+import { keepReading, useLoaded } from "../load";
+import { pause } from "../retry";
 import { Pending } from "../states";
 import type { Failure, Info, JobDetails, JobNews, JobState, JobSummary, TaskResult } from "../types";
 import { ActionButton, Copyable, Problem, Table } from "../ui";
@@ -205,14 +206,20 @@ function TaskLog({ job, task, isGrowing }: { job: string; task: number; isGrowin
   const path = `runs/${job}/logs/${task}`;
   useEffect(() => {
     if (!isGrowing) section.current?.scrollIntoView({ block: "nearest" });
+    const stop = new AbortController();
     const read = async () => {
-      const all = await (await send(path)).blob();
+      const all = await getFile(path, stop.signal);
       setLog({ text: await all.slice(-MAX_LOG_BYTES).text(), isCut: all.size > MAX_LOG_BYTES });
+      setFailure(null);
     };
-    const show = () => read().catch((error) => setFailure(toFailure(error)));
-    void show();
-    const timer = isGrowing ? setInterval(show, LOG_REFRESH_MS) : undefined;
-    return () => clearInterval(timer);
+    const follow = async () => {
+      do {
+        await keepReading(read, setFailure, stop.signal);
+        await pause(LOG_REFRESH_MS);
+      } while (isGrowing && !stop.signal.aborted);
+    };
+    void follow();
+    return () => stop.abort();
   }, [path, isGrowing]);
   return (
     <section ref={section} aria-label="Log">

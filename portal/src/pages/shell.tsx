@@ -1,6 +1,6 @@
 // Shells in the services of a lease. They stay open while other pages are shown.
 import { useEffect, useRef, useState } from "preact/hooks";
-import { openSocket } from "../api";
+import { loadModule, openSocket } from "../api";
 import type { openShell } from "../terminal";
 
 const TERMINAL = "/terminal.js";
@@ -19,7 +19,7 @@ export function Shell({ lease, services }: { lease: number; services: string[] }
     return () => shell.element.remove();
   }, [shell]);
   const open = async () => {
-    const module = (await import(TERMINAL)) as { openShell: typeof openShell };
+    const module = await loadModule<{ openShell: typeof openShell }>(TERMINAL);
     const created = module.openShell(lease, service, openSocket);
     opened.set(lease, created);
     setShell(created);

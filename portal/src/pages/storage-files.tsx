@@ -1,6 +1,6 @@
 // A vault's folders and files. Names are shown as text, and files are only saved.
 import { useState } from "preact/hooks";
-import { call } from "../api";
+import { post, upload } from "../api";
 import { Download } from "../download";
 import { bytes, date, fileName } from "../format";
 import { toFailure } from "../jobs";
@@ -38,7 +38,7 @@ export function Files({
   );
   const row = ({ name, size, modified }: StoredFile) => {
     const short = fileName(name.slice(name.lastIndexOf("/") + 1)) || ".";
-    const remove = () => call(`${path}/remove`, { name }).then(() => changed() ?? null, toFailure);
+    const remove = () => post(`${path}/remove`, { name }).then(() => changed() ?? null, toFailure);
     return (
       <tr key={name}>
         <th scope="row" class="name">
@@ -94,17 +94,20 @@ function Upload({ path, prefix, onChange }: { path: string; prefix: string; onCh
   const [bucket, setBucket] = useState("files");
   const [sending, setSending] = useState<string | null>(null);
   const [failure, setFailure] = useState<Failure | null>(null);
-  const upload = async (files: File[]) => {
+  const uploadAll = async (files: File[]) => {
     setFailure(null);
     for (const [at, file] of files.entries()) {
       if (file.size > MAX_UPLOAD_BYTES) throw new Error(`${file.name} has more than 5 GiB.`);
       setSending(`Uploading ${file.name}, ${at + 1} of ${files.length}…`);
-      await call(`${path}/file?${new URLSearchParams({ name: (prefix || `${bucket}/`) + file.name })}`, file);
+      await upload(
+        `${path}/file?${new URLSearchParams({ name: (prefix || `${bucket}/`) + file.name })}`,
+        file,
+      );
       onChange();
     }
   };
   const start = (input: HTMLInputElement) =>
-    upload([...(input.files ?? [])])
+    uploadAll([...(input.files ?? [])])
       .catch((error) => setFailure(toFailure(error)))
       .finally(() => {
         input.value = "";

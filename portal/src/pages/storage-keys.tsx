@@ -1,6 +1,6 @@
 // The S3 keys of a vault, each for one bucket or prefix.
 import { useState } from "preact/hooks";
-import { call } from "../api";
+import { post } from "../api";
 import { binder, type Option, SelectField, TextField } from "../fields";
 import { date } from "../format";
 import { toFailure } from "../jobs";
@@ -20,12 +20,12 @@ export function StorageKeys({ path }: { path: string }) {
   const [added, setAdded] = useState<StorageKey | null>(null);
   const bind = binder(texts, setTexts);
   const add = async () => {
-    setAdded(await call<StorageKey>(`${path}/keys`, { ...texts, name: texts.name.trim() }));
+    setAdded(await post<StorageKey>(`${path}/keys`, { ...texts, name: texts.name.trim() }));
     reload();
     return null;
   };
   const revoke = async (name: string) => {
-    await call(`${path}/keys/revoke`, { name });
+    await post(`${path}/keys/revoke`, { name });
     if (added?.name === name) setAdded(null);
     reload();
     return null;

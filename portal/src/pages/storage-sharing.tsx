@@ -1,6 +1,6 @@
 // A vault's links and sites.
 import { useState } from "preact/hooks";
-import { call } from "../api";
+import { post } from "../api";
 import { bytes, date, fileName } from "../format";
 import { toFailure } from "../jobs";
 import type { LinkInfo, SiteInfo } from "../types";
@@ -14,7 +14,7 @@ export function ShareForm({ path, name, onShare }: { path: string; name: string;
   const [url, setUrl] = useState<string | null>(null);
   const terms = { downloads: Number(downloads), seconds: Math.round(Number(days) * DAY) };
   const share = () =>
-    call<LinkInfo>(`${path}/shared`, { name, ...terms }).then((link) => {
+    post<LinkInfo>(`${path}/shared`, { name, ...terms }).then((link) => {
       setUrl(link.url);
       onShare();
       return null;
@@ -37,7 +37,7 @@ export function ShareForm({ path, name, onShare }: { path: string; name: string;
 
 export function Links({ path, links, onChange }: { path: string; links: LinkInfo[]; onChange: () => void }) {
   if (links.length === 0) return null;
-  const revoke = (id: string) => call(`${path}/revoke`, id).then(() => onChange() ?? null, toFailure);
+  const revoke = (id: string) => post(`${path}/revoke`, id).then(() => onChange() ?? null, toFailure);
   return (
     <>
       <h2>Links</h2>

@@ -1,6 +1,6 @@
 // The devices of a pass, with their profiles as files and QR codes.
 import { useState } from "preact/hooks";
-import { call } from "../api";
+import { get, post } from "../api";
 import { save } from "../download";
 import { fileName } from "../format";
 import { toFailure } from "../jobs";
@@ -18,8 +18,8 @@ export function Devices({ pass: { pass, devices }, onChange }: { pass: PassRepor
   const [name, setName] = useState("");
   const [protocol, setProtocol] = useState("wireguard");
   const [shown, setShown] = useState<ShownProfile | null>(null);
-  const ask = (path: string, body?: unknown) =>
-    call<ShownProfile | null>(`vpn/${path}`, body).then((profile) => {
+  const show = (response: Promise<ShownProfile | null>) =>
+    response.then((profile) => {
       setShown(profile);
       onChange();
       return null;
@@ -36,14 +36,14 @@ export function Devices({ pass: { pass, devices }, onChange }: { pass: PassRepor
                 <ActionButton
                   label="Show"
                   disabled={!device.protocol}
-                  run={() => ask(`profile?${new URLSearchParams({ pass, name: device.name })}`)}
+                  run={() => show(get(`vpn/profile?${new URLSearchParams({ pass, name: device.name })}`))}
                 />
               </td>
               <td>
                 <ActionButton
                   label="Remove"
                   confirm="Its profile stops working."
-                  run={() => ask("remove", { pass, name: device.name })}
+                  run={() => show(post("vpn/remove", { pass, name: device.name }))}
                 />
               </td>
             </tr>
@@ -66,7 +66,12 @@ export function Devices({ pass: { pass, devices }, onChange }: { pass: PassRepor
             ))}
           </select>
         </label>
-        <ActionButton label="Add" primary disabled={!name} run={() => ask("add", { pass, name, protocol })} />
+        <ActionButton
+          label="Add"
+          primary
+          disabled={!name}
+          run={() => show(post("vpn/add", { pass, name, protocol }))}
+        />
       </div>
       {shown && <Profile profile={shown} />}
     </>

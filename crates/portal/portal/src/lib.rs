@@ -34,10 +34,12 @@ struct Session {
 /// Serves the page at `address` together with `api`, whose paths begin with `/api/` and need a session.
 pub fn router(address: SocketAddr, sessions: Arc<Sessions>, api: Router) -> Router {
     let guard = Arc::new(guard::Guard::new(address, Arc::clone(&sessions)));
-    let seen_ids = Arc::new(repeats::SeenIds::default());
+    // A login needs no session, so it has records of its own: strangers cannot push out those of payments.
+    let once =
+        || middleware::from_fn_with_state(Arc::new(repeats::Records::default()), repeats::carry_out_once);
     Router::new()
-        .merge(api.layer(middleware::from_fn_with_state(seen_ids, repeats::check)))
-        .route("/api/session", post(login).with_state(sessions))
+        .merge(api.layer(once()))
+        .route("/api/session", post(login).with_state(sessions).route_layer(once()))
         .merge(
             assets::FILES.iter().fold(Router::new(), |router, file| {
                 router.route(file.path, get(|| async { file.response() }))

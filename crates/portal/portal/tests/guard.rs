@@ -3,10 +3,12 @@
 
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 
 use axum::Router;
 use axum::body::{Body, to_bytes};
-use axum::routing::get;
+use axum::routing::{get, post};
+use futures::{FutureExt as _, stream};
 use http::{Request, StatusCode};
 use iono_portal::{Sessions, TOKEN_HEADER, router};
 use rstest::rstest;
@@ -25,7 +27,16 @@ impl Server {
     fn new() -> Self {
         let sessions = Arc::new(Sessions::new(|_| ()));
         let address: SocketAddr = HOST.parse().unwrap();
-        let api = Router::new().route("/api/secret", get(async || "secret"));
+        let payments = Arc::new(AtomicU32::new(0));
+        // It answers with the number of earlier payments.
+        let pay = move |_body: String| {
+            let earlier = payments.fetch_add(1, Relaxed);
+            async move {
+                tokio::task::yield_now().await;
+                earlier.to_string()
+            }
+        };
+        let api = Router::new().route("/api/secret", get(async || "secret")).route("/api/pay", post(pay));
         Self { router: router(address, Arc::clone(&sessions), api), sessions }
     }
 
@@ -42,11 +53,21 @@ impl Server {
         let request = headers.iter().fold(request, |request, (name, value)| request.header(*name, *value));
         let response = self.router.clone().oneshot(request.body(body).unwrap()).await.unwrap();
         let policy = response.headers()["content-security-policy"].to_str().unwrap().to_owned();
-        assert!(policy.starts_with("default-src 'none'; script-src 'self';"), "{policy}");
+        assert!(policy.starts_with("default-src 'none'; script-src 'self' 'sha256-"), "{policy}");
         assert!(!response.headers().contains_key("access-control-allow-origin"));
         let status = response.status();
         let bytes = to_bytes(response.into_body(), 10 << 20).await.unwrap();
         (status, String::from_utf8(bytes.to_vec()).unwrap())
+    }
+
+    async fn start_session(&self) -> String {
+        let (_, session) = self.login(&self.sessions.key()).await;
+        session["token"].as_str().unwrap().to_owned()
+    }
+
+    async fn pay(&self, token: &str, id: &str, body: Body) -> (StatusCode, String) {
+        let headers = [("host", HOST), (TOKEN_HEADER, token), ("x-request-id", id)];
+        self.send(Request::post("/api/pay"), &headers, body).await
     }
 
     async fn login(&self, key: &str) -> (StatusCode, Value) {
@@ -81,13 +102,45 @@ async fn other_pages_and_hosts_are_refused(#[case] headers: &[(&str, &str)], #[c
 #[tokio::test]
 async fn a_repeated_request_is_carried_out_once() {
     let server = Server::new();
-    let (_, session) = server.login(&server.sessions.key()).await;
-    let token = session["token"].as_str().unwrap();
-    for (id, expected) in [("a", StatusCode::OK), ("b", StatusCode::OK), ("a", StatusCode::CONFLICT)] {
-        let headers = [("host", HOST), (TOKEN_HEADER, token), ("x-request-id", id)];
-        let (status, text) = server.ask("/api/secret", &headers).await;
-        assert_eq!(status, expected, "{id}: {text}");
-    }
+    let token = server.start_session().await;
+    let pay = |id| server.pay(&token, id, Body::empty());
+    let (first, meanwhile) = tokio::join!(pay("a"), pay("a"));
+    assert_eq!((first.1.as_str(), meanwhile.1.as_str()), ("0", "0"));
+    assert_eq!(pay("b").await.1, "1");
+    assert_eq!(pay("a").await, (StatusCode::OK, "0".to_owned()));
+}
+
+#[tokio::test]
+async fn a_request_outlasts_its_connection() {
+    let server = Server::new();
+    let token = server.start_session().await;
+    let pay = |id| server.pay(&token, id, Body::empty());
+    assert_eq!(pay("a").now_or_never(), None);
+    assert_eq!(pay("b").await.1, "1");
+    assert_eq!(pay("a").await.1, "0");
+}
+
+#[tokio::test]
+async fn a_request_that_was_cut_short_is_carried_out_when_it_comes_whole() {
+    let server = Server::new();
+    let token = server.start_session().await;
+    let chunks = stream::iter([Ok("half"), Err(std::io::Error::other("connection reset"))]);
+    assert_eq!(server.pay(&token, "a", Body::from_stream(chunks)).await.0, StatusCode::BAD_REQUEST);
+    assert_eq!(server.pay(&token, "a", Body::from("whole")).await, (StatusCode::OK, "0".to_owned()));
+}
+
+#[tokio::test]
+async fn only_the_repetition_of_a_login_gets_its_session_again() {
+    let server = Server::new();
+    let body = json!({ "key": server.sessions.key() }).to_string();
+    let login = async |id: &str| {
+        let headers = [("host", HOST), ("content-type", "application/json"), ("x-request-id", id)];
+        server.send(Request::post("/api/session"), &headers, body.clone().into()).await
+    };
+    let first = login("a").await;
+    assert_eq!(first.0, StatusCode::OK);
+    assert_eq!(login("a").await, first);
+    assert_eq!(login("b").await.0, StatusCode::UNAUTHORIZED);
 }
 
 #[tokio::test]

@@ -1,5 +1,6 @@
 // The manifest's text: a plain field at first, with line numbers and marked errors once the editor is loaded.
 import { useEffect, useRef, useState } from "preact/hooks";
+import { loadModule } from "../../api";
 import type { createEditor } from "../../editor";
 import type { Diagnostic } from "../../types";
 
@@ -15,8 +16,8 @@ export function Editor({ text, findings, onChange }: Properties) {
   useEffect(() => {
     let created: ReturnType<typeof createEditor> | undefined;
     let isGone = false;
-    import(EDITOR)
-      .then((module: { createEditor: typeof createEditor }) => {
+    loadModule<{ createEditor: typeof createEditor }>(EDITOR)
+      .then((module) => {
         if (isGone || !parent.current) return;
         created = module.createEditor(parent.current, text, (next) => changed.current(next));
         setEditor(created);

@@ -1,6 +1,6 @@
 // The form of a job: a command in any image, or a template, with uploaded files or a bucket.
 import { useState } from "preact/hooks";
-import { call, usesKey } from "../../api";
+import { post, usesKey } from "../../api";
 import { base64 } from "../../base64";
 import { binder, TextField } from "../../fields";
 import { amount, bytes } from "../../format";
@@ -151,7 +151,7 @@ function JobForm({ info, template }: { info: Info; template: SizedTemplate | und
       max_rate,
       budget: texts.budget.trim(),
     };
-    const { job } = await call<Job>("runs", request);
+    const { job } = await post<Job>("runs", request);
     location.hash = `#/jobs/${job}`;
     return null;
   };

@@ -1,8 +1,9 @@
 // Asks the server for the manifest of a form and for its price, after each pause in typing.
 import { useEffect, useState } from "preact/hooks";
-import { call } from "../../api";
+import { query } from "../../api";
 import type { Manifest, Price } from "../../deployments";
 import { toFailure } from "../../jobs";
+import { isTransient, keepReading } from "../../load";
 import type {
   Diagnostic,
   Failure,
@@ -20,21 +21,20 @@ type Check = ManifestCheck & Partial<ManifestSummary>;
 /** The last answer, which stays while a newer one is on its way. */
 export type Answer<T> = { value: T | null; failure: Failure | null; isCurrent: boolean };
 
+type Ask<R, T> = (request: R, signal: AbortSignal) => Promise<T>;
+
 /** `request` is `null` while a form is incomplete. */
-function useAnswer<R, T>(request: R | null, ask: (request: R) => Promise<T>, pauseMs: number): Answer<T> {
+function useAnswer<R, T>(request: R | null, ask: Ask<R, T>, pauseMs: number): Answer<T> {
   const [state, setState] = useState<{ value?: T; failure?: Failure; input?: string }>({});
   const input = JSON.stringify(request);
   useEffect(() => {
     if (request === null) return setState({});
-    let isCurrent = true;
-    const send = () =>
-      ask(request).then(
-        (value) => isCurrent && setState({ value, input }),
-        (error) => isCurrent && setState({ failure: toFailure(error), input }),
-      );
+    const stop = new AbortController();
+    const read = async () => setState({ value: await ask(request, stop.signal), input });
+    const send = () => keepReading(read, (failure) => setState({ failure, input }), stop.signal);
     const timer = setTimeout(send, state.input ? pauseMs : 0);
     return () => {
-      isCurrent = false;
+      stop.abort();
       clearTimeout(timer);
     };
   }, [input]);
@@ -42,18 +42,21 @@ function useAnswer<R, T>(request: R | null, ask: (request: R) => Promise<T>, pau
 }
 
 export function useTemplateManifest(form: object | null): Answer<ServiceManifest> {
-  return useAnswer(form, (sent) => call<ServiceManifest>("templates/manifest", sent), TYPING_PAUSE_MS);
+  const write: Ask<object, ServiceManifest> = (sent, signal) => query("templates/manifest", sent, signal);
+  return useAnswer(form, write, TYPING_PAUSE_MS);
 }
 
 export type Priced = { check: Check; quote: OrderQuote | null; failure: Failure | null };
 
-async function checkAndQuote(request: { manifest: Manifest } & Price): Promise<Priced> {
-  const check = await call<Check>("manifest/check", request.manifest);
+async function checkAndQuote(request: { manifest: Manifest } & Price, signal: AbortSignal): Promise<Priced> {
+  const check = await query<Check>("manifest/check", request.manifest, signal);
   if (check.errors.length > 0) return { check, quote: null, failure: null };
-  return call<OrderQuote>("manifest/quote", request).then(
-    (quote) => ({ check, quote, failure: null }),
-    (error) => ({ check, quote: null, failure: toFailure(error) }),
-  );
+  try {
+    return { check, quote: await query<OrderQuote>("manifest/quote", request, signal), failure: null };
+  } catch (error) {
+    if (signal.aborted || isTransient(error)) throw error;
+    return { check, quote: null, failure: toFailure(error) };
+  }
 }
 
 /** A manifest that the server has written needs no pause, since it came after one. */
