@@ -1,11 +1,14 @@
 // The portal in Chromium. PICTURES names a folder for pictures of each inspected page.
+// PORTAL_AUDIT=off leaves out the audits of accessibility and width, which take most of a test's time.
 import { readFileSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { chromium } from "playwright-core";
 import { unreachedByKeyboard } from "./keyboard.mjs";
+import { visit } from "./navigation.mjs";
 import { addWallet } from "./wallet.mjs";
 
 const TIMEOUT = 90_000;
+const IS_AUDITED = process.env.PORTAL_AUDIT !== "off";
 const NARROW = { width: 390, height: 800 };
 const WIDE = { width: 1366, height: 760 };
 const axe = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
@@ -38,11 +41,12 @@ async function browse(link, steps, prepare) {
   });
   try {
     const started = Date.now();
-    await page.goto(link);
+    await visit(page, link);
     await page.getByRole("heading", { level: 1 }).waitFor();
     const seconds_to_page = (Date.now() - started) / 1_000;
     const result = await steps({ portal, page, context, wallet });
-    console.log(JSON.stringify({ ...result, seconds_to_page, problems: portal.problems }));
+    const { auditSeconds: seconds_of_audits, problems } = portal;
+    console.log(JSON.stringify({ ...result, seconds_to_page, seconds_of_audits, problems }));
   } catch (error) {
     console.error(await page.locator("body").innerText());
     console.error(portal.problems);
@@ -55,6 +59,7 @@ async function browse(link, steps, prepare) {
 
 class Portal {
   problems = [];
+  auditSeconds = 0;
   /** What is typed when the page asks for a text. */
   promptAnswer = "";
 
@@ -97,6 +102,13 @@ class Portal {
 
   /** Records what axe-core finds, what the keyboard misses, and a page wider than the screen, at both widths. */
   async check(name) {
+    if (!IS_AUDITED) return;
+    const started = Date.now();
+    await this.audit(name);
+    this.auditSeconds += (Date.now() - started) / 1_000;
+  }
+
+  async audit(name) {
     const { page, problems } = this;
     await page.evaluate(axe);
     for (const size of [WIDE, NARROW]) {

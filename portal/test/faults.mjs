@@ -1,6 +1,7 @@
 // What goes wrong between page, wallet and server:
 //   node portal/test/faults.mjs LINK RPC ACCOUNT
 import { usePortal } from "./browser.mjs";
+import { visit } from "./navigation.mjs";
 
 const [link, rpc, account] = process.argv.slice(2);
 
@@ -13,7 +14,7 @@ await usePortal(link, rpc, account, async ({ portal, page, context, wallet }) =>
 
   // A second page shows the command, and leaves the wallet to the first.
   const second = await context.newPage();
-  await second.goto(page.url());
+  await visit(second, page.url());
   await second.getByRole("heading", { name: "Money" }).waitFor();
   await page.getByLabel("Deposit", { exact: true }).fill("5");
   wallet.refusesNext = true;

@@ -1,6 +1,7 @@
 // Runs a cell in Jupyter Notebook whose output has 5 MB, and saves the notebook:
 //   node portal/test/notebook.mjs URL
 import { chromium } from "playwright-core";
+import { visit } from "./navigation.mjs";
 
 const chromiumSandbox = process.getuid() !== 0;
 const browser = await chromium.launch({ executablePath: "/usr/bin/chromium", chromiumSandbox });
@@ -9,7 +10,7 @@ try {
   page.setDefaultTimeout(90_000);
   // On a busy machine the kernel may start too slowly for the page that asked for it.
   for (let attempt = 1; ; attempt++) {
-    await page.goto(process.argv[2]);
+    await visit(page, process.argv[2]);
     try {
       await page.waitForFunction(() => globalThis.Jupyter?.notebook?.kernel?.info_reply?.status === "ok");
       break;

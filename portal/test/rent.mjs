@@ -1,12 +1,17 @@
 // Rents a container, from an empty wallet to the money's return:
 //   node portal/test/rent.mjs LINK RPC ACCOUNT MANIFEST CHANGED_MANIFEST
 import { usePortal } from "./browser.mjs";
+import { reload, visit } from "./navigation.mjs";
 
 const [link, rpc, account, manifest, changed] = process.argv.slice(2);
+const PROVIDER_IS_DOWN = {
+  status: 502,
+  json: { error: { code: "provider", message: "it does not answer" } },
+};
 
 async function expectAnswer(context, url, text) {
   const tab = await context.newPage();
-  await tab.goto(url);
+  await visit(tab, url);
   await tab.getByText(text).waitFor();
   await tab.close();
 }
@@ -42,8 +47,10 @@ await usePortal(link, rpc, account, async ({ portal, page, context, wallet }) =>
   await portal.check("overview of a wallet");
   await page.getByRole("link", { name: String(lease), exact: true }).click();
 
-  // A reload keeps the wallet, the session and the lease.
-  await page.reload();
+  // A reload keeps the wallet, the session and the lease. The log and the shell come although their first requests fail.
+  await page.route("**/logs?*", (route) => route.fulfill(PROVIDER_IS_DOWN), { times: 1 });
+  await page.route("**/terminal.js", (route) => route.abort(), { times: 1 });
+  await reload(page);
   await page.getByRole("cell", { name: "1/1" }).waitFor();
   await expectAnswer(context, url, "from-the-browser");
   await page.getByLabel("Lines").getByText("from-the-browser").first().waitFor();
@@ -72,7 +79,7 @@ await usePortal(link, rpc, account, async ({ portal, page, context, wallet }) =>
   await portal.click("Close");
   await portal.finish("close");
   // The log of a lease outlasts it.
-  await page.reload();
+  await reload(page);
   await page.getByRole("heading", { name: "closed", level: 1 }).waitFor();
   await page.getByLabel("Lines").getByText("<b>changed").first().waitFor();
 

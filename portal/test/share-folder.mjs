@@ -1,6 +1,7 @@
 // A recipient of a link to a folder, in Chromium. Saves the archive under the name that the page gives it.
 //   node share-folder.mjs LINK DOWNLOADS_FOLDER
 import { chromium } from "playwright-core";
+import { visit } from "./navigation.mjs";
 
 const [link, downloads] = process.argv.slice(2);
 // Chromium cannot use its sandbox as root.
@@ -10,7 +11,7 @@ const browser = await chromium.launch({ executablePath: "/usr/bin/chromium", chr
 try {
   const page = await browser.newPage();
   page.setDefaultTimeout(90_000);
-  await page.goto(link);
+  await visit(page, link);
   await page.getByText("This is a folder.").waitFor();
   const downloading = page.waitForEvent("download");
   await page.getByRole("button", { name: "Download" }).click();

@@ -1,6 +1,7 @@
 // A recipient of a link, and a visitor of two sites, in Chromium. Prints what they saw as JSON.
 //   node share.mjs LINK FILE_TO_SAVE SITE OTHER_SITE
 import { chromium } from "playwright-core";
+import { reload, visit } from "./navigation.mjs";
 
 const [link, saved, site, otherSite] = process.argv.slice(2);
 // Chromium cannot use its sandbox as root.
@@ -21,7 +22,7 @@ async function open(url) {
     const sent = request.url().split("#")[0] + JSON.stringify(request.headers());
     if (sent.includes(link.split("#")[1])) problems.push("the key was sent");
   });
-  await page.goto(url);
+  await visit(page, url);
   return page;
 }
 
@@ -38,17 +39,17 @@ async function receive() {
   const damaged = await status(page);
   const meanwhile = await status(await open(link));
   await page.unrouteAll();
-  await page.reload();
+  await reload(page);
   const downloading = page.waitForEvent("download");
   await page.getByRole("button", { name: "Resume" }).click();
   await (await downloading).saveAs(saved);
   await page.getByText("Downloaded.").waitFor();
   const name = await page.getByRole("heading").innerText();
-  await page.reload();
+  await reload(page);
   return { without_key, damaged, meanwhile, name, again: await status(page) };
 }
 
-async function visit() {
+async function visitSite() {
   const page = await open(site);
   const reaches = (url) =>
     page.evaluate(async (src) => {
@@ -61,7 +62,7 @@ async function visit() {
 }
 
 try {
-  console.log(JSON.stringify({ ...(await receive()), ...(await visit()), problems }));
+  console.log(JSON.stringify({ ...(await receive()), ...(await visitSite()), problems }));
 } finally {
   await browser.close();
 }

@@ -2,6 +2,7 @@
 //   node portal/test/template.mjs LINK RPC ACCOUNT IMAGE
 import { usePortal } from "./browser.mjs";
 import { readJob } from "./job.mjs";
+import { visit } from "./navigation.mjs";
 
 const [link, rpc, account, image] = process.argv.slice(2);
 
@@ -33,7 +34,7 @@ await usePortal(link, rpc, account, async ({ portal, page, context }) => {
   await portal.finish("deploy");
   const url = await page.getByRole("link", { name: "Open Web server" }).getAttribute("href");
   const tab = await context.newPage();
-  const status = (await tab.goto(url)).status();
+  const status = (await visit(tab, url)).status();
   await tab.close();
   const showed_yaml = await page.evaluate(() => window.showedYaml);
   const lease = Number(new URL(page.url()).hash.split("/").pop());

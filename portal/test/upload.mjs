@@ -3,6 +3,7 @@
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { chromium } from "playwright-core";
+import { visit } from "./navigation.mjs";
 
 const [port, link] = process.argv.slice(2);
 const server = createServer((_, response) => response.end("<!doctype html><title>Upload</title>"));
@@ -27,7 +28,7 @@ try {
   page.setDefaultTimeout(90_000);
   const seen = {};
   for (const host of ["localhost", "127.0.0.1"]) {
-    await page.goto(`http://${host}:${port}/`);
+    await visit(page, `http://${host}:${port}/`);
     seen[host] = await page.evaluate(upload, link);
   }
   console.log(JSON.stringify(seen));

@@ -149,3 +149,20 @@ async fn holders_swap_and_vote_in_committees() {
     assert_eq!(holder.json(&["gov", "committee", "list"])["committees"][0]["own"], "5");
     assert_eq!(holder.json(&["gov", "council", "show"])["locked"], "2");
 }
+
+mod smoke {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn the_page_recovers_from_lost_requests_and_pays_once() {
+        let devnet = quick_market().await;
+        let ann = Person::with_key(&devnet, &devnet.anvil.key(7));
+        ann.json(&["faucet"]);
+        let portal = Portal::start(&ann);
+        let seen = portal.browse("lost-requests.mjs", &[&devnet.anvil.url(), &ann.address().to_string()]);
+        assert_eq!(seen["problems"], json!([]));
+        let wallets = ann.json(&["wallets"]);
+        assert_eq!(wallets.as_array().unwrap().len(), 1, "{wallets}");
+        assert_eq!(wallets[0]["balances"][0]["free"], "5", "{wallets}");
+    }
+}

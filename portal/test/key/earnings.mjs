@@ -28,7 +28,10 @@ export async function earnAndRate({ portal, page }) {
   await portal.open("Your providers");
   const figure = (name) => page.getByRole("region", { name }).locator(".stat-value").innerText();
   assert.ok(Number.parseFloat(await figure("Earned in 30 days")) > 0);
-  assert.equal(await figure("Earned in 30 days"), await figure("To cash out"));
+  // One read, since the page may load new figures between two.
+  const both = page.getByRole("region", { name: /^(Earned in 30 days|To cash out)$/ }).locator(".stat-value");
+  const [earned, toCashOut] = await both.allInnerTexts();
+  assert.equal(earned, toCashOut);
   assert.ok(Number.parseFloat(await figure("Gas in 30 days")) > 0);
   await page.getByRole("rowheader", { name: String(lease), exact: true }).waitFor();
   await portal.inspect("own-providers");

@@ -4,22 +4,19 @@ import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { resolve } from "node:path";
+import { visit } from "../navigation.mjs";
 import { dollarsHeld, IMAGE, iono, MARKUP } from "./iono.mjs";
 
 const STRANGER = "0x00000000000000000000000000000000000000aa";
 const SECRET = "only-on-this-machine";
 
 /** Sends a request as the page does. */
-function post(page, path, body) {
-  const ask = async ([path, body]) => {
-    const headers = {
-      "x-session": localStorage.getItem("ionosphere-session"),
-      "content-type": "application/json",
-    };
-    const response = await fetch(`/api/${path}`, { method: "POST", headers, body: JSON.stringify(body) });
-    return response.text();
-  };
-  return page.evaluate(ask, [path, body]);
+async function post(page, path, body) {
+  const { origin } = new URL(page.url());
+  const session = await page.evaluate(() => localStorage.getItem("ionosphere-session"));
+  const headers = { origin, "x-session": session };
+  const response = await page.request.post(`${origin}/api/${path}`, { headers, data: body });
+  return response.text();
 }
 
 export async function tryWhatTheKeyMustNot({ portal, page }) {
@@ -61,7 +58,7 @@ export async function tryFromOtherOrigin({ page, context }) {
   const other = createServer((_, response) => response.end("another site")).listen(0, "127.0.0.1");
   await once(other, "listening");
   const tab = await context.newPage();
-  await tab.goto(`http://127.0.0.1:${other.address().port}/`);
+  await visit(tab, `http://127.0.0.1:${other.address().port}/`);
   const session = await page.evaluate(() => localStorage.getItem("ionosphere-session"));
   const before = { held: await dollarsHeld(), jobs: (await iono("jobs")).length };
   const attempt = async ([origin, session, image]) => {

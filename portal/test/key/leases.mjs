@@ -1,5 +1,6 @@
 // Leases from the one form.
 import assert from "node:assert/strict";
+import { visit } from "../navigation.mjs";
 import { dollarsHeld, IMAGE, iono, MARKUP, printed } from "./iono.mjs";
 
 const MAX_CLICKS = 4;
@@ -34,8 +35,12 @@ export async function rentTemplate({ portal, page, context }) {
   const heldBefore = await dollarsHeld();
   await portal.click("Deploy");
   const opened = context.waitForEvent("page");
-  await page.getByRole("link", { name: "Open Web server" }).click();
-  const tab = await opened;
+  const link = page.getByRole("link", { name: "Open Web server" });
+  await link.click();
+  await (await opened).close();
+  // A network change may have hit the tab of the click, and only a tab of the test's own can be loaded again.
+  const tab = await context.newPage();
+  await visit(tab, await link.getAttribute("href"));
   await tab.getByText("hello from").waitFor();
   await tab.close();
   assert.ok((await page.evaluate(() => window.clicks)) <= MAX_CLICKS);
