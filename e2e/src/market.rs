@@ -3,10 +3,9 @@
 
 use std::time::Duration;
 
-use alloy::primitives::U256;
 use anyhow::{Context as _, Result, ensure};
-use iono_bindings::{ILeaseBook, LeaseWords};
-use iono_primitives::LeaseState;
+use iono_bindings::LeaseWords;
+use iono_primitives::{LeaseId, LeaseState};
 use iono_testkit::{balances, eventually};
 
 use crate::cli::{number, text};
@@ -63,9 +62,7 @@ impl Market {
     /// # Errors
     /// When the chain does not answer.
     pub async fn lease_words(&self, lease: u64) -> Result<LeaseWords> {
-        let book = ILeaseBook::new(self.network.book.lease_book, self.network.anvil.provider());
-        let words = book.leaseWords(U256::from(lease)).call().await?;
-        Ok(LeaseWords::read([words.word0, words.word1]))
+        self.network.lease(LeaseId(lease)).await
     }
 
     /// A lease's state on chain.
@@ -73,7 +70,7 @@ impl Market {
     /// # Errors
     /// As [`Market::lease_words`].
     pub async fn state(&self, lease: u64) -> Result<Option<LeaseState>> {
-        Ok(LeaseState::from_code(self.lease_words(lease).await?.state))
+        Ok(self.lease_words(lease).await?.lease_state())
     }
 
     /// Waits until a lease has this state on chain.
@@ -81,10 +78,10 @@ impl Market {
     /// # Errors
     /// With the daemons' logs when it does not reach the state in time.
     pub async fn until_state(&self, lease: u64, state: LeaseState) -> Result<()> {
-        let reached = || async { (self.state(lease).await.ok()? == Some(state)).then_some(()) };
         let logs =
             || format!("provider:\n{}\nmatchmaker:\n{}", self.provider.log(), self.matchmaker.daemon.logs());
-        eventually(&format!("lease {lease} {state:?}"), TEST_TIMEOUT, reached).await.with_context(logs)
+        self.network.until_lease(LeaseId(lease), state).await.with_context(logs)?;
+        Ok(())
     }
 
     /// Ids of a lease's containers, including stopped ones.

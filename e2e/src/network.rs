@@ -1,16 +1,14 @@
 //! A whole market on one machine: a chain with 1-second blocks and the deployed contracts, a matchmaker and
 //! providers. Each daemon is a real process with its own folder.
 
+use std::ops::Deref;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use alloy::signers::local::PrivateKeySigner;
-use anyhow::{Context, Result};
-use iono_bindings::AddressBook;
-use iono_identity::passphrase::Passphrase;
+use anyhow::{Context, Result, ensure};
 use iono_testkit::deviations::{BLOCK_SECONDS, CLUSTER_BID_BLOCKS};
-use iono_testkit::{Anvil, Daemon, Devnet, Program, Settings, Setup, binary, free_port};
-use tempfile::TempDir;
+use iono_testkit::{Daemon, Devnet, Instance, Program, Settings, Setup, write_secret};
 
 use crate::Iono;
 use crate::engine::Engine;
@@ -20,12 +18,10 @@ pub const DOLLAR: u16 = 1;
 /// Longest time until a started daemon is ready.
 pub(crate) const READY_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The chain and its contracts.
+/// A [`Devnet`], to which it dereferences, on which real daemons run and users act with `iono`.
 pub struct Network {
-    /// The chain. Account 0 deployed the contracts and governs them.
-    pub anvil: Anvil,
-    /// Addresses of the contracts.
-    pub book: AddressBook,
+    /// The chain, its contracts, and the folder of all files.
+    pub devnet: Devnet,
     /// Path of the address book file.
     pub book_path: PathBuf,
     /// RPC URL for daemons that are configured from now on. Tests set it to a proxy that they can cut.
@@ -36,8 +32,14 @@ pub struct Network {
     pub chain_settings: String,
     /// The clock by which providers and Slark nodes count slots; this machine's without one.
     pub slot_clock: Option<PathBuf>,
-    dir: TempDir,
     next_key: usize,
+}
+
+impl Deref for Network {
+    type Target = Devnet;
+    fn deref(&self) -> &Devnet {
+        &self.devnet
+    }
 }
 
 /// A running matchmaker.
@@ -84,60 +86,42 @@ impl Network {
     /// Makes a network of a chain with deployed contracts.
     ///
     /// # Errors
-    /// When its files cannot be written.
+    /// When the address book is missing from its folder.
     pub fn from_devnet(devnet: Devnet) -> Result<Self> {
-        let dir = tempfile::Builder::new().prefix("ionosphere-").tempdir()?;
-        let book_path = dir.path().join("addresses.json");
-        std::fs::copy(devnet.book_path(), &book_path)?;
-        Ok(Self::new(devnet.anvil, devnet.book, book_path, dir))
-    }
-
-    /// The chain with the helpers of a devnet, and the folder of this network's files.
-    pub(crate) async fn into_devnet(self) -> Result<(Devnet, TempDir)> {
-        Ok((Devnet::with_book(self.anvil, self.book).await?, self.dir))
-    }
-
-    fn new(anvil: Anvil, book: AddressBook, book_path: PathBuf, dir: TempDir) -> Self {
-        let rpc = anvil.url();
-        Self {
-            anvil,
-            book,
+        let book_path = devnet.book_path();
+        ensure!(book_path.is_file(), "{} is missing", book_path.display());
+        Ok(Self {
             book_path,
-            rpc,
+            rpc: devnet.anvil.url(),
             engine: Engine::default(),
             chain_settings: String::new(),
             slot_clock: None,
-            dir,
             next_key: 1,
-        }
-    }
-
-    /// Folder of all files of this network. It is deleted when the network is dropped.
-    #[must_use]
-    pub fn dir(&self) -> &Path {
-        self.dir.path()
+            devnet,
+        })
     }
 
     /// The settings of a daemon on this network whose files are in `dir`, among them the key `hot-key`.
     pub(crate) fn settings(&self, program: Program, dir: &Path) -> Result<Settings> {
-        let places = format!(
-            r#"data_dir = "{dir}/data"
-[chain]
-rpc = ["{rpc}"]
-address_book = "{book}"
-{chain_settings}
-[chain.sender]
-lock_dir = "{dir}/locks"
-[keys]
-hot_key = "{dir}/hot-key.json"
-passphrase_file = "{dir}/hot-key.passphrase"
-"#,
-            dir = path(dir)?,
-            rpc = self.rpc,
-            book = path(&self.book_path)?,
-            chain_settings = self.chain_settings,
-        );
-        Settings::new(program, Setup::Network)?.with(&places)
+        self.devnet.settings(program, Setup::Network, dir)?.with(&self.chain_table())
+    }
+
+    /// Configures a daemon on this network, in the folder `name` and with this hot key.
+    pub(crate) async fn configure_daemon(
+        &self,
+        program: Program,
+        name: &str,
+        hot_key: &PrivateKeySigner,
+    ) -> Result<Instance> {
+        let mut instance = self.instance(program, Setup::Network, name)?;
+        instance.slot_clock.clone_from(&self.slot_clock);
+        instance.configure(&self.chain_table())?;
+        instance.write_hot_key(hot_key).await?;
+        Ok(instance)
+    }
+
+    fn chain_table(&self) -> String {
+        format!("[chain]\nrpc = ['{}']\n{}", self.rpc, self.chain_settings)
     }
 
     /// The next unused one of Anvil's funded keys; after them a new one, which it funds.
@@ -163,7 +147,7 @@ passphrase_file = "{dir}/hot-key.passphrase"
     /// # Errors
     /// When a command fails.
     pub async fn tenant(&self, name: &str) -> Result<Iono> {
-        self.tenant_at(name, &self.anvil.url()).await
+        self.setting_up(self.tenant_at(name, &self.anvil.url())).await
     }
 
     /// As [`Network::tenant`], behind this RPC endpoint.
@@ -171,9 +155,7 @@ passphrase_file = "{dir}/hot-key.passphrase"
     /// # Errors
     /// When a command fails.
     pub async fn tenant_at(&self, name: &str, rpc: &str) -> Result<Iono> {
-        let iono = Iono::new(self.dir().join(name))?;
-        let book = path(&self.book_path)?;
-        iono.json(&["init", "--rpc", rpc, "--address-book", book, "--token", "1"]).await?;
+        let iono = self.user_without_key(name, rpc).await?;
         iono.json(&["wallet", "new"]).await?;
         iono.json(&["faucet", "--amount", "100"]).await?;
         Ok(iono)
@@ -184,20 +166,25 @@ passphrase_file = "{dir}/hot-key.passphrase"
     /// # Errors
     /// When a command fails.
     pub async fn user(&self, name: &str, key: Option<&PrivateKeySigner>) -> Result<Iono> {
-        let iono = Iono::new(self.dir().join(name))?;
-        let book = path(&self.book_path)?;
-        iono.json(&["init", "--rpc", &self.anvil.url(), "--address-book", book, "--token", "1"]).await?;
+        let iono = self.user_without_key(name, &self.anvil.url()).await?;
         match key {
             Some(key) => {
                 let file = self.dir().join(format!("{name}.key"));
-                private_file(&file, &hex_key(key))?;
+                write_secret(&file, &format!("{:#x}", key.to_bytes()))?;
                 iono.json(&["wallet", "import", "--private-key-file", path(&file)?]).await?;
             }
             None => {
                 iono.json(&["wallet", "new"]).await?;
-                iono.json(&["faucet", "--amount", "1"]).await?;
+                self.setting_up(iono.json(&["faucet", "--amount", "1"])).await?;
             }
         }
+        Ok(iono)
+    }
+
+    pub(crate) async fn user_without_key(&self, name: &str, rpc: &str) -> Result<Iono> {
+        let iono = Iono::new(self.dir().join(name))?;
+        let book = path(&self.book_path)?;
+        iono.json(&["init", "--rpc", rpc, "--address-book", book, "--token", "1"]).await?;
         Ok(iono)
     }
 
@@ -220,39 +207,11 @@ passphrase_file = "{dir}/hot-key.passphrase"
         key: PrivateKeySigner,
         extra: &str,
     ) -> Result<Matchmaker> {
-        let dir = self.dir().join(name);
-        let metrics = format!("127.0.0.1:{}", free_port()?);
-        let config = dir.join("matchmaker.toml");
-        keystore(&dir, "hot-key", &key).await?;
-        let settings = self.settings(Program::Matchmaker, &dir)?;
-        settings.with(&format!("telemetry.listen = '{metrics}'"))?.with(extra)?.write(&config)?;
-        let launch = Daemon::launch(binary("matchmaker")?).args(["--config", path(&config)?, "run"]);
-        let (mut daemon, metrics) = (launch.start()?, format!("http://{metrics}"));
-        daemon.ready(&format!("{metrics}/readyz"), READY_TIMEOUT).await?;
-        Ok(Matchmaker { daemon, key, metrics })
+        let instance = self.configure_daemon(Program::Matchmaker, name, &key).await?;
+        instance.configure(extra)?;
+        let daemon = instance.run().await?;
+        Ok(Matchmaker { daemon, key, metrics: instance.telemetry })
     }
-}
-
-/// Writes a keystore and its passphrase; only the owner can read the files.
-pub(crate) async fn keystore(dir: &Path, name: &str, key: &PrivateKeySigner) -> Result<()> {
-    std::fs::create_dir_all(dir)?;
-    let passphrase = format!("passphrase of {name}");
-    private_file(&dir.join(format!("{name}.passphrase")), &passphrase)?;
-    let file = dir.join(format!("{name}.json"));
-    iono_identity::keystore::import_key(&file, &hex_key(key), &Passphrase::new(passphrase)).await?;
-    Ok(())
-}
-
-fn private_file(path: &Path, text: &str) -> Result<()> {
-    use std::io::Write as _;
-    use std::os::unix::fs::OpenOptionsExt as _;
-    let mut file =
-        std::fs::OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(path)?;
-    Ok(file.write_all(text.as_bytes())?)
-}
-
-fn hex_key(key: &PrivateKeySigner) -> String {
-    format!("{:#x}", key.to_bytes())
 }
 
 pub(crate) fn path(path: &Path) -> Result<&str> {

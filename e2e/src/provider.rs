@@ -5,15 +5,12 @@ use std::path::{Path, PathBuf};
 
 use alloy::providers::ext::AnvilApi as _;
 use alloy::signers::local::PrivateKeySigner;
-use anyhow::{Context, Result, ensure};
-use iono_bindings::IERC20;
+use anyhow::{Context, Result};
 use iono_testkit::deviations::BLOCK_SECONDS;
-use iono_testkit::{Daemon, Program, Settings, SlotClock, binary, free_port, free_port_range};
-use tokio::process::Command;
+use iono_testkit::{Daemon, Instance, Keystore, Program, ProviderListeners, free_port};
 
 use crate::Network;
 use crate::engine::Engine;
-use crate::network::{READY_TIMEOUT, keystore, path};
 
 /// Settings in a provider's configuration.
 #[derive(Debug, Clone)]
@@ -48,6 +45,27 @@ impl ProviderPlan {
             extra: String::new(),
         }
     }
+
+    /// Its offer and its prices in TOML.
+    fn offer(&self) -> String {
+        let Self { cpu, memory, price, .. } = self;
+        let memory_price = price / 5.0;
+        let storage_price = price / 100.0;
+        format!(
+            r#"[offer]
+cpu = "{cpu}"
+memory = "{memory}"
+storage = "20Gi"
+[prices]
+cpu = {price}
+memory = {memory_price}
+[prices.storage]
+hdd = {storage_price}
+ssd = {storage_price}
+nvme = {storage_price}
+"#
+        )
+    }
 }
 
 /// A provider: its folder, its addresses and, while it runs, its process.
@@ -74,8 +92,8 @@ pub struct TestProvider {
     pub engine: Engine,
     /// Label selector of all its objects in the engine.
     pub label: String,
-    dir: PathBuf,
-    slot_clock: Option<PathBuf>,
+    instance: Instance,
+    owner_keystore: Keystore,
     daemon: Option<Daemon>,
 }
 
@@ -85,7 +103,7 @@ impl Drop for TestProvider {
         self.daemon = None;
         // Without an id the selector is empty, and would match everything.
         if self.id != 0 {
-            self.engine.clear(&self.label, &self.dir);
+            self.engine.clear(&self.label, &self.instance.dir);
         }
     }
 }
@@ -96,31 +114,40 @@ impl Network {
     /// # Errors
     /// When a file cannot be written.
     pub async fn prepare_provider(&mut self, plan: ProviderPlan) -> Result<TestProvider> {
-        let dir = self.dir().join(&plan.name);
-        let (owner_key, hot_key) = (self.fresh_key(), self.fresh_key());
-        keystore(&dir, "hot-key", &hot_key).await?;
-        keystore(&dir, "owner", &owner_key).await?;
-        let port = free_port()?;
-        let (http_port, https_port, metrics_port) = (free_port()?, free_port()?, free_port()?);
-        let first = free_port_range()?;
-        let provider = TestProvider {
+        let owner_key = self.fresh_key();
+        let hot_key = self.fresh_key();
+        let instance = self.configure_daemon(Program::Provider, &plan.name, &hot_key).await?;
+        let owner_keystore = Keystore::write(&instance.dir, "owner", &owner_key).await?;
+
+        let listeners = ProviderListeners::reserve(plan.host)?;
+        let http_port = listeners.http_port;
+        let https_port = free_port()?;
+        instance.configure(&listeners.settings(&format!("{}.localhost", plan.name)))?;
+        instance.configure(&format!(
+            "listen.https = '127.0.0.1:{https_port}'\n\
+             public.http_port = {http_port}\n\
+             public.https_port = {https_port}\n"
+        ))?;
+        instance.configure(&plan.offer())?;
+        instance.configure(&self.engine.settings()?)?;
+        instance.configure(&plan.extra)?;
+
+        Ok(TestProvider {
+            plan,
             id: 0,
-            config: dir.join("provider.toml"),
+            config: instance.config.clone(),
             hot_key,
             owner_key,
-            endpoint: format!("{}:{port}", plan.host),
+            endpoint: listeners.lease_api.to_string(),
             http_port,
             https_port,
-            metrics: format!("http://127.0.0.1:{metrics_port}"),
+            metrics: instance.telemetry.clone(),
             engine: self.engine,
             label: String::new(),
-            dir,
-            plan,
+            instance,
+            owner_keystore,
             daemon: None,
-            slot_clock: self.slot_clock.clone(),
-        };
-        provider.write_config(self, &format!("{first}-{}", first + 99))?;
-        Ok(provider)
+        })
     }
 
     /// Configures, registers and stakes a provider with its own commands, without starting the daemon.
@@ -129,23 +156,23 @@ impl Network {
     /// When a command fails.
     pub async fn provider(&mut self, plan: ProviderPlan) -> Result<TestProvider> {
         let mut provider = self.prepare_provider(plan).await?;
-        let spon = iono_primitives::Amount::from(provider.plan.stake)
-            * iono_primitives::Amount::from(10_u64.pow(18));
-        let admin = self.anvil.signing(&self.anvil.key(0));
-        let sent =
-            IERC20::new(self.book.spon, &admin).transfer(provider.owner_key.address(), spon).send().await?;
-        ensure!(sent.get_receipt().await?.status(), "the owner got no SPON");
-        let (owner, passphrase) = (provider.file("owner.json")?, provider.file("owner.passphrase")?);
-        let registered = provider
-            .json(&["register", "--owner-key", &owner, "--owner-passphrase-file", &passphrase])
-            .await?;
+        // Another endpoint may lag behind the chain, and then shows a transaction only after further blocks.
+        if self.rpc == self.anvil.url() {
+            self.setting_up(self.register(&mut provider)).await?;
+        } else {
+            self.register(&mut provider).await?;
+        }
+        Ok(provider)
+    }
+
+    async fn register(&self, provider: &mut TestProvider) -> Result<()> {
+        let stake = provider.plan.stake;
+        self.give_spon(provider.owner_key.address(), stake.into()).await?;
+        let registered = provider.as_owner(&["register"]).await?;
         provider.id = u32::try_from(crate::cli::number(&registered, "/provider")?)?;
         provider.label = self.engine.owner_selector(&self.book, provider.id);
-        let stake = provider.plan.stake.to_string();
-        provider
-            .json(&["stake", &stake, "--owner-key", &owner, "--owner-passphrase-file", &passphrase])
-            .await?;
-        Ok(provider)
+        provider.as_owner(&["stake", &stake.to_string()]).await?;
+        Ok(())
     }
 
     /// Registers a provider and starts its daemon. Its transactions are mined at once, so no order may be open: its
@@ -163,70 +190,12 @@ impl Network {
 }
 
 impl TestProvider {
-    fn write_config(&self, network: &Network, ports: &str) -> Result<()> {
-        let price = self.plan.price;
-        let own = format!(
-            r#"[listen]
-lease_api = "{endpoint}"
-http = "127.0.0.1:{http}"
-https = "127.0.0.1:{https}"
-ports = "{ports}"
-[public]
-endpoint = "{endpoint}"
-domain = "{name}.localhost"
-http_port = {http}
-https_port = {https}
-tokens = [0, 1]
-[telemetry]
-listen = "{metrics}"
-[offer]
-cpu = "{cpu}"
-memory = "{memory}"
-storage = "20Gi"
-[prices]
-cpu = {price}
-memory = {memory_price}
-[prices.storage]
-hdd = {storage_price}
-ssd = {storage_price}
-nvme = {storage_price}
-"#,
-            endpoint = self.endpoint,
-            http = self.http_port,
-            https = self.https_port,
-            metrics = self.metrics.trim_start_matches("http://"),
-            name = self.plan.name,
-            cpu = self.plan.cpu,
-            memory = self.plan.memory,
-            memory_price = price / 5.0,
-            storage_price = price / 100.0,
-        );
-        let settings = network.settings(Program::Provider, &self.dir)?.with(&own)?;
-        settings.with(&self.engine.settings()?)?.with(&self.plan.extra)?.write(&self.config)
-    }
-
-    fn file(&self, name: &str) -> Result<String> {
-        Ok(path(&self.dir.join(name))?.to_owned())
-    }
-
     /// Runs one of the provider's commands with `--json`.
     ///
     /// # Errors
     /// With its output when it fails.
     pub async fn json(&self, args: &[&str]) -> Result<serde_json::Value> {
-        let mut command = Command::new(binary("provider")?);
-        command.arg("--config").arg(&self.config).arg("--json").args(args);
-        let output = command.output().await?;
-        let stdout = String::from_utf8_lossy(&output.stdout);
-        ensure!(
-            output.status.success(),
-            "provider {} ended with {}:\n{stdout}{}",
-            args.join(" "),
-            output.status,
-            String::from_utf8_lossy(&output.stderr)
-        );
-        serde_json::from_str(&stdout)
-            .with_context(|| format!("provider {} wrote no JSON:\n{stdout}", args.join(" ")))
+        self.instance.json(args).await
     }
 
     /// Runs a command with the owner's key.
@@ -234,9 +203,8 @@ nvme = {storage_price}
     /// # Errors
     /// As [`TestProvider::json`].
     pub async fn as_owner(&self, args: &[&str]) -> Result<serde_json::Value> {
-        let (owner, passphrase) = (self.file("owner.json")?, self.file("owner.passphrase")?);
-        let own = ["--owner-key", &owner, "--owner-passphrase-file", &passphrase];
-        self.json(&[args, own.as_slice()].concat()).await
+        let [key, passphrase] = self.owner_keystore.owner_options();
+        self.json(&[args, &[key.as_str(), passphrase.as_str()]].concat()).await
     }
 
     /// Starts the daemon and waits until it is ready.
@@ -244,9 +212,8 @@ nvme = {storage_price}
     /// # Errors
     /// With its log when it does not become ready.
     pub async fn run(&mut self) -> Result<()> {
-        self.start()?;
-        let ready = format!("{}/readyz", self.metrics);
-        self.daemon()?.ready(&ready, READY_TIMEOUT).await
+        let daemon = self.daemon.insert(self.instance.start(None)?);
+        self.instance.until_ready(daemon).await
     }
 
     /// Starts the daemon without waiting until it is ready.
@@ -254,7 +221,8 @@ nvme = {storage_price}
     /// # Errors
     /// When the binary does not start.
     pub fn start(&mut self) -> Result<()> {
-        self.launch(None)
+        self.daemon = Some(self.instance.start(None)?);
+        Ok(())
     }
 
     /// Starts the daemon so that it is killed at a fail-point.
@@ -262,15 +230,7 @@ nvme = {storage_price}
     /// # Errors
     /// When it cannot be started.
     pub fn start_until(&mut self, fail_point: &str) -> Result<()> {
-        self.launch(Some(fail_point))
-    }
-
-    fn launch(&mut self, fail_point: Option<&str>) -> Result<()> {
-        let launch = Daemon::launch(binary("provider")?).args(["--config", path(&self.config)?, "run"]);
-        let launch = fail_point.iter().fold(launch, |launch, name| launch.failpoint(name));
-        let launch =
-            self.slot_clock.iter().fold(launch, |launch, file| launch.env(SlotClock::VARIABLE, file));
-        self.daemon = Some(launch.start()?);
+        self.daemon = Some(self.instance.start(Some(fail_point))?);
         Ok(())
     }
 
@@ -297,7 +257,7 @@ nvme = {storage_price}
     /// Its folder.
     #[must_use]
     pub fn dir(&self) -> &Path {
-        &self.dir
+        &self.instance.dir
     }
 
     /// Changes the keys that this TOML has in its configuration file.
@@ -305,6 +265,6 @@ nvme = {storage_price}
     /// # Errors
     /// When it is no TOML.
     pub fn reconfigure(&self, changes: &str) -> Result<()> {
-        Settings::edit(&self.config, changes)
+        self.instance.configure(changes)
     }
 }

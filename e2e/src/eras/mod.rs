@@ -58,7 +58,7 @@ pub async fn run_scenario(report: &mut StepReporter<'_>) -> Result<EraFigures> {
     for index in 1..=NODES {
         let mut node = network.slark_node(&format!("keeper-{index}")).await?;
         node.run(&network).await?;
-        keys.push(node.key(&network).await?);
+        keys.push(node.key().await?);
         nodes.push(node);
     }
     report(
@@ -69,7 +69,7 @@ pub async fn run_scenario(report: &mut StepReporter<'_>) -> Result<EraFigures> {
     );
     let key = network.anvil.key(7);
     let delegator = network.user("delegator", Some(&key)).await?;
-    let (net, _files) = network.into_devnet().await?;
+    let net = network.devnet;
     let leases = start_providers(&net).await?;
     net.delegate(&key, net.book.staking_manager, U256::ONE, 1_600).await?;
     report("delegator", "delegate 1600 SPON to the veteran", None, "as much as its owner has staked");

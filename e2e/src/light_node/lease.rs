@@ -6,8 +6,8 @@ use alloy::eips::BlockId;
 use alloy::primitives::U256;
 use alloy::providers::Provider as _;
 use anyhow::{Context, Result, ensure};
-use iono_bindings::{ILeaseBook, LeaseWords};
-use iono_primitives::LeaseState;
+use iono_bindings::ILeaseBook;
+use iono_primitives::{LeaseId, LeaseState};
 use iono_testkit::{events, eventually};
 
 use super::LightNode;
@@ -104,7 +104,7 @@ impl LightNodeLease {
     /// With the light node's log when it does not reach the state in time.
     pub async fn until_state(&self, network: &Network, state: LeaseState) -> Result<()> {
         let reached = || async {
-            (lease_words(network, self.lease).await.ok()?.lease_state() == Some(state)).then_some(())
+            (network.lease(LeaseId(self.lease)).await.ok()?.lease_state() == Some(state)).then_some(())
         };
         let reached = eventually(&format!("lease {} {state:?}", self.lease), TEST_TIMEOUT, reached).await;
         reached.with_context(|| self.node.logs())
@@ -124,7 +124,7 @@ impl LightNodeLease {
         let since: u64 = paused.event.since.saturating_to();
         let until = since + resumed.event.unbilledSeconds.saturating_to::<u64>();
         let seconds = since.clamp(pulled, plugged) - pulled + (plugged - until.clamp(pulled, plugged));
-        let words = lease_words(network, self.lease).await?;
+        let words = network.lease(LeaseId(self.lease)).await?;
         Ok(words.rate().gross(seconds, words.decimals).saturating_to())
     }
 
@@ -172,12 +172,6 @@ pub async fn join_subnet(network: &Network, gateway: &TestProvider, pin: &str) -
     let status = lender.json(&["fizz", "status", &fizz.to_string()]).await?;
     ensure!(field(&status, "/active")? == true, "bids may not name the light node: {status}");
     Ok(fizz)
-}
-
-async fn lease_words(network: &Network, lease: u64) -> Result<LeaseWords> {
-    let book = ILeaseBook::new(network.book.lease_book, network.anvil.provider());
-    let words = book.leaseWords(U256::from(lease)).call().await?;
-    Ok(LeaseWords::read([words.word0, words.word1]))
 }
 
 /// Waits for the next block, and gives its timestamp.

@@ -4,11 +4,11 @@ use alloy::signers::local::PrivateKeySigner;
 use anyhow::{Context, Result};
 use iono_bls::SecretKey;
 use iono_identity::{PassphraseSource, bls_keystore};
-use iono_testkit::{Daemon, Program, Settings, SlotClock, binary, free_port};
+use iono_testkit::{Daemon, Instance, Keystore, Program, free_port};
 
 use crate::Network;
 use crate::cli::number;
-use crate::network::{READY_TIMEOUT, keystore, path};
+use crate::network::{READY_TIMEOUT, path};
 use crate::operators::passphrase_file;
 
 /// Price of a license in test dollars.
@@ -21,7 +21,7 @@ pub struct SlarkNode {
     /// Its process, once it was started.
     pub daemon: Option<Daemon>,
     name: String,
-    metrics: String,
+    instance: Instance,
 }
 
 impl Network {
@@ -46,12 +46,10 @@ impl Network {
         self.anvil.fund(key.address(), 10_u128.pow(20)).await?;
         let owner = self.user(&format!("{name}-owner"), Some(&key)).await?;
         owner.json(&["faucet", "--amount", LICENSE_PRICE]).await?;
-        let dir = self.dir().join(name);
-        keystore(&dir, "hot-key", &key).await?;
-        let bls_key = dir.join("bls.json");
+        let instance = self.configure_daemon(Program::Slark, name, &key).await?;
+        let bls_key = instance.dir.join("bls.json");
         owner.json(&["operator", "key", "--out", path(&bls_key)?]).await?;
-        let (listen, metrics) =
-            (format!("127.0.0.1:{}", free_port()?), format!("127.0.0.1:{}", free_port()?));
+        let listen = format!("127.0.0.1:{}", free_port()?);
         let endpoint = format!("http://{listen}");
         let register = ["slark", "register", "--bls-key", path(&bls_key)?, "--endpoint", &endpoint];
         let operator = number(&owner.json(&register).await?, "/operator")?;
@@ -59,16 +57,10 @@ impl Network {
         let license = number(&bought, "/licenses/0")?.to_string();
         owner.json(&["slark", "offer", &license, "--to", &operator.to_string()]).await?;
         owner.json(&["slark", "enter", &operator.to_string()]).await?;
-        let passphrase = passphrase_file(&bls_key);
-        let own = format!(
-            "[operator]\nkey = '{key}'\npassphrase_file = '{passphrase}'\nlisten = '{listen}'\n\
-             [telemetry]\nlisten = '{metrics}'\n",
-            key = path(&bls_key)?,
-            passphrase = path(&passphrase)?,
-        );
-        self.settings(Program::Slark, &dir)?.with(&own)?.write(&dir.join("slark.toml"))?;
-        let metrics = format!("http://{metrics}");
-        Ok(SlarkNode { number: u32::try_from(operator)?, daemon: None, name: name.to_owned(), metrics })
+        let keystore = Keystore { passphrase_file: passphrase_file(&bls_key), file: bls_key };
+        instance.configure(&keystore.settings("operator"))?;
+        instance.configure(&format!("operator.listen = '{listen}'"))?;
+        Ok(SlarkNode { number: u32::try_from(operator)?, daemon: None, name: name.to_owned(), instance })
     }
 }
 
@@ -78,12 +70,9 @@ impl SlarkNode {
     /// # Errors
     /// With its log when it does not start.
     pub async fn run(&mut self, network: &Network) -> Result<()> {
-        let config = network.dir().join(&self.name).join("slark.toml");
-        let launch = Daemon::launch(binary("slark")?).args(["--config", path(&config)?, "run"]);
-        let launch =
-            network.slot_clock.iter().fold(launch, |launch, file| launch.env(SlotClock::VARIABLE, file));
-        let mut daemon = launch.start()?;
-        daemon.ready(&format!("{}/healthz", self.metrics), READY_TIMEOUT).await?;
+        self.instance.slot_clock.clone_from(&network.slot_clock);
+        let mut daemon = self.instance.start(None)?;
+        daemon.ready(&format!("{}/healthz", self.instance.telemetry), READY_TIMEOUT).await?;
         self.daemon = Some(daemon);
         Ok(())
     }
@@ -92,23 +81,14 @@ impl SlarkNode {
     ///
     /// # Errors
     /// When a file cannot be written.
-    pub async fn configure_spot_checks(
-        &self,
-        network: &Network,
-        key: &PrivateKeySigner,
-        settings: &str,
-    ) -> Result<()> {
-        let dir = network.dir().join(&self.name);
-        keystore(&dir, "spot", key).await?;
-        let (config, dir) = (dir.join("slark.toml"), path(&dir)?);
-        let table =
-            format!("[spot_checks]\nkey = '{dir}/spot.json'\npassphrase_file = '{dir}/spot.passphrase'\n");
-        Settings::edit(&config, &(table + settings))
+    pub async fn configure_spot_checks(&self, key: &PrivateKeySigner, settings: &str) -> Result<()> {
+        let keystore = Keystore::write(&self.instance.dir, "spot", key).await?;
+        self.instance.configure(&(keystore.settings("spot_checks") + settings))
     }
 
     /// Its BLS key.
-    pub(crate) async fn key(&self, network: &Network) -> Result<SecretKey> {
-        let file = network.dir().join(&self.name).join("bls.json");
+    pub(crate) async fn key(&self) -> Result<SecretKey> {
+        let file = self.instance.dir.join("bls.json");
         Ok(bls_keystore::open(&file, &PassphraseSource::File(passphrase_file(&file)).read()?).await?)
     }
 

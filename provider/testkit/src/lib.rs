@@ -1,9 +1,8 @@
 //! A tenant for tests of daemons that host leases: it places orders, resolves them, sends manifests and requests
-//! the services' URLs. It uses chain and daemons directly, without the command line. Also the keys and the logs of
-//! such daemons.
+//! the services' URLs. It uses chain and daemons directly, without the command line. Also the logs of such
+//! daemons.
 #![allow(clippy::unwrap_used, missing_docs)] // a failed test panics
 
-mod keys;
 mod manifests;
 mod running;
 mod service_manager;
@@ -12,24 +11,20 @@ mod visitor;
 use std::time::Duration;
 
 use alloy::primitives::B256;
-use alloy::primitives::aliases::{U24, U48, U80};
 use alloy::signers::local::PrivateKeySigner;
-use iono_bindings::{ILeaseBook, IOrderBook, IProviderRegistry, LeaseWords, Terms};
+use iono_bindings::{IOrderBook, IProviderRegistry, LeaseWords, Terms};
 use iono_identity::authorisation::Domain;
 use iono_identity::{ClientIdentity, IdentityRequest, Pin};
 use iono_lease_api::{Client, SaltedManifest};
 use iono_manifest::LeaseManifest;
 use iono_primitives::{LeaseId, LeaseState, OrderId, ProviderId, Rate, WalletId};
-use iono_testkit::{Devnet, docker, eventually};
+use iono_testkit::{Devnet, TENANT_DEPOSIT, docker, eventually};
 
-pub use keys::{write_hot_key, write_keystore};
+pub use iono_testkit::TEST_TIMEOUT;
 pub use manifests::{hello, hello_with_volume, spec};
 pub use running::Running;
 pub use service_manager::ServiceManager;
 pub use visitor::Visitor;
-
-/// Longest time that a test waits for anything: more than a busy machine needs.
-pub const TEST_TIMEOUT: Duration = Duration::from_secs(180);
 
 /// A tenant with a wallet on its own chain, and the port at which its workloads answer.
 pub struct Tenant {
@@ -48,26 +43,23 @@ pub struct PlacedOrder {
 }
 
 impl Tenant {
+    /// Funds a tenant whose workloads answer at the port `http`.
+    pub async fn on(devnet: Devnet, http: u16) -> Self {
+        let key = devnet.anvil.key(3);
+        let wallet = devnet.setting_up(devnet.wallet(&key, TENANT_DEPOSIT)).await.unwrap();
+        Self { devnet, key, wallet, http }
+    }
+
     /// An hour for at most a dollar; `flags` are [`iono_bindings::order_flags`].
     pub fn terms(&self, flags: u8) -> Terms {
-        Terms {
-            wallet: U48::from(self.wallet.0),
-            token: self.devnet.dollar_id().0,
-            duration: 3_600,
-            maxRate: U80::from(Rate::from_hourly("1").unwrap().0),
-            region: 0,
-            requirements: U24::ZERO,
-            flags,
-        }
+        Terms { flags, ..self.devnet.terms(self.wallet, Rate::from_hourly("1").unwrap()) }
     }
 
     /// Orders a manifest whose service answers with `nonce`.
     pub async fn place_order(&self, nonce: &str, manifest: LeaseManifest, terms: Terms) -> PlacedOrder {
         let manifest = SaltedManifest::new(B256::random(), manifest);
-        let call = IOrderBook::createOrderCall { terms, spec: spec(&manifest) };
-        let receipt = self.devnet.send(&self.key, self.devnet.book.order_book, call).await.unwrap();
-        let created = receipt.decoded_log::<IOrderBook::OrderCreated>().unwrap();
-        PlacedOrder { lease: LeaseId(created.order.to()), manifest, nonce: nonce.to_owned() }
+        let order = self.devnet.place_order(&self.key, terms, spec(&manifest)).await.unwrap();
+        PlacedOrder { lease: order.into(), manifest, nonce: nonce.to_owned() }
     }
 
     /// Waits until there is a bid.
@@ -88,13 +80,7 @@ impl Tenant {
 
     /// Resolves an order as soon as its seed exists, as a keeper does.
     pub async fn resolve(&self, ordered: &PlacedOrder) {
-        let order = OrderId::from(ordered.lease);
-        eventually("the match", TEST_TIMEOUT, || async {
-            let call = IOrderBook::resolveCall { order: order.into() };
-            self.devnet.send(&self.key, self.devnet.book.order_book, call).await.ok()
-        })
-        .await
-        .unwrap();
+        self.devnet.resolve(&self.key, ordered.lease.into()).await.unwrap();
     }
 
     /// Waits for the bid, resolves the order, and waits for the confirmation.
@@ -106,17 +92,11 @@ impl Tenant {
 
     /// Waits until a lease is in a state.
     pub async fn until_state(&self, lease: LeaseId, state: LeaseState) -> LeaseWords {
-        eventually(&format!("lease {lease} {state:?}"), TEST_TIMEOUT, || async {
-            let words = self.devnet.lease(lease).await.ok()?;
-            (words.lease_state() == Some(state)).then_some(words)
-        })
-        .await
-        .unwrap()
+        self.devnet.until_lease(lease, state).await.unwrap()
     }
 
     pub async fn close(&self, lease: LeaseId) {
-        let call = ILeaseBook::closeCall { lease: lease.into() };
-        self.devnet.send(&self.key, self.devnet.book.lease_book, call).await.unwrap();
+        self.devnet.close_lease(&self.key, lease).await.unwrap();
     }
 
     /// The tenant's identity for lease APIs, signed by the wallet's owner.

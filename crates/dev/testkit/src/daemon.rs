@@ -3,7 +3,7 @@
 use std::ffi::OsStr;
 use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
-use std::process::{ExitStatus, Stdio};
+use std::process::{ExitStatus, Output, Stdio};
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
@@ -46,8 +46,10 @@ impl Daemon {
     /// With the log when the process ends first or `limit` passes.
     pub async fn ready(&mut self, url: &str, limit: Duration) -> Result<()> {
         let start = std::time::Instant::now();
+        let client = crate::http::client();
         loop {
-            if let Ok(response) = crate::http::get(url).await
+            // A daemon that accepts the connection and never answers must not outlast the limit.
+            if let Ok(response) = client.get(url).timeout(limit).send().await
                 && response.status().is_success()
             {
                 return Ok(());
@@ -178,6 +180,15 @@ impl Launch {
     pub fn current_dir(mut self, dir: impl AsRef<Path>) -> Self {
         self.command.current_dir(dir);
         self
+    }
+
+    /// Runs the process to its end, and returns what it printed.
+    ///
+    /// # Errors
+    /// When the binary does not start.
+    pub async fn output(mut self) -> Result<Output> {
+        let output = self.command.output().await;
+        output.with_context(|| format!("cannot start {:?}", self.command.as_std().get_program()))
     }
 
     /// Starts the process.

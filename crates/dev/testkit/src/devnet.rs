@@ -1,4 +1,4 @@
-//! Anvil with the deployed market, and helpers for wallets, providers, orders and bids.
+//! Anvil with the deployed market, and helpers for wallets, providers and light nodes.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -11,10 +11,10 @@ use alloy::rpc::types::{TransactionReceipt, TransactionRequest};
 use alloy::signers::local::PrivateKeySigner;
 use anyhow::{Context, Result, ensure};
 use iono_bindings::{
-    AddressBook, FizzOffer, IDevDollar, IERC20, IEscrow, IFizzRegistry, ILeaseBook, IOrderBook,
-    IProviderRegistry, LeaseWords, ProviderRecord, Spec, SubnetTerms, Terms, order_flags,
+    AddressBook, FizzOffer, IDevDollar, IERC20, IEscrow, IFizzRegistry, IProviderRegistry, ProviderRecord,
+    SubnetTerms,
 };
-use iono_primitives::{LeaseId, LightNodeId, OrderId, ProviderId, Rate, Resources, TokenId, WalletId};
+use iono_primitives::{LightNodeId, ProviderId, Resources, TokenId, WalletId};
 use tempfile::TempDir;
 
 use crate::deviations::{BID_BLOCKS, BLOCK_SECONDS};
@@ -22,6 +22,8 @@ use crate::{Anvil, deployment};
 
 /// Id of the test dollar.
 const DOLLAR: TokenId = TokenId(1);
+/// What a funded tenant has in its wallet: a thousand test dollars, in their smallest unit.
+pub const TENANT_DEPOSIT: u128 = 1_000_000_000;
 
 /// A local chain with the deployed market.
 pub struct Devnet {
@@ -142,7 +144,7 @@ impl Devnet {
     /// # Errors
     /// When the chain does not answer.
     pub async fn with_book(anvil: Anvil, mut book: AddressBook) -> Result<Self> {
-        let dir = tempfile::tempdir()?;
+        let dir = tempfile::Builder::new().prefix("ionosphere-").tempdir()?;
         book.chain_id = alloy::providers::Provider::get_chain_id(anvil.provider()).await?;
         fs::write(dir.path().join("addresses.json"), serde_json::to_vec_pretty(&book)?)?;
         Ok(Self { anvil, book, dir })
@@ -242,7 +244,6 @@ impl Devnet {
         for key in [&setup.owner, &setup.hot] {
             self.anvil.fund(key.address(), 100 * 10_u128.pow(18)).await?;
         }
-        let registry = IProviderRegistry::new(self.book.provider_registry, self.anvil.provider());
         let record = ProviderRecord {
             hotKey: setup.hot.address(),
             region: setup.region,
@@ -255,14 +256,16 @@ impl Devnet {
             endpoint: setup.endpoint.clone(),
         };
         let call = IProviderRegistry::proposeCall { record };
-        let receipt = self.send(&setup.owner, self.book.provider_registry, call).await?;
-        if !registry.autoApproval().call().await? {
+        let mut receipt = self.send(&setup.owner, self.book.provider_registry, call).await?;
+        if receipt.decoded_log::<IProviderRegistry::ProviderRegistered>().is_none() {
             let proposed =
                 receipt.decoded_log::<IProviderRegistry::ProviderProposed>().context("no proposal")?;
             let call = IProviderRegistry::approveCall { proposal: proposed.proposal };
-            self.send(&self.admin(), self.book.provider_registry, call).await?;
+            receipt = self.send(&self.admin(), self.book.provider_registry, call).await?;
         }
-        let provider = registry.providerCount().call().await?;
+        // The registry's count of providers may include one that has registered since.
+        let registered = receipt.decoded_log::<IProviderRegistry::ProviderRegistered>();
+        let provider = registered.context("no ProviderRegistered")?.provider;
         self.stake(&setup.owner, self.book.staking_manager, provider, setup.stake).await?;
         Ok(ProviderId(provider.to()))
     }
@@ -310,63 +313,5 @@ impl Devnet {
         let registered =
             receipt.decoded_log::<IFizzRegistry::FizzRegistered>().context("no FizzRegistered")?;
         Ok(LightNodeId(registered.fizz.to()))
-    }
-
-    /// Creates an order for half a core for one hour, at up to `max_rate` in test dollars.
-    ///
-    /// # Errors
-    /// When the transaction fails.
-    pub async fn order(&self, owner: &PrivateKeySigner, wallet: WalletId, max_rate: Rate) -> Result<OrderId> {
-        let resources =
-            Resources { cpu: 500, memory: 128, storage: 256, endpoints: 1, ..Resources::default() };
-        let terms = Terms {
-            wallet: alloy::primitives::aliases::U48::from(wallet.0),
-            token: DOLLAR.0,
-            duration: 3_600,
-            maxRate: alloy::primitives::aliases::U80::from(max_rate.0),
-            region: 0,
-            requirements: alloy::primitives::aliases::U24::ZERO,
-            flags: order_flags::PROVIDER,
-        };
-        let spec = Spec {
-            resources: resources.packed(),
-            manifestHash: B256::repeat_byte(1),
-            providers: U256::ZERO,
-            groups: iono_primitives::Group::encode(&[iono_primitives::Group {
-                count: 1,
-                cpu: 500,
-                memory: 128,
-                ephemeral: 256,
-                ..Default::default()
-            }])
-            .into(),
-        };
-        let receipt =
-            self.send(owner, self.book.order_book, IOrderBook::createOrderCall { terms, spec }).await?;
-        let created = receipt.decoded_log::<IOrderBook::OrderCreated>().context("no OrderCreated")?;
-        Ok(OrderId(created.order.to()))
-    }
-
-    /// Reads a lease from the chain.
-    ///
-    /// # Errors
-    /// When the RPC fails.
-    pub async fn lease(&self, lease: LeaseId) -> Result<LeaseWords> {
-        let words = ILeaseBook::new(self.book.lease_book, self.anvil.provider())
-            .leaseWords(lease.into())
-            .call()
-            .await?;
-        Ok(LeaseWords::read([words.word0, words.word1]))
-    }
-
-    /// Bids for an order with a provider's hot key.
-    ///
-    /// # Errors
-    /// When the transaction fails.
-    pub async fn bid(&self, hot: &PrivateKeySigner, order: OrderId, rate: Rate) -> Result<()> {
-        let rate = alloy::primitives::aliases::U80::from(rate.0);
-        let call = IOrderBook::placeBidCall { order: order.into(), rate, fizz: 0 };
-        self.send(hot, self.book.order_book, call).await?;
-        Ok(())
     }
 }

@@ -1,6 +1,6 @@
 //! Reads contract events from the chain, with the gas of their transactions.
 
-use alloy::primitives::{Address, B256};
+use alloy::primitives::{Address, B256, U256};
 use alloy::providers::{DynProvider, Provider};
 use alloy::rpc::types::{Filter, Log};
 use alloy::sol_types::SolEvent;
@@ -44,6 +44,16 @@ pub async fn last<E: SolEvent>(
     let found = all::<E>(chain, contract).await?;
     let newest = found.into_iter().rev().find(|mined| wanted(&mined.event));
     newest.with_context(|| format!("{contract} emitted no such {}", E::SIGNATURE))
+}
+
+/// How often `contract` emitted the event `E` about a lease, an order or a provider, whose id is the event's first topic.
+///
+/// # Errors
+/// When the chain does not answer.
+pub async fn count<E: SolEvent>(chain: &DynProvider, contract: Address, id: U256) -> Result<usize> {
+    let filter = Filter::new().address(contract).event_signature(E::SIGNATURE_HASH);
+    let filter = filter.topic1(B256::from(id)).from_block(0);
+    Ok(chain.get_logs(&filter).await?.len())
 }
 
 async fn mined<E: SolEvent>(chain: &DynProvider, log: Log) -> Result<MinedEvent<E>> {

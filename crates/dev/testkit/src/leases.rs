@@ -1,24 +1,47 @@
-//! A running lease on a devnet, without daemons.
+//! Reads, awaits and closes leases on a devnet, and rents one without daemons.
 
 use alloy::signers::local::PrivateKeySigner;
 use anyhow::Result;
-use iono_bindings::{ILeaseBook, IOrderBook, IPaymentTokens, TermsWord};
-use iono_primitives::{LeaseId, Rate};
+use iono_bindings::{ILeaseBook, IOrderBook, LeaseWords};
+use iono_primitives::{LeaseId, LeaseState, Rate};
 
-use crate::Devnet;
+use crate::devnet::TENANT_DEPOSIT;
+use crate::{Devnet, TEST_TIMEOUT, eventually, words};
 
 impl Devnet {
-    /// Sets for how many blocks new orders take bids.
+    /// Reads a lease from the chain.
+    ///
+    /// # Errors
+    /// When the chain does not answer.
+    pub async fn lease(&self, lease: LeaseId) -> Result<LeaseWords> {
+        words::lease(self.anvil.provider(), &self.book, lease).await
+    }
+
+    /// Waits until a lease is in a state, and returns it as it was then.
+    ///
+    /// # Errors
+    /// With what the chain says of the lease, when it does not reach the state in time.
+    pub async fn until_lease(&self, lease: LeaseId, state: LeaseState) -> Result<LeaseWords> {
+        let reached = || async {
+            let words = self.lease(lease).await.ok()?;
+            (words.lease_state() == Some(state)).then_some(words)
+        };
+        match eventually(&format!("lease {lease} {state:?}"), TEST_TIMEOUT, reached).await {
+            Ok(words) => Ok(words),
+            Err(error) => {
+                let last = self.lease(lease).await?;
+                Err(error.context(format!("the lease is {:?}", last.lease_state())))
+            }
+        }
+    }
+
+    /// Closes a lease with the key of its tenant or of its provider.
     ///
     /// # Errors
     /// When the transaction fails.
-    pub async fn set_bid_blocks(&self, bid_blocks: u8) -> Result<()> {
-        let tokens = IPaymentTokens::new(self.book.payment_tokens, self.anvil.provider());
-        let [terms] =
-            TermsWord { bid_blocks, ..TermsWord::read([tokens.termsWord().call().await?]) }.packed();
-        self.send(&self.admin(), self.book.payment_tokens, IPaymentTokens::setTermsCall { terms })
-            .await
-            .map(drop)
+    pub async fn close_lease(&self, key: &PrivateKeySigner, lease: LeaseId) -> Result<()> {
+        self.send(key, self.book.lease_book, ILeaseBook::closeCall { lease: lease.into() }).await?;
+        Ok(())
     }
 
     /// Rents half a core for some hours from the provider of a hot key, at so many test dollars an hour.
@@ -32,7 +55,8 @@ impl Devnet {
         dollars: &str,
         hours: u32,
     ) -> Result<LeaseId> {
-        let (wallet, rate) = (self.wallet(tenant, 1_000_000_000).await?, Rate::from_hourly(dollars)?);
+        let wallet = self.wallet(tenant, TENANT_DEPOSIT).await?;
+        let rate = Rate::from_hourly(dollars)?;
         let order = self.order(tenant, wallet, rate).await?;
         self.bid(hot, order, rate).await?;
         self.anvil.mine(3).await?;

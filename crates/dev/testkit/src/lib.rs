@@ -2,6 +2,10 @@
 //! networks with delay, loss and NAT that can be interrupted. It also checks the balances of all payment tokens.
 //! Everything that it starts is stopped when its handle is dropped. It writes to temporary folders and to the
 //! cache outside the clone only.
+//!
+//! Every suite builds on the same three parts. A [`Devnet`] is the chain with the market and a folder, and acts for its
+//! parties. An [`Instance`] is a daemon that is configured for it. A [`TestMarket`] has a funded tenant and providers
+//! that bid.
 
 pub mod aggregator;
 pub mod anvil;
@@ -22,12 +26,17 @@ mod hardhat;
 pub mod http;
 pub mod idle;
 pub mod installed_unit;
+mod instance;
+mod keystore;
 pub mod lab;
 mod leases;
+mod listeners;
 pub mod machine;
+mod market;
 pub mod match_results;
 pub mod nvml;
 mod operators;
+mod orders;
 pub mod paths;
 pub mod pgbouncer;
 pub mod postgres;
@@ -37,16 +46,21 @@ pub mod refund;
 pub mod registry;
 pub mod slark_quorum;
 mod stakes;
+pub mod words;
 
 pub use anvil::Anvil;
 pub use clock::SlotClock;
 pub use daemon::Daemon;
 pub use deployment::script::forge_environment;
-pub use devnet::{Devnet, ProviderSetup};
+pub use devnet::{Devnet, ProviderSetup, TENANT_DEPOSIT};
 pub use disk::SmallDisk;
 pub use docker_proxy::{DockerFault, DockerProxy};
+pub use instance::{CommandOutput, Instance};
 pub use iono_presets::{Program, Settings, Setup, deviations};
+pub use keystore::{Keystore, write_secret};
 pub use lab::{Lab, Link};
+pub use listeners::ProviderListeners;
+pub use market::TestMarket;
 pub use match_results::MatchResults;
 pub use paths::{binary, cache_dir, free_port, free_port_range, repo_root};
 pub use pgbouncer::PgBouncer;
@@ -59,6 +73,9 @@ pub use slark_quorum::SlarkQuorum;
 
 use std::future::Future;
 use std::time::{Duration, Instant};
+
+/// Longest time that the harness waits for anything. It only ends a hang, so it is more than a busy machine needs.
+pub const TEST_TIMEOUT: Duration = Duration::from_secs(180);
 
 /// Shortest and longest pause between two checks.
 const PAUSES: (Duration, Duration) = (Duration::from_millis(20), Duration::from_millis(400));

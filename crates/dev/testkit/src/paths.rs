@@ -61,6 +61,8 @@ pub(crate) fn binaries_dir() -> Result<PathBuf> {
 const PORTS: std::ops::Range<u16> = 10_000..20_000;
 /// The same for ranges of ports, above those of the Helm chart.
 const PORT_RANGES: std::ops::Range<u16> = 21_000..30_000;
+/// Number of ports in a range of [`free_port_range`].
+pub(crate) const PORTS_PER_RANGE: u16 = 100;
 
 /// A free TCP port of this machine. No other test gets the same one before this process ends, as servers need time
 /// to start listening.
@@ -76,20 +78,25 @@ pub fn free_port() -> Result<u16> {
 /// # Errors
 /// When all are taken.
 pub fn free_port_range() -> Result<u16> {
-    reserve_any(&PORT_RANGES, 100)
+    reserve_any(&PORT_RANGES, PORTS_PER_RANGE)
 }
 
-/// Reserves a random port of these that is a multiple of `step` from the first.
+/// Reserves `step` unused ports in a row, and returns the first. It is a random multiple of `step` from the start.
 fn reserve_any(ports: &std::ops::Range<u16>, step: u16) -> Result<u16> {
     use std::hash::{BuildHasher as _, RandomState};
     for _ in 0..100 {
         let random = RandomState::new().hash_one(0) % u64::from((ports.end - ports.start) / step);
         let port = ports.start + step * u16::try_from(random)?;
-        if reserve(port)? && TcpListener::bind(("127.0.0.1", port)).is_ok() {
+        // A container that an ended test has left behind keeps its port, which may be any one of a range.
+        if reserve(port)? && (port..port + step).all(is_unused) {
             return Ok(port);
         }
     }
     anyhow::bail!("no port from {} to {} is free", ports.start, ports.end)
+}
+
+fn is_unused(port: u16) -> bool {
+    TcpListener::bind(("127.0.0.1", port)).is_ok()
 }
 
 /// Reserves a port until this process ends; false if another test has it.
@@ -123,5 +130,13 @@ mod tests {
         let port = free_port().unwrap();
         assert!(!reserve(port).unwrap());
         assert_ne!(free_port().unwrap(), port);
+    }
+
+    #[test]
+    #[allow(clippy::unwrap_used)]
+    fn a_range_with_a_used_port_is_not_free() {
+        let used = TcpListener::bind(("127.0.0.1", 0)).unwrap();
+        let port = used.local_addr().unwrap().port();
+        assert!(reserve_any(&(port - 1..port + 1), 2).is_err());
     }
 }

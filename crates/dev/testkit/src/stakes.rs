@@ -13,7 +13,7 @@ impl Devnet {
     /// # Errors
     /// When a transaction fails.
     pub async fn stake(&self, owner: &PrivateKeySigner, staking: Address, of: U256, spon: u64) -> Result<()> {
-        let tokens = self.give_spon(owner, staking, spon).await?;
+        let tokens = self.give_approved_spon(owner, staking, spon).await?;
         self.send(owner, staking, IStakingManager::stakeCall { provider: of, tokens }).await?;
         Ok(())
     }
@@ -29,15 +29,24 @@ impl Devnet {
         to: U256,
         spon: u64,
     ) -> Result<()> {
-        let tokens = self.give_spon(key, staking, spon).await?;
+        let tokens = self.give_approved_spon(key, staking, spon).await?;
         let call = IStakingManager::delegateCall { provider: to, tokens, minShares: U256::ZERO };
         self.send(key, staking, call).await?;
         Ok(())
     }
 
-    async fn give_spon(&self, to: &PrivateKeySigner, spender: Address, whole: u64) -> Result<U256> {
+    /// Transfers whole SPON from the administrator, and returns their amount in the smallest unit.
+    ///
+    /// # Errors
+    /// When the transaction fails.
+    pub async fn give_spon(&self, to: Address, whole: u64) -> Result<U256> {
         let amount = U256::from(whole) * U256::from(10).pow(U256::from(18));
-        self.send(&self.admin(), self.book.spon, IERC20::transferCall { to: to.address(), amount }).await?;
+        self.send(&self.admin(), self.book.spon, IERC20::transferCall { to, amount }).await?;
+        Ok(amount)
+    }
+
+    async fn give_approved_spon(&self, to: &PrivateKeySigner, spender: Address, whole: u64) -> Result<U256> {
+        let amount = self.give_spon(to.address(), whole).await?;
         self.send(to, self.book.spon, IERC20::approveCall { spender, amount }).await?;
         Ok(amount)
     }

@@ -9,7 +9,6 @@ use iono_bindings::ILeaseBook;
 use iono_challenge::{Outcome, SLOTS_PER_ERA};
 use iono_testkit::slark_quorum::result;
 use iono_testkit::{Daemon, Devnet, SlarkQuorum, binary, events, eventually};
-use tempfile::TempDir;
 
 use super::{LEASES, READY_TIMEOUT};
 use crate::cli::text;
@@ -23,17 +22,14 @@ const EARNERS: [(&str, &str); 3] = [
 ];
 
 /// Lets an era pass in which the provider passes its challenge. The hourly reports are scripted; a real Slark node
-/// closes the era. Returns the chain, the market's folder, and the SPON that each user can claim.
-pub(super) async fn close_one(
-    network: Network,
-    provider: u32,
-) -> Result<(Devnet, TempDir, BTreeMap<String, String>)> {
+/// closes the era. Returns the chain with the market's folder, and the SPON that each user can claim.
+pub(super) async fn close_one(network: Network, provider: u32) -> Result<(Devnet, BTreeMap<String, String>)> {
     network.sell_licenses(1).await?;
     // The lowest trust tier earns nothing.
     let admin = network.user("admin", Some(&network.anvil.key(0))).await?;
     admin.json(&["admin", "provider", "tier", &provider.to_string(), "6"]).await?;
-    let key = network.slark_node("slark").await?.key(&network).await?;
-    let (net, dir) = network.into_devnet().await?;
+    let key = network.slark_node("slark").await?.key().await?;
+    let net = network.devnet;
     let quorum = SlarkQuorum::begin(&net, vec![key]).await?;
     quorum.end_slot(&[result(provider, Outcome::Verified)]).await?;
     // The fees of settled leases earn the provider a bonus.
@@ -43,7 +39,7 @@ pub(super) async fn close_one(
         quorum.end_slot(&[]).await?;
     }
 
-    let config = dir.path().join("slark/slark.toml");
+    let config = net.dir().join("slark/slark.toml");
     let mut node = Daemon::launch(binary("slark")?).arg("--config").arg(config).arg("run").start()?;
     let (chain, manager) = (net.anvil.provider(), net.book.era_manager.context("the market has no eras")?);
     let applied = || async {
@@ -55,10 +51,10 @@ pub(super) async fn close_one(
 
     let mut unclaimed = BTreeMap::new();
     for (user, field) in EARNERS {
-        let shown = Iono::new(dir.path().join(user))?.json(&["rewards", "show"]).await?;
+        let shown = Iono::new(net.dir().join(user))?.json(&["rewards", "show"]).await?;
         let spon = text(&shown, field)?;
         ensure!(spon != "0", "{user} earned nothing: {shown}");
         unclaimed.insert(user.to_owned(), spon);
     }
-    Ok((net, dir, unclaimed))
+    Ok((net, unclaimed))
 }

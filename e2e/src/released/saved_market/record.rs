@@ -61,12 +61,12 @@ pub async fn record(file: &Path) -> Result<()> {
         }
     }
     matchmaker.daemon.terminate(READY_TIMEOUT).await?;
-    let (net, dir, unclaimed) = era::close_one(network, provider.id).await?;
+    let (net, unclaimed) = era::close_one(network, provider.id).await?;
 
     let contents = Contents {
         anvil: &net.anvil,
         book: &net.book,
-        dir: dir.path(),
+        dir: net.dir(),
         provider: &provider,
         sealed_manifests: 1,
         fizz: Some(FIZZ),

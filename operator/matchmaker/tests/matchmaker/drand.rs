@@ -9,7 +9,7 @@ use serde_json::json;
 
 use crate::support::drand::{self, Relay, RelayMode};
 use crate::support::quorum::{LONG_QUORUM_WAIT, Quorum};
-use crate::support::{FAST_BLOCKS, TIMEOUT, TestMarket};
+use crate::support::{FAST_BLOCKS, KeeperMarket, TEST_TIMEOUT};
 
 async fn seeds(net: &Devnet) -> Vec<events::MinedEvent<IDrandRandomness::SeedStored>> {
     events::all(net.anvil.provider(), net.book.randomness).await.unwrap()
@@ -17,7 +17,7 @@ async fn seeds(net: &Devnet) -> Vec<events::MinedEvent<IDrandRandomness::SeedSto
 
 #[tokio::test]
 async fn a_keeper_submits_the_seed_once_despite_a_faulty_relay_and_crashes() {
-    let market = TestMarket::on(drand::devnet().await).await;
+    let market = KeeperMarket::on(drand::devnet().await).await;
     let relay = Relay::start(RelayMode::Unavailable).await;
 
     // A configuration without a relay is refused in this market.
@@ -28,7 +28,7 @@ async fn a_keeper_submits_the_seed_once_despite_a_faulty_relay_and_crashes() {
         seeds_finding["ok"] == false && seeds_finding["detail"].as_str().unwrap().contains("keeper.drand")
     );
     let mut refused = wrong.start(None);
-    assert!(!refused.wait(TIMEOUT).await.unwrap().success());
+    assert!(!refused.wait(TEST_TIMEOUT).await.unwrap().success());
 
     let keeper = market.keeper(10, None, &format!("[keeper]\ndrand = '{}'", relay.url)).await;
     let order = market.order().await;
@@ -41,7 +41,7 @@ async fn a_keeper_submits_the_seed_once_despite_a_faulty_relay_and_crashes() {
     market.mine_until("the contract refuses the signature", FAST_BLOCKS, is_refused).await;
     assert_eq!(market.order_state(order).await, OrderState::Open);
     assert!(seeds(&market.net).await.is_empty(), "{}", daemon.logs());
-    daemon.terminate(TIMEOUT).await.unwrap();
+    daemon.terminate(TEST_TIMEOUT).await.unwrap();
 
     // Killed at either fail-point, the keeper submits the seed once.
     relay.set_mode(RelayMode::Honest);
@@ -65,7 +65,7 @@ async fn a_keeper_submits_the_seed_once_despite_a_faulty_relay_and_crashes() {
 async fn operators_wait_for_the_seed_and_match_by_quorum() {
     let relay = Relay::start(RelayMode::Unavailable).await;
     let settings = format!("grace_ms = 60000\n{LONG_QUORUM_WAIT}drand = '{}'\n", relay.url);
-    let quorum = Quorum::on(TestMarket::on(drand::devnet().await).await, 4, &settings).await;
+    let quorum = Quorum::on(KeeperMarket::on(drand::devnet().await).await, 4, &settings).await;
     let order = quorum.order().await;
     let daemons = quorum.run().await;
     let is_asked = async || !relay.requested_rounds().is_empty();

@@ -16,7 +16,9 @@ async fn an_operator_at_whose_endpoint_another_answers_is_not_ready() {
         IOperatorSets::announceCall { operator: U256::from(wrong.number), url: right.endpoint.clone() };
     quorum.net().send(&wrong.owner, quorum.net().book.operator_registry, announce).await.unwrap();
 
-    http::until_check_fails(&wrong.keeper.ready, "endpoint", "does not answer as operator 1").await.unwrap();
+    http::until_check_fails(&wrong.keeper.instance.ready_url(), "endpoint", "does not answer as operator 1")
+        .await
+        .unwrap();
     let status = http::get(format!("{}/v1/status", right.endpoint)).await.unwrap().bytes().await.unwrap();
     assert_eq!(serde_json::from_slice::<Value>(&status).unwrap(), json!({ "operator": right.number }));
 }

@@ -5,46 +5,11 @@ use alloy::providers::ext::AnvilApi as _;
 use iono_primitives::{OrderState, Rate};
 use iono_testkit::{Proxy, eventually};
 
-use crate::support::{TIMEOUT, TestMarket};
-
-#[tokio::test]
-async fn resolves_in_the_first_possible_block() {
-    let market = TestMarket::new().await;
-    let keeper = market.keeper(10, None, "").await;
-    let daemon = keeper.run().await;
-    let created = market.head().await + 1;
-    let order = market.order().await; // order in `created`, bid in the next
-    for _ in 0..2 {
-        keeper.until_followed(market.head().await).await;
-        market.net.anvil.mine(1).await.unwrap();
-    }
-    // The head is the seed's block; the keeper's transaction makes the next one.
-    let resolved = eventually("resolved", TIMEOUT, || async { market.is_matched(order).await.then_some(()) });
-    resolved.await.unwrap_or_else(|error| panic!("{error}\n{}", daemon.logs()));
-    assert_eq!(market.head().await, created + 4, "{}", daemon.logs());
-    assert!(market.earned(keeper.key.address()).await > 0);
-}
-
-#[tokio::test]
-async fn works_with_postgres() {
-    let postgres = iono_testkit::Postgres::start().unwrap();
-    let market = TestMarket::new().await;
-    let keeper = market.keeper(10, None, "").await;
-    let text = std::fs::read_to_string(&keeper.config).unwrap();
-    std::fs::write(&keeper.config, format!("store = '{}'\n{text}", postgres.url())).unwrap();
-    for _ in 0..2 {
-        let mut daemon = keeper.run().await;
-        let order = market.order().await;
-        market.mine_until_resolved(order).await;
-        assert_eq!(market.order_state(order).await, OrderState::Matched, "{}", daemon.logs());
-        daemon.kill().await.unwrap();
-    }
-    assert!(keeper.json("status").await["cursor"].as_u64().unwrap() > 0);
-}
+use crate::support::{KeeperMarket, TEST_TIMEOUT};
 
 #[tokio::test]
 async fn an_order_without_bids_is_refunded() {
-    let market = TestMarket::new().await;
+    let market = KeeperMarket::new().await;
     let keeper = market.keeper(10, None, "").await;
     let _daemon = keeper.run().await;
     let order =
@@ -55,7 +20,7 @@ async fn an_order_without_bids_is_refunded() {
 
 #[tokio::test]
 async fn an_order_older_than_its_seed_is_refunded() {
-    let market = TestMarket::new().await;
+    let market = KeeperMarket::new().await;
     let order = market.order().await;
     // A chain without EIP-2935's history contract forgets after 256 blocks instead of 8,191.
     let history = address!("0000F90827F1C53a10cb7A02335B175320002935");
@@ -69,7 +34,7 @@ async fn an_order_older_than_its_seed_is_refunded() {
 
 #[tokio::test]
 async fn two_keepers_resolve_each_order_once() {
-    let market = TestMarket::new().await;
+    let market = KeeperMarket::new().await;
     let (first, second) = (market.keeper(10, None, "").await, market.keeper(11, None, "").await);
     let (a, b) = (first.run().await, second.run().await);
     for round in 1..=3 {
@@ -86,19 +51,21 @@ async fn two_keepers_resolve_each_order_once() {
 
 #[tokio::test]
 async fn an_outage_of_the_rpc_is_reported_and_orders_are_resolved_afterwards() {
-    let market = TestMarket::new().await;
+    let market = KeeperMarket::new().await;
     let proxy = Proxy::to(market.net.anvil.port()).await.unwrap();
     let keeper = market.keeper(10, Some(proxy.url()), "").await;
     let mut daemon = keeper.run().await;
     proxy.cut();
     let order = market.order().await;
     market.net.anvil.mine(20).await.unwrap();
-    eventually("red", TIMEOUT, || async { (http_status(&keeper.ready).await == 503).then_some(()) })
-        .await
-        .unwrap();
+    eventually("red", TEST_TIMEOUT, || async {
+        (http_status(&keeper.instance.ready_url()).await == 503).then_some(())
+    })
+    .await
+    .unwrap();
     proxy.restore();
     market.mine_until_resolved(order).await;
-    daemon.ready(&keeper.ready, TIMEOUT).await.unwrap();
+    keeper.instance.until_ready(&mut daemon).await.unwrap();
     assert_eq!(market.order_state(order).await, OrderState::Matched);
 }
 
@@ -108,18 +75,19 @@ async fn http_status(url: &str) -> u16 {
 
 #[tokio::test]
 async fn a_second_daemon_with_the_same_key_is_refused() {
-    let market = TestMarket::new().await;
+    let market = KeeperMarket::new().await;
     let keeper = market.keeper(10, None, "").await;
     let _first = keeper.run().await;
     let listen = "--set";
-    let mut second = keeper.launch().args([listen, "telemetry.listen=127.0.0.1:0", "run"]).start().unwrap();
-    assert_eq!(second.wait(TIMEOUT).await.unwrap().code(), Some(1));
+    let mut second =
+        keeper.instance.launch().args([listen, "telemetry.listen=127.0.0.1:0", "run"]).start().unwrap();
+    assert_eq!(second.wait(TEST_TIMEOUT).await.unwrap().code(), Some(1));
     assert!(second.logs().contains("another process already sends with"), "{}", second.logs());
 }
 
 #[tokio::test]
 async fn status_and_check_report_earnings_and_missing_gas_money() {
-    let market = TestMarket::new().await;
+    let market = KeeperMarket::new().await;
     let keeper = market.keeper(10, None, "").await;
     let findings = keeper.json("check").await;
     assert!(findings.as_array().unwrap().iter().all(|finding| finding["ok"] == true), "{findings}");
@@ -138,4 +106,43 @@ async fn status_and_check_report_earnings_and_missing_gas_money() {
     let findings = keeper.json("check").await;
     let gas = findings.as_array().unwrap().iter().find(|finding| finding["name"] == "gas money").unwrap();
     assert!(gas["ok"] == false && gas["detail"].as_str().unwrap().contains("send gas money to"), "{gas}");
+}
+
+mod smoke {
+    use super::*;
+
+    #[tokio::test]
+    async fn resolves_in_the_first_possible_block() {
+        let market = KeeperMarket::new().await;
+        let keeper = market.keeper(10, None, "").await;
+        let daemon = keeper.run().await;
+        let created = market.head().await + 1;
+        let order = market.order().await; // order in `created`, bid in the next
+        for _ in 0..2 {
+            keeper.until_followed(market.head().await).await;
+            market.net.anvil.mine(1).await.unwrap();
+        }
+        // The head is the seed's block; the keeper's transaction makes the next one.
+        let resolved =
+            eventually("resolved", TEST_TIMEOUT, || async { market.is_matched(order).await.then_some(()) });
+        resolved.await.unwrap_or_else(|error| panic!("{error}\n{}", daemon.logs()));
+        assert_eq!(market.head().await, created + 4, "{}", daemon.logs());
+        assert!(market.earned(keeper.key.address()).await > 0);
+    }
+
+    #[tokio::test]
+    async fn works_with_postgres() {
+        let postgres = iono_testkit::Postgres::start().unwrap();
+        let market = KeeperMarket::new().await;
+        let keeper = market.keeper(10, None, "").await;
+        keeper.instance.configure(&format!("store = '{}'", postgres.url())).unwrap();
+        for _ in 0..2 {
+            let mut daemon = keeper.run().await;
+            let order = market.order().await;
+            market.mine_until_resolved(order).await;
+            assert_eq!(market.order_state(order).await, OrderState::Matched, "{}", daemon.logs());
+            daemon.kill().await.unwrap();
+        }
+        assert!(keeper.json("status").await["cursor"].as_u64().unwrap() > 0);
+    }
 }

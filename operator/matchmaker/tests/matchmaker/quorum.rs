@@ -9,45 +9,8 @@ use iono_testkit::{events, eventually};
 use iono_time::DAY;
 use nix::sys::signal::Signal;
 
-use crate::support::TIMEOUT;
+use crate::support::TEST_TIMEOUT;
 use crate::support::quorum::{LONG_QUORUM_WAIT, Quorum, STAKE};
-
-#[tokio::test]
-async fn a_batch_is_submitted_in_the_first_possible_block() {
-    // A long grace period, so that the aggregator waits for all operators even on a busy machine.
-    let quorum = Quorum::new(4, "grace_ms = 60000\n").await;
-    let daemons = quorum.run().await;
-    let order = quorum.order().await;
-    let close_block = quorum.mine_until_seed(order).await;
-    // The head is the seed's block; the aggregator's transaction makes the next one.
-    quorum.wait_for_match(order, &daemons).await;
-    assert_eq!(quorum.market.head().await, close_block + 2);
-    let batches = quorum.batches().await;
-    assert_eq!((batches.len(), batches[0].matched.to::<u64>()), (1, 1));
-    assert_eq!(quorum.market.matches(order).await, (1, 1));
-    let set = quorum.roster().await.set_at(batches[0].setEra.to()).unwrap();
-    assert_eq!(batches[0].signed.to::<u128>(), set.weight(), "everybody signed");
-
-    let operator = &quorum.operators[2];
-    let seat = &operator.keeper.json("status").await["operator"];
-    assert_eq!((seat["number"].as_u64(), seat["members"].as_u64()), (Some(3), Some(4)), "{seat}");
-    assert_eq!(seat["endpoint"], operator.endpoint.as_str(), "{seat}");
-    let findings = operator.keeper.json("check").await;
-    assert!(findings.as_array().unwrap().iter().all(|finding| finding["ok"] == true), "{findings}");
-
-    for operator in &quorum.operators {
-        let task = eventually("the task is done", TIMEOUT, || async {
-            operator.tasks().await.into_iter().find(|task| task["state"] == "done")
-        });
-        let task = task.await.unwrap();
-        assert_eq!(
-            (task["closeBlock"].as_u64(), task["orders"].as_u64()),
-            (Some(close_block), Some(1)),
-            "{task}"
-        );
-        assert!(set.members.iter().any(|member| u64::from(member.operator) == task["aggregator"]), "{task}");
-    }
-}
 
 /// The operator's own daemon calls `sync`.
 #[tokio::test]
@@ -59,7 +22,7 @@ async fn a_delegation_adds_to_an_operators_weight() {
     let daemons = quorum.run().await;
     let registry = IOperatorRegistry::new(net.book.operator_registry, net.anvil.provider());
     let expected = U256::from(STAKE + 400) * U256::from(10).pow(U256::from(18));
-    eventually("the new weight", TIMEOUT, || async {
+    eventually("the new weight", TEST_TIMEOUT, || async {
         let era = registry.currentEra().call().await.ok()?;
         let weight = registry.weightAt(operator, era + U256::ONE).call().await.ok()?.weight;
         (weight == expected).then_some(())
@@ -140,7 +103,7 @@ async fn without_a_quorum_orders_are_resolved_and_a_late_operator_completes_the_
     assert_eq!(quorum.market.matches(order).await, (1, 1));
 
     // The third operator has lost its database and starts again after the others have signed.
-    let data = quorum.operators[2].keeper.config.parent().unwrap().join("matchmaker.db");
+    let data = quorum.operators[2].keeper.instance.data_dir().join("matchmaker.db");
     std::fs::remove_file(data).unwrap();
     let order = quorum.order().await;
     let close_block = quorum.mine_until_seed(order).await;
@@ -258,40 +221,6 @@ async fn invalid_batches_of_an_aggregator_change_nothing() {
 }
 
 #[tokio::test]
-async fn a_wrong_match_is_challenged_and_its_signers_are_slashed() {
-    let quorum = Quorum::new(4, "").await;
-    // Three of four operators sign a losing bid. The challenger is a keeper without a BLS key.
-    let honest = quorum.market.keeper(10, None, "").await;
-    // It is killed between the challenge and the transaction that has the signers slashed.
-    let mut victim = honest.start(Some("chain.after_mined"));
-    victim.ready(&honest.ready, TIMEOUT).await.unwrap();
-    let order = quorum.order().await;
-    quorum.mine_until_seed(order).await;
-    let right = quorum.results(order).await.ranked[0].bid.provider();
-    let lie = quorum.batch(&quorum.wrong_results(order).await, &[0, 1, 3]).await;
-    quorum.submit(lie).await.unwrap();
-    victim.wait_killed(TIMEOUT).await.unwrap();
-    quorum.nobody_is_punished(1..=4).await;
-    let daemon = honest.run().await;
-    let amended = eventually("amended", TIMEOUT, || async {
-        quorum.mine(1).await;
-        let chain = quorum.net().anvil.provider();
-        events::all::<IOrderBook::OrderAmended>(chain, quorum.net().book.order_book).await.unwrap().pop()
-    });
-    let amended = amended.await.unwrap_or_else(|error| panic!("{error}\n{}", daemon.logs()));
-    assert_eq!(amended.event.provider.to::<u32>(), right);
-    for signer in [1, 2, 4] {
-        quorum.mine_until_ejected(signer).await;
-        assert_eq!(quorum.stake_of(signer).await, STAKE / 2);
-    }
-    let findings = quorum.operators[0].keeper.json("check").await;
-    let answer = findings.as_array().unwrap().iter().find(|finding| finding["name"] == "operator").unwrap();
-    assert!(answer["detail"].as_str().unwrap().contains("slashed and ejected"), "{answer}");
-    quorum.nobody_is_punished(3..=3).await;
-    assert_eq!(quorum.net().lease(order.into()).await.unwrap().provider, right);
-}
-
-#[tokio::test]
 async fn invalid_large_and_frequent_shares_are_refused() {
     let quorum = Quorum::new(4, LONG_QUORUM_WAIT).await;
     let daemons = quorum.run().await;
@@ -345,7 +274,7 @@ async fn invalid_large_and_frequent_shares_are_refused() {
     let _ = taker.post_when_known(&two.sign(fourth.number, &fourth.secret)).await;
     // Shares are verified by the aggregator.
     quorum.mine_until_turn_of(second, taker.number..=taker.number).await;
-    eventually("checked", TIMEOUT, || async {
+    eventually("checked", TEST_TIMEOUT, || async {
         let tasks = taker.tasks().await;
         let task = tasks.iter().find(|task| task["root"] == two.root().to_string())?;
         let signers = task["signers"].as_array()?;
@@ -358,4 +287,83 @@ async fn invalid_large_and_frequent_shares_are_refused() {
     assert_eq!(taker.post_text("{").await.0, 400);
     assert_eq!(taker.post_text(&"x".repeat(600_000)).await.0, 413);
     assert!(taker.limits_rate_of(1_600).await, "1,600 requests were taken as fast as they came");
+}
+
+mod smoke {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_batch_is_submitted_in_the_first_possible_block() {
+        // A long grace period, so that the aggregator waits for all operators even on a busy machine.
+        let quorum = Quorum::new(4, "grace_ms = 60000\n").await;
+        let daemons = quorum.run().await;
+        let order = quorum.order().await;
+        let close_block = quorum.mine_until_seed(order).await;
+        // The head is the seed's block; the aggregator's transaction makes the next one.
+        quorum.wait_for_match(order, &daemons).await;
+        assert_eq!(quorum.market.head().await, close_block + 2);
+        let batches = quorum.batches().await;
+        assert_eq!((batches.len(), batches[0].matched.to::<u64>()), (1, 1));
+        assert_eq!(quorum.market.matches(order).await, (1, 1));
+        let set = quorum.roster().await.set_at(batches[0].setEra.to()).unwrap();
+        assert_eq!(batches[0].signed.to::<u128>(), set.weight(), "everybody signed");
+
+        let operator = &quorum.operators[2];
+        let seat = &operator.keeper.json("status").await["operator"];
+        assert_eq!((seat["number"].as_u64(), seat["members"].as_u64()), (Some(3), Some(4)), "{seat}");
+        assert_eq!(seat["endpoint"], operator.endpoint.as_str(), "{seat}");
+        let findings = operator.keeper.json("check").await;
+        assert!(findings.as_array().unwrap().iter().all(|finding| finding["ok"] == true), "{findings}");
+
+        for operator in &quorum.operators {
+            let task = eventually("the task is done", TEST_TIMEOUT, || async {
+                operator.tasks().await.into_iter().find(|task| task["state"] == "done")
+            });
+            let task = task.await.unwrap();
+            assert_eq!(
+                (task["closeBlock"].as_u64(), task["orders"].as_u64()),
+                (Some(close_block), Some(1)),
+                "{task}"
+            );
+            assert!(
+                set.members.iter().any(|member| u64::from(member.operator) == task["aggregator"]),
+                "{task}"
+            );
+        }
+    }
+
+    #[tokio::test]
+    async fn a_wrong_match_is_challenged_and_its_signers_are_slashed() {
+        let quorum = Quorum::new(4, "").await;
+        // Three of four operators sign a losing bid. The challenger is a keeper without a BLS key.
+        let honest = quorum.market.keeper(10, None, "").await;
+        // It is killed between the challenge and the transaction that has the signers slashed.
+        let mut victim = honest.start(Some("chain.after_mined"));
+        honest.instance.until_ready(&mut victim).await.unwrap();
+        let order = quorum.order().await;
+        quorum.mine_until_seed(order).await;
+        let right = quorum.results(order).await.ranked[0].bid.provider();
+        let lie = quorum.batch(&quorum.wrong_results(order).await, &[0, 1, 3]).await;
+        quorum.submit(lie).await.unwrap();
+        victim.wait_killed(TEST_TIMEOUT).await.unwrap();
+        quorum.nobody_is_punished(1..=4).await;
+        let daemon = honest.run().await;
+        let amended = eventually("amended", TEST_TIMEOUT, || async {
+            quorum.mine(1).await;
+            let chain = quorum.net().anvil.provider();
+            events::all::<IOrderBook::OrderAmended>(chain, quorum.net().book.order_book).await.unwrap().pop()
+        });
+        let amended = amended.await.unwrap_or_else(|error| panic!("{error}\n{}", daemon.logs()));
+        assert_eq!(amended.event.provider.to::<u32>(), right);
+        for signer in [1, 2, 4] {
+            quorum.mine_until_ejected(signer).await;
+            assert_eq!(quorum.stake_of(signer).await, STAKE / 2);
+        }
+        let findings = quorum.operators[0].keeper.json("check").await;
+        let answer =
+            findings.as_array().unwrap().iter().find(|finding| finding["name"] == "operator").unwrap();
+        assert!(answer["detail"].as_str().unwrap().contains("slashed and ejected"), "{answer}");
+        quorum.nobody_is_punished(3..=3).await;
+        assert_eq!(quorum.net().lease(order.into()).await.unwrap().provider, right);
+    }
 }

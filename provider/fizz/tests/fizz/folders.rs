@@ -10,7 +10,7 @@ use crate::common::{Subnet, TEST_TIMEOUT};
 async fn fizz(subnet: &Subnet, name: &str) -> Value {
     let mut command = tokio::process::Command::new(env!("CARGO_BIN_EXE_fizz"));
     let output =
-        command.arg("--config").arg(subnet.config("fizz")).args(["--json", name]).output().await.unwrap();
+        command.arg("--config").arg(&subnet.fizz.config).args(["--json", name]).output().await.unwrap();
     assert!(output.status.success(), "{name}: {}", String::from_utf8_lossy(&output.stderr));
     serde_json::from_slice(&output.stdout).unwrap()
 }
@@ -37,7 +37,7 @@ async fn a_detached_lease_keeps_its_volume_and_a_lost_one_is_given_up() {
 
     light_node.terminate(TEST_TIMEOUT).await.unwrap();
     fizz(&subnet, "detach").await;
-    std::fs::remove_dir_all(subnet.folder().join("fizz/data/engine")).unwrap();
+    std::fs::remove_dir_all(subnet.fizz.data_dir().join("engine")).unwrap();
     assert_eq!(fizz(&subnet, "accept-loss").await["lost_volumes"], json!([ordered.lease]));
     let _light_node = subnet.light_node().await;
     subnet.until_state(ordered.lease, LeaseState::Paused).await;

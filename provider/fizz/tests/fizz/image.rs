@@ -51,7 +51,7 @@ fn documented(subnet: &Subnet, name: &str) -> String {
     let docs = std::fs::read_to_string(repo_root().unwrap().join("docs/operating/fizz.md")).unwrap();
     let start = docs.find("docker run ").unwrap();
     let command = docs[start..].replace("\\\n", " ");
-    let settings = subnet.folder().display().to_string();
+    let settings = subnet.fizz.dir.display().to_string();
     let data = subnet.devnet.dir().display().to_string();
     let mut command = command.lines().next().unwrap().to_owned();
     for (theirs, ours) in [

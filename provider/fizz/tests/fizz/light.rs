@@ -12,87 +12,6 @@ use iono_time::unix_now;
 use crate::common::{Subnet, TEST_TIMEOUT};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn from_an_order_to_http_200_and_back_to_nothing() {
-    let subnet = Subnet::open().await;
-    let (_gateway, mut light) = (subnet.gateway().await, subnet.light_node().await);
-    let ordered = subnet.order("nonce-of-light").await;
-    let lease = ordered.lease;
-    subnet.activate(&ordered).await;
-    assert_eq!(subnet.devnet.lease(lease).await.unwrap().fizz, subnet.light_node_id.0);
-    subnet.serve(&ordered).await;
-
-    // The tenant sees the gateway's addresses, and what runs on the light node.
-    let client = subnet.client().await;
-    // The service may answer before its container is reported as ready.
-    let status = eventually("a replica that is ready", TEST_TIMEOUT, || async {
-        client.status(lease).await.ok().filter(|status| status.services[0].ready == 1)
-    })
-    .await
-    .unwrap();
-    let url = format!("http://web-{lease}.apps.localhost:{}/", subnet.http);
-    assert_eq!(status.services[0].urls, std::slice::from_ref(&url));
-    let port = &status.services[0].ports[0];
-    let text = iono_testkit::http::get(format!("http://{}:{}/", port.host, port.port))
-        .await
-        .unwrap()
-        .text()
-        .await
-        .unwrap();
-    assert!(text.contains("nonce-of-light"), "{text}");
-    drop(client.logs(lease, &LogQuery::default()).await.unwrap());
-    let accesses = client.accesses(lease).await.unwrap().accesses;
-    assert!(accesses.iter().any(|entry| entry.action == "logs" && entry.address.is_none()), "{accesses:#?}");
-    // The gateway's own lease API does not have the lease, and its key is not the light node's.
-    let record = subnet.provider_pin().await;
-    let of_gateway = Client::new(&subnet.endpoint, vec![record], Some(&subnet.identity().await)).unwrap();
-    assert!(of_gateway.get_manifest(lease).await.is_err());
-    let stated = || async {
-        let features = of_gateway.provider().await.ok()?.hosting.light_node_features;
-        features.into_iter().find(|feature| feature.starts_with("platform:arch="))
-    };
-    eventually("the light node's platform in the gateway's offer", TEST_TIMEOUT, stated).await.unwrap();
-    let wrong = Client::for_light_node(&subnet.endpoint, subnet.light_node_id, vec![record], None).unwrap();
-    assert!(wrong.provider().await.is_err());
-
-    // The light node is lost: visitors are refused, and the tenant does not pay from then on.
-    let lost = unix_now();
-    light.kill().await.unwrap();
-    let paused = subnet.until_state(lease, LeaseState::Paused).await;
-    assert!(!subnet.is_served(&ordered).await);
-    assert!((lost.saturating_sub(20)..=lost + 2).contains(&paused.stopped_at), "{lost}: {paused:?}");
-
-    // The light node is back: same URL and port, billing continues, and no second was billed meanwhile.
-    let back = unix_now();
-    let light = subnet.light_node().await;
-    subnet.until_served(&ordered).await;
-    let active = subnet.until_state(lease, LeaseState::Active).await;
-    assert!(u64::from(active.unbilled) + 3 >= back - lost, "{} s: {active:?}", back - lost);
-    let again = eventually("the same addresses", TEST_TIMEOUT, || async {
-        let status = client.status(lease).await.ok()?;
-        (!status.services[0].ports.is_empty() && !status.services[0].urls.is_empty()).then_some(status)
-    })
-    .await
-    .unwrap();
-    assert_eq!(
-        (again.services[0].urls[0].as_str(), again.services[0].ports[0].port),
-        (url.as_str(), port.port)
-    );
-    assert_ne!(again.paused_reason, Some(PausedReason::NodeLost));
-
-    subnet.close(lease).await;
-    subnet.until_state(lease, LeaseState::Closed).await;
-    eventually("no answer", TEST_TIMEOUT, || async { (!subnet.is_served(&ordered).await).then_some(()) })
-        .await
-        .unwrap();
-    eventually("an empty engine", TEST_TIMEOUT, || async {
-        subnet.containers(lease).await.is_empty().then_some(())
-    })
-    .await
-    .unwrap();
-    drop(light);
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn a_restarted_gateway_opens_the_same_addresses_again() {
     let subnet = Subnet::open().await;
     let (mut gateway, _light) = (subnet.gateway().await, subnet.light_node().await);
@@ -202,11 +121,101 @@ async fn a_panic_of_a_task_is_a_failure() {
     let _gateway = subnet.gateway().await;
     // During the start, and after it.
     for task in ["telemetry", "vitals"] {
-        let launch = iono_testkit::Daemon::launch(env!("CARGO_BIN_EXE_fizz"))
-            .arg("--config")
-            .arg(subnet.config("fizz"));
+        let launch =
+            iono_testkit::Daemon::launch(env!("CARGO_BIN_EXE_fizz")).arg("--config").arg(&subnet.fizz.config);
         let mut daemon = launch.arg("run").failpoint(&format!("panic:{task}")).start().unwrap();
         assert_eq!(daemon.wait(TEST_TIMEOUT).await.unwrap().code(), Some(1), "{}", daemon.logs());
         assert!(daemon.logs().contains(&format!("the task `{task}` panicked")), "{}", daemon.logs());
+    }
+}
+
+mod smoke {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn from_an_order_to_http_200_and_back_to_nothing() {
+        let subnet = Subnet::open().await;
+        let (_gateway, mut light) = (subnet.gateway().await, subnet.light_node().await);
+        let ordered = subnet.order("nonce-of-light").await;
+        let lease = ordered.lease;
+        subnet.activate(&ordered).await;
+        assert_eq!(subnet.devnet.lease(lease).await.unwrap().fizz, subnet.light_node_id.0);
+        subnet.serve(&ordered).await;
+
+        // The tenant sees the gateway's addresses, and what runs on the light node.
+        let client = subnet.client().await;
+        // The service may answer before its container is reported as ready.
+        let status = eventually("a replica that is ready", TEST_TIMEOUT, || async {
+            client.status(lease).await.ok().filter(|status| status.services[0].ready == 1)
+        })
+        .await
+        .unwrap();
+        let url = format!("http://web-{lease}.apps.localhost:{}/", subnet.http);
+        assert_eq!(status.services[0].urls, std::slice::from_ref(&url));
+        let port = &status.services[0].ports[0];
+        let text = iono_testkit::http::get(format!("http://{}:{}/", port.host, port.port))
+            .await
+            .unwrap()
+            .text()
+            .await
+            .unwrap();
+        assert!(text.contains("nonce-of-light"), "{text}");
+        drop(client.logs(lease, &LogQuery::default()).await.unwrap());
+        let accesses = client.accesses(lease).await.unwrap().accesses;
+        assert!(
+            accesses.iter().any(|entry| entry.action == "logs" && entry.address.is_none()),
+            "{accesses:#?}"
+        );
+        // The gateway's own lease API does not have the lease, and its key is not the light node's.
+        let record = subnet.provider_pin().await;
+        let of_gateway = Client::new(&subnet.endpoint, vec![record], Some(&subnet.identity().await)).unwrap();
+        assert!(of_gateway.get_manifest(lease).await.is_err());
+        let stated = || async {
+            let features = of_gateway.provider().await.ok()?.hosting.light_node_features;
+            features.into_iter().find(|feature| feature.starts_with("platform:arch="))
+        };
+        eventually("the light node's platform in the gateway's offer", TEST_TIMEOUT, stated).await.unwrap();
+        let wrong =
+            Client::for_light_node(&subnet.endpoint, subnet.light_node_id, vec![record], None).unwrap();
+        assert!(wrong.provider().await.is_err());
+
+        // The light node is lost: visitors are refused, and the tenant does not pay from then on.
+        let lost = unix_now();
+        light.kill().await.unwrap();
+        let paused = subnet.until_state(lease, LeaseState::Paused).await;
+        assert!(!subnet.is_served(&ordered).await);
+        assert!((lost.saturating_sub(20)..=lost + 2).contains(&paused.stopped_at), "{lost}: {paused:?}");
+
+        // The light node is back: same URL and port, billing continues, and no second was billed meanwhile.
+        let back = unix_now();
+        let light = subnet.light_node().await;
+        subnet.until_served(&ordered).await;
+        let active = subnet.until_state(lease, LeaseState::Active).await;
+        assert!(u64::from(active.unbilled) + 3 >= back - lost, "{} s: {active:?}", back - lost);
+        let again = eventually("the same addresses", TEST_TIMEOUT, || async {
+            let status = client.status(lease).await.ok()?;
+            let has_addresses = !status.services[0].ports.is_empty() && !status.services[0].urls.is_empty();
+            // The light node sees the block that resumes the lease later than this test does.
+            let is_resumed = status.paused_reason != Some(PausedReason::NodeLost);
+            (has_addresses && is_resumed).then_some(status)
+        })
+        .await
+        .unwrap();
+        assert_eq!(
+            (again.services[0].urls[0].as_str(), again.services[0].ports[0].port),
+            (url.as_str(), port.port)
+        );
+
+        subnet.close(lease).await;
+        subnet.until_state(lease, LeaseState::Closed).await;
+        eventually("no answer", TEST_TIMEOUT, || async { (!subnet.is_served(&ordered).await).then_some(()) })
+            .await
+            .unwrap();
+        eventually("an empty engine", TEST_TIMEOUT, || async {
+            subnet.containers(lease).await.is_empty().then_some(())
+        })
+        .await
+        .unwrap();
+        drop(light);
     }
 }

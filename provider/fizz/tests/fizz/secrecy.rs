@@ -31,62 +31,69 @@ fn has(all: &[u8], text: &str) -> bool {
     memchr::memmem::find(all, text.as_bytes()).is_some()
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn secrets_of_manifest_log_and_shell_never_reach_the_gateway() {
-    let subnet = Subnet::open().await;
-    let (gateway, _light) = (subnet.gateway().await, subnet.light_node().await);
-    let secrets =
-        ["manifest", "log", "shell"].map(|of| format!("secret-of-{of}-{:016x}", rand::random::<u64>()));
-    let [in_manifest, in_log, in_shell] = &secrets;
-    let ordered = subnet.order_with("plain-nonce", &[("TOKEN", in_manifest)]).await;
-    subnet.activate(&ordered).await;
-    subnet.serve(&ordered).await;
-    let (client, lease) = (subnet.client().await, ordered.lease);
+mod smoke {
+    use super::*;
 
-    // The shell prints the manifest's secret and one of its own, and writes a third to the service's log.
-    let command = format!("echo $TOKEN {in_shell}; echo {in_log} > /proc/1/fd/1; cat");
-    let request = ShellRequest {
-        service: "web".to_owned(),
-        replica: None,
-        command: ["/bin/sh", "-c", &command].map(str::to_owned).to_vec(),
-        tty: None,
-    };
-    let mut shell = client.shell(lease, &request).await.unwrap();
-    let mut printed = Vec::new();
-    while !has(&printed, in_shell) {
-        match tokio::time::timeout(TEST_TIMEOUT, shell.output.next()).await.unwrap().unwrap().unwrap() {
-            ShellOutput::Stdout(bytes) => printed.extend(bytes),
-            other => panic!("{other:?}"),
-        }
-    }
-    assert!(has(&printed, in_manifest));
-    shell.input.send(ShellInput::Stdin(in_shell.clone().into())).await.unwrap();
-    let logged = || async {
-        let mut lines = client.logs(lease, &LogQuery::default()).await.ok()?;
-        while let Some(Ok(line)) = lines.next().await {
-            if line.text.contains(in_log.as_str()) {
-                return Some(());
+    #[tokio::test(flavor = "multi_thread")]
+    async fn secrets_of_manifest_log_and_shell_never_reach_the_gateway() {
+        let subnet = Subnet::open().await;
+        let (gateway, _light) = (subnet.gateway().await, subnet.light_node().await);
+        let secrets =
+            ["manifest", "log", "shell"].map(|of| format!("secret-of-{of}-{:016x}", rand::random::<u64>()));
+        let [in_manifest, in_log, in_shell] = &secrets;
+        let ordered = subnet.order_with("plain-nonce", &[("TOKEN", in_manifest)]).await;
+        subnet.activate(&ordered).await;
+        subnet.serve(&ordered).await;
+        let (client, lease) = (subnet.client().await, ordered.lease);
+
+        // The shell prints the manifest's secret and one of its own, and writes a third to the service's log.
+        let command = format!("echo $TOKEN {in_shell}; echo {in_log} > /proc/1/fd/1; cat");
+        let request = ShellRequest {
+            service: "web".to_owned(),
+            replica: None,
+            command: ["/bin/sh", "-c", &command].map(str::to_owned).to_vec(),
+            tty: None,
+        };
+        let mut shell = client.shell(lease, &request).await.unwrap();
+        let mut printed = Vec::new();
+        while !has(&printed, in_shell) {
+            match tokio::time::timeout(TEST_TIMEOUT, shell.output.next()).await.unwrap().unwrap().unwrap() {
+                ShellOutput::Stdout(bytes) => printed.extend(bytes),
+                other => panic!("{other:?}"),
             }
         }
-        None
-    };
-    eventually("the secret in the log", TEST_TIMEOUT, logged).await.unwrap();
+        assert!(has(&printed, in_manifest));
+        shell.input.send(ShellInput::Stdin(in_shell.clone().into())).await.unwrap();
+        let logged = || async {
+            let mut lines = client.logs(lease, &LogQuery::default()).await.ok()?;
+            while let Some(Ok(line)) = lines.next().await {
+                if line.text.contains(in_log.as_str()) {
+                    return Some(());
+                }
+            }
+            None
+        };
+        eventually("the secret in the log", TEST_TIMEOUT, logged).await.unwrap();
 
-    // With all connections open: captures and memory have no secret, but they do have data that the gateway may
-    // know.
-    let memory = memory(gateway.pid().unwrap());
-    let [tenants, tunnel] = subnet.taps.each_ref().map(common::Tap::captured);
-    assert!(
-        has(&memory, &format!("web-{lease}.apps.localhost")),
-        "this search of memory finds nothing at all"
-    );
-    assert!(
-        has(&tenants, &iono_lease_api::light_node_name(subnet.light_node_id)),
-        "the capture misses the first message"
-    );
-    assert!(tunnel.len() > 10_000, "the capture of the tunnel is empty");
-    for secret in &secrets {
-        assert!(!has(&memory, secret), "{secret} is in the gateway's memory");
-        assert!(!has(&tenants, secret) && !has(&tunnel, secret), "{secret} passes the gateway in the clear");
+        // With all connections open: captures and memory have no secret, but they do have data that the gateway may
+        // know.
+        let memory = memory(gateway.pid().unwrap());
+        let [tenants, tunnel] = subnet.taps.each_ref().map(common::Tap::captured);
+        assert!(
+            has(&memory, &format!("web-{lease}.apps.localhost")),
+            "this search of memory finds nothing at all"
+        );
+        assert!(
+            has(&tenants, &iono_lease_api::light_node_name(subnet.light_node_id)),
+            "the capture misses the first message"
+        );
+        assert!(tunnel.len() > 10_000, "the capture of the tunnel is empty");
+        for secret in &secrets {
+            assert!(!has(&memory, secret), "{secret} is in the gateway's memory");
+            assert!(
+                !has(&tenants, secret) && !has(&tunnel, secret),
+                "{secret} passes the gateway in the clear"
+            );
+        }
     }
 }

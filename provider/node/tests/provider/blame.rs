@@ -29,41 +29,6 @@ async fn deploy(market: &Market, manifest: LeaseManifest) -> PlacedOrder {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_wrong_command_and_a_busy_registry_end_their_leases_without_a_penalty() {
-    let registry = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let image = format!("{}/busy:1", registry.local_addr().unwrap());
-    let busy = axum::Router::new().fallback(async || StatusCode::TOO_MANY_REQUESTS);
-    tokio::spawn(axum::serve(registry, busy).into_future());
-    let mut market = Market::open().await;
-    let limits = ["leases.pause_after=2s", "leases.image_timeout=20s", "leases.crash_limit=3"];
-    market.set = limits.map(str::to_owned).to_vec();
-    market.set.push(r#"runtime.private_registries=["127.0.0.1"]"#.to_owned());
-    let _daemon = market.start().await;
-    let stake = market.own_stake().await;
-
-    let waiting = deploy(&market, hello("blame", 1, &image)).await.lease;
-    market.until_status_says(&market.client().await, waiting, "registry_unavailable").await;
-    let paused = market.until_state(waiting, LeaseState::Paused).await;
-
-    // The provider bids all the same. The command's name is meant to look like a fault of the machine.
-    let mut job = hello("blame", 1, docker::HELLO);
-    job.version = 3;
-    job.services[0].run_once = true;
-    job.services[0].command = vec!["/no space left on device".to_owned()];
-    let wrong = deploy(&market, job).await.lease;
-    let closed = market.until_state(wrong, LeaseState::Closed).await;
-    assert_eq!(closed.close_reason(), Some(CloseReason::CrashLoop));
-    assert_eq!(market.count::<ILeaseBook::LeasePaused>(market.devnet.book.lease_book, wrong).await, 0);
-
-    let closed = market.until_state(waiting, LeaseState::Closed).await;
-    assert_eq!(closed.close_reason(), Some(CloseReason::ImageUnavailable));
-    assert!(closed.stopped_at == paused.stopped_at || closed.unbilled >= 20, "{paused:?} {closed:?}");
-    assert_eq!(market.own_stake().await, stake);
-    market.until_ready().await;
-    market.until_removed(wrong).await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn a_crash_that_kills_a_job_and_the_database_is_neither_billed_nor_a_completion() {
     let mut market = Market::open().await;
     market.set.push("leases.pause_after=2s".to_owned());
@@ -90,46 +55,6 @@ async fn a_crash_that_kills_a_job_and_the_database_is_neither_billed_nor_a_compl
     let free_seconds = repaired_at.saturating_sub(closed.stopped_at) + u64::from(closed.unbilled);
     assert!(free_seconds >= OUTAGE.as_secs() / 2, "repaired at {repaired_at}: {closed:?}");
     assert_eq!(market.own_stake().await, stake);
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_card_on_which_no_container_starts_is_not_billed_and_withdrawn_until_one_does() {
-    let card = MockCard { name: "NVIDIA H100 80GB HBM3", memory_mib: 81_559, ..MockCard::default() };
-    let driver = MockNvml::build(&[card]).unwrap();
-    let engine = DockerProxy::start().unwrap();
-    engine.add_nvidia_runtime();
-    let machine = Resources { cpu: 16_000, memory: 65_536, storage: 1 << 20, ..Resources::default() };
-    let capacity = Resources { gpus: 1, gpu_model: "h100-80gi".parse().unwrap(), ..machine };
-    let mut market = Market::with_capacity(Devnet::mining().await.unwrap(), None, Some(capacity)).await;
-    market.wrapper = Some(format!("LD_LIBRARY_PATH={} exec \"$@\"", driver.folder().display()));
-    market.set = vec!["leases.pause_after=2s".to_owned(), "prices.gpu.h100=0.1".to_owned()];
-    market.set.push(format!("runtime.docker={}", engine.socket().display()));
-    let mut daemon = market.start().await;
-    let mut manifest = hello("blame", 1, docker::HELLO);
-    manifest.services[0].resources.gpu =
-        Some(ServiceGpu { count: 1, vendor: String::new(), model: String::new() });
-
-    engine.fail(DockerFault::DriverMismatch);
-    let lease = deploy(&market, manifest.clone()).await.lease;
-    assert_eq!(market.until_state(lease, LeaseState::Paused).await.unbilled, 0);
-    market.until_status_says(&market.client().await, lease, "version mismatch").await;
-    market.close_and_wait(lease).await;
-    assert_eq!(market.words(lease).await.payable_seconds(), 0);
-
-    daemon.terminate(TEST_TIMEOUT).await.unwrap();
-    let _daemon = market.launch();
-    market.until_not_ready("card GPU-0 is withdrawn").await;
-    market.until_says("\"yes\"", async || market.command(&["status"]).await.1["bidding"].to_string()).await;
-    let waiting = market.order_manifest("blame", manifest).await;
-    let client = market.client().await;
-    market
-        .until_says("trial container", async || {
-            format!("{:?}", client.why_no_bid(waiting.lease.into()).await)
-        })
-        .await;
-
-    engine.repair();
-    market.until_ready().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -201,4 +126,85 @@ async fn a_closed_lease_shows_nothing_ready_and_does_not_outlive_its_daemon() {
     daemon.terminate(TEST_TIMEOUT).await.unwrap();
     assert!(status.services.iter().all(|service| service.ready == 0), "{status:?}");
     assert_eq!(market.containers(lease).await, Vec::<String>::new());
+}
+
+mod smoke {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_wrong_command_and_a_busy_registry_end_their_leases_without_a_penalty() {
+        let registry = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let image = format!("{}/busy:1", registry.local_addr().unwrap());
+        let busy = axum::Router::new().fallback(async || StatusCode::TOO_MANY_REQUESTS);
+        tokio::spawn(axum::serve(registry, busy).into_future());
+        let mut market = Market::open().await;
+        let limits = ["leases.pause_after=2s", "leases.image_timeout=20s", "leases.crash_limit=3"];
+        market.set = limits.map(str::to_owned).to_vec();
+        market.set.push(r#"runtime.private_registries=["127.0.0.1"]"#.to_owned());
+        let _daemon = market.start().await;
+        let stake = market.own_stake().await;
+
+        let waiting = deploy(&market, hello("blame", 1, &image)).await.lease;
+        market.until_status_says(&market.client().await, waiting, "registry_unavailable").await;
+        let paused = market.until_state(waiting, LeaseState::Paused).await;
+
+        // The provider bids all the same. The command's name is meant to look like a fault of the machine.
+        let mut job = hello("blame", 1, docker::HELLO);
+        job.version = 3;
+        job.services[0].run_once = true;
+        job.services[0].command = vec!["/no space left on device".to_owned()];
+        let wrong = deploy(&market, job).await.lease;
+        let closed = market.until_state(wrong, LeaseState::Closed).await;
+        assert_eq!(closed.close_reason(), Some(CloseReason::CrashLoop));
+        assert_eq!(market.count::<ILeaseBook::LeasePaused>(market.devnet.book.lease_book, wrong).await, 0);
+
+        let closed = market.until_state(waiting, LeaseState::Closed).await;
+        assert_eq!(closed.close_reason(), Some(CloseReason::ImageUnavailable));
+        assert!(closed.stopped_at == paused.stopped_at || closed.unbilled >= 20, "{paused:?} {closed:?}");
+        assert_eq!(market.own_stake().await, stake);
+        market.until_ready().await;
+        market.until_removed(wrong).await;
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_card_on_which_no_container_starts_is_not_billed_and_withdrawn_until_one_does() {
+        let card = MockCard { name: "NVIDIA H100 80GB HBM3", memory_mib: 81_559, ..MockCard::default() };
+        let driver = MockNvml::build(&[card]).unwrap();
+        let engine = DockerProxy::start().unwrap();
+        engine.add_nvidia_runtime();
+        let machine = Resources { cpu: 16_000, memory: 65_536, storage: 1 << 20, ..Resources::default() };
+        let capacity = Resources { gpus: 1, gpu_model: "h100-80gi".parse().unwrap(), ..machine };
+        let mut market = Market::with_capacity(Devnet::mining().await.unwrap(), None, Some(capacity)).await;
+        market.wrapper = Some(format!("LD_LIBRARY_PATH={} exec \"$@\"", driver.folder().display()));
+        market.set = vec!["leases.pause_after=2s".to_owned(), "prices.gpu.h100=0.1".to_owned()];
+        market.set.push(format!("runtime.docker={}", engine.socket().display()));
+        let mut daemon = market.start().await;
+        let mut manifest = hello("blame", 1, docker::HELLO);
+        manifest.services[0].resources.gpu =
+            Some(ServiceGpu { count: 1, vendor: String::new(), model: String::new() });
+
+        engine.fail(DockerFault::DriverMismatch);
+        let lease = deploy(&market, manifest.clone()).await.lease;
+        assert_eq!(market.until_state(lease, LeaseState::Paused).await.unbilled, 0);
+        market.until_status_says(&market.client().await, lease, "version mismatch").await;
+        market.close_and_wait(lease).await;
+        assert_eq!(market.words(lease).await.payable_seconds(), 0);
+
+        daemon.terminate(TEST_TIMEOUT).await.unwrap();
+        let _daemon = market.launch();
+        market.until_not_ready("card GPU-0 is withdrawn").await;
+        market
+            .until_says("\"yes\"", async || market.command(&["status"]).await.1["bidding"].to_string())
+            .await;
+        let waiting = market.order_manifest("blame", manifest).await;
+        let client = market.client().await;
+        market
+            .until_says("trial container", async || {
+                format!("{:?}", client.why_no_bid(waiting.lease.into()).await)
+            })
+            .await;
+
+        engine.repair();
+        market.until_ready().await;
+    }
 }

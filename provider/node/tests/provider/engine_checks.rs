@@ -49,7 +49,12 @@ async fn check_tries_each_card_and_refuses_a_toolkit_with_an_escape() {
         command.env("LD_LIBRARY_PATH", nvml.folder());
         command.env("PATH", format!("{}:{}", nvml.folder().display(), std::env::var("PATH").unwrap()));
         command.env("IONO_PROVIDER__RUNTIME__DOCKER", proxy.socket());
-        command.arg("--config").arg(&market.config).args(["--set", "prices.gpu.l4=0.5", "--json", "check"]);
+        command.arg("--config").arg(&market.instance.config).args([
+            "--set",
+            "prices.gpu.l4=0.5",
+            "--json",
+            "check",
+        ]);
         let output = command.output().await.unwrap();
         serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{output:?}"))
     };

@@ -7,7 +7,6 @@ use alloy::sol_types::SolCall as _;
 use iono_bindings::{ILeaseBook, IProviderAccount, IProviderRegistry, ProviderRecord};
 use iono_identity::keystore;
 use iono_primitives::LeaseState;
-use iono_provider_testkit::write_keystore;
 use iono_testkit::contract_wallet::ContractWallet;
 
 use crate::common::{Market, TEST_TIMEOUT};
@@ -19,53 +18,13 @@ async fn record(market: &Market) -> ProviderRecord {
 }
 
 fn stored_key(market: &Market) -> Address {
-    keystore::address(&market.dir.join("hot.json")).unwrap().unwrap()
-}
-
-async fn owner_options(market: &Market) -> [String; 2] {
-    write_keystore(&market.dir.join("owner.json"), &market.owner).await;
-    let dir = market.dir.display();
-    [format!("--owner-key={dir}/owner.json"), format!("--owner-passphrase-file={dir}/passphrase")]
+    keystore::address(&market.dir.join("hot-key.json")).unwrap().unwrap()
 }
 
 async fn is_retiring(market: &Market, key: Address) -> bool {
     let registry =
         IProviderRegistry::new(market.devnet.book.provider_registry, market.devnet.anvil.provider());
     !registry.keyReplacedAt(market.me.into(), key).call().await.unwrap().is_zero()
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_replacement_that_is_killed_after_each_step_leaves_the_lease_untouched() {
-    let market = Market::open().await;
-    let mut daemon = market.start().await;
-    let ordered = market.lease_with_file().await;
-    let containers = market.containers(ordered.lease).await;
-    let [key, passphrase] = owner_options(&market).await;
-    let replace = ["replace-hot-key", &market.hot.address().to_string(), &key, &passphrase];
-
-    for step in ["keystore", "gas", "record", "the old key's ether"] {
-        assert!(market.command_dies("setup.after_step", &replace).await, "{step}");
-    }
-    let new = stored_key(&market);
-    market.succeeds(&replace).await;
-    assert_ne!(new, market.hot.address());
-    assert_eq!(record(&market).await.hotKey, new);
-    assert!(is_retiring(&market, market.hot.address()).await);
-    let chain = market.devnet.anvil.provider();
-    let left_wei = chain.get_balance(market.hot.address()).await.unwrap();
-    assert!(left_wei * U256::from(1_000) < chain.get_balance(new).await.unwrap(), "{left_wei}");
-
-    assert!(daemon.wait(TEST_TIMEOUT).await.unwrap().success());
-    let daemon = market.start().await;
-    daemon.logged("sealed with the new hot key", TEST_TIMEOUT).await.unwrap();
-    assert_eq!(market.read_file(&ordered).await, "precious");
-    market.active_lease("with the new key").await;
-    assert_eq!(market.containers(ordered.lease).await, containers);
-    assert_eq!(
-        market.count::<ILeaseBook::LeasePaused>(market.devnet.book.lease_book, ordered.lease).await,
-        0
-    );
-    market.close_and_wait(ordered.lease).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -106,12 +65,12 @@ async fn a_lease_goes_on_after_a_replacement_by_hand_and_after_a_lost_key() {
     let mut daemon = market.start().await;
     let ordered = market.lease_with_file().await;
     daemon.terminate(TEST_TIMEOUT).await.unwrap();
-    let [key, passphrase] = owner_options(&market).await;
-    let keystore = market.dir.join("hot.json");
+    let [key, passphrase] = market.owner_options().await;
+    let keystore = market.dir.join("hot-key.json");
     let old_keystore = market.dir.join("old.json");
     let second = PrivateKeySigner::random();
     std::fs::rename(&keystore, &old_keystore).unwrap();
-    write_keystore(&keystore, &second).await;
+    market.instance.write_hot_key(&second).await.unwrap();
     market.fails_with(&["set-record", &key, &passphrase], "provider replace-hot-key").await;
 
     let by_hand = ProviderRecord { hotKey: second.address(), ..record(&market).await };
@@ -135,4 +94,42 @@ async fn a_lease_goes_on_after_a_replacement_by_hand_and_after_a_lost_key() {
     assert!(is_retiring(&market, market.hot.address()).await);
     assert!(is_retiring(&market, second.address()).await);
     market.close_and_wait(ordered.lease).await;
+}
+
+mod smoke {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_replacement_that_is_killed_after_each_step_leaves_the_lease_untouched() {
+        let market = Market::open().await;
+        let mut daemon = market.start().await;
+        let ordered = market.lease_with_file().await;
+        let containers = market.containers(ordered.lease).await;
+        let [key, passphrase] = market.owner_options().await;
+        let replace = ["replace-hot-key", &market.hot.address().to_string(), &key, &passphrase];
+
+        for step in ["keystore", "gas", "record", "the old key's ether"] {
+            assert!(market.command_dies("setup.after_step", &replace).await, "{step}");
+        }
+        let new = stored_key(&market);
+        market.succeeds(&replace).await;
+        assert_ne!(new, market.hot.address());
+        assert_eq!(record(&market).await.hotKey, new);
+        assert!(is_retiring(&market, market.hot.address()).await);
+        let chain = market.devnet.anvil.provider();
+        let left_wei = chain.get_balance(market.hot.address()).await.unwrap();
+        assert!(left_wei * U256::from(1_000) < chain.get_balance(new).await.unwrap(), "{left_wei}");
+
+        assert!(daemon.wait(TEST_TIMEOUT).await.unwrap().success());
+        let daemon = market.start().await;
+        daemon.logged("sealed with the new hot key", TEST_TIMEOUT).await.unwrap();
+        assert_eq!(market.read_file(&ordered).await, "precious");
+        market.active_lease("with the new key").await;
+        assert_eq!(market.containers(ordered.lease).await, containers);
+        assert_eq!(
+            market.count::<ILeaseBook::LeasePaused>(market.devnet.book.lease_book, ordered.lease).await,
+            0
+        );
+        market.close_and_wait(ordered.lease).await;
+    }
 }

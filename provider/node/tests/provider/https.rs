@@ -37,7 +37,7 @@ async fn https_is_announced_for_names_with_a_certificate() {
         format!("public.certificate={at}/own.crt"),
         format!("public.certificate_key={at}/own.key"),
     ];
-    let mut config = std::fs::OpenOptions::new().append(true).open(&market.config).unwrap();
+    let mut config = std::fs::OpenOptions::new().append(true).open(&market.instance.config).unwrap();
     let table =
         format!("[[certificate]]\nhost = 'shop.example'\nchain = '{at}/shop.crt'\nkey = '{at}/shop.key'\n");
     config.write_all(table.as_bytes()).unwrap();

@@ -38,22 +38,6 @@ async fn around_the_bid() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn around_the_confirmation() {
-    let market = Market::open().await;
-    for point in ["provider.confirm.before_send", "provider.confirm.after_send"] {
-        let mut daemon = market.start_with_failpoint(point).await;
-        let ordered = market.order(point, 1).await;
-        market.until_bid(&ordered).await;
-        market.resolve(&ordered).await;
-        daemon.wait_killed(TEST_TIMEOUT).await.unwrap();
-        let mut daemon = market.start().await;
-        market.until_state(ordered.lease, LeaseState::Active).await;
-        market.record_survival(point, ordered.lease, 0).await;
-        daemon.terminate(TEST_TIMEOUT).await.unwrap();
-    }
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn between_the_manifest_and_the_first_answer() {
     let market = Market::open().await;
     for point in [
@@ -148,45 +132,13 @@ async fn while_volumes_are_kept() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn while_settling_and_cashing_out() {
-    let market = Market::open().await;
-    let mut daemon = market.start().await;
-    let ordered = market.active_lease("money").await;
-    daemon.terminate(TEST_TIMEOUT).await.unwrap();
-    market.devnet.anvil.advance(30 * 24 * 3_600).await.unwrap();
-    let escrow = IEscrow::new(market.devnet.book.escrow, market.devnet.anvil.provider());
-    let ledger = || async {
-        let token = U256::from(market.devnet.dollar_id().0);
-        escrow.ledgerOf(U256::from(market.me.0), token).call().await.unwrap().net
-    };
-    assert!(market.command_dies("provider.settle.before_send", &["cash-out"]).await);
-    assert!(ledger().await.is_zero());
-    assert!(market.command_dies("provider.settle.after_send", &["cash-out"]).await);
-    let earned = ledger().await;
-    assert!(!earned.is_zero());
-    assert!(market.command_dies("provider.cash_out.before_send", &["cash-out"]).await);
-    assert_eq!(ledger().await, earned);
-    assert!(market.command_dies("provider.cash_out.after_send", &["cash-out"]).await);
-    assert!(ledger().await.is_zero());
-    let (done, again, error) = market.command(&["cash-out"]).await;
-    assert!(done, "{error}");
-    assert_eq!(again, serde_json::json!([]));
-    let cashed = market.cash_outs().await;
-    assert_eq!(cashed, vec![earned]);
-    for point in ["settle.before_send", "settle.after_send", "cash_out.before_send", "cash_out.after_send"] {
-        market.record_survival(&format!("provider.{point}"), ordered.lease, 0).await;
-    }
-    market.wipe_engine().await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn while_a_lost_workload_is_paused() {
     let market = Market::open().await;
     for point in ["provider.pause.before_send", "provider.pause.after_send"] {
         let mut daemon = market.start().await;
         let ordered = market.served_lease(point).await;
         daemon.kill().await.unwrap();
-        market.wipe_disk();
+        market.wipe_disk().await;
         market.wipe_engine().await;
         let mut daemon = market.launch_with_failpoint(point);
         daemon.wait_killed(TEST_TIMEOUT).await.unwrap();
@@ -210,7 +162,7 @@ async fn while_a_lease_is_resumed() {
     let mut daemon = market.start().await;
     let ordered = market.served_lease(point).await;
     daemon.kill().await.unwrap();
-    market.wipe_disk();
+    market.wipe_disk().await;
     market.wipe_engine().await;
     let mut daemon = market.start_with_failpoint(point).await;
     market.until_state(ordered.lease, LeaseState::Paused).await;
@@ -309,20 +261,74 @@ async fn while_a_lease_is_closed_early() {
     }
 }
 
-#[test]
-fn every_fail_point_is_in_one_of_these_tests() {
-    let tests = concat!(include_str!("kills.rs"), include_str!("challenge.rs"));
-    for point in
-        [iono_provider::FAIL_POINTS, iono_host::FAIL_POINTS, iono_runtime_docker::FAIL_POINTS].concat()
-    {
-        assert!(tests.contains(&format!("\"{point}\"")), "nothing is killed at {point}");
-    }
-}
-
 #[tokio::test(flavor = "multi_thread")]
 async fn a_panic_of_a_task_is_a_failure() {
     let market = Market::open().await;
     let mut daemon = market.launch_with_failpoint("panic:vitals");
     assert_eq!(daemon.wait(TEST_TIMEOUT).await.unwrap().code(), Some(1), "{}", daemon.logs());
     assert!(daemon.logs().contains("the task `vitals` panicked"), "{}", daemon.logs());
+}
+
+mod smoke {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn around_the_confirmation() {
+        let market = Market::open().await;
+        for point in ["provider.confirm.before_send", "provider.confirm.after_send"] {
+            let mut daemon = market.start_with_failpoint(point).await;
+            let ordered = market.order(point, 1).await;
+            market.until_bid(&ordered).await;
+            market.resolve(&ordered).await;
+            daemon.wait_killed(TEST_TIMEOUT).await.unwrap();
+            let mut daemon = market.start().await;
+            market.until_state(ordered.lease, LeaseState::Active).await;
+            market.record_survival(point, ordered.lease, 0).await;
+            daemon.terminate(TEST_TIMEOUT).await.unwrap();
+        }
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn while_settling_and_cashing_out() {
+        let market = Market::open().await;
+        let mut daemon = market.start().await;
+        let ordered = market.active_lease("money").await;
+        daemon.terminate(TEST_TIMEOUT).await.unwrap();
+        market.devnet.anvil.advance(30 * 24 * 3_600).await.unwrap();
+        let escrow = IEscrow::new(market.devnet.book.escrow, market.devnet.anvil.provider());
+        let ledger = || async {
+            let token = U256::from(market.devnet.dollar_id().0);
+            escrow.ledgerOf(U256::from(market.me.0), token).call().await.unwrap().net
+        };
+        assert!(market.command_dies("provider.settle.before_send", &["cash-out"]).await);
+        assert!(ledger().await.is_zero());
+        assert!(market.command_dies("provider.settle.after_send", &["cash-out"]).await);
+        let earned = ledger().await;
+        assert!(!earned.is_zero());
+        assert!(market.command_dies("provider.cash_out.before_send", &["cash-out"]).await);
+        assert_eq!(ledger().await, earned);
+        assert!(market.command_dies("provider.cash_out.after_send", &["cash-out"]).await);
+        assert!(ledger().await.is_zero());
+        let (done, again, error) = market.command(&["cash-out"]).await;
+        assert!(done, "{error}");
+        assert_eq!(again, serde_json::json!([]));
+        let cashed = market.cash_outs().await;
+        assert_eq!(cashed, vec![earned]);
+        for point in
+            ["settle.before_send", "settle.after_send", "cash_out.before_send", "cash_out.after_send"]
+        {
+            market.record_survival(&format!("provider.{point}"), ordered.lease, 0).await;
+        }
+        market.wipe_engine().await;
+    }
+
+    #[test]
+    fn every_fail_point_is_in_one_of_these_tests() {
+        let tests = concat!(include_str!("kills.rs"), include_str!("challenge.rs"));
+        for point in
+            [iono_provider::FAIL_POINTS, iono_host::FAIL_POINTS, iono_runtime_docker::FAIL_POINTS].concat()
+        {
+            assert!(tests.contains(&format!("\"{point}\"")), "nothing is killed at {point}");
+        }
+    }
 }

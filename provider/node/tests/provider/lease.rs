@@ -27,8 +27,9 @@ async fn from_an_order_to_http_200_and_back_to_nothing() {
     assert_eq!(market.containers(lease).await.len(), 1);
 
     let client = market.client().await;
-    let status = client.status(lease).await.unwrap();
-    assert_eq!(status.services[0].ready, 1);
+    // The service may answer before its container is reported as ready.
+    let when_ready = async || client.status(lease).await.ok().filter(|status| status.services[0].ready == 1);
+    let status = eventually("a replica that is ready", TEST_TIMEOUT, when_ready).await.unwrap();
     assert!(status.services[0].urls[0].contains(&format!("web-{lease}.apps.localhost")), "{status:?}");
     let answer = client.why_no_bid(ordered.lease.into()).await.unwrap();
     assert!(answer.rate.is_some(), "{answer:?}");
@@ -63,7 +64,7 @@ async fn from_an_order_to_http_200_and_back_to_nothing() {
     assert!(done && cashed.as_array().is_some_and(|tokens| !tokens.is_empty()), "{cashed} {error}");
 
     // Other tools write keystores that do not name their address.
-    let file = market.dir.join("hot.json");
+    let file = market.dir.join("hot-key.json");
     let mut keystore: serde_json::Value = serde_json::from_slice(&std::fs::read(&file).unwrap()).unwrap();
     assert!(keystore.as_object_mut().unwrap().remove("address").is_some());
     std::fs::write(&file, keystore.to_string()).unwrap();
@@ -92,7 +93,7 @@ async fn a_cash_out_takes_what_its_own_settlement_earned() {
     daemon.terminate(TEST_TIMEOUT).await.unwrap();
     market.devnet.anvil.advance(30 * 24 * 3_600).await.unwrap();
 
-    let config = Config::load(Role::Provider, &market.config, &[]).unwrap();
+    let config = Config::load(Role::Provider, &market.instance.config, &[]).unwrap();
     let chain = ChainClient::open(&config, market.hot.clone()).await.unwrap();
     chain.reader.follow(Some(chain.reader.head().await.unwrap().number));
     let (leases, tokens) = ([ordered.lease], [market.devnet.dollar_id()]);
@@ -107,8 +108,7 @@ async fn a_cash_out_takes_what_its_own_settlement_earned() {
 /// Waits until the metrics count so many leases whose paid time ends.
 async fn ending(market: &Market, count: usize) {
     eventually("the gauge of ending leases", TEST_TIMEOUT, || async {
-        let text =
-            iono_testkit::http::get(format!("{}/metrics", market.health)).await.ok()?.text().await.ok()?;
+        let text = iono_testkit::http::get(market.instance.metrics_url()).await.ok()?.text().await.ok()?;
         let line = |hours| format!("iono_host_leases_ending{{hours=\"{hours}\"}} {count}\n");
         [24, 6, 1].into_iter().all(|hours| text.contains(&line(hours))).then_some(())
     })

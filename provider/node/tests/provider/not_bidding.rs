@@ -22,7 +22,7 @@ impl Market {
     async fn until_counted_as(&self, dimension: &str) {
         let line = format!("iono_provider_not_bidding{{dimension=\"{dimension}\"}} 1");
         eventually(&line, TEST_TIMEOUT, || async {
-            let response = iono_testkit::http::get(format!("{}/metrics", self.health)).await.unwrap();
+            let response = iono_testkit::http::get(self.instance.metrics_url()).await.unwrap();
             response.text().await.unwrap().contains(&line).then_some(())
         })
         .await

@@ -11,49 +11,6 @@ use iono_testkit::{Devnet, Proxy, docker, eventually};
 use crate::common::{Market, TEST_TIMEOUT};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn containers_are_adopted_after_the_disk_is_lost() {
-    let market = Market::open().await;
-    let mut daemon = market.start().await;
-    let ordered = market.served_lease("adopted").await;
-    let before = market.containers(ordered.lease).await;
-    daemon.kill().await.unwrap();
-    market.wipe_disk();
-
-    let _daemon = market.start().await;
-    market.until_served(&ordered).await;
-    assert_eq!(market.containers(ordered.lease).await, before);
-    market.assert_once(ordered.lease).await;
-    let paused = market.count::<ILeaseBook::LeasePaused>(market.devnet.book.lease_book, ordered.lease).await;
-    assert_eq!(paused, 0);
-    // Its TLS key is a new one that the registry knows.
-    assert_eq!(market.client().await.status(ordered.lease).await.unwrap().services[0].ready, 1);
-    market.close_and_wait(ordered.lease).await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_lost_machine_is_not_billed_until_the_manifest_comes_again() {
-    let market = Market::open().await;
-    let mut daemon = market.start().await;
-    let ordered = market.served_lease("lost").await;
-    daemon.kill().await.unwrap();
-    market.wipe_disk();
-    market.wipe_engine().await;
-    let settled = market.words(ordered.lease).await.settled_to;
-
-    let _daemon = market.start().await;
-    let words = market.until_state(ordered.lease, LeaseState::Paused).await;
-    // There is no proof that it ran after the last settlement.
-    assert_eq!(words.stopped_at, settled);
-    let status = market.client().await.status(ordered.lease).await.unwrap();
-    assert_eq!(status.paused_reason, Some(iono_lease_api::PausedReason::AwaitingManifest));
-
-    market.serve(&ordered).await;
-    let words = market.until_state(ordered.lease, LeaseState::Active).await;
-    assert!(words.unbilled > 0);
-    market.close_and_wait(ordered.lease).await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn workloads_survive_an_rpc_outage_and_health_reports_it() {
     let devnet = Devnet::mining().await.unwrap();
     let proxy = Proxy::to(devnet.anvil.port()).await.unwrap();
@@ -169,13 +126,13 @@ async fn a_changed_price_holds_from_the_next_bid_on_and_a_wrong_one_changes_noth
     market.set.push(iono_testkit::deviations::PRICES_WITHOUT_GAS.to_owned());
     let daemon = market.start().await;
     let first = market.active_lease("cheap").await;
-    let text = std::fs::read_to_string(&market.config).unwrap();
-    std::fs::write(&market.config, text.replace("cpu = 0.01", "cpu = 0.02")).unwrap();
+    let text = std::fs::read_to_string(&market.instance.config).unwrap();
+    std::fs::write(&market.instance.config, text.replace("cpu = 0.01", "cpu = 0.02")).unwrap();
     daemon.logged("prices, shares and rules were read again", TEST_TIMEOUT).await.unwrap();
     let second = market.active_lease("dear").await;
     let (cheap, dear) = (market.words(first.lease).await.rate, market.words(second.lease).await.rate);
     assert!(dear > cheap, "{dear} {cheap}");
-    std::fs::write(&market.config, text.replace("cpu = 0.01", "cpu = 0.03\nsped = 1")).unwrap();
+    std::fs::write(&market.instance.config, text.replace("cpu = 0.01", "cpu = 0.03\nsped = 1")).unwrap();
     market.until_not_ready("sped").await;
     let third = market.active_lease("still dear").await;
     assert_eq!(market.words(third.lease).await.rate, dear);
@@ -248,4 +205,56 @@ async fn a_lease_without_a_manifest_or_an_image_is_given_up_with_the_reason() {
     let answer = market.client().await.status(missing.lease).await;
     assert!(answer.is_ok_and(|status| status.close_reason == Some(CloseReason::ImageUnavailable)));
     assert_eq!(market.words(silent.lease).await.unbilled, 0);
+}
+
+mod smoke {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn containers_are_adopted_after_the_disk_is_lost() {
+        let market = Market::open().await;
+        let mut daemon = market.start().await;
+        let ordered = market.served_lease("adopted").await;
+        let before = market.containers(ordered.lease).await;
+        daemon.kill().await.unwrap();
+        market.wipe_disk().await;
+
+        let _daemon = market.start().await;
+        market.until_served(&ordered).await;
+        assert_eq!(market.containers(ordered.lease).await, before);
+        market.assert_once(ordered.lease).await;
+        let paused =
+            market.count::<ILeaseBook::LeasePaused>(market.devnet.book.lease_book, ordered.lease).await;
+        assert_eq!(paused, 0);
+        // Its TLS key is a new one that the registry knows.
+        let client = market.client().await;
+        // The service may answer before its container is reported as ready.
+        let is_ready =
+            async || (client.status(ordered.lease).await.unwrap().services[0].ready == 1).then_some(());
+        eventually("a replica that is ready", TEST_TIMEOUT, is_ready).await.unwrap();
+        market.close_and_wait(ordered.lease).await;
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_lost_machine_is_not_billed_until_the_manifest_comes_again() {
+        let market = Market::open().await;
+        let mut daemon = market.start().await;
+        let ordered = market.served_lease("lost").await;
+        daemon.kill().await.unwrap();
+        market.wipe_disk().await;
+        market.wipe_engine().await;
+        let settled = market.words(ordered.lease).await.settled_to;
+
+        let _daemon = market.start().await;
+        let words = market.until_state(ordered.lease, LeaseState::Paused).await;
+        // There is no proof that it ran after the last settlement.
+        assert_eq!(words.stopped_at, settled);
+        let status = market.client().await.status(ordered.lease).await.unwrap();
+        assert_eq!(status.paused_reason, Some(iono_lease_api::PausedReason::AwaitingManifest));
+
+        market.serve(&ordered).await;
+        let words = market.until_state(ordered.lease, LeaseState::Active).await;
+        assert!(words.unbilled > 0);
+        market.close_and_wait(ordered.lease).await;
+    }
 }

@@ -119,8 +119,7 @@ esac"#,
     .await
     .unwrap();
     assert_eq!(reserved().await, 1, "the bid alone");
-    let metrics =
-        iono_testkit::http::get(format!("{}/metrics", market.health)).await.unwrap().text().await.unwrap();
+    let metrics = iono_testkit::http::get(market.instance.metrics_url()).await.unwrap().text().await.unwrap();
     for result in ["price", "decline", "slow"] {
         assert!(metrics.contains(&format!("iono_host_scripts_total{{result=\"{result}\"}} 1")), "{metrics}");
     }
@@ -194,8 +193,7 @@ async fn an_expression_is_read_and_corrected_while_the_daemon_runs() {
     market.set.push(PRICES_WITHOUT_GAS.to_owned());
     let mut daemon = market.start().await;
     let with = |expression: &str| {
-        iono_testkit::Settings::edit(&market.config, &format!("pricing.expression = '{expression}'"))
-            .unwrap();
+        market.instance.configure(&format!("pricing.expression = '{expression}'")).unwrap();
     };
     with("tabel * 2");
     market.until_not_ready("Undefined variable: tabel (line 1, position 1)").await;

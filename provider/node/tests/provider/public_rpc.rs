@@ -12,13 +12,12 @@ use alloy::sol_types::SolCall as _;
 use futures::StreamExt as _;
 use iono_bindings::words::{order_flags, profile_flags};
 use iono_bindings::{
-    IERC20, ILeaseBook, IOrderBook, IProviderRegistry, IStakingManager, OrderWords, ProfileWord,
-    ProviderRecord,
+    IERC20, ILeaseBook, IOrderBook, IProviderRegistry, IStakingManager, ProfileWord, ProviderRecord,
 };
 use iono_lease_api::SaltedManifest;
-use iono_primitives::{LeaseId, LeaseState, OrderId, OrderState, Resources};
-use iono_provider_testkit::{PlacedOrder, hello, spec, write_keystore};
-use iono_testkit::{Daemon, Devnet, Fault, PublicRpc, balances, binary, docker, eventually, free_port, http};
+use iono_primitives::{LeaseId, LeaseState, OrderState, Resources};
+use iono_provider_testkit::{PlacedOrder, hello, spec};
+use iono_testkit::{Daemon, Devnet, Fault, Program, PublicRpc, Setup, balances, docker, eventually, http};
 use tokio::sync::Mutex;
 use tokio::time::MissedTickBehavior;
 
@@ -159,10 +158,8 @@ async fn a_stake_whose_answer_is_lost_is_staked_once() {
 
     let before = own().await;
     endpoint.misbehave(&[Fault::LostAnswer]);
-    let key = market.dir.join("owner.json");
-    write_keystore(&key, &market.owner).await;
-    let (key, pass) = (key.to_str().unwrap().to_owned(), market.dir.join("passphrase"));
-    let args = ["stake", "100", "--owner-key", &key, "--owner-passphrase-file", pass.to_str().unwrap()];
+    let [key, passphrase] = market.owner_options().await;
+    let args = ["stake", "100", &key, &passphrase];
     let (done, answer, error) = market.command(&args).await;
     assert!(done, "{answer} {error}");
     assert!(endpoint.fault_count() > 0);
@@ -171,34 +168,18 @@ async fn a_stake_whose_answer_is_lost_is_staked_once() {
 
 /// A matchmaker on the same market, which reaches the chain by `rpc`.
 async fn matchmaker(market: &Market, rpc: &str) -> Daemon {
-    let dir = market.dir.join("matchmaker");
-    let (key, pass) = (dir.join("key.json"), market.dir.join("passphrase"));
-    std::fs::create_dir_all(&dir).unwrap();
-    write_keystore(&key, &market.devnet.anvil.key(5)).await;
-    let listen = format!("127.0.0.1:{}", free_port().unwrap());
-    let text = format!(
-        "data_dir = '{dir}'\n[chain]\nrpc = ['{rpc}']\naddress_book = '{book}'\npoll_ms = 100\ntimeout_ms = 1000\n\
-         [chain.sender]\nlock_dir = '{dir}/locks'\n[keys]\nhot_key = '{key}'\npassphrase_file = '{pass}'\n\
-         [telemetry]\nlisten = '{listen}'\n",
-        dir = dir.display(),
-        book = market.devnet.book_path().display(),
-        key = key.display(),
-        pass = pass.display(),
-    );
-    std::fs::write(dir.join("matchmaker.toml"), text).unwrap();
-    let launch =
-        Daemon::launch(binary("matchmaker").unwrap()).arg("--config").arg(dir.join("matchmaker.toml"));
-    let mut daemon = launch.arg("run").start().unwrap();
-    daemon.ready(&format!("http://{listen}/readyz"), TEST_TIMEOUT).await.unwrap();
-    daemon
+    let instance = market.devnet.instance(Program::Matchmaker, Setup::Network, "matchmaker").unwrap();
+    instance.write_hot_key(&market.devnet.anvil.key(5)).await.unwrap();
+    instance.use_rpc(rpc).unwrap();
+    instance.configure("chain = { poll_ms = 100, timeout_ms = 1000 }").unwrap();
+    instance.run().await.unwrap()
 }
 
 /// Waits until a lease is confirmed; false when its order is void.
 async fn is_leased(market: &Market, lease: LeaseId) -> bool {
-    let orders = IOrderBook::new(market.devnet.book.order_book, market.devnet.anvil.provider());
     eventually(&format!("lease {lease}"), TEST_TIMEOUT, || async {
-        let words = orders.orderWords(OrderId::from(lease).into()).call().await.ok()?;
-        if OrderWords::read([words.word0, words.word1]).order_state() == Some(OrderState::Void) {
+        let order = market.devnet.order_words(lease.into()).await.ok()?;
+        if order.order_state() == Some(OrderState::Void) {
             return Some(false);
         }
         let state = market.words(lease).await.lease_state();
@@ -211,7 +192,7 @@ async fn is_leased(market: &Market, lease: LeaseId) -> bool {
 /// Mines a block each second, but waits while the provider is more than a block behind. On a busy machine it would
 /// otherwise see each order after its close of bidding.
 async fn mine_at_providers_pace(market: &Market) -> Infallible {
-    let (anvil, metrics) = (&market.devnet.anvil, format!("{}/metrics", market.health));
+    let (anvil, metrics) = (&market.devnet.anvil, market.instance.metrics_url());
     anvil.mine_every(0).await.unwrap();
     let mut ticks = tokio::time::interval(Duration::from_secs(1));
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);

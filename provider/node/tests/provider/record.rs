@@ -8,8 +8,8 @@ use iono_bindings::{IEscrow, Terms};
 use iono_lease_api::BidDecision;
 use iono_primitives::attributes::{Compliance, Compute, Connectivity};
 use iono_primitives::{Attributes, StorageClass};
-use iono_provider_testkit::{PlacedOrder, hello, write_keystore};
-use iono_testkit::{docker, eventually};
+use iono_provider_testkit::{PlacedOrder, hello};
+use iono_testkit::{Keystore, docker, eventually};
 use serde_json::Value;
 
 use crate::common::{Market, TEST_TIMEOUT};
@@ -39,10 +39,9 @@ async fn order(market: &Market, tiers: &Attributes) -> PlacedOrder {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_hot_key_that_a_stranger_registered_is_taken_back() {
     let market = Market::open().await;
-    let (mine, key) = (market.devnet.anvil.key(4), market.dir.join("mine.json"));
-    write_keystore(&key, &mine).await;
-    let (key, passphrase) = (key.display().to_string(), market.dir.join("passphrase").display().to_string());
-    let register = ["register", "--owner-key", &key, "--owner-passphrase-file", &passphrase];
+    let mine = market.devnet.anvil.key(4);
+    let [key, passphrase] = Keystore::write(&market.dir, "mine", &mine).await.unwrap().owner_options();
+    let register = ["register", &key, &passphrase];
 
     // The key belongs to the devnet's provider, which has another owner.
     let (done, _, error) = market.command(&register).await;
@@ -60,9 +59,7 @@ async fn a_hot_key_that_a_stranger_registered_is_taken_back() {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_record_is_compared_updated_and_used_for_bids() {
     let mut market = Market::open().await;
-    let key = market.dir.join("owner.json");
-    write_keystore(&key, &market.owner).await;
-    let (key, passphrase) = (key.display().to_string(), market.dir.join("passphrase").display().to_string());
+    let [key, passphrase] = market.owner_options().await;
     let checks = async |market: &Market| market.command(&[&TIERS[..], &["check"]].concat()).await.1;
 
     // The devnet registered another machine, without tiers.
@@ -77,7 +74,7 @@ async fn the_record_is_compared_updated_and_used_for_bids() {
         let found = check(&before, name);
         assert!(found.0 == ok && found.1.contains(words), "{name}: {found:?}");
     }
-    let owner = ["--owner-key", &key, "--owner-passphrase-file", &passphrase];
+    let owner = [key.as_str(), passphrase.as_str()];
     let (done, answer, error) = market.command(&[&TIERS[..], &["set-record"], &owner].concat()).await;
     assert!(done && answer["changed"] == true, "{answer} {error}");
     // Other programs change the free space of the disk, which is a part of the capacity.

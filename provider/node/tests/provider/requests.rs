@@ -94,7 +94,7 @@ async fn assert_late(market: &Market, daemon: &Daemon, ordered: &PlacedOrder, st
     assert!(reason.dimension == "time" && reason.message.starts_with("too late: "), "{reason:?}");
     daemon.logged(&reason.message, TEST_TIMEOUT).await.unwrap();
     let name = format!("iono_provider_late_bids_total{{stage=\"{stage}\"}}");
-    assert_eq!(http::metric(&format!("{}/metrics", market.health), &name).await, Some(1));
+    assert_eq!(http::metric(&market.instance.metrics_url(), &name).await, Some(1));
 }
 
 #[tokio::test(flavor = "multi_thread")]

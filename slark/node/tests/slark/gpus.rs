@@ -18,8 +18,8 @@ use iono_puzzle_gpu::Opening;
 use iono_testkit::{Daemon, binary, events};
 use parking_lot::Mutex;
 
-use crate::support::provider::{Behaviour, TestProvider};
-use crate::support::{Market, TIMEOUT};
+use crate::support::provider::{Behaviour, ScriptedProver};
+use crate::support::{Market, TEST_TIMEOUT};
 
 /// Its cards fill the least memory.
 const MODEL: &str = "pocl-0gi";
@@ -92,7 +92,7 @@ impl GpuCheckService for Checks {
     }
 
     async fn work(&self, slot: u64, operator: u32, request: GpuWorkRequest) -> Result<GpuWork, ApiError> {
-        self.session(slot).work(operator, request, TIMEOUT).await
+        self.session(slot).work(operator, request, TEST_TIMEOUT).await
     }
 
     async fn open(&self, slot: u64, operator: u32, request: GpuOpeningRequest) -> Result<Opening, ApiError> {
@@ -105,8 +105,8 @@ fn model() -> GpuModel {
 }
 
 /// A provider that fails the challenge of its processors, which does not matter for its GPUs.
-async fn register(market: &Arc<Market>) -> TestProvider {
-    TestProvider::register_with(market, Behaviour::Failing, |capacity| Resources {
+async fn register(market: &Arc<Market>) -> ScriptedProver {
+    ScriptedProver::register_with(market, Behaviour::Failing, |capacity| Resources {
         gpus: 2,
         gpu_model: model(),
         ..capacity
@@ -121,50 +121,57 @@ async fn published(market: &Market) -> Vec<(u64, Report)> {
     all.unwrap().into_iter().map(|mined| read(mined.event)).collect()
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn a_quorum_publishes_the_speeds_of_cards_and_its_own_response_times() {
-    let market = Market::new().await;
-    let (mut providers, mut checks) = (Vec::new(), Vec::new());
-    for cards in [Cards::Honest, Cards::TooFew, Cards::WrongProofs, Cards::Hanging] {
-        let provider = register(&market).await;
-        let (id, session) = (provider.id.into(), OnceLock::new());
-        checks.push(Arc::new(Checks { cards, id, session, informed: Mutex::default() }));
-        provider.server().answer_gpu_checks(checks[checks.len() - 1].clone());
-        providers.push(provider);
-    }
-    // One of a release without these routes, and one without cards.
-    providers.extend([register(&market).await, TestProvider::register(&market, Behaviour::Failing).await]);
-    let mut nodes = Vec::new();
-    for index in 1..=3 {
-        nodes.push(market.node_with(index, "[eras]\nkeeper = false\n").await);
-    }
-    let daemons: Vec<Daemon> = nodes.iter().map(|node| node.start(None)).collect();
-    for (node, daemon) in nodes.iter().zip(&daemons) {
-        market.until_committed(node, daemon).await;
-    }
-    let (plan, _) = market.until_planned(market.next_era().await).await;
+mod smoke {
+    use super::*;
 
-    let times = GpuTimes::of(&market.deployment.slots.times(plan.slot));
-    market.clock.set(times.fills_at).unwrap();
-    let has_all =
-        |checks: &Arc<Checks>| *checks.informed.lock() == plan.targets[checks.id.get().unwrap()].members();
-    let has_begun = |daemon: &Daemon| daemon.logs().contains("measurements begin");
-    let are_ready = async || (checks.iter().all(has_all) && daemons.iter().all(has_begun)).then_some(());
-    market.until("filled cards", &daemons, are_ready).await;
-    market.clock.set(times.asks_at).unwrap();
-    let have_voted =
-        async || daemons.iter().all(|daemon| daemon.logs().contains("has its measurements")).then_some(());
-    market.until("the votes", &daemons, have_voted).await;
-    market.next_slot().await;
-    let (slot, report) =
-        market.until("the measurements", &daemons, async || published(&market).await.pop()).await;
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_quorum_publishes_the_speeds_of_cards_and_its_own_response_times() {
+        let market = Market::new().await;
+        let (mut providers, mut checks) = (Vec::new(), Vec::new());
+        for cards in [Cards::Honest, Cards::TooFew, Cards::WrongProofs, Cards::Hanging] {
+            let provider = register(&market).await;
+            let (id, session) = (provider.id.into(), OnceLock::new());
+            checks.push(Arc::new(Checks { cards, id, session, informed: Mutex::default() }));
+            provider.server().answer_gpu_checks(checks[checks.len() - 1].clone());
+            providers.push(provider);
+        }
+        // One of a release without these routes, and one without cards.
+        providers
+            .extend([register(&market).await, ScriptedProver::register(&market, Behaviour::Failing).await]);
+        let mut nodes = Vec::new();
+        for index in 1..=3 {
+            nodes.push(market.node_with(index, "[eras]\nkeeper = false\n").await);
+        }
+        let daemons: Vec<Daemon> = nodes.iter().map(|node| node.start(None)).collect();
+        for (node, daemon) in nodes.iter().zip(&daemons) {
+            market.until_committed(node, daemon).await;
+        }
+        let (plan, _) = market.until_planned(market.next_era().await).await;
 
-    let outcomes: Vec<_> =
-        report.gpus.iter().map(|entry| (entry.outcome, entry.seats, entry.cards)).collect();
-    let (wrong, unknown) = ((GpuOutcome::Wrong, 5, 0), (GpuOutcome::Unknown, 5, 0));
-    assert_eq!(outcomes, [(GpuOutcome::Measured, 5, 2), wrong, wrong, unknown, unknown], "{report:?}");
-    let honest = report.gpus[0];
-    assert_eq!((slot, honest.provider, honest.model), (plan.slot, providers[0].id, model()));
-    assert!(honest.speed.products > 0 && honest.speed.steps > 0, "{honest:?}");
-    assert_eq!(report.responses.iter().map(|time| time.operator).collect::<Vec<_>>(), [1, 2, 3]);
+        let times = GpuTimes::of(&market.deployment.slots.times(plan.slot));
+        market.clock.set(times.fills_at).unwrap();
+        let has_all = |checks: &Arc<Checks>| {
+            *checks.informed.lock() == plan.targets[checks.id.get().unwrap()].members()
+        };
+        let has_begun = |daemon: &Daemon| daemon.logs().contains("measurements begin");
+        let are_ready = async || (checks.iter().all(has_all) && daemons.iter().all(has_begun)).then_some(());
+        market.until("filled cards", &daemons, are_ready).await;
+        market.clock.set(times.asks_at).unwrap();
+        let have_voted = async || {
+            daemons.iter().all(|daemon| daemon.logs().contains("has its measurements")).then_some(())
+        };
+        market.until("the votes", &daemons, have_voted).await;
+        market.next_slot().await;
+        let (slot, report) =
+            market.until("the measurements", &daemons, async || published(&market).await.pop()).await;
+
+        let outcomes: Vec<_> =
+            report.gpus.iter().map(|entry| (entry.outcome, entry.seats, entry.cards)).collect();
+        let (wrong, unknown) = ((GpuOutcome::Wrong, 5, 0), (GpuOutcome::Unknown, 5, 0));
+        assert_eq!(outcomes, [(GpuOutcome::Measured, 5, 2), wrong, wrong, unknown, unknown], "{report:?}");
+        let honest = report.gpus[0];
+        assert_eq!((slot, honest.provider, honest.model), (plan.slot, providers[0].id, model()));
+        assert!(honest.speed.products > 0 && honest.speed.steps > 0, "{honest:?}");
+        assert_eq!(report.responses.iter().map(|time| time.operator).collect::<Vec<_>>(), [1, 2, 3]);
+    }
 }

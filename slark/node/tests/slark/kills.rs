@@ -11,9 +11,9 @@ use iono_testkit::slark_quorum::result;
 use iono_testkit::{ProviderSetup, Refund, SlarkQuorum, events, eventually};
 use serde_json::json;
 
-use crate::support::provider::{Behaviour, TestProvider};
+use crate::support::provider::{Behaviour, ScriptedProver};
 use crate::support::slot::Slot;
-use crate::support::{Market, Node, TIMEOUT};
+use crate::support::{Market, Node, TEST_TIMEOUT};
 
 /// Reached at the start, and when the operator commits to its secrets.
 const START: [&str; 5] = [
@@ -42,15 +42,15 @@ const ERA_POINTS: [&str; 4] =
 async fn kill_at(node: &Node, points: &[&str]) {
     for point in points {
         let mut victim = node.start(Some(point));
-        victim.wait_killed(TIMEOUT).await.unwrap_or_else(|error| panic!("{point}: {error:#}"));
+        victim.wait_killed(TEST_TIMEOUT).await.unwrap_or_else(|error| panic!("{point}: {error:#}"));
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn one_report_and_one_refund_after_every_kill() {
     let market = Market::new().await;
-    let honest = TestProvider::register(&market, Behaviour::Honest).await;
-    let silent = TestProvider::register(&market, Behaviour::Silent).await;
+    let honest = ScriptedProver::register(&market, Behaviour::Honest).await;
+    let silent = ScriptedProver::register(&market, Behaviour::Silent).await;
     let node = market.node(1).await;
     kill_at(&node, &START).await;
     let number = market.next_era().await;
@@ -75,12 +75,12 @@ async fn one_report_and_one_refund_after_every_kill() {
     market.next_slot().await;
     kill_at(&node, &SETTLEMENT).await;
     let mut daemons = [node.start(None)];
-    daemons[0].logged("the slot begins", TIMEOUT).await.unwrap();
+    daemons[0].logged("the slot begins", TEST_TIMEOUT).await.unwrap();
     let logs = daemons[0].logs();
     assert!(logs.contains("continuing from a snapshot") && !logs.contains("is ignored"), "{logs}");
     market.until_reported(number + 1, &daemons).await;
     market.until("the right refund", &daemons, async || is_refunded(&market, &silent, lease).await).await;
-    assert!(daemons[0].terminate(TIMEOUT).await.unwrap().success());
+    assert!(daemons[0].terminate(TEST_TIMEOUT).await.unwrap().success());
     assert_eq!(market.reports().await.unwrap().iter().filter(|report| report.slot == number).count(), 1);
     for point in [&START[..], &QUESTION, &REPORT, &SETTLEMENT].concat() {
         let found = json!({ "reports": 1, "refunded": true });
@@ -89,7 +89,7 @@ async fn one_report_and_one_refund_after_every_kill() {
 }
 
 /// Whether the tenant of a lease got back exactly the price of the downtime that was reported.
-async fn is_refunded(market: &Market, provider: &TestProvider, lease: LeaseId) -> Option<()> {
+async fn is_refunded(market: &Market, provider: &ScriptedProver, lease: LeaseId) -> Option<()> {
     let (chain, book) = (market.net.anvil.provider(), market.deployment.lease_book);
     let down = market.down_slots(provider.id).await?;
     let refund = Refund::check(chain, book, lease.0, &down, market.deployment.slots.length()).await.ok()?;
@@ -99,7 +99,7 @@ async fn is_refunded(market: &Market, provider: &TestProvider, lease: LeaseId) -
 #[tokio::test(flavor = "multi_thread")]
 async fn a_reorg_of_the_first_block_begins_the_slot_again() {
     let market = Market::new().await;
-    TestProvider::register(&market, Behaviour::Silent).await;
+    ScriptedProver::register(&market, Behaviour::Silent).await;
     let (anvil, node) = (&market.net.anvil, market.node(1).await);
     let daemons = [node.start(None)];
     market.until_committed(&node, &daemons[0]).await;
@@ -113,7 +113,7 @@ async fn a_reorg_of_the_first_block_begins_the_slot_again() {
     };
     let first = until_begun().await;
     // No transaction may be mined while Anvil replaces the blocks.
-    daemons[0].logged("keep-alive", TIMEOUT).await.unwrap();
+    daemons[0].logged("keep-alive", TEST_TIMEOUT).await.unwrap();
     anvil.reorg(anvil.provider().get_block_number().await.unwrap() - before).await.unwrap();
     // Anvil has undone the change of its clock as well.
     anvil.set_time(market.deployment.slots.times(slot).answers_at).await.unwrap();
@@ -124,71 +124,77 @@ async fn a_reorg_of_the_first_block_begins_the_slot_again() {
     assert_eq!(report.seed, again);
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn an_era_is_paid_once_after_every_kill() {
-    let market = Market::new().await;
-    let (net, node) = (&market.net, market.node(1).await);
-    let (book, chain, owner) = (&net.book, net.anvil.provider(), net.anvil.key(1));
-    let provider = net.provider(&ProviderSetup::new(owner.clone(), net.anvil.key(2))).await.unwrap().into();
-    let promote = IProviderRegistry::setTrustTierCall { provider, tier: U256::ONE };
-    net.send(&net.admin(), book.provider_registry, promote).await.unwrap();
-    let pay = IStakeRewards::setAutoClaimCall { provider, mode: enums::auto_claim::PAY };
-    net.send(&owner, book.stake_rewards.unwrap(), pay).await.unwrap();
-    net.send(&node.owner, book.license_rewards.unwrap(), ILicenseRewards::chooseCall { provider })
-        .await
-        .unwrap();
-    let quorum = SlarkQuorum::begin(net, vec![SecretKey::derive(&[1; 32])]).await.unwrap();
-    for _ in 0..24 {
-        quorum.end_slot(&[result(1, Outcome::Verified)]).await.unwrap();
-    }
-
-    kill_at(&node, &ERA_POINTS).await;
-    let daemon = node.start(None);
-    let spon = IERC20::new(book.spon, chain);
-    // Ten-thousandths of a SPON; a claim is rounded down.
-    let balance = async |account| {
-        Some(spon.balanceOf(account).call().await.ok()?.to::<u128>().div_ceil(10_u128.pow(14)))
-    };
-    let tips = 3 * 8_640;
-    let paid = async || balance(node.owner.address()).await.filter(|paid| *paid > tips);
-    let paid = eventually("the claims", TIMEOUT, paid)
-        .await
-        .unwrap_or_else(|error| panic!("{error}\n{}", daemon.logs()));
-    assert_eq!(paid - tips, 1_722_816, "a fifth of what the tips leave of the licenses' 864 SPON");
-    assert_eq!(balance(owner.address()).await, Some(16_928), "23 hours × 16 units × 0.002 SPON × 2.3");
-    let closed = events::all::<IEraManager::EraClosed>(chain, book.era_manager.unwrap()).await.unwrap();
-    assert_eq!(closed.len(), 1);
-    let published = eventually("the records", TIMEOUT, || node.get("/v1/eras/latest")).await.unwrap();
-    assert_eq!(published["summary"]["root"], closed[0].event.summary.root.to_string());
-    let status = &node.json("status").await["closed_era"];
-    assert_eq!((&status["applied"], &status["earned"]), (&json!(2), &json!("861.408")));
-    // It signs nothing but the era that is due.
-    let request = iono_testkit::http::client()
-        .post(format!("{}/v1/eras", node.endpoint))
-        .json(&closed[0].event.summary);
-    assert_eq!(request.send().await.unwrap().status(), 404);
-    for point in ERA_POINTS {
-        iono_testkit::faults::record("slark", point, &json!({ "eras_closed": 1, "paid": true })).unwrap();
-    }
-}
-
 #[tokio::test]
 async fn a_panic_of_a_task_is_a_failure() {
     let market = Market::new().await;
     let mut daemon = market.node(1).await.start(Some("panic:follower"));
-    assert_eq!(daemon.wait(TIMEOUT).await.unwrap().code(), Some(1), "{}", daemon.logs());
+    assert_eq!(daemon.wait(TEST_TIMEOUT).await.unwrap().code(), Some(1), "{}", daemon.logs());
     assert!(daemon.logs().contains("the task `follower` panicked"), "{}", daemon.logs());
 }
 
-#[tokio::test]
-async fn every_fail_point_has_a_test() {
-    let mut slark = tokio::process::Command::new(env!("CARGO_BIN_EXE_slark"));
-    let output = slark.args(["run", "--list-failpoints", "--json"]).output().await.unwrap();
-    let mut listed: Vec<String> = serde_json::from_slice(&output.stdout).unwrap();
-    // Those of the sender and the follower are tested with the matchmaker.
-    listed.retain(|point| point.starts_with("slark."));
-    let mut tested: Vec<_> = [&START[..], &QUESTION, &REPORT, &SETTLEMENT, &ERA_POINTS].concat();
-    listed.sort();
-    tested.sort_unstable();
-    assert_eq!(listed, tested);
+mod smoke {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn an_era_is_paid_once_after_every_kill() {
+        let market = Market::new().await;
+        let (net, node) = (&market.net, market.node(1).await);
+        let (book, chain, owner) = (&net.book, net.anvil.provider(), net.anvil.key(1));
+        let provider =
+            net.provider(&ProviderSetup::new(owner.clone(), net.anvil.key(2))).await.unwrap().into();
+        let promote = IProviderRegistry::setTrustTierCall { provider, tier: U256::ONE };
+        net.send(&net.admin(), book.provider_registry, promote).await.unwrap();
+        let pay = IStakeRewards::setAutoClaimCall { provider, mode: enums::auto_claim::PAY };
+        net.send(&owner, book.stake_rewards.unwrap(), pay).await.unwrap();
+        net.send(&node.owner, book.license_rewards.unwrap(), ILicenseRewards::chooseCall { provider })
+            .await
+            .unwrap();
+        let quorum = SlarkQuorum::begin(net, vec![SecretKey::derive(&[1; 32])]).await.unwrap();
+        for _ in 0..24 {
+            quorum.end_slot(&[result(1, Outcome::Verified)]).await.unwrap();
+        }
+
+        kill_at(&node, &ERA_POINTS).await;
+        let daemon = node.start(None);
+        let spon = IERC20::new(book.spon, chain);
+        // Ten-thousandths of a SPON; a claim is rounded down.
+        let balance = async |account| {
+            Some(spon.balanceOf(account).call().await.ok()?.to::<u128>().div_ceil(10_u128.pow(14)))
+        };
+        let tips = 3 * 8_640;
+        let paid = async || balance(node.owner.address()).await.filter(|paid| *paid > tips);
+        let paid = eventually("the claims", TEST_TIMEOUT, paid)
+            .await
+            .unwrap_or_else(|error| panic!("{error}\n{}", daemon.logs()));
+        assert_eq!(paid - tips, 1_722_816, "a fifth of what the tips leave of the licenses' 864 SPON");
+        assert_eq!(balance(owner.address()).await, Some(16_928), "23 hours × 16 units × 0.002 SPON × 2.3");
+        let closed = events::all::<IEraManager::EraClosed>(chain, book.era_manager.unwrap()).await.unwrap();
+        assert_eq!(closed.len(), 1);
+        let published =
+            eventually("the records", TEST_TIMEOUT, || node.get("/v1/eras/latest")).await.unwrap();
+        assert_eq!(published["summary"]["root"], closed[0].event.summary.root.to_string());
+        let status = &node.json("status").await["closed_era"];
+        assert_eq!((&status["applied"], &status["earned"]), (&json!(2), &json!("861.408")));
+        // It signs nothing but the era that is due.
+        let request = iono_testkit::http::client()
+            .post(format!("{}/v1/eras", node.endpoint))
+            .json(&closed[0].event.summary);
+        assert_eq!(request.send().await.unwrap().status(), 404);
+        for point in ERA_POINTS {
+            iono_testkit::faults::record("slark", point, &json!({ "eras_closed": 1, "paid": true })).unwrap();
+        }
+    }
+
+    #[tokio::test]
+    async fn every_fail_point_has_a_test() {
+        let mut slark = tokio::process::Command::new(env!("CARGO_BIN_EXE_slark"));
+        let output = slark.args(["run", "--list-failpoints", "--json"]).output().await.unwrap();
+        let mut listed: Vec<String> = serde_json::from_slice(&output.stdout).unwrap();
+        // Those of the sender and the follower are tested with the matchmaker.
+        listed.retain(|point| point.starts_with("slark."));
+        let mut tested: Vec<_> = [&START[..], &QUESTION, &REPORT, &SETTLEMENT, &ERA_POINTS].concat();
+        listed.sort();
+        tested.sort_unstable();
+        assert_eq!(listed, tested);
+    }
 }

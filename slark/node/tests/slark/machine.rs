@@ -18,11 +18,11 @@ async fn a_node_on_an_empty_folder_and_another_port_is_not_ready_and_keeps_its_c
     let committed = tip().await;
 
     let empty = market.net.dir().join("empty").display().to_string();
-    node.edit_config("data_dir = ", &format!("data_dir = '{empty}' # "));
+    node.instance.configure(&format!("data_dir = '{empty}'")).unwrap();
     let other_port = format!("127.0.0.1:{}", free_port().unwrap());
-    node.edit_config(node.endpoint.trim_start_matches("http://"), &other_port);
+    node.instance.configure(&format!("operator.listen = '{other_port}'")).unwrap();
     let _daemon = node.start(None);
-    let ready = node.metrics.replace("/metrics", "/readyz");
+    let ready = node.instance.ready_url();
     http::until_check_fails(&ready, "secrets", &empty).await.unwrap();
     http::until_check_fails(&ready, "endpoint", &node.endpoint).await.unwrap();
     assert_eq!(tip().await, committed);

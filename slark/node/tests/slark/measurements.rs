@@ -6,14 +6,14 @@ use iono_primitives::{GpuModel, ProviderId};
 use serde_json::to_vec;
 
 use crate::support::peer::Peer;
-use crate::support::{Market, TIMEOUT};
+use crate::support::{Market, TEST_TIMEOUT};
 use crate::voting::among_peers;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn only_the_submitter_gets_a_signature_and_only_for_enough_ballots_of_a_limited_length() {
     let market = Market::new().await;
     let (node, daemon, plan, (_, submitter)) = among_peers(&market).await;
-    daemon.logged("has its measurements", TIMEOUT).await.unwrap();
+    daemon.logged("has its measurements", TEST_TIMEOUT).await.unwrap();
     assert!(daemon.logs().contains("as_slowest=3"), "no other operator answers: {}", daemon.logs());
     let peer = |number| Peer { number, domain: market.deployment.domain, plan: &plan };
     let contract = market.net.book.measurements.unwrap();

@@ -9,7 +9,7 @@ async fn an_idle_slark_node_makes_few_requests() {
     let market = Market::new().await;
     let (anvil, node) = (&market.net.anvil, market.node(1).await);
     let endpoint = PublicRpc::to(&anvil.url()).await.unwrap();
-    node.edit_config(&anvil.url(), &endpoint.url());
+    node.instance.use_rpc(&endpoint.url()).unwrap();
     let daemon = node.start(None);
     market.until_committed(&node, &daemon).await;
     idle::check_requests("Slark node", anvil, &endpoint).await.unwrap();

@@ -5,7 +5,7 @@ use iono_challenge::Outcome;
 use iono_puzzle::resource;
 
 use crate::support::Market;
-use crate::support::provider::{Behaviour, TestProvider};
+use crate::support::provider::{Behaviour, ScriptedProver};
 use crate::support::rounds::Conduct;
 use crate::support::slot::Slot;
 
@@ -23,7 +23,7 @@ async fn only_an_answer_that_shows_a_lack_is_reported_as_one() {
     ];
     let mut providers = Vec::new();
     for (behaviour, _) in table {
-        providers.push(TestProvider::register(&market, behaviour).await);
+        providers.push(ScriptedProver::register(&market, behaviour).await);
     }
     let (net, era) = (&market.net, market.deployment.slots.era(market.clock.slot().unwrap()));
     let call = IChallengeRules::scheduleCall { version: 3, fromEra: era + 1 };

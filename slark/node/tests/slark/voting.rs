@@ -14,9 +14,9 @@ use iono_testkit::{Daemon, free_port, http};
 use serde_json::{Value, json};
 
 use crate::support::peer::{Peer, post, send_head};
-use crate::support::provider::{Behaviour, TestProvider};
+use crate::support::provider::{Behaviour, ScriptedProver};
 use crate::support::slot::Slot;
-use crate::support::{Market, Node, Report, TIMEOUT, logs};
+use crate::support::{Market, Node, Report, TEST_TIMEOUT, logs};
 
 const LONG: usize = 50_000_000;
 
@@ -47,7 +47,7 @@ async fn pass_with_a_closed_port(market: &Market, nodes: &[Node], daemons: &mut 
         market.until("the new endpoint", daemons, async || (node.cursor().await >= head).then_some(())).await;
     }
     market.clock.set(times.end + times.turn / 2).unwrap();
-    daemons[first].logged("too few ballots have come", TIMEOUT).await.unwrap();
+    daemons[first].logged("too few ballots have come", TEST_TIMEOUT).await.unwrap();
     market.clock.set(times.end + times.turn).unwrap();
     let report = market.until_reported(plan.slot, daemons).await;
     announce(market, &nodes[first], &nodes[first].endpoint).await;
@@ -57,7 +57,7 @@ async fn pass_with_a_closed_port(market: &Market, nodes: &[Node], daemons: &mut 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_submitter_with_a_closed_port_loses_its_turn_before_and_after_the_rules_are_added() {
     let market = Market::new().await;
-    let (net, provider) = (&market.net, TestProvider::register(&market, Behaviour::Silent).await.id);
+    let (net, provider) = (&market.net, ScriptedProver::register(&market, Behaviour::Silent).await.id);
     let mut nodes = Vec::new();
     for index in 1..=4 {
         nodes.push(market.node_with(index, "[eras]\nkeeper = false\n").await);
@@ -88,14 +88,16 @@ async fn a_submitter_with_a_closed_port_loses_its_turn_before_and_after_the_rule
     assert_eq!(report.outcome_of(provider), Some(Outcome::Down), "{report:?}");
     for source in ["author", "submitter"] {
         let name = format!("iono_slark_ballots_fetched_total{{from=\"{source}\"}}");
-        let counts = join_all(nodes.iter().map(|node| http::metric(&node.metrics, &name))).await;
+        let counts =
+            join_all(nodes.iter().map(async |node| http::metric(&node.instance.metrics_url(), &name).await))
+                .await;
         assert!(counts.iter().any(Option::is_some), "none from its {source}: {}", logs(&daemons));
     }
 }
 
 /// One node and three operators that the test plays, in the turn of one of them.
 pub(crate) async fn among_peers(market: &Arc<Market>) -> (Node, Daemon, SlotPlan, (u64, u32)) {
-    TestProvider::register(market, Behaviour::Silent).await;
+    ScriptedProver::register(market, Behaviour::Silent).await;
     let node = market.node(1).await;
     for number in 2..=4 {
         let owner = PrivateKeySigner::random();
@@ -205,7 +207,7 @@ async fn check_tests_the_registered_endpoint() {
     assert_eq!(finding().await["ok"], true);
     fails_with("", "iono slark announce 1").await;
     fails_with(&format!("http://127.0.0.1:{}", free_port().unwrap()), "cannot be reached").await;
-    node.edit_config("[operator]\n", "[operator]\nprivate_addresses = false\n");
+    node.instance.configure("operator.private_addresses = false").unwrap();
     fails_with(&node.endpoint, "127.0.0.1 is no public address").await;
     fails_with(&node.endpoint.replace("127.0.0.1", "localhost"), "localhost is no public address").await;
 }

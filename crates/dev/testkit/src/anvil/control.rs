@@ -1,7 +1,8 @@
 //! Controls a local chain: its blocks, its clock and its balances.
 
+use std::cell::Cell;
 use std::convert::Infallible;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use alloy::primitives::{Address, B256, Bytes, U64, U256};
 use alloy::providers::Provider as _;
@@ -13,6 +14,7 @@ use serde_json::{Value, json};
 
 use super::base_fee::{BLOCKS_AT_ONCE, BaseFeeKeeper};
 use super::{Anvil, Process};
+use crate::{TEST_TIMEOUT, eventually};
 
 /// The most gas that a transaction may have (EIP-7825).
 const MAX_GAS: u64 = 1 << 24;
@@ -65,6 +67,22 @@ impl Anvil {
         self.base_fee_keeper.lock().is_some()
     }
 
+    /// Waits for `work` with a block for each transaction, so that none waits for the next interval. Changes nothing
+    /// unless blocks are mined in intervals of whole seconds.
+    ///
+    /// # Errors
+    /// When Anvil does not answer.
+    pub async fn with_instant_blocks<T>(&self, work: impl Future<Output = T>) -> Result<T> {
+        let Some(interval) = self.mining_interval().await? else { return Ok(work.await) };
+        self.provider.anvil_set_auto_mine(true).await?;
+        let done = work.await;
+        self.provider.anvil_set_interval_mining(interval).await?;
+        if self.holds_base_fee() {
+            self.hold_base_fee().await?;
+        }
+        Ok(done)
+    }
+
     /// Waits for `work` with fewer blocks: one a second only if a transaction waits, otherwise one in five seconds. So a
     /// daemon on a busy machine meets a deadline in blocks. Changes nothing unless a block is mined every second.
     ///
@@ -105,6 +123,44 @@ impl Anvil {
             return self.mine_spaced(blocks, 0).await;
         }
         self.mine_at_base_fee(blocks, |blocks| json!([U64::from(blocks)])).await
+    }
+
+    /// Mines until the latest block is at least this one.
+    ///
+    /// # Errors
+    /// When Anvil does not answer.
+    pub async fn mine_to(&self, block: u64) -> Result<()> {
+        while self.head().await? < block {
+            self.mine(1).await?;
+        }
+        Ok(())
+    }
+
+    /// Mines a block every `block_time` until `check` returns a value, since daemons need new blocks to try something
+    /// again.
+    ///
+    /// # Errors
+    /// When Anvil does not answer, or with `what` when it does not happen in time.
+    pub async fn mine_until<T>(
+        &self,
+        what: &str,
+        block_time: Duration,
+        check: impl AsyncFn() -> Option<T>,
+    ) -> Result<T> {
+        let mined_at = Cell::new(Instant::now());
+        let check_or_mine = || async {
+            if let Some(found) = check().await {
+                return Some(Ok(found));
+            }
+            if mined_at.get().elapsed() >= block_time {
+                if let Err(error) = self.mine(1).await {
+                    return Some(Err(error));
+                }
+                mined_at.set(Instant::now());
+            }
+            None
+        };
+        eventually(what, TEST_TIMEOUT, check_or_mine).await?
     }
 
     /// Mines `blocks` blocks immediately, each `seconds` after the one before.
@@ -192,6 +248,9 @@ impl Anvil {
 
     /// Seconds between blocks, if Anvil mines in intervals of whole seconds.
     async fn mining_interval(&self) -> Result<Option<u64>> {
+        if let Process::Hardhat(_) = self.process {
+            return Ok(None);
+        }
         let seconds: Option<u64> = self.provider.raw_request("anvil_getIntervalMining".into(), ()).await?;
         Ok(seconds.filter(|seconds| *seconds > 0))
     }
@@ -202,6 +261,14 @@ impl Anvil {
             self.hold_base_fee().await?;
         }
         Ok(())
+    }
+
+    /// Number of the latest block.
+    ///
+    /// # Errors
+    /// When Anvil does not answer.
+    pub async fn head(&self) -> Result<u64> {
+        Ok(self.provider.get_block_number().await?)
     }
 
     /// Timestamp of the latest block in unix seconds.

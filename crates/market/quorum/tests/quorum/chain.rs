@@ -2,6 +2,7 @@
 //! lie costs its operator half of its stake.
 
 use std::cell::Cell;
+use std::ops::Deref;
 
 use alloy::consensus::Transaction as _;
 use alloy::eips::BlockNumberOrTag;
@@ -15,9 +16,9 @@ use anyhow::{Context as _, Result};
 use iono_bindings::{IERC20, IMatchTaskManager, IOperatorRegistry, IOrderBook, IStakingManager, Quorum};
 use iono_bls::{PublicKey, SecretKey, check_shares};
 use iono_matching::Bid;
-use iono_primitives::{OrderId, Rate, WalletId};
+use iono_primitives::{OrderId, Rate};
 use iono_quorum::{Member, OperatorSet};
-use iono_testkit::{Devnet, MatchResults, ProviderSetup, match_results};
+use iono_testkit::{Devnet, MatchResults, TestMarket, match_results};
 use iono_time::DAY;
 
 const OPERATORS: u8 = 7;
@@ -25,32 +26,28 @@ const STAKE: u64 = 10_000;
 const GAS: u64 = 600_000;
 
 /// A market with three providers and seven operators.
-struct TestMarket {
-    net: Devnet,
-    tenant: PrivateKeySigner,
-    wallet: WalletId,
-    hot_keys: Vec<PrivateKeySigner>,
+struct OperatorMarket {
+    market: TestMarket,
     secrets: Vec<SecretKey>,
 }
 
-impl TestMarket {
+impl Deref for OperatorMarket {
+    type Target = TestMarket;
+    fn deref(&self) -> &TestMarket {
+        &self.market
+    }
+}
+
+impl OperatorMarket {
     async fn open() -> Result<Self> {
-        let net = Devnet::start().await?;
-        let tenant = net.anvil.key(1);
-        let wallet = net.wallet(&tenant, 1_000_000_000).await?;
-        let mut hot_keys = Vec::new();
-        for _ in 0..3 {
-            let hot = PrivateKeySigner::random();
-            net.provider(&ProviderSetup::new(PrivateKeySigner::random(), hot.clone())).await?;
-            hot_keys.push(hot);
-        }
+        let market = TestMarket::open(Devnet::start().await?, 3).await?;
         let secrets: Vec<SecretKey> =
             (1..=OPERATORS).map(|number| SecretKey::derive(&[number; 32])).collect();
         for secret in &secrets {
-            net.operator(&PrivateKeySigner::random(), secret, STAKE).await?;
+            market.net.operator(&PrivateKeySigner::random(), secret, STAKE).await?;
         }
-        net.anvil.advance(DAY).await?;
-        Ok(Self { net, tenant, wallet, hot_keys, secrets })
+        market.net.anvil.advance(DAY).await?;
+        Ok(Self { market, secrets })
     }
 
     /// Creates orders in one block with a bid of every provider each, and mines until their seed is known.
@@ -73,10 +70,10 @@ impl TestMarket {
         }
         self.net.anvil.mine(1).await?;
         let ids: Vec<OrderId> = (0..count as u64).map(|index| OrderId(first.0 + 1 + index)).collect();
-        for (place, hot) in self.hot_keys.iter().enumerate() {
+        for (hot, bid) in self.bids(rate) {
             let sender = self.net.anvil.signing(hot);
             for id in &ids {
-                let rate = alloy::primitives::aliases::U80::from(rate.0 / (place as u128 + 1));
+                let rate = alloy::primitives::aliases::U80::from(bid.0);
                 let call = IOrderBook::placeBidCall { order: (*id).into(), rate, fizz: 0 };
                 let request = TransactionRequest::default().to(self.net.book.order_book);
                 let request = request.input(call.abi_encode().into()).gas_limit(GAS);
@@ -115,7 +112,7 @@ impl TestMarket {
 
 #[tokio::test]
 async fn a_batch_that_a_quorum_signed_becomes_leases() {
-    let market = TestMarket::open().await.unwrap();
+    let market = OperatorMarket::open().await.unwrap();
     let ids = market.orders(5).await.unwrap();
     let match_results = market.honest(&ids).await.unwrap();
     let (era, digest) = (match_results.set_era, match_results.digest());
@@ -155,7 +152,7 @@ async fn a_batch_that_a_quorum_signed_becomes_leases() {
 
 #[tokio::test]
 async fn a_lie_costs_its_operator_half_of_its_stake() {
-    let market = TestMarket::open().await.unwrap();
+    let market = OperatorMarket::open().await.unwrap();
     let ids = market.orders(2).await.unwrap();
     // The right result of the first order, and a losing bid for the second.
     let place = Cell::new(0);

@@ -5,21 +5,19 @@ use std::time::Duration;
 
 use alloy::primitives::{B256, U256};
 use alloy::providers::Provider;
-use alloy::rpc::types::{Filter, TransactionReceipt};
+use alloy::rpc::types::TransactionReceipt;
 use alloy::signers::local::PrivateKeySigner;
-use alloy::sol_types::SolEvent;
-use iono_bindings::{IMatchTaskManager, IOperatorRegistry, IOrderBook, IStakingManager, OrderWords};
+use iono_bindings::{IMatchTaskManager, IOperatorRegistry, IStakingManager, OrderWords};
 use iono_bls::SecretKey;
-use iono_identity::{Passphrase, bls_keystore};
-use iono_primitives::{OrderId, Rate};
+use iono_primitives::OrderId;
 use iono_quorum::{Results, Roster, SignedShare, TURN_BLOCKS, aggregators};
-use iono_testkit::{Daemon, Devnet, MatchResults, ProviderSetup, eventually, free_port, http, match_results};
+use iono_testkit::{Daemon, Devnet, MatchResults, events, eventually, http, match_results};
 use iono_time::DAY;
 use serde_json::Value;
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::TcpStream;
 
-use super::{FAST_BLOCKS, Keeper, TIMEOUT, TestMarket};
+use super::{FAST_BLOCKS, Keeper, KeeperMarket, TEST_TIMEOUT};
 
 pub(crate) const STAKE: u64 = 10_000;
 /// Between blocks while operators work. Their turns pass by blocks, but they need new ones to try something again.
@@ -41,46 +39,40 @@ pub(crate) struct Operator {
 
 /// A market with two providers, whose orders operators match.
 pub(crate) struct Quorum {
-    pub(crate) market: TestMarket,
-    /// Hot key of a second provider, which bids less.
-    pub(crate) cheaper: PrivateKeySigner,
+    pub(crate) market: KeeperMarket,
     pub(crate) operators: Vec<Operator>,
 }
 
 impl Quorum {
-    /// A market with `count` operators of equal weight in the current set; `extra` is added to each configuration.
+    /// A market with `count` operators of equal weight in the current set; `extra` continues the table `[operator]`
+    /// in each configuration.
     pub(crate) async fn new(count: u8, extra: &str) -> Self {
-        Self::on(TestMarket::new().await, count, extra).await
+        Self::on(KeeperMarket::new().await, count, extra).await
     }
 
-    pub(crate) async fn on(market: TestMarket, count: u8, extra: &str) -> Self {
-        let setup = ProviderSetup::new(PrivateKeySigner::random(), PrivateKeySigner::random());
-        market.net.provider(&setup).await.unwrap();
+    pub(crate) async fn on(mut market: KeeperMarket, count: u8, extra: &str) -> Self {
+        market.0.add_provider().await.unwrap();
         market.net.set_bid_blocks(BID_BLOCKS).await.unwrap();
         let mut operators = Vec::new();
         for index in 1..=count {
             operators.push(operator(&market, index, extra).await);
         }
         market.net.anvil.advance(DAY).await.unwrap();
-        Self { market, cheaper: setup.hot, operators }
+        Self { market, operators }
     }
 
     pub(crate) async fn run(&self) -> Vec<Daemon> {
         let mut daemons: Vec<Daemon> =
             self.operators.iter().map(|operator| operator.keeper.start(None)).collect();
         for (daemon, operator) in daemons.iter_mut().zip(&self.operators) {
-            daemon.ready(&operator.keeper.ready, TIMEOUT).await.unwrap();
+            operator.keeper.instance.until_ready(daemon).await.unwrap();
         }
         daemons
     }
 
     /// Creates an order with a bid of each provider, and mines its closing block.
     pub(crate) async fn order(&self) -> OrderId {
-        let (net, market) = (&self.market.net, &self.market);
-        let rate = Rate::from_hourly("0.1").unwrap();
-        let order = net.order(&market.tenant, market.wallet, rate).await.unwrap();
-        net.bid(&market.hot, order, rate).await.unwrap();
-        net.bid(&self.cheaper, order, Rate(rate.0 / 2)).await.unwrap();
+        let order = self.market.order().await;
         self.mine_to(self.words(order).await.close_block).await;
         order
     }
@@ -120,10 +112,8 @@ impl Quorum {
     /// Batches that the contract accepted.
     pub(crate) async fn batches(&self) -> Vec<IMatchTaskManager::BatchResponded> {
         let tasks = self.net().book.match_task_manager;
-        let filter = Filter::new().address(tasks).from_block(0);
-        let filter = filter.event_signature(IMatchTaskManager::BatchResponded::SIGNATURE_HASH);
-        let logs = self.net().anvil.provider().get_logs(&filter).await.unwrap();
-        logs.iter().map(|log| log.log_decode().unwrap().inner.data).collect()
+        let batches = events::all(self.net().anvil.provider(), tasks).await.unwrap();
+        batches.into_iter().map(|mined| mined.event).collect()
     }
 
     /// Number of orders matched by batches. A sum, since on a busy machine two operators may submit the same
@@ -154,15 +144,11 @@ impl Quorum {
 
     /// Mines until the head is at least this block.
     pub(crate) async fn mine_to(&self, block: u64) {
-        while self.market.head().await < block {
-            self.mine(1).await;
-        }
+        self.net().anvil.mine_to(block).await.unwrap();
     }
 
     pub(crate) async fn words(&self, order: OrderId) -> OrderWords {
-        let orders = IOrderBook::new(self.net().book.order_book, self.net().anvil.provider());
-        let words = orders.orderWords(order.into()).call().await.unwrap();
-        OrderWords::read([words.word0, words.word1])
+        self.net().order_words(order).await.unwrap()
     }
 
     /// Mines until the head is the block with the order's seed. Returns the closing block.
@@ -193,7 +179,7 @@ impl Quorum {
     /// Waits for the match without mining: Anvil mines a block for the transaction.
     pub(crate) async fn wait_for_match(&self, order: OrderId, daemons: &[Daemon]) {
         let state = || async { self.market.is_matched(order).await.then_some(()) };
-        eventually("matched", TIMEOUT, state).await.unwrap_or_else(|error| {
+        eventually("matched", TEST_TIMEOUT, state).await.unwrap_or_else(|error| {
             let logs: Vec<String> = daemons.iter().map(Daemon::logs).collect();
             panic!("{error}\n{}", logs.join("\n----\n"))
         });
@@ -249,7 +235,7 @@ impl Operator {
 
     /// Posts a share, and repeats that until the daemon knows the task and has time for it.
     pub(crate) async fn post_when_known(&self, share: &SignedShare) -> (u16, Value) {
-        eventually("it knows the task", TIMEOUT, || async {
+        eventually("it knows the task", TEST_TIMEOUT, || async {
             let answer = self.post(share).await;
             (![404, 503].contains(&answer.0)).then_some(answer)
         })
@@ -278,7 +264,7 @@ impl Operator {
     /// Waits until the operator has signed the results of an order.
     pub(crate) async fn wait_until_signed(&self, quorum: &Quorum, order: OrderId) {
         let root = quorum.results(order).await.root().to_string();
-        eventually("it has signed", TIMEOUT, || async {
+        eventually("it has signed", TEST_TIMEOUT, || async {
             let tasks = self.tasks().await;
             let task = tasks.into_iter().find(|task| task["root"] == root)?;
             task["signers"].as_array()?.contains(&self.number.into()).then_some(())
@@ -293,26 +279,15 @@ impl Operator {
     }
 }
 
-async fn operator(market: &TestMarket, index: u8, extra: &str) -> Operator {
+async fn operator(market: &KeeperMarket, index: u8, extra: &str) -> Operator {
     let (owner, secret) = (PrivateKeySigner::random(), SecretKey::derive(&[index; 32]));
     let number = market.net.operator(&owner, &secret, STAKE).await.unwrap();
-    let listen = format!("127.0.0.1:{}", free_port().unwrap());
-    let endpoint = format!("http://{listen}");
-    market.net.announce(&owner, number, &endpoint).await.unwrap();
-    let dir = market.net.dir().join(format!("bls-{index}"));
-    std::fs::create_dir_all(&dir).unwrap();
-    let (file, pass) = (dir.join("bls.json"), dir.join("pass"));
-    std::fs::write(&pass, "bls secret\n").unwrap();
-    std::fs::set_permissions(&pass, std::os::unix::fs::PermissionsExt::from_mode(0o600)).unwrap();
-    bls_keystore::store(&file, secret.clone(), &Passphrase::new("bls secret")).await.unwrap();
-    let config = format!(
-        "[operator]\nkey = '{}'\npassphrase_file = '{}'\nlisten = '{listen}'\n{extra}",
-        file.display(),
-        pass.display()
-    );
     // A random key, since Anvil's accounts have other roles in the market.
-    let keeper = market.keeper_with(PrivateKeySigner::random(), &format!("operator-{index}"), &config).await;
+    let keeper = market.keeper_with(PrivateKeySigner::random(), &format!("operator-{index}")).await;
     market.net.anvil.fund(keeper.key.address(), 10_u128.pow(19)).await.unwrap();
+    let endpoint = keeper.instance.make_operator(&secret).await.unwrap();
+    keeper.instance.configure(&format!("[operator]\n{extra}")).unwrap();
+    market.net.announce(&owner, number, &endpoint).await.unwrap();
     Operator { number, owner, secret, keeper, endpoint, client: http::client() }
 }
 

@@ -1,7 +1,7 @@
 //! A subnet on a real chain and a real engine: a provider that is the gateway of one light node, and a tenant who
 //! orders from light nodes only.
 
-use std::path::{Path, PathBuf};
+use std::net::Ipv4Addr;
 
 use iono_bindings::IFizzRegistry;
 use iono_bindings::words::order_flags;
@@ -9,13 +9,13 @@ use iono_identity::{Pin, ServerIdentity};
 use iono_lease_api::Client;
 use iono_manifest::{Expose, LeaseManifest, Protocol, Secret};
 use iono_primitives::{LeaseId, LightNodeId, ProviderId};
-use iono_provider_testkit::{PlacedOrder, Running, Tenant, docker_ids, write_hot_key};
+use iono_provider_testkit::{PlacedOrder, Running, ServiceManager, Tenant, docker_ids};
 use iono_testkit::deviations::LIGHT_NODE_PAUSE_AFTER;
 use iono_testkit::{
-    Daemon, Devnet, Program, ProviderSetup, Settings, Setup, docker, eventually, free_port, free_port_range,
+    Devnet, Instance, Program, ProviderListeners, ProviderSetup, Setup, docker, eventually, free_port,
+    free_port_range,
 };
 use serde_json::Value;
-use tokio::process::Command;
 
 pub(crate) mod tap;
 
@@ -23,14 +23,17 @@ pub(crate) use tap::Tap;
 
 pub(crate) use iono_provider_testkit::TEST_TIMEOUT;
 
+const PRICES: &str = "prices = { cpu = 0.01, memory = 0.002 }";
+
 /// A configured subnet whose daemons do not run yet.
 pub(crate) struct Subnet {
     tenant: Tenant,
     pub(crate) provider: ProviderId,
     pub(crate) light_node_id: LightNodeId,
     pub(crate) endpoint: String,
-    dir: PathBuf,
-    health: [u16; 2],
+    gateway: Instance,
+    /// The light node.
+    pub(crate) fizz: Instance,
     /// Captures of the traffic between tenants and the gateway's lease API, and between the gateway and the light
     /// node.
     pub(crate) taps: [Tap; 2],
@@ -47,148 +50,103 @@ impl Subnet {
     pub(crate) async fn open() -> Self {
         let devnet = Devnet::mining().await.unwrap();
         docker::hello_image().await.unwrap();
-        let (owner, hot, key, lender) =
-            (devnet.anvil.key(1), devnet.anvil.key(2), devnet.anvil.key(3), devnet.anvil.key(4));
-        let [api, http, tunnel, one, other] = [(); 5].map(|()| free_port().unwrap());
-        let taps = [Tap::to(api).await, Tap::to(tunnel).await];
+        let (owner, hot, lender) = (devnet.anvil.key(1), devnet.anvil.key(2), devnet.anvil.key(4));
+        let listeners = ProviderListeners::reserve(Ipv4Addr::LOCALHOST.into()).unwrap();
+        let tunnel = free_port().unwrap();
+        let taps = [Tap::to(listeners.lease_api.port()).await, Tap::to(tunnel).await];
         let endpoint = format!("127.0.0.1:{}", taps[0].port);
-        let mut setup = ProviderSetup::new(owner.clone(), hot.clone());
-        (setup.endpoint, setup.offers_fizz) = (endpoint.clone(), true);
-        let dir = devnet.dir().join("subnet");
-        for name in ["provider", "fizz"] {
-            std::fs::create_dir_all(dir.join(name)).unwrap();
-        }
-        // The gateway uses the key that its provider has in the registry.
-        std::fs::create_dir_all(dir.join("provider/data")).unwrap();
-        setup.pin = ServerIdentity::load_or_create(&dir.join("provider/data/tls.pem")).unwrap().pin().0;
-        let provider = devnet.provider(&setup).await.unwrap();
-        devnet.subnet(&owner, provider, 8_000).await.unwrap();
-        std::fs::create_dir_all(dir.join("fizz/data")).unwrap();
-        let pin = ServerIdentity::load_or_create(&dir.join("fizz/data/tls.pem")).unwrap().pin();
-        let light_node_id = devnet.light_node(&lender, provider, pin.0).await.unwrap();
-        let wallet = devnet.wallet(&key, 1_000_000_000).await.unwrap();
+        let gateway = devnet.instance(Program::Provider, Setup::SingleDaemon, "provider").unwrap();
+        let fizz = devnet.instance(Program::Fizz, Setup::SingleDaemon, "fizz").unwrap();
 
-        write_hot_key(&dir, &hot).await;
-        let tenant = Tenant { devnet, key, wallet, http };
-        let this = Self { tenant, provider, light_node_id, endpoint, dir, health: [one, other], taps };
-        this.write_settings(api, tunnel);
-        this
+        let mut setup = ProviderSetup::new(owner.clone(), hot.clone());
+        setup.endpoint = endpoint.clone();
+        setup.offers_fizz = true;
+        setup.pin = make_tls_key(&gateway).0;
+        let register = async {
+            let provider = devnet.provider(&setup).await?;
+            devnet.subnet(&owner, provider, 8_000).await?;
+            Ok((provider, devnet.light_node(&lender, provider, make_tls_key(&fizz).0).await?))
+        };
+        let (provider, light_node_id) = devnet.setting_up(register).await.unwrap();
+
+        gateway.write_hot_key(&hot).await.unwrap();
+        gateway.configure(&listeners.settings("apps.localhost")).unwrap();
+        let tenant = Tenant::on(devnet, listeners.http_port).await;
+        let subnet = Self { tenant, provider, light_node_id, endpoint, gateway, fizz, taps };
+        subnet.configure_gateway(tunnel);
+        subnet.configure_light_node();
+        subnet
     }
 
-    fn write_settings(&self, api: u16, tunnel: u16) {
-        let Self { dir, endpoint, .. } = self;
-        let http = self.http;
-        let (dir, first) = (dir.display(), free_port_range().unwrap());
-        let [provider_health, fizz_health] = self.health;
-        let common = format!(
-            r#"[chain]
-rpc = ["{rpc}"]
-address_book = "{book}"
-[chain.sender]
-lock_dir = "{dir}/locks"
-[prices]
-cpu = 0.01
-memory = 0.002
-"#,
-            rpc = self.devnet.anvil.url(),
-            book = self.devnet.book_path().display(),
-        );
-        let provider = format!(
-            r#"data_dir = "{dir}/provider/data"
-{common}
-[keys]
-hot_key = "{dir}/hot.json"
-passphrase_file = "{dir}/passphrase"
-[listen]
-lease_api = "127.0.0.1:{api}"
-http = "127.0.0.1:{http}"
-ports = "{first}-{middle}"
+    fn configure_gateway(&self, tunnel: u16) {
+        let settings = format!(
+            r#"{PRICES}
 [public]
 endpoint = "{endpoint}"
-domain = "apps.localhost"
-tokens = [0, 1]
 [subnet]
 listen = "127.0.0.1:{tunnel}"
 pause_after = "{LIGHT_NODE_PAUSE_AFTER}"
 [telemetry]
-listen = "127.0.0.1:{provider_health}"
 filter = "info,iono_provider=debug,iono_host=debug"
 "#,
-            middle = first + 49,
+            endpoint = self.endpoint,
         );
-        let light_node = format!(
-            r#"data_dir = "{dir}/fizz/data"
-{common}
+        self.gateway.configure(&settings).unwrap();
+    }
+
+    fn configure_light_node(&self) {
+        let first_port = free_port_range().unwrap();
+        let settings = format!(
+            r#"{PRICES}
 [gateway]
-address = "127.0.0.1:{}"
-provider = {}
-fizz = {}
+address = "127.0.0.1:{tunnel}"
+provider = {provider}
+fizz = {fizz}
 [listen]
-ports = "{}-{}"
+ports = "{first_port}-{last_port}"
 [runtime]
 addresses = "10.202.0.0/16"
 [telemetry]
-listen = "127.0.0.1:{fizz_health}"
 filter = "info,iono_fizz=debug,iono_host=debug,iono_tunnel=debug"
 "#,
-            self.taps[1].port,
-            self.provider,
-            self.light_node_id,
-            first + 50,
-            first + 99,
+            tunnel = self.taps[1].port,
+            provider = self.provider,
+            fizz = self.light_node_id,
+            last_port = first_port + 99,
         );
-        for (program, own) in [(Program::Provider, provider), (Program::Fizz, light_node)] {
-            let shipped = Settings::new(program, Setup::SingleDaemon).unwrap();
-            shipped.with(&own).unwrap().write(&self.config(program.name())).unwrap();
-        }
+        self.fizz.configure(&settings).unwrap();
     }
 
     /// Has the gateway check the light node every few seconds, which offers little. Call it before they start.
     pub(crate) fn check_often(&self) {
-        Settings::edit(&self.config("provider"), "subnet.check_every = '4s'").unwrap();
-        let offer = "offer = { cpu = '0.2', memory = '64Mi', storage = '64Mi' }";
-        Settings::edit(&self.config("fizz"), offer).unwrap();
+        self.gateway.configure("subnet.check_every = '4s'").unwrap();
+        self.fizz.configure("offer = { cpu = '0.2', memory = '64Mi', storage = '64Mi' }").unwrap();
     }
 
     /// Has the light node adopt the prices that its owner announces. Call it before it starts.
     pub(crate) fn adopt_announced_prices(&self) {
-        Settings::edit(&self.config("fizz"), "pricing.announced = true").unwrap();
+        self.fizz.configure("pricing.announced = true").unwrap();
     }
 
     /// The light node as `provider gateway` shows it.
     pub(crate) async fn light_node_status(&self) -> Option<Value> {
-        let mut provider = Command::new(iono_testkit::binary("provider").unwrap());
-        let command = provider.arg("--config").arg(self.config("provider")).args(["gateway", "--json"]);
-        let nodes: Value = serde_json::from_slice(&command.output().await.ok()?.stdout).ok()?;
-        nodes.get(0).cloned()
-    }
-
-    pub(crate) fn config(&self, name: &str) -> PathBuf {
-        self.dir.join(format!("{name}.toml"))
+        self.gateway.json(&["gateway"]).await.ok()?.get(0).cloned()
     }
 
     pub(crate) async fn gateway(&self) -> Running {
-        let binary = iono_testkit::binary("provider").unwrap();
-        self.start("gateway", &binary, "provider", self.health[0]).await
+        Running::new("gateway", self.gateway.run().await.unwrap())
     }
 
     /// Starts the gateway with the sockets that `manager` holds.
-    pub(crate) async fn gateway_under(&self, manager: &mut iono_provider_testkit::ServiceManager) -> Running {
-        let shell = Daemon::launch("/bin/sh").args(["-c", &manager.wrapper(), "sh"]);
-        let provider = shell.arg(iono_testkit::binary("provider").unwrap());
-        let started = provider.arg("--config").arg(self.config("provider")).arg("run").start();
-        let mut gateway = Running::new("gateway", started.unwrap());
-        gateway.ready(&format!("http://127.0.0.1:{}/readyz", self.health[0]), TEST_TIMEOUT).await.unwrap();
+    pub(crate) async fn gateway_under(&self, manager: &mut ServiceManager) -> Running {
+        let launch = self.gateway.launch_through(&manager.wrapper()).arg("run");
+        let mut gateway = Running::new("gateway", launch.start().unwrap());
+        self.gateway.until_ready(&mut gateway).await.unwrap();
         gateway
     }
 
     pub(crate) async fn light_node(&self) -> Running {
-        self.start("light node", Path::new(env!("CARGO_BIN_EXE_fizz")), "fizz", self.health[1]).await
-    }
-
-    /// The folder with settings and data of both daemons.
-    pub(crate) fn folder(&self) -> &Path {
-        &self.dir
+        Running::new("light node", self.fizz.run().await.unwrap())
     }
 
     /// Waits until the light node is ready, however it was started.
@@ -199,32 +157,17 @@ filter = "info,iono_fizz=debug,iono_host=debug,iono_tunnel=debug"
 
     /// Whether the light node is ready now.
     pub(crate) async fn is_light_node_ready(&self) -> bool {
-        let health = format!("http://127.0.0.1:{}/readyz", self.health[1]);
-        iono_testkit::http::get(health).await.is_ok_and(|answer| answer.status().is_success())
+        self.fizz.is_ready().await
     }
 
     /// Starts the light node without waiting until it is ready. Returns the URL of its health as well.
     pub(crate) fn launch_light_node(&self) -> (Running, String) {
-        let launch =
-            Daemon::launch(env!("CARGO_BIN_EXE_fizz")).arg("--config").arg(self.config("fizz")).arg("run");
-        let health = format!("http://127.0.0.1:{}/readyz", self.health[1]);
-        (Running::new("light node", launch.start().unwrap()), health)
+        (Running::new("light node", self.fizz.start(None).unwrap()), self.fizz.ready_url())
     }
 
     /// Has the light node claim another id.
     pub(crate) fn claim_id(&self, id: u32) {
-        let file = self.config("fizz");
-        let text = std::fs::read_to_string(&file).unwrap();
-        let own = format!("fizz = {}\n", self.light_node_id);
-        assert!(text.contains(&own));
-        std::fs::write(file, text.replace(&own, &format!("fizz = {id}\n"))).unwrap();
-    }
-
-    async fn start(&self, name: &'static str, binary: &Path, config: &str, health: u16) -> Running {
-        let launch = Daemon::launch(binary).arg("--config").arg(self.config(config)).arg("run");
-        let mut running = Running::new(name, launch.start().unwrap());
-        running.ready(&format!("http://127.0.0.1:{health}/readyz"), TEST_TIMEOUT).await.unwrap();
-        running
+        self.fizz.configure(&format!("gateway.fizz = {id}")).unwrap();
     }
 
     /// Orders an hour of the hello image from light nodes only.
@@ -266,10 +209,7 @@ filter = "info,iono_fizz=debug,iono_host=debug,iono_tunnel=debug"
 
     /// Has the provider make a new TLS key.
     pub(crate) async fn rotate_provider_pin(&self) {
-        let mut command = tokio::process::Command::new(iono_testkit::binary("provider").unwrap());
-        let command = command.arg("--config").arg(self.config("provider")).arg("rotate-pin");
-        let output = command.output().await.unwrap();
-        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        self.gateway.json(&["rotate-pin"]).await.unwrap();
     }
 
     /// The light node's containers for a lease.
@@ -283,6 +223,12 @@ filter = "info,iono_fizz=debug,iono_host=debug,iono_tunnel=debug"
     pub(crate) async fn serve(&self, ordered: &PlacedOrder) {
         self.send_manifest(&self.client().await, ordered).await;
     }
+}
+
+/// Makes a daemon's TLS key before its first start, so that the registry can have its pin.
+fn make_tls_key(daemon: &Instance) -> Pin {
+    std::fs::create_dir_all(daemon.data_dir()).unwrap();
+    ServerIdentity::load_or_create(&daemon.data_dir().join("tls.pem")).unwrap().pin()
 }
 
 /// A web server that answers with `nonce`, by name and at a port of its own.

@@ -1,16 +1,13 @@
 //! Reads leases from the chain: their words, their close reason, and how often an event was emitted.
 
-use std::time::Duration;
-
-use alloy::primitives::{Address, B256, U256};
-use alloy::providers::Provider as _;
-use alloy::rpc::types::Filter;
+use alloy::primitives::{Address, U256};
 use alloy::sol_types::SolEvent;
+use iono_bindings::IEscrow::CashedOut;
 use iono_bindings::{ILeaseBook, IOrderBook, LeaseWords};
 use iono_primitives::{CloseReason, LeaseId};
-use iono_testkit::eventually;
+use iono_testkit::{events, eventually};
 
-use super::Market;
+use super::{Market, TEST_TIMEOUT};
 
 impl Market {
     pub(crate) async fn words(&self, lease: LeaseId) -> LeaseWords {
@@ -29,29 +26,19 @@ impl Market {
         let confirmations = async || {
             Some(self.count::<ILeaseBook::LeaseConfirmed>(book.lease_book, lease).await).filter(|n| *n != 0)
         };
-        let confirmed = eventually("a confirmation", Duration::from_secs(30), confirmations).await;
+        let confirmed = eventually("a confirmation", TEST_TIMEOUT, confirmations).await;
         assert_eq!(confirmed.ok(), Some(1), "confirmations of {lease}");
     }
 
     /// How often an event of a lease, an order or a provider was emitted.
     pub(crate) async fn count<E: SolEvent>(&self, contract: Address, id: impl Into<U256>) -> usize {
-        let filter = Filter::new()
-            .address(contract)
-            .event_signature(E::SIGNATURE_HASH)
-            .topic1(B256::from(id.into()))
-            .from_block(0);
-        self.devnet.anvil.provider().get_logs(&filter).await.unwrap().len()
+        events::count::<E>(self.devnet.anvil.provider(), contract, id.into()).await.unwrap()
     }
 
     /// Amounts of all cash-outs.
     pub(crate) async fn cash_outs(&self) -> Vec<U256> {
-        let filter = Filter::new()
-            .address(self.devnet.book.escrow)
-            .event_signature(iono_bindings::IEscrow::CashedOut::SIGNATURE_HASH)
-            .topic1(B256::from(U256::from(self.me.0)))
-            .from_block(0);
-        let logs = self.devnet.anvil.provider().get_logs(&filter).await.unwrap();
-        let amount = |log| iono_bindings::IEscrow::CashedOut::decode_log(log).unwrap().data.amount;
-        logs.iter().map(|log| amount(&log.inner)).collect()
+        let all = events::all::<CashedOut>(self.devnet.anvil.provider(), self.devnet.book.escrow).await;
+        let own = all.unwrap().into_iter().filter(|mined| mined.event.payee == U256::from(self.me.0));
+        own.map(|mined| mined.event.amount).collect()
     }
 }

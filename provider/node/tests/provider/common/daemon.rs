@@ -2,32 +2,31 @@
 
 use iono_primitives::LeaseId;
 use iono_provider_testkit::Running;
-use iono_testkit::{Daemon, eventually};
+use iono_testkit::daemon::Launch;
+use iono_testkit::eventually;
 
 use super::{Market, TEST_TIMEOUT};
 
 impl Market {
-    fn launcher(&self) -> iono_testkit::daemon::Launch {
-        let provider = env!("CARGO_BIN_EXE_provider");
+    fn launcher(&self) -> Launch {
         let launch = match &self.wrapper {
-            Some(script) => Daemon::launch("/bin/sh").arg("-c").arg(script).arg("sh").arg(provider),
-            None => Daemon::launch(provider),
+            Some(script) => self.instance.launch_through(script),
+            None => self.instance.launch(),
         };
-        let launch = launch.arg("--config").arg(&self.config);
         self.set.iter().fold(launch, |launch, set| launch.arg("--set").arg(set)).arg("run")
     }
 
     /// Starts the daemon and waits until it is ready.
     pub(crate) async fn start(&self) -> Running {
-        let mut daemon = Running::new("provider", self.launcher().start().unwrap());
-        daemon.ready(&format!("{}/readyz", self.health), TEST_TIMEOUT).await.unwrap();
+        let mut daemon = self.launch();
+        self.instance.until_ready(&mut daemon).await.unwrap();
         daemon
     }
 
     /// Starts a daemon that dies at a fail-point, and waits until it is ready.
     pub(crate) async fn start_with_failpoint(&self, failpoint: &str) -> Running {
-        let mut daemon = Running::new("provider", self.launcher().failpoint(failpoint).start().unwrap());
-        daemon.ready(&format!("{}/readyz", self.health), TEST_TIMEOUT).await.unwrap();
+        let mut daemon = self.launch_with_failpoint(failpoint);
+        self.instance.until_ready(&mut daemon).await.unwrap();
         daemon
     }
 
@@ -52,30 +51,24 @@ impl Market {
     /// Runs a command that dies at a fail-point; true when it did.
     pub(crate) async fn command_dies(&self, failpoint: &str, args: &[&str]) -> bool {
         use std::os::unix::process::ExitStatusExt as _;
-        let mut command = tokio::process::Command::new(env!("CARGO_BIN_EXE_provider"));
-        command.arg("--config").arg(&self.config).args(args).env("IONO_FAILPOINT", failpoint);
-        command.output().await.unwrap().status.signal() == Some(9)
+        let output = self.instance.launch().args(args).failpoint(failpoint).output().await;
+        output.unwrap().status.signal() == Some(9)
     }
 
     /// One of the binary's commands with `--json`.
     pub(crate) async fn command(&self, args: &[&str]) -> (bool, serde_json::Value, String) {
-        let mut command = tokio::process::Command::new(env!("CARGO_BIN_EXE_provider"));
-        let output =
-            command.arg("--config").arg(&self.config).arg("--json").args(args).output().await.unwrap();
-        let value = serde_json::from_slice(&output.stdout).unwrap_or_default();
-        (output.status.success(), value, String::from_utf8_lossy(&output.stderr).into_owned())
+        let output = self.instance.output(args).await.unwrap();
+        (output.succeeded, output.json().unwrap_or_default(), output.stderr)
     }
 
     /// Whether the daemon is ready.
     pub(crate) async fn is_ready(&self) -> bool {
-        iono_testkit::http::get(format!("{}/readyz", self.health))
-            .await
-            .is_ok_and(|answer| answer.status().is_success())
+        self.instance.is_ready().await
     }
 
     /// The failed checks, while the daemon is not ready.
     pub(crate) async fn failed_checks(&self) -> Option<String> {
-        let answer = iono_testkit::http::get(format!("{}/readyz", self.health)).await.ok()?;
+        let answer = iono_testkit::http::get(self.instance.ready_url()).await.ok()?;
         if answer.status().is_success() { None } else { answer.text().await.ok() }
     }
 

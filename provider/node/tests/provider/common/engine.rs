@@ -55,10 +55,9 @@ impl Market {
     }
 
     /// Removes the daemon's own files, as when its disk is lost, and accepts that loss as the manual says.
-    pub(crate) fn wipe_disk(&self) {
-        std::fs::remove_dir_all(self.dir.join("data")).unwrap();
-        let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_provider"));
-        let output = command.arg("--config").arg(&self.config).arg("accept-loss").output().unwrap();
-        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    pub(crate) async fn wipe_disk(&self) {
+        std::fs::remove_dir_all(self.instance.data_dir()).unwrap();
+        let output = self.instance.output(&["accept-loss"]).await.unwrap();
+        assert!(output.succeeded, "{output:?}");
     }
 }

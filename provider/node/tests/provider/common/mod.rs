@@ -9,12 +9,13 @@ pub(crate) mod group;
 pub(crate) mod precious;
 pub(crate) mod tenant;
 
-use std::path::{Path, PathBuf};
+use std::net::Ipv4Addr;
+use std::path::PathBuf;
 
 use alloy::signers::local::PrivateKeySigner;
 use iono_primitives::{ProviderId, Resources};
-use iono_provider_testkit::{Tenant, write_hot_key};
-use iono_testkit::{Devnet, Program, ProviderSetup, Settings, Setup, docker, free_port, free_port_range};
+use iono_provider_testkit::Tenant;
+use iono_testkit::{Devnet, Instance, Keystore, Program, ProviderListeners, ProviderSetup, Setup, docker};
 
 pub(crate) use iono_provider_testkit::TEST_TIMEOUT;
 
@@ -24,9 +25,9 @@ pub(crate) struct Market {
     pub(crate) me: ProviderId,
     pub(crate) hot: PrivateKeySigner,
     pub(crate) owner: PrivateKeySigner,
-    pub(crate) config: PathBuf,
+    pub(crate) instance: Instance,
     pub(crate) endpoint: String,
-    pub(crate) health: String,
+    /// The provider's folder, in which tests also keep their files.
     pub(crate) dir: PathBuf,
     /// Settings that a test changes, as `--set` takes them.
     pub(crate) set: Vec<String>,
@@ -58,58 +59,28 @@ impl Market {
         capacity: Option<Resources>,
     ) -> Self {
         docker::hello_image().await.unwrap();
-        let (owner, hot, key) = (devnet.anvil.key(1), devnet.anvil.key(2), devnet.anvil.key(3));
-        let (api, http, health) = (free_port().unwrap(), free_port().unwrap(), free_port().unwrap());
-        let endpoint = format!("127.0.0.1:{api}");
+        let (owner, hot) = (devnet.anvil.key(1), devnet.anvil.key(2));
+        let listeners = ProviderListeners::reserve(Ipv4Addr::LOCALHOST.into()).unwrap();
+        let endpoint = listeners.lease_api.to_string();
         let mut setup = ProviderSetup::new(owner.clone(), hot.clone());
         setup.endpoint = endpoint.clone();
         setup.capacity = capacity.unwrap_or(setup.capacity);
-        let me = devnet.provider(&setup).await.unwrap();
-        let wallet = devnet.wallet(&key, 1_000_000_000).await.unwrap();
+        let me = devnet.setting_up(devnet.provider(&setup)).await.unwrap();
 
-        let dir = devnet.dir().join("provider");
-        std::fs::create_dir_all(&dir).unwrap();
-        write_hot_key(&dir, &hot).await;
-        let config = dir.join("provider.toml");
-        let rpc = rpc.unwrap_or_else(|| devnet.anvil.url());
-        let own = own_settings(&dir, &devnet, &rpc, (&endpoint, http, health));
-        let shipped = Settings::new(Program::Provider, Setup::SingleDaemon).unwrap();
-        shipped.with(&own).unwrap().write(&config).unwrap();
-        let health = format!("http://127.0.0.1:{health}");
-        let (set, wrapper) = (Vec::new(), None);
-        let tenant = Tenant { devnet, key, wallet, http };
-        Self { tenant, me, hot, owner, config, endpoint, health, dir, set, wrapper }
+        let instance = devnet.instance(Program::Provider, Setup::SingleDaemon, "provider").unwrap();
+        instance.write_hot_key(&hot).await.unwrap();
+        instance.configure(&listeners.settings("apps.localhost")).unwrap();
+        instance.configure("telemetry.filter = 'info,iono_provider=debug'").unwrap();
+        if let Some(rpc) = rpc {
+            instance.use_rpc(&rpc).unwrap();
+        }
+        let tenant = Tenant::on(devnet, listeners.http_port).await;
+        let dir = instance.dir.clone();
+        Self { tenant, me, hot, owner, instance, endpoint, dir, set: Vec::new(), wrapper: None }
     }
-}
 
-/// What the provider's owner sets, with `listen` as lease API, HTTP port and health port.
-fn own_settings(dir: &Path, devnet: &Devnet, rpc: &str, listen: (&str, u16, u16)) -> String {
-    let (endpoint, http, health) = listen;
-    let first = free_port_range().unwrap();
-    format!(
-        r#"data_dir = "{dir}/data"
-[chain]
-rpc = ["{rpc}"]
-address_book = "{book}"
-[chain.sender]
-lock_dir = "{dir}/locks"
-[keys]
-hot_key = "{dir}/hot.json"
-passphrase_file = "{dir}/passphrase"
-[listen]
-lease_api = "{endpoint}"
-http = "127.0.0.1:{http}"
-ports = "{first}-{last}"
-[public]
-endpoint = "{endpoint}"
-domain = "apps.localhost"
-tokens = [0, 1]
-[telemetry]
-listen = "127.0.0.1:{health}"
-filter = "info,iono_provider=debug"
-"#,
-        dir = dir.display(),
-        book = devnet.book_path().display(),
-        last = first + 99,
-    )
+    /// Writes the owner's keystore, and returns the options with which a command takes it.
+    pub(crate) async fn owner_options(&self) -> [String; 2] {
+        Keystore::write(&self.dir, "owner", &self.owner).await.unwrap().owner_options()
+    }
 }

@@ -6,8 +6,6 @@ pub(crate) mod rounds;
 pub(crate) mod slot;
 
 use std::collections::BTreeSet;
-use std::path::PathBuf;
-use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -20,15 +18,13 @@ use iono_bindings::{IOperatorSets, ISlarkRegistry};
 use iono_bls::SecretKey;
 use iono_challenge::{Network, Outcome, ProviderResult, SlotPlan};
 use iono_database::SharedStore;
-use iono_identity::{Passphrase, bls_keystore, keystore};
 use iono_primitives::ProviderId;
 use iono_slots::{Deployment, first_block_since, read_seed};
-use iono_testkit::{
-    Daemon, Devnet, Program, Settings, Setup, SlotClock, events, eventually, free_port, http,
-};
+use iono_testkit::{Daemon, Devnet, Instance, Program, Setup, SlotClock, events, eventually, http};
 use serde_json::Value;
 
-pub(crate) const TIMEOUT: Duration = Duration::from_secs(150);
+pub(crate) use iono_testkit::TEST_TIMEOUT;
+
 /// Between blocks while a test waits. Daemons need new blocks to try something again.
 const BLOCK_TIME: Duration = Duration::from_secs(2);
 
@@ -44,9 +40,7 @@ pub(crate) struct Node {
     pub(crate) number: u32,
     pub(crate) owner: PrivateKeySigner,
     pub(crate) endpoint: String,
-    pub(crate) metrics: String,
-    config: PathBuf,
-    clock: PathBuf,
+    pub(crate) instance: Instance,
 }
 
 /// A slot's report on the chain.
@@ -87,13 +81,8 @@ impl Market {
         daemons: &[Daemon],
         check: impl AsyncFn() -> Option<T>,
     ) -> T {
-        let mut found = pin!(eventually(what, TIMEOUT, || check()));
-        loop {
-            match tokio::time::timeout(BLOCK_TIME, &mut found).await {
-                Ok(found) => return found.unwrap_or_else(|error| panic!("{error}\n{}", logs(daemons))),
-                Err(_) => self.net.anvil.mine(1).await.unwrap(),
-            }
-        }
+        let found = self.net.anvil.mine_until(what, BLOCK_TIME, check).await;
+        found.unwrap_or_else(|error| panic!("{error}\n{}", logs(daemons)))
     }
 
     /// Registers an operator that is owned by the node's hot key, with one license.
@@ -113,41 +102,23 @@ impl Market {
 
     /// The files of a node whose key is not that of an operator.
     pub(crate) async fn unregistered_node(&self, index: u8, settings: &str, key: PrivateKeySigner) -> Node {
-        let (secret, listen) =
-            (SecretKey::derive(&[index; 32]), format!("127.0.0.1:{}", free_port().unwrap()));
-        let endpoint = format!("http://{listen}");
-        let dir = self.net.dir().join(format!("node-{index}"));
-        std::fs::create_dir_all(&dir).unwrap();
-        let file = |name: &str| dir.join(name).display().to_string();
-        std::fs::write(file("pass"), "secret\n").unwrap();
-        std::fs::set_permissions(file("pass"), std::os::unix::fs::PermissionsExt::from_mode(0o600)).unwrap();
-        let (pass, hex) = (Passphrase::new("secret"), format!("{:#x}", B256::from(key.to_bytes())));
-        keystore::import_key(&dir.join("key.json"), &hex, &pass).await.unwrap();
-        bls_keystore::store(&dir.join("bls.json"), secret, &pass).await.unwrap();
-        let telemetry = format!("127.0.0.1:{}", free_port().unwrap());
-        let text = format!(
-            "data_dir = '{data}'\n[chain]\nrpc = ['{rpc}']\naddress_book = '{book}'\n\
-             [chain.sender]\nlock_dir = '{data}/locks'\n[keys]\nhot_key = '{key}'\npassphrase_file = '{pass}'\n\
-             [operator]\nkey = '{bls}'\npassphrase_file = '{pass}'\nlisten = '{listen}'\n\
-             [telemetry]\nlisten = '{telemetry}'\nfilter = 'info,slark=debug'\n{settings}",
-            data = dir.display(),
-            rpc = self.net.anvil.url(),
-            book = self.net.book_path().display(),
-            key = file("key.json"),
-            pass = file("pass"),
-            bls = file("bls.json"),
-        );
-        let config = dir.join("slark.toml");
-        let shipped = Settings::new(Program::Slark, Setup::SingleDaemon).unwrap();
-        shipped.with(&text).unwrap().write(&config).unwrap();
-        let metrics = format!("http://{telemetry}/metrics");
-        Node { number: 0, owner: key, config, clock: self.clock.file().to_owned(), endpoint, metrics }
+        let name = format!("node-{index}");
+        let mut instance = self.net.instance(Program::Slark, Setup::SingleDaemon, &name).unwrap();
+        instance.slot_clock = Some(self.clock.file().to_owned());
+        instance.write_hot_key(&key).await.unwrap();
+        let endpoint = instance.make_operator(&SecretKey::derive(&[index; 32])).await.unwrap();
+        instance.configure("telemetry.filter = 'info,slark=debug'").unwrap();
+        instance.configure("challenges.transfer_mib = 2").unwrap();
+        instance.configure(settings).unwrap();
+        // A test may open the node's database before the daemon has made this folder.
+        std::fs::create_dir(instance.data_dir()).unwrap();
+        Node { number: 0, owner: key, endpoint, instance }
     }
 
     /// Waits until an operator has committed to its secrets.
     pub(crate) async fn until_committed(&self, node: &Node, daemon: &Daemon) {
         let registry = ISlarkRegistry::new(self.deployment.registry, self.net.anvil.provider());
-        let anchor = eventually("a commitment", TIMEOUT, || async {
+        let anchor = eventually("a commitment", TEST_TIMEOUT, || async {
             let anchor = registry.anchorAt(U256::from(node.number), U256::MAX).call().await.ok()?;
             (!anchor.tip.is_zero()).then_some(())
         });
@@ -183,7 +154,7 @@ impl Market {
 
     /// Waits until a slot has begun and its plan is known.
     pub(crate) async fn until_planned(&self, slot: u64) -> (SlotPlan, Network) {
-        eventually("the slot's plan", TIMEOUT, || plan(&self.net, &self.deployment, slot)).await.unwrap()
+        eventually("the slot's plan", TEST_TIMEOUT, || plan(&self.net, &self.deployment, slot)).await.unwrap()
     }
 }
 
@@ -216,25 +187,11 @@ pub(crate) async fn plan(net: &Devnet, deployment: &Deployment, slot: u64) -> Op
 impl Node {
     /// Starts the daemon without waiting; it is killed at the fail-point, if one is given.
     pub(crate) fn start(&self, failpoint: Option<&str>) -> Daemon {
-        let launch = Daemon::launch(env!("CARGO_BIN_EXE_slark")).arg("--config").arg(&self.config).arg("run");
-        let launch =
-            launch.env(SlotClock::VARIABLE, &self.clock).env("IONO_SLARK__CHALLENGES__TRANSFER_MIB", "2");
-        match failpoint {
-            Some(name) => launch.failpoint(name),
-            None => launch,
-        }
-        .start()
-        .unwrap()
-    }
-
-    /// Replaces a text in its configuration.
-    pub(crate) fn edit_config(&self, old: &str, new: &str) {
-        let text = std::fs::read_to_string(&self.config).unwrap();
-        std::fs::write(&self.config, text.replace(old, new)).unwrap();
+        self.instance.start(failpoint).unwrap()
     }
 
     pub(crate) async fn store(&self) -> SharedStore {
-        let url = format!("sqlite:{}", self.config.with_file_name("slark.db").display());
+        let url = format!("sqlite:{}", self.instance.data_dir().join("slark.db").display());
         iono_database::connect(&url, "slark").await.unwrap()
     }
 
@@ -243,14 +200,9 @@ impl Node {
         self.store().await.cursor().await.unwrap().map_or(0, |cursor| cursor.number)
     }
 
-    /// Runs a command with `--json` and parses its output.
+    /// The result of a command, also if it fails.
     pub(crate) async fn json(&self, command: &str) -> Value {
-        let mut slark = tokio::process::Command::new(env!("CARGO_BIN_EXE_slark"));
-        slark.env(SlotClock::VARIABLE, &self.clock);
-        let output =
-            slark.arg("--config").arg(&self.config).args(["--json", command]).output().await.unwrap();
-        let [text, errors] = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));
-        serde_json::from_str(&text).unwrap_or_else(|_| panic!("{text}{errors}"))
+        self.instance.output(&[command]).await.unwrap().json().unwrap()
     }
 
     /// The answer of a route of the running daemon.

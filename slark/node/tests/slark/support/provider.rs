@@ -36,8 +36,8 @@ pub(crate) enum Behaviour {
     InRounds(Conduct),
 }
 
-/// A registered provider.
-pub(crate) struct TestProvider {
+/// A registered provider that answers challenges as its [`Behaviour`] says.
+pub(crate) struct ScriptedProver {
     pub(crate) id: ProviderId,
     pub(crate) hot: PrivateKeySigner,
     server: Option<fake::World>,
@@ -63,7 +63,7 @@ struct Slot {
     rounds: Option<Arc<RoundSolver>>,
 }
 
-impl TestProvider {
+impl ScriptedProver {
     pub(crate) async fn register(market: &Arc<Market>, behaviour: Behaviour) -> Self {
         Self::register_with(market, behaviour, |capacity| capacity).await
     }
@@ -72,7 +72,7 @@ impl TestProvider {
         self.server.as_ref().and_then(|world| world.server.as_ref()).unwrap()
     }
 
-    /// [`TestProvider::register`] with a changed capacity.
+    /// [`ScriptedProver::register`] with a changed capacity.
     pub(crate) async fn register_with(
         market: &Arc<Market>,
         behaviour: Behaviour,
