@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
-use std::time::SystemTime;
+use std::time::{Duration, SystemTime};
 
 use chrono::DateTime;
 use clap::{Args, Subcommand, ValueEnum};
@@ -125,7 +125,7 @@ Examples:
         archive: bool,
         /// As the vault was at a time in UTC, so long ago (1d), or after a commit of `log` (412)
         #[arg(long, value_name = "WHEN", value_parser = moment)]
-        at: Option<Moment>,
+        at: Option<When>,
     },
     /// List objects
     #[command(after_help = "Examples:\n  iono storage ls\n  iono storage ls backup/photos/ --json")]
@@ -134,7 +134,7 @@ Examples:
         prefix: Option<String>,
         /// As the vault was at a time in UTC, so long ago (1d), or after a commit of `log` (412)
         #[arg(long, value_name = "WHEN", value_parser = moment)]
-        at: Option<Moment>,
+        at: Option<When>,
     },
     /// List the latest changes, to find the state that --at should read
     #[command(after_help = "Examples:\n  iono storage log\n  iono storage log --limit 500")]
@@ -301,22 +301,39 @@ fn undo_days(text: &str) -> Result<u16, String> {
     days.ok_or_else(|| format!("write a number from {} to {}", UndoTime::DAYS.start(), UndoTime::DAYS.end()))
 }
 
-fn moment(text: &str) -> Result<Moment, String> {
+/// The value of `--at`.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum When {
+    At(Moment),
+    /// The present is not known while arguments are parsed, since a devnet has a clock of its own.
+    Ago(Duration),
+}
+
+impl When {
+    pub(crate) fn moment(self, unix_now: u64) -> Moment {
+        match self {
+            Self::At(moment) => moment,
+            Self::Ago(span) => Moment::Time(unix_now.saturating_sub(span.as_secs())),
+        }
+    }
+}
+
+fn moment(text: &str) -> Result<When, String> {
     if let Ok(number) = text.parse() {
-        return Ok(Moment::Commit(number));
+        return Ok(When::At(Moment::Commit(number)));
     }
     if let Ok(with_offset) = DateTime::parse_from_rfc3339(text)
         && let Ok(unix_time) = with_offset.timestamp().try_into()
     {
-        return Ok(Moment::Time(unix_time));
+        return Ok(When::At(Moment::Time(unix_time)));
     }
-    let time = match humantime::parse_duration(text) {
-        Ok(ago) => SystemTime::now().checked_sub(ago),
-        Err(_) => humantime::parse_rfc3339_weak(text).ok(),
-    };
+    if let Ok(span) = humantime::parse_duration(text) {
+        return Ok(When::Ago(span));
+    }
+    let time = humantime::parse_rfc3339_weak(text).ok();
     let since_epoch = time.and_then(|time| time.duration_since(SystemTime::UNIX_EPOCH).ok());
     let expected = "write a time in UTC such as 2026-01-05T09:30:00Z, how long ago such as 1d, or the number of a commit";
-    since_epoch.map(|span| Moment::Time(span.as_secs())).ok_or_else(|| expected.to_owned())
+    since_epoch.map(|span| When::At(Moment::Time(span.as_secs()))).ok_or_else(|| expected.to_owned())
 }
 
 #[cfg(test)]
@@ -326,7 +343,7 @@ mod tests {
     #[test]
     fn a_time_is_in_utc_unless_it_has_an_offset() {
         for text in ["2026-01-05T09:30:00Z", "2026-01-05 09:30:00", "2026-01-05T10:30:00+01:00"] {
-            assert!(matches!(moment(text), Ok(Moment::Time(1_767_605_400))), "{text}");
+            assert!(matches!(moment(text), Ok(When::At(Moment::Time(1_767_605_400)))), "{text}");
         }
         assert!(moment("2026-01-05").is_err(), "it could mean the beginning or the end of that day");
     }

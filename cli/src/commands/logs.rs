@@ -5,7 +5,7 @@ use std::io::{IsTerminal as _, Write as _};
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use iono_client::{Lease, Result, time};
 use iono_lease_api::{LogLine, LogQuery};
-use iono_time::unix_now;
+use iono_time::machine_unix_now;
 use serde::Serialize;
 
 use super::lease_name;
@@ -53,7 +53,7 @@ pub(crate) async fn logs(context: &Context, args: &Logs) -> Result<Report> {
         service: args.service.clone(),
         follow: args.follow,
         tail: args.tail,
-        since: args.since.map(|since| unix_now().saturating_sub(since.as_secs())),
+        since: args.since.map(|since| machine_unix_now().saturating_sub(since.as_secs())),
     };
     let mut writer = Writer::new(context.output.clone(), args.follow);
     let mut lines = if args.follow { lease.follow_logs(&query).await? } else { lease.logs(&query).await? };

@@ -53,7 +53,8 @@ async fn run_on_vault(context: &Context, args: Storage) -> Result<Report> {
         Command::Vaults => return Ok(lists::vaults(output, &Vault::all(access.wallet()?).await?)),
         Command::Credential { to } => return credential::write(access.wallet()?, &to).await,
         Command::Log { limit } => return past::log(output, &access.resolve().await?, limit).await,
-        Command::Ls { at: Some(moment), .. } | Command::Get { at: Some(moment), .. } => {
+        Command::Ls { at: Some(when), .. } | Command::Get { at: Some(when), .. } => {
+            let moment = when.moment(iono_time::unix_now());
             return past::run(output, &access.resolve().await?, moment, command).await;
         }
         _ => {}

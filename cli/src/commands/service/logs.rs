@@ -4,7 +4,7 @@ use futures::TryStreamExt as _;
 use iono_client::lease::LogQuery;
 use iono_client::{Error, Result};
 use iono_service_commands::Tenant as _;
-use iono_time::unix_now;
+use iono_time::machine_unix_now;
 use serde::Serialize;
 
 use super::named;
@@ -24,7 +24,7 @@ pub(super) async fn run(context: &Context, args: &Logs) -> Result<Report> {
     if args.controller {
         read_controller_log(context, args, |text| writer.item(&ControllerLine { text }, text)).await?;
     } else {
-        let since = args.since.map(|since| unix_now().saturating_sub(since.as_secs()));
+        let since = args.since.map(|since| machine_unix_now().saturating_sub(since.as_secs()));
         let query = LogQuery { service: None, follow: args.follow, tail: args.tail, since };
         let warn = |lease: u64, error: Error| context.output.warn(&format!("lease {lease}: {error}"));
         let service = named(&args.service).find(context).await?;

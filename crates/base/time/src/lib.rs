@@ -1,6 +1,6 @@
-//! Time: its units in seconds, this machine's clock, periodic work ([`Periodic`]) and retries ([`Backoff`]).
+//! Time: its units in seconds, the clock, periodic work ([`Periodic`]) and retries ([`Backoff`]).
 //!
-//! The chain counts time in Unix seconds, so the units here are numbers and not [`Duration`]s:
+//! The chain counts time in Unix seconds, so the units here are numbers and not [`Duration`](std::time::Duration)s:
 //!
 //! ```
 //! use iono_time::{DAY, unix_now};
@@ -10,11 +10,14 @@
 //! ```
 
 mod backoff;
+mod clock;
 mod periodic;
 
-use std::time::{Duration, UNIX_EPOCH};
-
 pub use backoff::{Backoff, Retries};
+pub use clock::{
+    CLOCK_OFFSET_VARIABLE, clock_offset_file, machine_since_unix_epoch, machine_unix_now, read_clock_offset,
+    since_unix_epoch, unix_now, use_clock_offset_file,
+};
 pub use periodic::Periodic;
 
 /// Seconds in a minute.
@@ -27,15 +30,3 @@ pub const DAY: u64 = 24 * HOUR;
 pub const WEEK: u64 = 7 * DAY;
 /// Seconds in a year of 365 days, as the contracts count it.
 pub const YEAR: u64 = 365 * DAY;
-
-/// The present Unix time in seconds, by this machine's clock.
-#[must_use]
-pub fn unix_now() -> u64 {
-    since_unix_epoch().as_secs()
-}
-
-/// The time since the beginning of 1970 by this machine's clock, or zero if the clock is set before that.
-#[must_use]
-pub fn since_unix_epoch() -> Duration {
-    UNIX_EPOCH.elapsed().unwrap_or_default()
-}

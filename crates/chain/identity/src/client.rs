@@ -8,7 +8,7 @@ use alloy::primitives::{Address, B256, Bytes};
 use alloy::signers::Signer;
 use alloy_dyn_abi::TypedData;
 use iono_primitives::{LeaseId, WalletId};
-use iono_time::unix_now;
+use iono_time::machine_unix_now;
 use rcgen::{
     CertificateParams, CustomExtension, DnType, ExtendedKeyUsagePurpose, KeyPair, PKCS_ECDSA_P256_SHA256,
 };
@@ -62,12 +62,13 @@ pub struct UnsignedIdentity {
 }
 
 impl UnsignedIdentity {
-    /// Creates a key (P-256) and the authorisation that `account` has to sign, valid from now on.
+    /// Creates a key (P-256) and the authorisation that `account` has to sign, valid from now on. Its times are the
+    /// machine's even on a devnet whose clock was moved, since browsers and containers make authorisations too.
     ///
     /// # Errors
     /// [`IdentityError::Certificate`] when no key can be created.
     pub fn new(request: &IdentityRequest, account: Address) -> Result<Self, IdentityError> {
-        Self::at(request, account, unix_now())
+        Self::at(request, account, machine_unix_now())
     }
 
     /// As [`Self::new`], with an explicit start in unix seconds.
@@ -142,7 +143,7 @@ impl ClientIdentity {
     /// The identity in `path` if it still covers `request`. A damaged file counts as none.
     #[must_use]
     pub fn load_for(path: &Path, request: &IdentityRequest, account: Address) -> Option<Self> {
-        Self::load(path).ok().filter(|found| found.serves(request, account, unix_now()))
+        Self::load(path).ok().filter(|found| found.serves(request, account, machine_unix_now()))
     }
 
     /// Whether it grants at least `request` to `account`, and for at least another tenth of the requested

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use iono_primitives::LeaseId;
-use iono_time::unix_now;
+use iono_time::machine_unix_now;
 use tokio::sync::watch;
 use tokio_util::task::AbortOnDropHandle;
 
@@ -30,8 +30,8 @@ impl Authenticator {
         let (authenticator, caller) = (self.clone(), caller.clone());
         let checks = async move {
             loop {
-                wait_for_check(&mut changes, authenticator.time_left(&caller, unix_now())).await;
-                match authenticator.check_again(&caller, lease, need, unix_now()).await {
+                wait_for_check(&mut changes, authenticator.time_left(&caller, machine_unix_now())).await;
+                match authenticator.check_again(&caller, lease, need, machine_unix_now()).await {
                     Err(refusal) if !refusal.is_transient() => return refusal,
                     Err(refusal) => {
                         tracing::warn!(%lease, %refusal, "an open session cannot be checked; it is kept");

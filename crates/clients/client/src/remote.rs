@@ -10,7 +10,7 @@ use iono_identity::client::LIFETIME;
 use iono_identity::{ClientIdentity, Domain, IdentityRequest, Pin, UnsignedIdentity};
 use iono_lease_api::{Client as ApiClient, ClientError, Hosting};
 use iono_primitives::{LeaseId, LightNodeId, WalletId};
-use iono_time::unix_now;
+use iono_time::machine_unix_now;
 
 use crate::chain::{CallContext, Chain};
 use crate::client::Client;
@@ -176,7 +176,7 @@ pub(crate) async fn client_identity(
         account.to_string()
     );
     let cached = client.store().certificate(&name).await?;
-    if let Some(cached) = cached.filter(|cached| cached.serves(&request, account, unix_now())) {
+    if let Some(cached) = cached.filter(|cached| cached.serves(&request, account, machine_unix_now())) {
         return Ok(cached);
     }
     let doing = "cannot make a client certificate";

@@ -27,10 +27,10 @@ impl Default for EventLog {
     }
 }
 
-/// Milliseconds since 1970.
+/// Milliseconds since 1970 by the machine's clock, which is also that of the container engine.
 #[must_use]
 pub fn now() -> u64 {
-    let since = iono_time::since_unix_epoch();
+    let since = iono_time::machine_since_unix_epoch();
     u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
 }
 

@@ -5,7 +5,7 @@ use std::sync::{Arc, OnceLock};
 use iono_identity::{Authenticator, Caller, Pin, Refusal, Session};
 use iono_net::Permit;
 use iono_primitives::{LeaseId, WalletId};
-use iono_time::unix_now;
+use iono_time::{machine_unix_now, unix_now};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
@@ -81,7 +81,7 @@ impl Shared {
 
     async fn authenticate(&self, peer: &Peer, lease: LeaseId, action: Action) -> Result<Caller, ApiError> {
         let admitted = match peer.claim(&self.authenticator) {
-            Ok(claim) => self.authenticator.admit(claim, unix_now()).await,
+            Ok(claim) => self.authenticator.admit(claim, machine_unix_now()).await,
             Err(refusal) => Err(refusal),
         };
         if admitted.is_err() {

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use bollard::models::ContainerCreateBody;
 use bollard::query_parameters::{CreateContainerOptions, StartContainerOptions};
 use iono_runtime::{RuntimeError, Service};
-use iono_time::unix_now;
+use iono_time::machine_unix_now;
 
 use super::Leases;
 use super::gpus::{self, GpuAccess};
@@ -76,7 +76,7 @@ impl Leases {
     /// Removes the containers and networks of trials that a killed process has left.
     pub(crate) async fn remove_trials(&self, min_age_seconds: u64) -> Result<(), RuntimeError> {
         for trial in self.engine.containers_of_kind(None, NAME).await? {
-            let age_seconds = unix_now().saturating_sub(trial.created.unwrap_or(0).unsigned_abs());
+            let age_seconds = machine_unix_now().saturating_sub(trial.created.unwrap_or(0).unsigned_abs());
             if let Some(id) = trial.id.filter(|_| age_seconds >= min_age_seconds) {
                 self.engine.remove_container(&id).await?;
             }

@@ -85,6 +85,9 @@ async fn start_process(folder: &Folder) -> Result<()> {
         command.env_remove(name);
     }
     command.env("IONO_HOME", folder.path());
+    if let Some(file) = iono_time::clock_offset_file() {
+        command.env(iono_time::CLOCK_OFFSET_VARIABLE, file);
+    }
     command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(log);
     // In a process group of its own, it gets no Ctrl-C from the terminal.
     command.process_group(0);

@@ -50,7 +50,11 @@ impl Reconciler {
         observed: Option<&ObservedLease>,
     ) {
         let timeouts = self.timeouts();
-        let this_pass = PassTime { unix_seconds: now.host_now, monotonic: Instant::now() };
+        let this_pass = PassTime {
+            unix_seconds: now.host_now,
+            machine_seconds: iono_time::machine_unix_now(),
+            monotonic: Instant::now(),
+        };
         let last_pass_at = self.progress().entry(lease.id).or_default().counted_at.replace(this_pass);
         let copy = self.count_file.found(lease.id);
         // The copy has only open leases. Without it, an old database would take a served lease for an abandoned one.
@@ -63,7 +67,9 @@ impl Reconciler {
         }
         let last_pass = last_pass_at.unwrap_or(this_pass);
         let passed_seconds = now.host_now.saturating_sub(last_pass.unix_seconds);
-        let slept_seconds = downtime::slept_seconds(passed_seconds, last_pass.monotonic.elapsed().as_secs());
+        // When a devnet's clock is moved, the machine has not slept, and the time is billed.
+        let machine_seconds = this_pass.machine_seconds.saturating_sub(last_pass.machine_seconds);
+        let slept_seconds = downtime::slept_seconds(machine_seconds, last_pass.monotonic.elapsed().as_secs());
         if slept_seconds > 0 {
             now.downtime = downtime::count_sleep(now, slept_seconds);
             self.progress().entry(lease.id).or_default().woke_at = Some(this_pass.monotonic);
@@ -71,7 +77,7 @@ impl Reconciler {
         if last_pass_at.is_none() || slept_seconds > 0 {
             self.progress().entry(lease.id).or_default().watched_since = Some(now.host_now);
         }
-        let seconds = passed_seconds - slept_seconds;
+        let seconds = passed_seconds.saturating_sub(slept_seconds);
         let ending_pause = self.progress().entry(lease.id).or_default().ending_pause;
         now.downtime = match ending_pause {
             Some(pause) => pause.count(now, seconds, timeouts),

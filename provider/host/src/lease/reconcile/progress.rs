@@ -41,10 +41,12 @@ pub(super) struct Progress {
     pub(super) unknown_since: Option<u64>,
 }
 
-/// The moment of a pass by two clocks.
+/// The moment of a pass by three clocks.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct PassTime {
     pub(super) unix_seconds: u64,
+    /// The Unix time without the offset of a devnet's clock.
+    pub(super) machine_seconds: u64,
     /// On Linux, this clock stands still while the machine is suspended.
     pub(super) monotonic: Instant,
 }
