@@ -52,6 +52,10 @@ impl Context {
 
     fn load(global: Global, account: Option<Arc<dyn Account>>, output: Output) -> Result<Self> {
         let home = Home::find(global.home.as_deref())?.for_network(network_choice(&global)?)?;
+        #[cfg(feature = "devnet")]
+        if home.is_on_devnet() {
+            home.devnet().share_clock();
+        }
         let config = home.config()?;
         // The key of the devnet's tenant has a passphrase of its own, whichever the user has for other keys.
         let devnet_passphrase = home.devnet_passphrase().filter(|_| global.key.is_none());
@@ -96,7 +100,7 @@ impl Context {
         };
         let book = load_book(book)?;
         #[cfg(feature = "devnet")]
-        self.refuse_stopped_devnet(book.chain_id)?;
+        self.join_if_devnet(book.chain_id)?;
         let configured_wallet = self.configured_wallet(&book);
         let mut builder = Client::builder(urls.to_vec(), book)
             .store(self.home.store())
@@ -120,11 +124,16 @@ impl Context {
         configured_market.is_same_market(market).then_some(wallet)
     }
 
-    /// The chain's id also reveals a devnet that the user has joined with `iono init`.
+    /// If this is the chain of the home's devnet, takes its clock and checks that it runs. The chain's id also reveals a
+    /// devnet that the user has joined with `iono init`.
     #[cfg(feature = "devnet")]
-    fn refuse_stopped_devnet(&self, chain_id: u64) -> Result<()> {
+    fn join_if_devnet(&self, chain_id: u64) -> Result<()> {
         let devnet = self.home.devnet();
-        if devnet.chain_id() != Some(chain_id) || devnet.is_running() {
+        if devnet.chain_id() != Some(chain_id) {
+            return Ok(());
+        }
+        devnet.share_clock();
+        if devnet.is_running() {
             return Ok(());
         }
         Err(Error::new(ErrorKind::Rpc, "the devnet is not running").hint("`iono devnet` starts it again"))

@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
+use iono_client::time::{format_span, format_timestamp};
 use iono_client::{Error, ErrorKind, Result};
-use iono_devnet::{Devnet, Health, Progress, Services, Summary};
+use iono_devnet::{Conditions, Devnet, Health, Progress, StartOptions, Summary};
 use iono_time::Periodic;
 use serde_json::json;
 
@@ -21,12 +22,22 @@ pub(crate) async fn run(global: &Global, output: &Output, args: &Args) -> Result
     iono_devnet::require_system()?;
     let home = Home::find(global.home.as_deref())?;
     let devnet = home.devnet();
+    if args.command.is_some() {
+        devnet.require_chain_port(args.port)?;
+    }
     match &args.command {
         None if args.foreground => run_in_foreground(&home, output, args).await,
         None => start_in_background(&home, output, args).await,
         Some(DevnetCommand::Status) => status(&devnet).await,
         Some(DevnetCommand::Stop { delete: false }) => stop(&devnet, output).await,
         Some(DevnetCommand::Stop { delete: true }) => delete(&devnet, output).await,
+        Some(DevnetCommand::Advance { seconds }) => {
+            let step = Duration::from_secs(u64::from(*seconds));
+            Ok(report_conditions(&devnet.advance(step, &show(output)).await?))
+        }
+        Some(DevnetCommand::Gas { base_fee }) => {
+            Ok(report_conditions(&devnet.set_base_fee(*base_fee, &show(output)).await?))
+        }
         Some(DevnetCommand::Logs { name, lines, follow }) => {
             logs(&devnet, output, name.as_deref(), *lines, *follow).await
         }
@@ -60,11 +71,11 @@ fn show(output: &Output) -> impl Fn(Progress<'_>) {
 
 async fn start(home: &Home, output: &Output, args: &Args) -> Result<Report> {
     let devnet = home.devnet();
-    let services: Services = args.with.iter().copied().collect();
+    let options = StartOptions { services: args.with.iter().copied().collect(), chain_port: args.port };
     if args.fresh {
-        devnet.start_fresh(&services, &show(output)).await?;
+        devnet.start_fresh(&options, &show(output)).await?;
     } else {
-        devnet.start(&services, &show(output)).await?;
+        devnet.start(&options, &show(output)).await?;
     }
 
     let summary = devnet.summary().await?;
@@ -120,7 +131,7 @@ async fn status(devnet: &Devnet) -> Result<Report> {
         (None, false) => "The devnet is not running. `iono devnet` starts it.".to_owned(),
         (Some(failure), false) => format!("The devnet is not running: {failure}"),
     };
-    let mut paragraphs = vec![headline, describe(&summary)];
+    let mut paragraphs = vec![headline, describe(&summary), describe_conditions(&summary.conditions)];
     if summary.running {
         let rows = summary.daemons.iter().map(|daemon| {
             let state = match &daemon.health {
@@ -145,6 +156,20 @@ fn describe(summary: &Summary) -> String {
         ("image", summary.image.to_owned()),
         ("folder", summary.folder.display().to_string()),
     ]);
+    pairs.trim_end().to_owned()
+}
+
+fn report_conditions(conditions: &Conditions) -> Report {
+    Report::new(conditions, describe_conditions(conditions))
+}
+
+fn describe_conditions(conditions: &Conditions) -> String {
+    let time = format_timestamp(conditions.time * 1_000);
+    let clock = match conditions.clock_offset_seconds {
+        0 => time,
+        offset => format!("{time}, {} ahead of this machine", format_span(offset)),
+    };
+    let pairs = format_pairs(&[("clock", clock), ("base fee", format!("{} gwei", conditions.base_fee_gwei))]);
     pairs.trim_end().to_owned()
 }
 

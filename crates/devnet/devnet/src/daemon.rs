@@ -21,6 +21,7 @@ pub(crate) struct Daemon {
     /// The content of that file. A running daemon is restarted when it changes.
     pub(crate) config: String,
     pub(crate) telemetry_port: u16,
+    pub(crate) clock_offset_file: PathBuf,
 }
 
 impl Daemon {
@@ -38,6 +39,7 @@ impl Daemon {
     pub(crate) fn prepare(&self, arguments: &[&str]) -> Result<Command> {
         let mut command = programs::command(self.program.name())?;
         command.arg("--config").arg(&self.config_file).args(arguments);
+        command.env(iono_time::CLOCK_OFFSET_VARIABLE, &self.clock_offset_file);
         Ok(command)
     }
 

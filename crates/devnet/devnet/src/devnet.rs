@@ -1,22 +1,27 @@
-//! What the commands do: start, stop, delete and describe the devnet of a home.
+//! What the commands do: start, stop, delete, change and describe the devnet of a home.
 
-use std::collections::BTreeMap;
 use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::Duration;
 
 use futures::future::join_all;
-use iono_client::{ErrorContext as _, ErrorKind, Result, files};
+use iono_client::{Error, ErrorContext as _, ErrorKind, Result, files};
 use iono_time::Periodic;
 
+use crate::base_fee::BaseFee;
+use crate::conditions::{self, Conditions};
 use crate::containers::Containers;
 use crate::folder::{self, Folder};
 use crate::image::IMAGE;
 use crate::logs::{self, Logs};
+use crate::machine_lock::MachineLock;
+use crate::ports::USUAL_CHAIN_PORT;
 use crate::request::{Request, Services};
 use crate::role::SUPERVISOR_NAME;
 use crate::running_daemons::STOP_PATIENCE;
+use crate::slot::Slot;
+use crate::slot_registry::SlotRegistry;
 use crate::state::State;
 use crate::status::Status;
 use crate::summary::Summary;
@@ -33,6 +38,15 @@ pub enum Progress<'a> {
     Step(&'a str),
     /// This will work less well than on a real network.
     Warning(&'a str),
+}
+
+/// What a user asks of a start.
+#[derive(Debug, Clone, Default)]
+pub struct StartOptions {
+    /// The services that are added to those that the devnet has.
+    pub services: Services,
+    /// The port of the chain. With another than 8545, the devnet runs beside those of other homes.
+    pub chain_port: Option<u16>,
 }
 
 /// The devnet of one home of `iono`. It need not exist.
@@ -68,14 +82,28 @@ impl Devnet {
         Some(state.chain_id)
     }
 
-    /// Starts the devnet unless it runs, adds these services to those that it has, and waits until all works.
+    /// Makes this process read the time from the devnet's clock.
+    pub fn share_clock(&self) {
+        iono_time::use_clock_offset_file(self.folder.clock_offset());
+    }
+
+    /// Checks that a port which the user has named is that of this devnet's chain.
+    ///
+    /// # Errors
+    /// When the devnet exists and has another.
+    pub fn require_chain_port(&self, named: Option<u16>) -> Result<()> {
+        ports::require_same(named, self.chain_port())
+    }
+
+    /// Starts the devnet unless it runs, adds services to those that it has, and waits until all works.
     ///
     /// # Errors
     /// When the machine lacks something, a port is in use, or a part does not start.
-    pub async fn start(&self, added: &Services, progress: &impl Fn(Progress<'_>)) -> Result<()> {
+    pub async fn start(&self, options: &StartOptions, progress: &impl Fn(Progress<'_>)) -> Result<()> {
         let _turn = self.wait_for_turn(progress).await?;
+        self.require_chain_port(options.chain_port)?;
         let mut services = State::read(&self.folder)?.map(|state| state.services).unwrap_or_default();
-        services.extend(added);
+        services.extend(&options.services);
         check_machine(&services, progress).await?;
 
         if self.is_running() {
@@ -87,23 +115,53 @@ impl Devnet {
             progress(Progress::Step("deleting the rest of a devnet that has no chain"));
             self.delete_stopped().await?;
         }
+        match State::read(&self.folder)? {
+            Some(state) => ports::require_free(state.chain_port, &state.ports, ports::is_free)?,
+            None => {
+                let chain_port = ports::for_new_chain(options.chain_port, None)?;
+                ports::require_free_for_new_chain(chain_port, ports::is_free)?;
+                self.create(chain_port).await?;
+            }
+        }
         self.start_stopped(services, progress).await
     }
 
-    /// Deletes the devnet, and starts a new one with these services.
+    /// Deletes the devnet, and starts a new one. Its chain has the same port, unless the options name another.
     ///
     /// # Errors
     /// As [`Devnet::start`]. If the machine lacks something or the chain's port is in use, nothing is deleted.
-    pub async fn start_fresh(&self, services: &Services, progress: &impl Fn(Progress<'_>)) -> Result<()> {
+    pub async fn start_fresh(&self, options: &StartOptions, progress: &impl Fn(Progress<'_>)) -> Result<()> {
         let _turn = self.wait_for_turn(progress).await?;
-        check_machine(services, progress).await?;
+        let chain_port = ports::for_new_chain(options.chain_port, self.chain_port())?;
+        check_machine(&options.services, progress).await?;
         self.end_processes().await;
-        ports::require_free(&BTreeMap::new(), ports::is_free)?;
+        ports::require_free_for_new_chain(chain_port, ports::is_free)?;
         if self.folder.state().exists() {
             progress(Progress::Step("deleting the former devnet"));
             self.delete_stopped().await?;
         }
-        self.start_stopped(services.clone(), progress).await
+        self.create(chain_port).await?;
+        self.start_stopped(options.services.clone(), progress).await
+    }
+
+    /// Moves the clock of the chain, the daemons and `iono` forward. The devnet may be stopped.
+    ///
+    /// # Errors
+    /// When there is no devnet, the clock would be too far ahead, or the chain makes no block.
+    pub async fn advance(&self, step: Duration, progress: &impl Fn(Progress<'_>)) -> Result<Conditions> {
+        let _turn = self.wait_for_turn(progress).await?;
+        conditions::advance(&self.folder, step).await?;
+        Ok(Conditions::of(&self.folder))
+    }
+
+    /// Sets the base fee of all further blocks. The devnet may be stopped.
+    ///
+    /// # Errors
+    /// When there is no devnet, or the chain makes no block.
+    pub async fn set_base_fee(&self, fee: BaseFee, progress: &impl Fn(Progress<'_>)) -> Result<Conditions> {
+        let _turn = self.wait_for_turn(progress).await?;
+        conditions::set_base_fee(&self.folder, fee).await?;
+        Ok(Conditions::of(&self.folder))
     }
 
     /// Ends its processes and stops the containers of its leases. All its data stays.
@@ -152,7 +210,9 @@ impl Devnet {
     /// When the services have not been started.
     pub fn next_steps(&self, services: &Services) -> Result<Vec<String>> {
         let mut commands = vec!["deploy hello.yaml".to_owned(), format!("run {IMAGE} -- echo hello")];
-        commands.extend(services::next_steps(&self.folder, services)?);
+        let state = State::read(&self.folder)?;
+        let state = state.ok_or_else(|| Error::new(ErrorKind::NotFound, "there is no devnet yet"))?;
+        commands.extend(services::next_steps(&self.folder, &state, services)?);
         Ok(commands)
     }
 
@@ -180,11 +240,25 @@ impl Devnet {
         Ok(turn)
     }
 
-    async fn start_stopped(&self, services: Services, progress: &impl Fn(Progress<'_>)) -> Result<()> {
-        let state = State::read(&self.folder)?.unwrap_or_else(State::for_new_devnet);
-        ports::require_free(&state.ports, ports::is_free)?;
+    /// What is left of a first start that has failed has no port, so that the user can name another.
+    fn chain_port(&self) -> Option<u16> {
+        let exists = self.is_running() || self.folder.saved_chain().exists();
+        let state = State::read(&self.folder).ok()??;
+        exists.then_some(state.chain_port)
+    }
+
+    /// Writes the state of a new devnet.
+    async fn create(&self, chain_port: u16) -> Result<()> {
         files::private_dir(self.folder.root())?;
-        state.write(&self.folder)?;
+        if chain_port == USUAL_CHAIN_PORT {
+            return State::for_new_devnet(chain_port, Slot::Usual).write(&self.folder);
+        }
+        let registry = SlotRegistry::new(MachineLock::take().await?);
+        let slot = registry.claim(&self.folder, chain_port, ports::is_free)?;
+        State::for_new_devnet(chain_port, slot).write(&self.folder)
+    }
+
+    async fn start_stopped(&self, services: Services, progress: &impl Fn(Progress<'_>)) -> Result<()> {
         folder::remove(&self.folder.status())?;
         let request_id = self.write_request(services)?;
         self.spawn_supervisor()?;

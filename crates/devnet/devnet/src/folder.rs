@@ -18,10 +18,23 @@ const DAEMONS: &str = "daemons";
 const TENANT: &str = "tenant";
 const LOGS: &str = "logs";
 const IMAGE_ARCHIVE: &str = "image.tar";
+const CLOCK_OFFSET: &str = "clock-offset";
+const BASE_FEE: &str = "base-fee";
 
 /// All that a devnet makes, in the order of deletion. The state is last, since it marks the folder as a devnet's.
-const OWN_ENTRIES: [&str; 9] =
-    [SAVED_CHAIN, TENANT, DAEMONS, LOGS, ADDRESS_BOOK, IMAGE_ARCHIVE, REQUEST, STATUS, STATE];
+const OWN_ENTRIES: [&str; 11] = [
+    SAVED_CHAIN,
+    TENANT,
+    DAEMONS,
+    LOGS,
+    ADDRESS_BOOK,
+    IMAGE_ARCHIVE,
+    CLOCK_OFFSET,
+    BASE_FEE,
+    REQUEST,
+    STATUS,
+    STATE,
+];
 
 #[derive(Debug, Clone)]
 pub(crate) struct Folder {
@@ -61,6 +74,16 @@ impl Folder {
     /// It exists only while Docker imports it.
     pub(crate) fn image_archive(&self) -> PathBuf {
         self.root.join(IMAGE_ARCHIVE)
+    }
+
+    /// It exists once the clock has been moved.
+    pub(crate) fn clock_offset(&self) -> PathBuf {
+        self.root.join(CLOCK_OFFSET)
+    }
+
+    /// It exists once the base fee has been set.
+    pub(crate) fn base_fee(&self) -> PathBuf {
+        self.root.join(BASE_FEE)
     }
 
     pub(crate) fn daemons(&self) -> PathBuf {

@@ -9,6 +9,7 @@ use iono_client::{ErrorContext as _, ErrorKind, Result};
 use self::contents::Contents;
 pub(crate) use self::contents::missing_tools;
 use crate::folder::{self, Folder};
+use crate::machine_lock::MachineLock;
 use crate::status::StatusFile;
 use crate::{docker, hello_server};
 
@@ -30,6 +31,9 @@ pub fn manifest() -> String {
 pub(crate) async fn provide(folder: &Folder, status: &StatusFile) -> Result<()> {
     let contents = Contents::of_this_machine().await?;
     let fingerprint = contents.fingerprint();
+    // All devnets share the image. Of two that made it at once, one would prune the other's. A single devnet has no need
+    // for the lock, so it also starts where that cannot be taken.
+    let _lock = MachineLock::take().await.ok();
     if fingerprint_of(IMAGE).await.as_ref() != Some(&fingerprint) {
         status.begin_step(&format!("making the image {IMAGE}"));
         let imported = import(folder, contents, &fingerprint).await;

@@ -7,7 +7,10 @@
 //!
 //! The two talk through files in the devnet's folder. The command writes a request, and the supervisor its status.
 
+mod base_fee;
 mod chain;
+mod clock;
+mod conditions;
 mod containers;
 mod daemon;
 mod devnet;
@@ -19,6 +22,7 @@ mod json_file;
 mod keys;
 mod logs;
 mod machine;
+mod machine_lock;
 mod network;
 mod outside;
 mod ports;
@@ -29,13 +33,17 @@ mod request;
 mod role;
 mod running_daemons;
 mod services;
+mod slot;
+mod slot_registry;
 mod state;
 mod status;
 mod summary;
 mod supervisor;
 mod tenant;
 
-pub use devnet::{Devnet, Progress};
+pub use base_fee::BaseFee;
+pub use conditions::Conditions;
+pub use devnet::{Devnet, Progress, StartOptions};
 pub use image::{IMAGE, manifest};
 pub use logs::{LogLine, Logs};
 pub use machine::require_system;

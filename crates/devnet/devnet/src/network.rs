@@ -16,6 +16,7 @@ use crate::outside::Outside;
 use crate::ports;
 use crate::request::Services;
 use crate::running_daemons::RunningDaemons;
+use crate::slot::Slot;
 use crate::state::State;
 use crate::status::StatusFile;
 
@@ -50,6 +51,14 @@ impl Network {
         &self.rpc
     }
 
+    pub(crate) fn chain_port(&self) -> u16 {
+        self.state.chain_port
+    }
+
+    pub(crate) fn slot(&self) -> Slot {
+        self.state.slot
+    }
+
     /// Tells the waiting user what happens next.
     pub(crate) fn progress(&self, step: &str) {
         self.status.begin_step(step);
@@ -65,7 +74,7 @@ impl Network {
         if let Some(port) = self.state.ports.get(purpose) {
             return Ok(*port);
         }
-        let port = ports::choose(&self.state.ports, ports::is_free)?;
+        let port = ports::choose(self.slot().daemon_ports(), &self.state.ports, ports::is_free)?;
         self.state.ports.insert(purpose.to_owned(), port);
         self.state.write(&self.folder)?;
         Ok(port)
@@ -73,7 +82,8 @@ impl Network {
 
     /// Lets the containers of leases reach a port of the loopback address.
     pub(crate) fn forward_from_outside(&mut self, port: u16) -> Result<()> {
-        let outside = self.outside.take().map_or_else(Outside::create, Ok)?;
+        let link = self.slot().outside_link();
+        let outside = self.outside.take().map_or_else(|| Outside::create(&link), Ok)?;
         self.outside.insert(outside).forward(port)
     }
 
@@ -124,7 +134,8 @@ impl Network {
         if std::fs::read_to_string(&config_file).ok().as_ref() != Some(&config) {
             files::write_private(&config_file, config.as_bytes())?;
         }
-        Ok(Daemon { program, name: name.to_owned(), config_file, config, telemetry_port })
+        let clock_offset_file = self.folder.clock_offset();
+        Ok(Daemon { program, name: name.to_owned(), config_file, config, telemetry_port, clock_offset_file })
     }
 
     /// The settings that every daemon has.
@@ -140,8 +151,8 @@ impl Network {
              keys.passphrase_file = {passphrase_file}
              telemetry.listen = '127.0.0.1:{telemetry_port}'",
             data_dir = quoted(&own_folder.join("data")),
-            rpc = rpc_url(),
-            websocket = websocket_url(),
+            rpc = rpc_url(self.chain_port()),
+            websocket = websocket_url(self.chain_port()),
             address_book = quoted(&self.folder.address_book()),
             lock_dir = quoted(&own_folder.join("locks")),
             hot_key = quoted(&own_folder.join("hot-key.json")),

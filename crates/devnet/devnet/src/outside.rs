@@ -12,29 +12,26 @@ use std::process::Command;
 use iono_client::{ErrorContext as _, ErrorKind, Result};
 use tokio::net::{TcpListener, TcpStream};
 
-mod namespace;
+use crate::slot::OutsideLink;
 
-/// The address in the namespace.
-pub(crate) const ADDRESS: Ipv4Addr = Ipv4Addr::new(198, 51, 100, 2);
-/// The address of the link's end on this machine.
-const MACHINE_ADDRESS: Ipv4Addr = Ipv4Addr::new(198, 51, 100, 1);
-/// Providers would take a name that begins with `iono` for the bridge of a lease.
-const LINK: &str = "devnet-outside";
+mod namespace;
 
 pub(crate) struct Outside {
     namespace: File,
+    address: Ipv4Addr,
     forwarded_ports: Vec<u16>,
 }
 
 impl Outside {
     /// Makes the namespace, and links it to this machine.
-    pub(crate) fn create() -> Result<Self> {
-        let created = on_own_thread(enter_new_namespace).and_then(|namespace| {
-            ip(&format!("address add {MACHINE_ADDRESS}/30 dev {LINK}"))?;
-            ip(&format!("link set {LINK} up"))?;
-            Ok(Self { namespace, forwarded_ports: Vec::new() })
+    pub(crate) fn create(link: &OutsideLink) -> Result<Self> {
+        let OutsideLink { name, machine_address, address } = link;
+        let created = on_own_thread(|| enter_new_namespace(link)).and_then(|namespace| {
+            ip(&format!("address add {machine_address}/30 dev {name}"))?;
+            ip(&format!("link set {name} up"))?;
+            Ok(Self { namespace, address: *address, forwarded_ports: Vec::new() })
         });
-        created.or_fail(ErrorKind::Setup, format_args!("cannot make the address {ADDRESS}"))
+        created.or_fail(ErrorKind::Setup, format_args!("cannot make the address {address}"))
     }
 
     /// Passes the connections of a port on, for as long as this process runs.
@@ -42,16 +39,17 @@ impl Outside {
         if self.forwarded_ports.contains(&port) {
             return Ok(());
         }
+        let address = self.address;
         // A socket stays in the namespace in which it was opened.
         let bound = on_own_thread(|| {
             namespace::enter(&self.namespace)?;
-            let listener = std::net::TcpListener::bind((ADDRESS, port))?;
+            let listener = std::net::TcpListener::bind((address, port))?;
             listener.set_nonblocking(true)?;
             Ok(listener)
         });
         let listener = bound.and_then(TcpListener::from_std);
         let listener =
-            listener.or_fail(ErrorKind::Setup, format_args!("cannot listen on {ADDRESS}:{port}"))?;
+            listener.or_fail(ErrorKind::Setup, format_args!("cannot listen on {address}:{port}"))?;
         tokio::spawn(async move {
             loop {
                 let (client, _) = iono_net::accept(&listener).await;
@@ -64,12 +62,13 @@ impl Outside {
 }
 
 /// Moves this thread into a new namespace, whose link has its other end in the namespace of the process.
-fn enter_new_namespace() -> io::Result<File> {
+fn enter_new_namespace(link: &OutsideLink) -> io::Result<File> {
+    let OutsideLink { name, machine_address, address } = link;
     let namespace = namespace::enter_new()?;
-    ip(&format!("link add inside type veth peer name {LINK} netns {}", std::process::id()))?;
-    ip(&format!("address add {ADDRESS}/30 dev inside"))?;
+    ip(&format!("link add inside type veth peer name {name} netns {}", std::process::id()))?;
+    ip(&format!("address add {address}/30 dev inside"))?;
     ip("link set inside up")?;
-    ip(&format!("route add default via {MACHINE_ADDRESS}"))?;
+    ip(&format!("route add default via {machine_address}"))?;
     Ok(namespace)
 }
 

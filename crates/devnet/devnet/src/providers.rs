@@ -10,18 +10,12 @@ use iono_primitives::ProviderId;
 
 use crate::daemon::Daemon;
 use crate::docker::Engine;
+use crate::keys;
 use crate::network::{Network, quoted};
-use crate::{keys, ports};
 
 /// With two providers an order gets competing bids.
 pub(crate) const LEAST_COUNT: u32 = 2;
 const STAKE_SPON: u64 = 1_000;
-/// The second byte of the leases' addresses is one of these many, from [`FIRST_NETWORK`] on. It depends on the chain id,
-/// since Docker keeps the networks of a stopped devnet in another home.
-const NETWORKS: u64 = 28;
-const FIRST_NETWORK: u64 = 100;
-/// Each provider has a /20, which takes this many values of the third byte.
-const SUBNET_STEP: u32 = 16;
 
 pub(crate) fn name(number: u32) -> String {
     format!("provider-{number}")
@@ -108,12 +102,13 @@ fn configure(network: &mut Network, engine: &Engine, number: u32) -> Result<Daem
     let http_port = network.port(&format!("{name} http"))?;
     let https_port = network.port(&format!("{name} https"))?;
     let api_port = lease_api_port(network, number)?;
+    let lease_ports = network.slot().lease_ports(number);
     let own_settings = format!(
         "[listen]
          lease_api = '127.0.0.1:{api_port}'
          http = '127.0.0.1:{http_port}'
          https = '127.0.0.1:{https_port}'
-         ports = '{lease_ports}'
+         ports = '{first_lease_port}-{last_lease_port}'
 
          [public]
          endpoint = '127.0.0.1:{api_port}'
@@ -136,20 +131,14 @@ fn configure(network: &mut Network, engine: &Engine, number: u32) -> Result<Daem
 
          [functions]
          enabled = false",
-        lease_ports = ports::for_leases(number),
+        first_lease_port = lease_ports.start(),
+        last_lease_port = lease_ports.end(),
         socket = quoted(&engine.socket),
         storage_path = quoted(&engine.storage_path),
-        addresses = lease_addresses(network.book().chain_id, number),
+        addresses = network.slot().lease_addresses(network.book().chain_id, number),
         egress = if engine.can_guard { "guard" } else { "external" },
     );
     let mut layers = vec![own_settings];
     layers.extend(network.take_provider_changes(number));
     network.configure_in_layers(Program::Provider, &name, &layers)
-}
-
-/// They lie below the shipped range, which a user's own provider on this machine may have.
-fn lease_addresses(chain_id: u64, provider_number: u32) -> String {
-    let second_byte = FIRST_NETWORK + chain_id % NETWORKS;
-    let third_byte = (provider_number - 1) * SUBNET_STEP;
-    format!("10.{second_byte}.{third_byte}.0/20")
 }

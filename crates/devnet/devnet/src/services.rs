@@ -17,6 +17,7 @@ use crate::folder::Folder;
 use crate::network::Network;
 use crate::programs::Missing;
 use crate::request::{Service, Services};
+use crate::state::State;
 
 /// The programs of this project that the services need.
 pub(crate) fn programs(services: &Services) -> Vec<&'static str> {
@@ -77,14 +78,14 @@ pub(crate) async fn start(network: &mut Network, services: &Services) -> Result<
 }
 
 /// Commands with which a user can try the services, without the leading `iono`.
-pub(crate) fn next_steps(folder: &Folder, services: &Services) -> Result<Vec<String>> {
+pub(crate) fn next_steps(folder: &Folder, state: &State, services: &Services) -> Result<Vec<String>> {
     let mut commands = Vec::new();
     for service in services {
         commands.extend(match service {
             Service::Storage => storage::next_steps(folder)?,
             Service::Functions => functions::next_steps(),
             Service::Vpn => vpn::next_steps(folder)?,
-            Service::Hosted => hosted::next_steps(),
+            Service::Hosted => hosted::next_steps(state),
         });
     }
     Ok(commands)

@@ -9,7 +9,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::folder::Folder;
 use crate::json_file;
+use crate::ports::USUAL_CHAIN_PORT;
 use crate::request::Services;
+use crate::slot::Slot;
 
 /// Each devnet draws a chain id of its own. Providers label their containers with it, so the devnets of two homes never
 /// take each other's. The chains of tests have higher ids.
@@ -18,6 +20,11 @@ const CHAIN_IDS: Range<u64> = 900_000_000..1_000_000_000;
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct State {
     pub(crate) chain_id: u64,
+    #[serde(default = "usual_chain_port")]
+    pub(crate) chain_port: u16,
+    /// Where all its other ports and its addresses lie.
+    #[serde(default)]
+    pub(crate) slot: Slot,
     /// The Unix time of block 0. With the same time Anvil makes the same block at each start.
     pub(crate) genesis_time: u64,
     /// The services that have run. They are started again without being asked for.
@@ -28,11 +35,17 @@ pub(crate) struct State {
     pub(crate) providers: BTreeMap<u32, ProviderId>,
 }
 
+fn usual_chain_port() -> u16 {
+    USUAL_CHAIN_PORT
+}
+
 impl State {
-    pub(crate) fn for_new_devnet() -> Self {
+    pub(crate) fn for_new_devnet(chain_port: u16, slot: Slot) -> Self {
         Self {
             chain_id: rand::random_range(CHAIN_IDS),
-            genesis_time: iono_time::unix_now(),
+            chain_port,
+            slot,
+            genesis_time: iono_time::machine_unix_now(),
             services: Services::new(),
             ports: BTreeMap::new(),
             providers: BTreeMap::new(),
@@ -45,5 +58,18 @@ impl State {
 
     pub(crate) fn write(&self, folder: &Folder) -> Result<()> {
         json_file::write(&folder.state(), self)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_state_that_names_no_chain_port_has_the_usual_ports() {
+        let stored =
+            r#"{"chain_id": 900000001, "genesis_time": 1, "services": [], "ports": {}, "providers": {}}"#;
+        let state: State = serde_json::from_str(stored).unwrap();
+        assert_eq!((state.chain_port, state.slot), (8545, Slot::Usual));
     }
 }

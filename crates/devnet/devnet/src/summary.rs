@@ -9,6 +9,7 @@ use iono_presets::deployment::DEPLOYER;
 use serde::Serialize;
 
 use crate::chain::rpc_url;
+use crate::conditions::Conditions;
 use crate::folder::Folder;
 use crate::image::IMAGE;
 use crate::process::Process;
@@ -31,6 +32,9 @@ pub struct Summary {
     pub rpc: String,
     /// The chain's id, which is another for each devnet.
     pub chain_id: u64,
+    /// Its time and its price of gas.
+    #[serde(flatten)]
+    pub conditions: Conditions,
     /// The account that deployed the contracts and governs them.
     pub deployer: Address,
     /// The file with the contracts' addresses.
@@ -87,8 +91,9 @@ impl Summary {
             running,
             starting: running && status.answer.outcome.is_none(),
             failure: status.failure.map(|failure| failure.message),
-            rpc: rpc_url(),
+            rpc: rpc_url(state.chain_port),
             chain_id: state.chain_id,
+            conditions: Conditions::of(folder),
             deployer: DEPLOYER,
             address_book: folder.address_book(),
             providers: state.providers.len(),

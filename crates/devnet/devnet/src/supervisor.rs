@@ -77,7 +77,7 @@ async fn start_chain(folder: &Folder, status: &StatusFile, request: &Request) ->
     let state = required(State::read(folder)?)?;
     let engine = Engine::inspect().await?;
     let anvil = Anvil::start(folder, &state, status).await?;
-    let miner = Miner::new(anvil.rpc.clone(), folder.saved_chain());
+    let miner = Miner::new(anvil.rpc.clone(), folder.clone());
 
     let is_new = !folder.saved_chain().exists();
     if is_new {

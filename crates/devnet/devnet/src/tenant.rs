@@ -41,7 +41,7 @@ pub(crate) async fn set_up(network: &Network) -> Result<()> {
     network.fund(account).await?;
     let config = format!(
         "rpc = [\"{rpc}\"]\naddress_book = {address_book}\nkeystore = {keystore}\ntoken = \"{DOLLAR_SYMBOL}\"\n",
-        rpc = rpc_url(),
+        rpc = rpc_url(network.chain_port()),
         address_book = quoted(&folder.address_book()),
         keystore = quoted(&key_file(folder)),
     );

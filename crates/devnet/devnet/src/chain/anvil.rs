@@ -9,11 +9,10 @@ use tokio::process::Child;
 
 use super::rpc::Rpc;
 use crate::folder::Folder;
-use crate::ports::CHAIN_PORT;
 use crate::process::Process;
 use crate::state::State;
 use crate::status::StatusFile;
-use crate::{logs, programs};
+use crate::{logs, ports, programs};
 
 const NAME: &str = "anvil";
 const START_TIMEOUT: Duration = Duration::from_secs(60);
@@ -35,7 +34,7 @@ impl Anvil {
         let mut command = programs::command(NAME)?;
         command
             .args(["--host", "127.0.0.1"])
-            .args(["--port", &CHAIN_PORT.to_string()])
+            .args(["--port", &state.chain_port.to_string()])
             .args(["--chain-id", &state.chain_id.to_string()])
             .args(["--timestamp", &state.genesis_time.to_string()])
             .args(["--prune-history", &BLOCKS_WITH_STATE.to_string()])
@@ -48,21 +47,24 @@ impl Anvil {
         let child = command.spawn().or_fail(ErrorKind::Setup, "cannot start Anvil")?;
         status.update(|status| status.anvil = child.id().and_then(Process::find));
 
-        let mut anvil = Self { child, folder: folder.clone(), rpc: Rpc::new()? };
-        anvil.wait_until_it_answers(state.chain_id).await?;
+        let mut anvil = Self { child, folder: folder.clone(), rpc: Rpc::new(state.chain_port)? };
+        anvil.wait_until_it_answers(state).await?;
         Ok(anvil)
     }
 
     /// Another program may have taken the port a moment ago. Only the chain id shows that the answer is this Anvil's.
-    async fn wait_until_it_answers(&mut self, chain_id: u64) -> Result<()> {
+    async fn wait_until_it_answers(&mut self, state: &State) -> Result<()> {
         let start = Instant::now();
         let mut probes = Periodic::starting_now(PROBE_PAUSE);
         while probes.next().await {
             let answer = tokio::time::timeout(START_TIMEOUT, self.rpc.anvil.get_chain_id()).await;
-            if matches!(answer, Ok(Ok(answered_id)) if answered_id == chain_id) {
+            if matches!(answer, Ok(Ok(answered_id)) if answered_id == state.chain_id) {
                 break;
             }
             let has_ended = !matches!(self.child.try_wait(), Ok(None));
+            if has_ended {
+                ports::require_free_for_new_chain(state.chain_port, ports::is_free)?;
+            }
             if has_ended || start.elapsed() > START_TIMEOUT {
                 return Err(logs::error_with_log(&self.folder, NAME, "Anvil does not start:")
                     .hint("the devnet needs the Anvil of Foundry 1.7 or later; `foundryup` updates it"));

@@ -4,51 +4,53 @@
 //! destroys the only copy.
 
 use std::convert::Infallible;
-use std::path::PathBuf;
 use std::time::Duration;
 
 use alloy::providers::Provider as _;
 use alloy::providers::ext::AnvilApi as _;
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
-use iono_presets::BASE_FEE;
 use iono_presets::deviations::BLOCK_SECONDS;
 use serde_json::Value;
 use tokio::time::MissedTickBehavior;
 
 use super::rpc::{Rpc, answered};
 use super::schedule::{MAX_UNSAVED_BLOCKS, Schedule};
+use crate::base_fee::BaseFee;
+use crate::clock;
+use crate::folder::Folder;
 use crate::status::log;
 
 pub(crate) struct Miner {
     rpc: Rpc,
-    file: PathBuf,
+    folder: Folder,
+    /// The clock's offset when the chain was started or restored.
+    first_offset: Duration,
 }
 
 impl Miner {
-    pub(crate) fn new(rpc: Rpc, file: PathBuf) -> Self {
-        Self { rpc, file }
+    pub(crate) fn new(rpc: Rpc, folder: Folder) -> Self {
+        let first_offset = clock::offset(&folder);
+        Self { rpc, folder, first_offset }
     }
 
-    /// Loads the saved chain into a new Anvil, and moves its clock to the present.
+    /// Loads the saved chain into a new Anvil, and sets its clock to the devnet's.
     pub(crate) async fn restore(&self) -> Result<()> {
-        let saved = std::fs::read(&self.file);
-        let saved = saved.or_fail(ErrorKind::Setup, format_args!("cannot read {}", self.file.display()))?;
+        let file = self.folder.saved_chain();
+        let saved = std::fs::read(&file);
+        let saved = saved.or_fail(ErrorKind::Setup, format_args!("cannot read {}", file.display()))?;
         if !matches!(self.rpc.anvil.anvil_load_state(saved.into()).await, Ok(true)) {
-            let message = format!(
-                "Anvil cannot load {}: it is damaged, or another version saved it",
-                self.file.display()
-            );
+            let message =
+                format!("Anvil cannot load {}: it is damaged, or another version saved it", file.display());
             return Err(Error::new(ErrorKind::Setup, message)
                 .hint("`iono devnet --fresh` replaces this devnet by a new one"));
         }
-        // The user may have moved the chain's clock into the future, and it cannot go back.
-        let next_time = iono_time::unix_now().max(self.rpc.now().await? + 1);
-        answered(self.rpc.anvil.anvil_set_next_block_timestamp(next_time).await)?;
+        self.set_clock(self.first_offset).await?;
+        let base_fee = BaseFee::read(&self.folder);
 
         // After a kill, daemons have seen blocks that were not saved. They take a shorter chain for a node that is
         // late, and notice the loss only when the chain has grown past what they saw.
         for _ in 0..=MAX_UNSAVED_BLOCKS {
-            self.mine_block().await?;
+            self.mine_block(base_fee).await?;
         }
         Ok(())
     }
@@ -57,7 +59,7 @@ impl Miner {
     pub(crate) async fn take_over(&self) -> Result<()> {
         answered(self.rpc.anvil.anvil_set_auto_mine(false).await)?;
         // Senders take their offer from the last block, so that one must have the right base fee too.
-        self.mine_block().await?;
+        self.mine_block(BaseFee::read(&self.folder)).await?;
         self.save().await
     }
 
@@ -67,13 +69,25 @@ impl Miner {
         // An interval keeps the time between blocks the same, however long the work on one takes.
         let mut seconds = tokio::time::interval(Duration::from_secs(BLOCK_SECONDS));
         seconds.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut last_offset = self.first_offset;
+        let mut last_base_fee = None;
         loop {
             seconds.tick().await;
-            if !schedule.next_second(self.has_waiting_transaction().await?) {
+            let offset = clock::offset(&self.folder);
+            if offset != last_offset {
+                self.set_clock(offset).await?;
+            }
+            let base_fee = BaseFee::read(&self.folder);
+            // A change counts as a transaction: the user waits for its block, and the daemons have work after it.
+            let has_changed = offset != last_offset || Some(base_fee) != last_base_fee;
+            last_offset = offset;
+            last_base_fee = Some(base_fee);
+
+            if !schedule.next_second(has_changed || self.has_waiting_transaction().await?) {
                 continue;
             }
-            self.mine_block().await?;
-            schedule.note_block(self.last_block_has_transaction().await?);
+            self.mine_block(base_fee).await?;
+            schedule.note_block(has_changed || self.last_block_has_transaction().await?);
             if schedule.is_save_due() {
                 match self.save().await {
                     Ok(()) => schedule.note_save(),
@@ -86,12 +100,20 @@ impl Miner {
 
     pub(crate) async fn save(&self) -> Result<()> {
         let compressed = answered(self.rpc.anvil.anvil_dump_state().await)?;
-        let written = iono_files::replace(&self.file, iono_files::OWNER_ONLY, &compressed);
-        written.or_fail(ErrorKind::Setup, format_args!("cannot save the chain in {}", self.file.display()))
+        let file = self.folder.saved_chain();
+        let written = iono_files::replace(&file, iono_files::OWNER_ONLY, &compressed);
+        written.or_fail(ErrorKind::Setup, format_args!("cannot save the chain in {}", file.display()))
     }
 
-    async fn mine_block(&self) -> Result<()> {
-        answered(self.rpc.anvil.anvil_set_next_block_base_fee_per_gas(BASE_FEE).await)?;
+    /// Anvil counts on from the time of the next block.
+    async fn set_clock(&self, offset: Duration) -> Result<()> {
+        // The user may have moved the chain further with a request to Anvil, and it cannot go back.
+        let next_time = clock::unix_now(offset).max(self.rpc.now().await? + 1);
+        answered(self.rpc.anvil.anvil_set_next_block_timestamp(next_time).await)
+    }
+
+    async fn mine_block(&self, base_fee: BaseFee) -> Result<()> {
+        answered(self.rpc.anvil.anvil_set_next_block_base_fee_per_gas(base_fee.wei()).await)?;
         answered(self.rpc.anvil.evm_mine(None).await).map(drop)
     }
 

@@ -2,29 +2,32 @@
 
 use alloy::eips::BlockId;
 use alloy::primitives::utils::Unit;
-use alloy::primitives::{Address, U64, U256};
+use alloy::primitives::{Address, U64, U128, U256};
 use alloy::providers::ext::AnvilApi as _;
 use alloy::providers::{DynProvider, Provider as _, ProviderBuilder};
-use alloy::rpc::types::TransactionRequest;
+use alloy::rpc::types::{Header, TransactionRequest};
 use alloy::sol_types::SolCall;
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_presets::deployment::DEPLOYER;
 use serde_json::{Value, json};
 
+use crate::base_fee::BaseFee;
 use crate::daemon::local_client;
-use crate::ports::CHAIN_PORT;
 
 /// The most gas that a transaction may have (EIP-7825).
 const MAX_GAS: u64 = 1 << 24;
+/// Senders offer the tip that the latest blocks have paid, and providers add it to their bids. So Anvil's default of
+/// 1 gwei would double the price of gas on a new devnet.
+const DEPLOYER_TIP_WEI: u128 = 1;
 /// The ether that each of the devnet's accounts gets for gas.
 const FUNDED_ETHER: u64 = 100;
 
-pub(crate) fn rpc_url() -> String {
-    format!("http://127.0.0.1:{CHAIN_PORT}")
+pub(crate) fn rpc_url(chain_port: u16) -> String {
+    format!("http://127.0.0.1:{chain_port}")
 }
 
-pub(crate) fn websocket_url() -> String {
-    format!("ws://127.0.0.1:{CHAIN_PORT}")
+pub(crate) fn websocket_url(chain_port: u16) -> String {
+    format!("ws://127.0.0.1:{chain_port}")
 }
 
 /// Gives the result of a request to Anvil an error that names it.
@@ -38,8 +41,8 @@ pub(crate) struct Rpc {
 }
 
 impl Rpc {
-    pub(super) fn new() -> Result<Self> {
-        let url = rpc_url().parse().or_fail(ErrorKind::Failed, "the chain has no URL")?;
+    pub(crate) fn new(chain_port: u16) -> Result<Self> {
+        let url = rpc_url(chain_port).parse().or_fail(ErrorKind::Failed, "the chain has no URL")?;
         let anvil =
             ProviderBuilder::new().disable_recommended_fillers().connect_reqwest(local_client()?, url);
         Ok(Self { anvil: anvil.erased() })
@@ -47,9 +50,13 @@ impl Rpc {
 
     /// The timestamp of the latest block.
     pub(crate) async fn now(&self) -> Result<u64> {
+        Ok(self.latest_header().await?.timestamp)
+    }
+
+    pub(crate) async fn latest_header(&self) -> Result<Header> {
         let block = answered(self.anvil.get_block(BlockId::latest()).await)?;
         let block = block.ok_or_else(|| Error::new(ErrorKind::Rpc, "the devnet's Anvil has no block"))?;
-        Ok(block.header.timestamp)
+        Ok(block.header)
     }
 
     /// Calls a function that changes nothing.
@@ -63,7 +70,14 @@ impl Rpc {
     /// Has Anvil sign a call with the deployer's key, and waits until it is mined.
     pub(crate) async fn send_as_deployer(&self, contract: Address, data: Vec<u8>) -> Result<()> {
         let data = alloy::hex::encode_prefixed(data);
-        let request = [json!({ "from": DEPLOYER, "to": contract, "data": data, "gas": U64::from(MAX_GAS) })];
+        let request = [json!({
+            "from": DEPLOYER,
+            "to": contract,
+            "data": data,
+            "gas": U64::from(MAX_GAS),
+            "maxFeePerGas": U128::from(2 * BaseFee::MAX.wei()),
+            "maxPriorityFeePerGas": U128::from(DEPLOYER_TIP_WEI),
+        })];
         let receipt: Value =
             answered(self.anvil.raw_request("eth_sendTransactionSync".into(), request).await)?;
         if receipt["status"] != "0x1" {

@@ -1,11 +1,11 @@
-//! Hosted services: a controller in a lease has to reach the chain and the providers, so they get an [`outside`] address.
+//! Hosted services: a controller in a lease has to reach the chain and the providers, so they get an [`outside`](crate::outside) address.
 
 use iono_client::Result;
 
 use crate::network::Network;
-use crate::ports::CHAIN_PORT;
 use crate::programs::Missing;
-use crate::{IMAGE, docker, outside, programs, providers};
+use crate::state::State;
+use crate::{IMAGE, docker, programs, providers};
 
 pub(super) fn missing_on_machine() -> Vec<Missing> {
     let mut missing = Vec::new();
@@ -25,16 +25,17 @@ pub(super) fn missing_on_machine() -> Vec<Missing> {
 }
 
 pub(super) fn prepare(network: &mut Network, provider_count: u32) -> Result<()> {
-    network.forward_from_outside(CHAIN_PORT)?;
+    let address = network.slot().outside_link().address;
+    network.forward_from_outside(network.chain_port())?;
     for number in 1..=provider_count {
         let port = providers::lease_api_port(network, number)?;
         network.forward_from_outside(port)?;
-        network.change_provider(number, &format!("public.endpoint = '{}:{port}'", outside::ADDRESS));
+        network.change_provider(number, &format!("public.endpoint = '{address}:{port}'"));
     }
     Ok(())
 }
 
-pub(super) fn next_steps() -> Vec<String> {
-    let rpc = format!("http://{}:{CHAIN_PORT}", outside::ADDRESS);
+pub(super) fn next_steps(state: &State) -> Vec<String> {
+    let rpc = format!("http://{}:{}", state.slot.outside_link().address, state.chain_port);
     vec![format!("service up hello --image {IMAGE} --port 8080 --daily-limit 20 --hosted --host-rpc {rpc}")]
 }

@@ -19,9 +19,6 @@ pub(super) const PROGRAMS: &[&str] = &["vpn-node"];
 pub(super) const PROVIDER_NUMBER: u32 = 1;
 
 const EXIT: &str = "exit";
-/// The shipped range includes the ports that the devnet's providers give to leases.
-const FIRST_SHADOWSOCKS_PORT: u16 = 21_000;
-const LAST_SHADOWSOCKS_PORT: u16 = 21_999;
 const PROVIDER_ID: Note = Note { daemon: EXIT, file: "provider" };
 
 /// The exit asks `ip` for the machine's networks, in order to keep devices out of them.
@@ -62,6 +59,7 @@ async fn configure_exit(network: &mut Network) -> Result<Daemon> {
     let provider = network.provider_id(PROVIDER_NUMBER)?;
     let address = own_daemon::listen_address(network, EXIT)?;
     let payout = keys::ensure(&network.folder().daemon(EXIT), "payout-key").await?;
+    let (first_port, last_port) = network.slot().shadowsocks_ports().into_inner();
     let settings = format!(
         "[exit]
          enabled = true
@@ -70,7 +68,7 @@ async fn configure_exit(network: &mut Network) -> Result<Daemon> {
          provider = {provider}
          listen = '{address}'
          endpoint = '{address}'
-         shadowsocks_ports = [{FIRST_SHADOWSOCKS_PORT}, {LAST_SHADOWSOCKS_PORT}]"
+         shadowsocks_ports = [{first_port}, {last_port}]"
     );
     network.configure(Program::Exit, EXIT, &settings)
 }
