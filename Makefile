@@ -23,8 +23,8 @@ check: ## Linters, and the tests of changed crates and their dependants; BASE=CO
 test: ## Contracts, rules, and a way through each feature on real parts; ONLY=TEXT runs the Rust tests with that text in their name
 	@tools/setup test && tools/test $(if $(ONLY),'test($(ONLY))')
 
-test-all: ## Also the slow tests
-	@tools/setup test-all && tools/test --all
+test-all: ## Also the slow tests; LANE=storage runs all tests of one product
+	@tools/setup test-all && tools/test $(if $(LANE),--lane '$(LANE)',--all)
 
 soak: ## Long random tests with new seeds, and installations from packages; PARTS=fuzz chooses a part
 	@tools/setup test && tools/soak $(PARTS)

@@ -15,8 +15,8 @@ use tokio::task::JoinSet;
 use crate::storage::StorageNetwork;
 use crate::{Network, ProviderPlan, ServiceDaemon, TestProvider, workload};
 
-/// Each test takes one of the blocks of four addresses in 198.51.100.0/24. The first is that of `iono devnet`.
-const BLOCKS: std::ops::Range<u8> = 1..64;
+/// Each test takes one of the blocks of four addresses in 198.51.100.0/24. The first 23 are those of `iono devnet`.
+const BLOCKS: std::ops::Range<u8> = 23..64;
 
 /// The address. It is removed when this is dropped.
 pub struct Outside {
@@ -92,7 +92,7 @@ impl Outside {
             holder.start(None).await?;
             holders.push(holder);
         }
-        Ok(StorageNetwork { holders, providers, indexer, owner, network })
+        Ok(StorageNetwork { holders, providers, listings: Vec::new(), indexer, owner, network })
     }
 
     /// The settings by which a holder or an indexer is reached at this address.

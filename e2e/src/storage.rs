@@ -1,13 +1,17 @@
 //! Storage on a network: providers with holders, and an indexer, set up with their own commands.
 
+mod listing;
+
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use alloy::primitives::Address;
 use anyhow::{Context as _, Result, ensure};
+use futures::future::try_join_all;
 use iono_testkit::{Daemon, Program, binary, free_port};
 use serde_json::Value;
 
+use self::listing::Listing;
 use crate::cli::text;
 use crate::{Iono, Network, ProviderPlan, ServiceDaemon, TestProvider};
 
@@ -19,12 +23,14 @@ const WAIT: Duration = Duration::from_secs(120);
 pub struct StorageNetwork {
     /// In the order of their providers' ids.
     pub holders: Vec<ServiceDaemon>,
-    /// Those of the holders.
+    /// The daemons of those providers, if the network was started [`with_providers`](Self::with_providers).
     pub providers: Vec<TestProvider>,
     /// It works for the owner.
     pub indexer: ServiceDaemon,
     /// Has test dollars, and no vault yet.
     pub owner: Iono,
+    /// They name the holders in a network without such daemons.
+    pub(crate) listings: Vec<Listing>,
     /// Last, since it deletes the others' files.
     pub network: Network,
 }
@@ -40,30 +46,60 @@ impl ServiceDaemon {
 }
 
 impl StorageNetwork {
-    /// Rounds take a second, and a holder is replaced after `silence` seconds.
+    /// Rounds take a second, and a holder is replaced after `silence` seconds. The providers only name their holders, and
+    /// run no leases.
     ///
     /// # Errors
     /// When a daemon does not start.
-    pub async fn start(mut network: Network, holders: u32, silence: u64) -> Result<Self> {
+    pub async fn start(network: Network, holders: u32, silence: u64) -> Result<Self> {
+        let mut storage = Self::without_holders(network, silence).await?;
+        for id in 1..=holders {
+            let holder = storage.init_holder(id).await?;
+            let listing = Listing::start(&storage.network, &holder.endpoint).await?;
+            ensure!(listing.provider.0 == id, "the network has other providers");
+            storage.listings.push(listing);
+            storage.holders.push(holder);
+        }
+        storage.start_holders().await?;
+        Ok(storage)
+    }
+
+    /// As [`StorageNetwork::start`], with a real provider's daemon for each holder.
+    ///
+    /// # Errors
+    /// When a daemon does not start.
+    pub async fn with_providers(network: Network, holders: u32, silence: u64) -> Result<Self> {
+        let mut storage = Self::without_holders(network, silence).await?;
+        for id in 1..=holders {
+            let holder = storage.init_holder(id).await?;
+            let extra = format!("[services]\nstorage = '{}'", holder.endpoint);
+            let plan = ProviderPlan { extra, ..ProviderPlan::new(&format!("provider-{id}")) };
+            let provider = storage.network.running_provider(plan).await?;
+            ensure!(provider.id == id, "the network has other providers");
+            storage.providers.push(provider);
+            storage.holders.push(holder);
+        }
+        storage.start_holders().await?;
+        Ok(storage)
+    }
+
+    async fn without_holders(network: Network, silence: u64) -> Result<Self> {
         let owner = network.tenant("owner").await?;
         let address: Address = text(&owner.json(&["wallet", "show"]).await?, "/address")?.parse()?;
         let changes = [("silence_seconds", silence.to_string()), ("owners", format!("['{address}']"))];
         let mut indexer = init(&network, Program::Indexer, "indexer", &changes).await?;
         indexer.start(None).await?;
-        let (mut all, mut providers) = (Vec::new(), Vec::new());
-        for id in 1..=holders {
-            let changes = [("provider", id.to_string())];
-            let mut holder = init(&network, Program::Holder, &format!("holder-{id}"), &changes).await?;
-            let extra = format!("[services]\nstorage = '{}'", holder.endpoint);
-            let provider = network
-                .running_provider(ProviderPlan { extra, ..ProviderPlan::new(&format!("provider-{id}")) })
-                .await?;
-            ensure!(provider.id == id, "the network has other providers");
-            holder.start(None).await?;
-            all.push(holder);
-            providers.push(provider);
-        }
-        Ok(Self { holders: all, providers, indexer, owner, network })
+        Ok(Self { holders: Vec::new(), providers: Vec::new(), listings: Vec::new(), indexer, owner, network })
+    }
+
+    async fn init_holder(&self, provider: u32) -> Result<ServiceDaemon> {
+        let changes = [("provider", provider.to_string())];
+        init(&self.network, Program::Holder, &format!("holder-{provider}"), &changes).await
+    }
+
+    async fn start_holders(&mut self) -> Result<()> {
+        try_join_all(self.holders.iter_mut().map(|holder| holder.start(None))).await?;
+        Ok(())
     }
 
     /// Starts a second indexer for the owner.

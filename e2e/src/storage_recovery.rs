@@ -124,9 +124,9 @@ async fn unaccounted(storage: &StorageNetwork, fund: &str) -> Result<u128> {
     let usage = IUsageBook::new(book.usage_book.context("no UsageBook")?, chain);
     let fund = usage.fundOf(fund.parse()?).block(block).call().await?;
     let mut found = fund.free + fund.reserved;
-    for provider in &storage.providers {
+    for provider in 1..=storage.holders.len() {
         let escrow = iono_bindings::IEscrow::new(book.escrow, chain);
-        let ledger = escrow.ledgerOf(U256::from(provider.id), fund.token).block(block).call().await?;
+        let ledger = escrow.ledgerOf(U256::from(provider), fund.token).block(block).call().await?;
         found += ledger.net + ledger.fee;
     }
     Ok(found.abs_diff(U256::from(50_000_000)).saturating_to())

@@ -12,7 +12,7 @@ impl StorageNetwork {
     /// # Errors
     /// When a daemon does not start.
     pub async fn with_usual_prices(network: Network, silence: u64) -> Result<Self> {
-        let mut storage = Self::start(network, 5, silence).await?;
+        let mut storage = Self::with_providers(network, 5, silence).await?;
         for holder in &mut storage.holders {
             holder.set("storage.price", "3.0")?;
             holder.set("storage.round_seconds", &DEVNET_STORAGE_SECONDS.to_string())?;

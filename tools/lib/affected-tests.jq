@@ -15,11 +15,11 @@ def filter_of_package($root):
 def readers_of_files: {
   "^Cargo\\.(toml|lock)$": "all()",
   "^contracts/(src|script)/": "rdeps(=iono-bindings)",
-  "^examples/": "package(=iono-manifest) | test(/^examples::/)",
+  "^examples/": "package(=iono-manifest) | test(/(^|::)examples::/)",
   "^portal/": "test(portal) | package(=iono-portal-api)",
   "^deploy/(kubernetes|testbed)/": "package(=iono-runtime-kubernetes) | test(kubernetes)",
   "^(deploy/systemd/|deploy/[a-z]+\\.toml|tools/install-)": "test(/^(install|unit|config)::/)",
-  "\\.md$": "test(/^(docs|document|[a-z]+_guide)::|mentions/)"
+  "\\.md$": "test(/(^|::)(docs|document|([a-z]+_)?guide)::|mentions/)"
 };
 
 def filters_of_other_files:

@@ -56,24 +56,6 @@ fn interrupt(mut command: Command, transactions: usize) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_devnet_is_deployed_once() {
-    let (anvil, admin) = (Anvil::start().await.unwrap(), Person::unconfigured());
-    let deploy = || {
-        let run = succeeds(deploy(&anvil, &admin, &["--dev"]));
-        let minters = format!("role minter: {} (the deployer) EraManager", anvil.key(0).address());
-        assert!(run.stderr.contains(&minters), "{}", run.stderr);
-        AddressBook::load(admin.path("book.json")).unwrap()
-    };
-
-    let (book, chain) = (deploy(), anvil.provider());
-    assert_eq!(book.chain_id, chain.get_chain_id().await.unwrap());
-    assert_eq!(book.tokens.len(), 2, "SPON and the test dollar");
-    let blocks = chain.get_block_number().await.unwrap();
-    assert_eq!(deploy(), book);
-    assert_eq!(chain.get_block_number().await.unwrap(), blocks, "the second run sent a transaction");
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn sb5_a_launch_locks_the_allocations_and_schedules_the_emission() {
     let (anvil, deployer) = (Anvil::start().await.unwrap(), Person::unconfigured());
     let team = anvil.key(1).address();
@@ -420,5 +402,27 @@ async fn a_book_comes_from_a_url_and_a_wrong_start_block_is_corrected() {
         assert!(run.code == 3 && run.stdout.contains("the market began in block 2"), "{}", run.stdout);
         user.json(&["init", "--address-book", &file]);
         assert_eq!(written(), book);
+    }
+}
+
+mod smoke {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_devnet_is_deployed_once() {
+        let (anvil, admin) = (Anvil::start().await.unwrap(), Person::unconfigured());
+        let deploy = || {
+            let run = succeeds(deploy(&anvil, &admin, &["--dev"]));
+            let minters = format!("role minter: {} (the deployer) EraManager", anvil.key(0).address());
+            assert!(run.stderr.contains(&minters), "{}", run.stderr);
+            AddressBook::load(admin.path("book.json")).unwrap()
+        };
+
+        let (book, chain) = (deploy(), anvil.provider());
+        assert_eq!(book.chain_id, chain.get_chain_id().await.unwrap());
+        assert_eq!(book.tokens.len(), 2, "SPON and the test dollar");
+        let blocks = chain.get_block_number().await.unwrap();
+        assert_eq!(deploy(), book);
+        assert_eq!(chain.get_block_number().await.unwrap(), blocks, "the second run sent a transaction");
     }
 }

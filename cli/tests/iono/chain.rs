@@ -11,100 +11,18 @@ use iono_bindings::{IERC20, IEscrow};
 use iono_testkit::{Devnet, eventually};
 use iono_time::DAY;
 
+use crate::fake_provider::{Behaviour, FakeProvider, compile_and_deploy};
 use crate::person::{HELLO, Person, market, quick_market};
-use crate::test_provider::{Behaviour, TestProvider, compile_and_deploy};
-
-#[tokio::test(flavor = "multi_thread")]
-async fn wallets_are_funded_emptied_and_transferred() {
-    let devnet = quick_market().await;
-    let ann = Person::funded(&devnet);
-    assert_eq!(ann.json(&["wallets"]).as_array().unwrap().len(), 0);
-
-    // A dry run says what would be sent and sends nothing.
-    let nonce = devnet.anvil.provider().get_transaction_count(ann.address()).await.unwrap();
-    let plan = ann.json(&["deposit", "40", "--dry-run"]);
-    let steps: Vec<&str> =
-        plan["transactions"].as_array().unwrap().iter().map(|t| t["step"].as_str().unwrap()).collect();
-    assert_eq!((plan["dry_run"].as_bool(), steps), (Some(true), vec!["create_wallet", "deposit"]));
-    assert_eq!(devnet.anvil.provider().get_transaction_count(ann.address()).await.unwrap(), nonce);
-
-    let deposit = ann.json(&["deposit", "40"]);
-    assert_eq!((deposit["wallet"].as_u64(), deposit["free"].as_str()), (Some(1), Some("40")));
-    assert_eq!(deposit["transactions"].as_array().unwrap().len(), 2, "opened, then paid in by permit");
-    let message = ann.fails(6, &["withdraw", "41"]);
-    assert!(message.contains("escrow account 1 has 40 DUSD free"), "{message}");
-    assert_eq!(ann.json(&["withdraw", "15.5"])["free"], "24.5");
-    assert_eq!(ann.json(&["account"])["tokens"][1]["balance"], "75.5");
-    ann.fails(2, &["withdraw", "1.0000001"]);
-    ann.fails(6, &["deposit", "1000"]);
-
-    // The wallet is transferred with its balance.
-    let bob = Person::unfunded(&devnet);
-    ann.fails(5, &["transfer", "9", &bob.address().to_string()]);
-    ann.json(&["transfer", "1", &bob.address().to_string()]);
-    assert_eq!(ann.json(&["wallets"]).as_array().unwrap().len(), 0);
-    let his = bob.json(&["wallets"]);
-    assert_eq!(his[0]["balances"][0]["free"], "24.5", "{his}");
-    let message = ann.fails(5, &["withdraw", "1", "--wallet", "1"]);
-    assert!(
-        message.contains("does not own escrow account 1") && message.contains("Escrow_NotOwner"),
-        "{message}"
-    );
-    let message = bob.fails(6, &["withdraw", "all"]);
-    assert!(
-        message.contains("0 ether") && message.contains("iono faucet"),
-        "he has nothing for gas: {message}"
-    );
-    bob.json(&["faucet", "--amount", "1"]);
-    assert_eq!(bob.json(&["withdraw", "all", "--to", &ann.address().to_string()])["free"], "0");
-
-    // With two wallets a command must name one.
-    bob.json(&["deposit", "1", "--new-wallet"]);
-    let message = bob.fails(2, &["withdraw", "1"]);
-    assert!(message.contains("several escrow accounts: 1, 2"), "{message}");
-    let escrow = IEscrow::new(devnet.book.escrow, devnet.anvil.provider());
-    assert_eq!(escrow.balanceOf(U256::from(2), U256::from(1)).call().await.unwrap(), U256::from(1_000_000));
-}
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_late_provider_is_a_reason_to_order_again() {
     let devnet = quick_market().await;
     let late = Behaviour { bid: None, declines: ("time", "too late"), ..Behaviour::default() };
-    let _provider = TestProvider::start(&devnet, 1, late).await;
+    let _provider = FakeProvider::start(&devnet, 1, late).await;
     let ann = Person::funded(&devnet);
     ann.fails(11, &["deploy", ann.write("hello.yaml", HELLO).to_str().unwrap()]);
     let text = ann.run(&["bids", "1"]).stdout;
     assert!(text.contains("too late") && text.contains("if you place it again"), "{text}");
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn an_order_without_bids_is_refunded() {
-    let devnet = market().await;
-    let ann = Person::funded(&devnet);
-    let file = ann.write("hello.yaml", HELLO);
-    let file = file.to_str().unwrap();
-    let message = ann.fails(11, &["deploy", file]);
-    assert!(message.contains("nobody bid for order 1") && message.contains("iono bids 1"), "{message}");
-    let orders = ann.json(&["ps", "--all"]);
-    assert_eq!((orders[0]["state"].as_str(), &orders[0]["lease"]), (Some("void"), &serde_json::Value::Null));
-    assert_eq!(ann.json(&["ps"]).as_array().unwrap().len(), 0);
-    // One transaction created the wallet and deposited the bracket's minimum, which is free again.
-    let wallets = ann.json(&["wallets"]);
-    assert_eq!(
-        (&wallets[0]["balances"][0]["free"], &wallets[0]["balances"][0]["reserved"]),
-        (&"15".into(), &"0".into())
-    );
-    let bids = ann.json(&["bids", "1"]);
-    assert_eq!((bids["state"].as_str(), bids["bids"].as_array().unwrap().len()), (Some("void"), 0));
-    assert_eq!(ann.json(&["status", "1"])["state"], "void");
-    assert_eq!(
-        std::fs::read_dir(ann.path("leases")).unwrap().count(),
-        0,
-        "no secrets of dead orders are kept"
-    );
-    ann.fails(5, &["cancel", "1"]);
-    ann.fails(7, &["close", "1"]);
-    ann.fails(7, &["status", "2"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -136,30 +54,6 @@ async fn an_order_is_refused_before_it_costs_anything() {
     let plan = ann.json(&["deploy", file, "--dry-run"]);
     assert_eq!(plan["transactions"][0]["step"], "permit_and_create");
     assert!(plan["transactions"][0]["gas"].as_u64().is_some());
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_killed_deployment_is_continued() {
-    let devnet = quick_market().await;
-    let ann = Person::funded(&devnet);
-    let file = ann.write("hello.yaml", HELLO);
-    let mut child = ann.command(&["deploy", file.to_str().unwrap()]).stderr(Stdio::null()).spawn().unwrap();
-    // Blocks are not mined automatically here, so the order waits for its match.
-    let ordered = async || (!ann.json(&["ps"]).as_array().unwrap().is_empty()).then_some(());
-    eventually("the order", Duration::from_secs(60), ordered).await.unwrap();
-    let resumed = ann.json(&["deploy", "--resume", "--timeout", "2s"]);
-    assert_eq!(resumed.as_array().unwrap().len(), 0, "the first command is still working on it");
-    child.kill().unwrap();
-    child.wait().unwrap();
-    assert_eq!(ann.json(&["ps"])[0]["state"], "bidding");
-    let kept = std::fs::read_dir(ann.path("leases")).unwrap().next().unwrap().unwrap();
-    use std::os::unix::fs::PermissionsExt;
-    assert_eq!(kept.metadata().unwrap().permissions().mode() & 0o777, 0o600);
-
-    devnet.anvil.mine(10).await.unwrap();
-    let message = ann.fails(11, &["deploy", "--resume"]);
-    assert!(message.contains("continuing order 1") && message.contains("nobody bid"), "{message}");
-    assert_eq!(ann.json(&["deploy", "--resume"]).as_array().unwrap().len(), 0);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -454,4 +348,121 @@ pub(crate) async fn mine_again(devnet: &Devnet, signed: &[u8]) {
     let _ = rpc.send_raw_transaction(signed).await.unwrap();
     let mined = async || (rpc.get_block_number().await.unwrap() > before).then_some(());
     eventually("the next block", Duration::from_secs(60), mined).await.unwrap();
+}
+
+mod smoke {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn wallets_are_funded_emptied_and_transferred() {
+        let devnet = quick_market().await;
+        let ann = Person::funded(&devnet);
+        assert_eq!(ann.json(&["wallets"]).as_array().unwrap().len(), 0);
+
+        // A dry run says what would be sent and sends nothing.
+        let nonce = devnet.anvil.provider().get_transaction_count(ann.address()).await.unwrap();
+        let plan = ann.json(&["deposit", "40", "--dry-run"]);
+        let steps: Vec<&str> =
+            plan["transactions"].as_array().unwrap().iter().map(|t| t["step"].as_str().unwrap()).collect();
+        assert_eq!((plan["dry_run"].as_bool(), steps), (Some(true), vec!["create_wallet", "deposit"]));
+        assert_eq!(devnet.anvil.provider().get_transaction_count(ann.address()).await.unwrap(), nonce);
+
+        let deposit = ann.json(&["deposit", "40"]);
+        assert_eq!((deposit["wallet"].as_u64(), deposit["free"].as_str()), (Some(1), Some("40")));
+        assert_eq!(deposit["transactions"].as_array().unwrap().len(), 2, "opened, then paid in by permit");
+        let message = ann.fails(6, &["withdraw", "41"]);
+        assert!(message.contains("escrow account 1 has 40 DUSD free"), "{message}");
+        assert_eq!(ann.json(&["withdraw", "15.5"])["free"], "24.5");
+        assert_eq!(ann.json(&["account"])["tokens"][1]["balance"], "75.5");
+        ann.fails(2, &["withdraw", "1.0000001"]);
+        ann.fails(6, &["deposit", "1000"]);
+
+        // The wallet is transferred with its balance.
+        let bob = Person::unfunded(&devnet);
+        ann.fails(5, &["transfer", "9", &bob.address().to_string()]);
+        ann.json(&["transfer", "1", &bob.address().to_string()]);
+        assert_eq!(ann.json(&["wallets"]).as_array().unwrap().len(), 0);
+        let his = bob.json(&["wallets"]);
+        assert_eq!(his[0]["balances"][0]["free"], "24.5", "{his}");
+        let message = ann.fails(5, &["withdraw", "1", "--wallet", "1"]);
+        assert!(
+            message.contains("does not own escrow account 1") && message.contains("Escrow_NotOwner"),
+            "{message}"
+        );
+        let message = bob.fails(6, &["withdraw", "all"]);
+        assert!(
+            message.contains("0 ether") && message.contains("iono faucet"),
+            "he has nothing for gas: {message}"
+        );
+        bob.json(&["faucet", "--amount", "1"]);
+        assert_eq!(bob.json(&["withdraw", "all", "--to", &ann.address().to_string()])["free"], "0");
+
+        // With two wallets a command must name one.
+        bob.json(&["deposit", "1", "--new-wallet"]);
+        let message = bob.fails(2, &["withdraw", "1"]);
+        assert!(message.contains("several escrow accounts: 1, 2"), "{message}");
+        let escrow = IEscrow::new(devnet.book.escrow, devnet.anvil.provider());
+        assert_eq!(
+            escrow.balanceOf(U256::from(2), U256::from(1)).call().await.unwrap(),
+            U256::from(1_000_000)
+        );
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn an_order_without_bids_is_refunded() {
+        let devnet = market().await;
+        let ann = Person::funded(&devnet);
+        let file = ann.write("hello.yaml", HELLO);
+        let file = file.to_str().unwrap();
+        let message = ann.fails(11, &["deploy", file]);
+        assert!(message.contains("nobody bid for order 1") && message.contains("iono bids 1"), "{message}");
+        let orders = ann.json(&["ps", "--all"]);
+        assert_eq!(
+            (orders[0]["state"].as_str(), &orders[0]["lease"]),
+            (Some("void"), &serde_json::Value::Null)
+        );
+        assert_eq!(ann.json(&["ps"]).as_array().unwrap().len(), 0);
+        // One transaction created the wallet and deposited the bracket's minimum, which is free again.
+        let wallets = ann.json(&["wallets"]);
+        assert_eq!(
+            (&wallets[0]["balances"][0]["free"], &wallets[0]["balances"][0]["reserved"]),
+            (&"15".into(), &"0".into())
+        );
+        let bids = ann.json(&["bids", "1"]);
+        assert_eq!((bids["state"].as_str(), bids["bids"].as_array().unwrap().len()), (Some("void"), 0));
+        assert_eq!(ann.json(&["status", "1"])["state"], "void");
+        assert_eq!(
+            std::fs::read_dir(ann.path("leases")).unwrap().count(),
+            0,
+            "no secrets of dead orders are kept"
+        );
+        ann.fails(5, &["cancel", "1"]);
+        ann.fails(7, &["close", "1"]);
+        ann.fails(7, &["status", "2"]);
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_killed_deployment_is_continued() {
+        let devnet = quick_market().await;
+        let ann = Person::funded(&devnet);
+        let file = ann.write("hello.yaml", HELLO);
+        let mut child =
+            ann.command(&["deploy", file.to_str().unwrap()]).stderr(Stdio::null()).spawn().unwrap();
+        // Blocks are not mined automatically here, so the order waits for its match.
+        let ordered = async || (!ann.json(&["ps"]).as_array().unwrap().is_empty()).then_some(());
+        eventually("the order", Duration::from_secs(60), ordered).await.unwrap();
+        let resumed = ann.json(&["deploy", "--resume", "--timeout", "2s"]);
+        assert_eq!(resumed.as_array().unwrap().len(), 0, "the first command is still working on it");
+        child.kill().unwrap();
+        child.wait().unwrap();
+        assert_eq!(ann.json(&["ps"])[0]["state"], "bidding");
+        let kept = std::fs::read_dir(ann.path("leases")).unwrap().next().unwrap().unwrap();
+        use std::os::unix::fs::PermissionsExt;
+        assert_eq!(kept.metadata().unwrap().permissions().mode() & 0o777, 0o600);
+
+        devnet.anvil.mine(10).await.unwrap();
+        let message = ann.fails(11, &["deploy", "--resume"]);
+        assert!(message.contains("continuing order 1") && message.contains("nobody bid"), "{message}");
+        assert_eq!(ann.json(&["deploy", "--resume"]).as_array().unwrap().len(), 0);
+    }
 }

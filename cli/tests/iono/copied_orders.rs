@@ -9,43 +9,48 @@ use iono_testkit::{Fault, PublicRpc, events};
 
 use crate::person::{HELLO, Person, quick_market};
 
-#[tokio::test(flavor = "multi_thread")]
-async fn a_copy_is_not_resumed_though_its_wallet_is_now_the_tenants() {
-    let devnet = quick_market().await;
-    let (anvil, book, stranger) = (&devnet.anvil, &devnet.book, devnet.anvil.key(1));
-    let (ann, rpc) = (Person::funded(&devnet), PublicRpc::to(&anvil.url()).await.unwrap());
-    ann.json(&["deposit", "50"]);
-    let foreign = devnet.wallet(&stranger, 100_000_000).await.unwrap();
-    ann.fails(9, &["deploy", ann.write("hello.yaml", HELLO).to_str().unwrap(), "--timeout", "1s"]);
-    let created = events::last::<IOrderBook::OrderCreated>(anvil.provider(), book.order_book, |_| true).await;
-    let spec = created.unwrap().event.spec;
-    let order_from = |wallet: u64| {
-        let (wallet, flags) = (U48::from(wallet), order_flags::PROVIDER);
-        let terms = Terms {
-            wallet,
-            token: 1,
-            duration: 60,
-            maxRate: U80::ONE,
-            region: 0,
-            requirements: U24::ZERO,
-            flags,
-        };
-        IOrderBook::createOrderCall { terms, spec: spec.clone() }
-    };
-    anvil.reorg(1).await.unwrap();
-    devnet.send(&stranger, book.order_book, order_from(foreign.0)).await.unwrap();
-    let gift = IEscrow::transferWalletCall { wallet: U256::from(foreign.0), to: ann.address() };
-    devnet.send(&stranger, book.escrow, gift).await.unwrap();
-    rpc.misbehave(&[Fault::NoLogsOf(book.escrow)]);
-    let resume = || ann.run(&["deploy", "--resume", "--timeout", "1s", "--rpc", &rpc.url()]).stderr;
-    let message = resume();
-    assert!(message.contains("before it was in a block") && !message.contains("continuing"), "{message}");
+mod smoke {
+    use super::*;
 
-    // Ann's account becomes a contract that passes any call on to the order book.
-    let code = [&hex!("365f5f375f5f365f5f73")[..], book.order_book.as_slice(), &hex!("5af100")].concat();
-    anvil.provider().anvil_set_code(ann.address(), Bytes::from(code)).await.unwrap();
-    assert!(!resume().contains("continuing"));
-    anvil.send_unsigned(stranger.address(), ann.address(), order_from(1).abi_encode()).await.unwrap();
-    let message = resume();
-    assert!(message.contains("continuing order 2"), "{message}");
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_copy_is_not_resumed_though_its_wallet_is_now_the_tenants() {
+        let devnet = quick_market().await;
+        let (anvil, book, stranger) = (&devnet.anvil, &devnet.book, devnet.anvil.key(1));
+        let (ann, rpc) = (Person::funded(&devnet), PublicRpc::to(&anvil.url()).await.unwrap());
+        ann.json(&["deposit", "50"]);
+        let foreign = devnet.wallet(&stranger, 100_000_000).await.unwrap();
+        ann.fails(9, &["deploy", ann.write("hello.yaml", HELLO).to_str().unwrap(), "--timeout", "1s"]);
+        let created =
+            events::last::<IOrderBook::OrderCreated>(anvil.provider(), book.order_book, |_| true).await;
+        let spec = created.unwrap().event.spec;
+        let order_from = |wallet: u64| {
+            let (wallet, flags) = (U48::from(wallet), order_flags::PROVIDER);
+            let terms = Terms {
+                wallet,
+                token: 1,
+                duration: 60,
+                maxRate: U80::ONE,
+                region: 0,
+                requirements: U24::ZERO,
+                flags,
+            };
+            IOrderBook::createOrderCall { terms, spec: spec.clone() }
+        };
+        anvil.reorg(1).await.unwrap();
+        devnet.send(&stranger, book.order_book, order_from(foreign.0)).await.unwrap();
+        let gift = IEscrow::transferWalletCall { wallet: U256::from(foreign.0), to: ann.address() };
+        devnet.send(&stranger, book.escrow, gift).await.unwrap();
+        rpc.misbehave(&[Fault::NoLogsOf(book.escrow)]);
+        let resume = || ann.run(&["deploy", "--resume", "--timeout", "1s", "--rpc", &rpc.url()]).stderr;
+        let message = resume();
+        assert!(message.contains("before it was in a block") && !message.contains("continuing"), "{message}");
+
+        // Ann's account becomes a contract that passes any call on to the order book.
+        let code = [&hex!("365f5f375f5f365f5f73")[..], book.order_book.as_slice(), &hex!("5af100")].concat();
+        anvil.provider().anvil_set_code(ann.address(), Bytes::from(code)).await.unwrap();
+        assert!(!resume().contains("continuing"));
+        anvil.send_unsigned(stranger.address(), ann.address(), order_from(1).abi_encode()).await.unwrap();
+        let message = resume();
+        assert!(message.contains("continuing order 2"), "{message}");
+    }
 }

@@ -10,8 +10,9 @@ use alloy::signers::local::PrivateKeySigner;
 use iono_bindings::{IERC20, IEscrow, ILeaseBook, IOrderBook, IUsageBook};
 use iono_client::costs::Day;
 use iono_client::store::{DeploymentRecord, DirectoryStore, Store as _};
+use iono_primitives::LeaseId;
 use iono_primitives::money::parse_decimal;
-use iono_testkit::{Devnet, Fault, ProviderSetup, PublicRpc};
+use iono_testkit::{Devnet, Fault, ProviderSetup, PublicRpc, TENANT_DEPOSIT};
 use iono_time::{DAY, HOUR};
 use iono_usage::{ChannelKey, FundSettings, VoucherDomain, fund_id};
 use serde_json::{Value, json};
@@ -20,12 +21,10 @@ use self::function::Function;
 use crate::old_chain::{closed_port, counted, short_ranges};
 use crate::person::{Person, quick_market, repository};
 
-/// What `Devnet::rent` gives a tenant for each lease, in the smallest unit.
-const GIFT: u128 = 1_000_000_000;
 const GWEI: u64 = 1_000_000_000;
 
-/// Ann on a market with one provider.
-struct Market {
+/// Ann, who rents from the one provider of a market.
+struct Renter {
     devnet: Devnet,
     ann: Person,
     key: PrivateKeySigner,
@@ -34,7 +33,7 @@ struct Market {
     _endpoint: tokio::net::TcpSocket,
 }
 
-impl Market {
+impl Renter {
     async fn start() -> Self {
         let devnet = quick_market().await;
         let hot = devnet.anvil.key(2);
@@ -126,8 +125,7 @@ impl Market {
     }
 
     async fn close(&self, lease: u64) {
-        let close = ILeaseBook::closeCall { lease: U256::from(lease) };
-        self.devnet.send(&self.key, self.devnet.book.lease_book, close).await.unwrap();
+        self.devnet.close_lease(&self.key, LeaseId(lease)).await.unwrap();
     }
 
     /// Makes a fund that pays `units` to the provider, half of them for traffic.
@@ -154,7 +152,7 @@ impl Market {
         let total = &costs["totals"][0];
         let held = self.held_on_chain().await;
         assert_eq!(holdings(&self.ann), held);
-        let gone = U256::from(gifts * GIFT) - held - budgets;
+        let gone = U256::from(gifts * TENANT_DEPOSIT) - held - budgets;
         assert_eq!(dollars(&total["total"]) - dollars(&total["unsettled"]), gone, "{costs:#}");
         assert_eq!(sum(&costs["rows"], &["usage", "fees"]), dollars(&total["total"]));
         let wei = self.devnet.anvil.provider().get_balance(self.key.address()).await.unwrap();
@@ -183,83 +181,22 @@ fn holdings(person: &Person) -> U256 {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_day_of_leases_jobs_storage_and_calls_adds_up_to_the_unit() {
-    let market = Market::start().await;
-    let Market { devnet, ann, key, hot, .. } = &market;
-    let bobs_key = devnet.anvil.key(8);
-    devnet.mint(key.address(), GIFT).await.unwrap();
-    devnet.mint(bobs_key.address(), GIFT).await.unwrap();
-    let web = market.rent("web", 48).await;
-    let job = market.rent_for_job(9).await;
-    let node = market.rent("node", 48).await;
-    let leases = [web, job, node];
-    let function = Function::deploy(devnet, key, hot, node).await;
-    function.trigger(key.address()).await;
-    for payer in [key, &bobs_key] {
-        function.call_on_chain(payer).await;
-        function.call_over_http(payer, 7_777).await;
-    }
-
-    market.settle_after(7 * HOUR + 1, &leases).await;
-    assert!(ann.run(&["close", "--all", "--dry-run"]).stdout.contains("(train)"));
-    market.close(job).await;
-    assert_eq!(ann.json(&["ps", "--all"])[1]["name"], "train");
-    let since = U256::from(devnet.anvil.now().await.unwrap());
-    let lease = U256::from(web);
-    devnet.send(hot, devnet.book.lease_book, ILeaseBook::pauseCall { lease, since }).await.unwrap();
-    market.settle_after(2 * HOUR + 2, &leases).await;
-    devnet.send(hot, devnet.book.lease_book, ILeaseBook::resumeCall { lease }).await.unwrap();
-    market.pay_by_use(hot.address(), 1_234_567).await;
-    market.pay_by_use(Address::ZERO, 76_543).await;
-    let mistake = TransactionRequest::default().to(devnet.book.escrow).gas_limit(100_000);
-    let sent = devnet.anvil.signing(key).send_transaction(mistake).await.unwrap();
-    assert!(!sent.get_receipt().await.unwrap().status());
-    market.settle_after(15 * HOUR, &leases).await;
-
-    let running = ann.json(&["costs", "--by", "day"]);
-    let budgets = function.budgets_of(key.address()).await;
-    assert_ne!(running["totals"][0]["unsettled"], "0");
-    market.assert_adds_up(&running, 4, budgets).await;
-
-    market.close(web).await;
-    market.close(node).await;
-    let closed = ann.json(&["costs", "--by", "service"]);
-    market.settle_after(4 * HOUR, &leases).await;
-    let settled = ann.json(&["costs", "--by", "service"]);
-    assert_eq!(settled["totals"][0]["unsettled"], "0");
-    assert_eq!(settled["totals"][0]["total"], closed["totals"][0]["total"]);
-    market.assert_adds_up(&settled, 4, budgets).await;
-    let rows = settled["rows"].as_array().unwrap();
-    let services: Vec<_> = rows.iter().map(|row| row["service"].as_str().unwrap()).collect();
-    assert_eq!(services, ["lease", "job", "storage", "vpn", "function", "account"]);
-    assert!(rows.iter().all(|row| row["gas"] != "0"), "{settled:#}");
-    assert_eq!(rows[0]["total"], ann.json(&["ps", "--all"])[0]["cost"]);
-    assert_eq!(rows[2]["total"], "1.234567");
-
-    let bob = Person::with_key(devnet, &bobs_key);
-    let calls = &bob.json(&["costs", "--by", "service,name"])["rows"][0];
-    assert_eq!(calls["name"], format!("{}/prices", key.address()));
-    let left = holdings(&bob) + function.budgets_of(bobs_key.address()).await;
-    assert_eq!(dollars(&calls["total"]), U256::from(GIFT) - left);
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn storage_and_calls_are_found_with_few_logs_or_are_named_as_missing() {
-    let market = Market::start().await;
-    let Market { devnet, ann, key, hot, .. } = &market;
-    devnet.mint(key.address(), GIFT).await.unwrap();
-    let node = market.rent("node", 72).await;
+    let renter = Renter::start().await;
+    let Renter { devnet, ann, key, hot, .. } = &renter;
+    devnet.mint(key.address(), TENANT_DEPOSIT).await.unwrap();
+    let node = renter.rent("node", 72).await;
     let function = Function::deploy(devnet, key, hot, node).await;
     function.call_over_http(key, 7_777).await;
-    market.pay_by_use(Address::ZERO, 76_543).await;
-    market.settle_after(2 * DAY, &[node]).await;
-    market.pay_by_use(hot.address(), 1_234_567).await;
+    renter.pay_by_use(Address::ZERO, 76_543).await;
+    renter.settle_after(2 * DAY, &[node]).await;
+    renter.pay_by_use(hot.address(), 1_234_567).await;
     devnet.anvil.mine(30).await.unwrap();
 
     let narrow = PublicRpc::to(&devnet.anvil.url()).await.unwrap();
     narrow.misbehave(&[Fault::ShortRanges(1)]);
     let exact = ann.json(&["costs", "--all", "--by", "day", "--rpc", &narrow.url()]);
-    market.assert_adds_up(&exact, 2, function.budgets_of(key.address()).await).await;
+    renter.assert_adds_up(&exact, 2, function.budgets_of(key.address()).await).await;
     let (_, [_, requests]) = counted(&Person::unfunded(devnet), &narrow, &["costs", "--all"]);
     assert!(requests < 50, "{requests} requests for a key that has done nothing");
 
@@ -284,18 +221,18 @@ async fn storage_and_calls_are_found_with_few_logs_or_are_named_as_missing() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_year_adds_up_behind_a_limited_rpc() {
-    let market = Market::start().await;
-    let ann = &market.ann;
+    let renter = Renter::start().await;
+    let ann = &renter.ann;
     for _ in 0..6 {
-        let lease = market.rent("=1+1", 62 * 24).await;
-        market.settle_after(61 * DAY, &[lease]).await;
-        market.close(lease).await;
+        let lease = renter.rent("=1+1", 62 * 24).await;
+        renter.settle_after(61 * DAY, &[lease]).await;
+        renter.close(lease).await;
     }
     // The cache leaves out the newest blocks.
-    market.devnet.anvil.mine(70).await.unwrap();
-    let rpc = short_ranges(&market.devnet).await;
+    renter.devnet.anvil.mine(70).await.unwrap();
+    let rpc = short_ranges(&renter.devnet).await;
     let (year, [_, requests]) = counted(ann, &rpc, &["costs", "--all"]);
-    market.assert_adds_up(&year, 6, U256::ZERO).await;
+    renter.assert_adds_up(&year, 6, U256::ZERO).await;
     let (again, [_, cached_requests]) = counted(ann, &rpc, &["costs", "--all"]);
     assert_eq!(again, year);
     assert!(cached_requests < requests / 2, "{cached_requests} of {requests} requests");
@@ -314,7 +251,7 @@ async fn a_year_adds_up_behind_a_limited_rpc() {
     let seconds = listed[0]["ended_at"].as_u64().unwrap() - listed[0]["started_at"].as_u64().unwrap();
     assert_eq!((seconds + HOUR) / DAY, 61);
 
-    let silent = PublicRpc::to(&market.devnet.anvil.url()).await.unwrap();
+    let silent = PublicRpc::to(&renter.devnet.anvil.url()).await.unwrap();
     silent.misbehave(&[Fault::NoLogs]);
     let estimated = ann.json(&["costs", "--all", "--rpc", &silent.url()]);
     assert_eq!(estimated["gaps"], json!([{"part": "rent"}]));
@@ -349,7 +286,7 @@ async fn gas_is_found_without_old_state_or_is_named_as_missing() {
     let key = devnet.anvil.key(7);
     let wei = async || devnet.anvil.provider().get_balance(key.address()).await.unwrap();
     let before = wei().await;
-    devnet.mint(key.address(), GIFT).await.unwrap();
+    devnet.mint(key.address(), TENANT_DEPOSIT).await.unwrap();
     let ann = Person::with_key(&devnet, &key);
     let sent = ann.json(&["deposit", "5"])["transactions"].as_array().unwrap().len();
     let rpc = without_old_nonces(&devnet).await;
@@ -359,4 +296,69 @@ async fn gas_is_found_without_old_state_or_is_named_as_missing() {
 
     let elsewhere = Person::with_key(&devnet, &key).json(&["costs", "--rpc", &rpc]);
     assert_eq!(elsewhere["gaps"], json!([{"part": "gas", "transactions": sent}]));
+}
+
+mod smoke {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_day_of_leases_jobs_storage_and_calls_adds_up_to_the_unit() {
+        let renter = Renter::start().await;
+        let Renter { devnet, ann, key, hot, .. } = &renter;
+        let bobs_key = devnet.anvil.key(8);
+        devnet.mint(key.address(), TENANT_DEPOSIT).await.unwrap();
+        devnet.mint(bobs_key.address(), TENANT_DEPOSIT).await.unwrap();
+        let web = renter.rent("web", 48).await;
+        let job = renter.rent_for_job(9).await;
+        let node = renter.rent("node", 48).await;
+        let leases = [web, job, node];
+        let function = Function::deploy(devnet, key, hot, node).await;
+        function.trigger(key.address()).await;
+        for payer in [key, &bobs_key] {
+            function.call_on_chain(payer).await;
+            function.call_over_http(payer, 7_777).await;
+        }
+
+        renter.settle_after(7 * HOUR + 1, &leases).await;
+        assert!(ann.run(&["close", "--all", "--dry-run"]).stdout.contains("(train)"));
+        renter.close(job).await;
+        assert_eq!(ann.json(&["ps", "--all"])[1]["name"], "train");
+        let since = U256::from(devnet.anvil.now().await.unwrap());
+        let lease = U256::from(web);
+        devnet.send(hot, devnet.book.lease_book, ILeaseBook::pauseCall { lease, since }).await.unwrap();
+        renter.settle_after(2 * HOUR + 2, &leases).await;
+        devnet.send(hot, devnet.book.lease_book, ILeaseBook::resumeCall { lease }).await.unwrap();
+        renter.pay_by_use(hot.address(), 1_234_567).await;
+        renter.pay_by_use(Address::ZERO, 76_543).await;
+        let mistake = TransactionRequest::default().to(devnet.book.escrow).gas_limit(100_000);
+        let sent = devnet.anvil.signing(key).send_transaction(mistake).await.unwrap();
+        assert!(!sent.get_receipt().await.unwrap().status());
+        renter.settle_after(15 * HOUR, &leases).await;
+
+        let running = ann.json(&["costs", "--by", "day"]);
+        let budgets = function.budgets_of(key.address()).await;
+        assert_ne!(running["totals"][0]["unsettled"], "0");
+        renter.assert_adds_up(&running, 4, budgets).await;
+
+        renter.close(web).await;
+        renter.close(node).await;
+        let closed = ann.json(&["costs", "--by", "service"]);
+        renter.settle_after(4 * HOUR, &leases).await;
+        let settled = ann.json(&["costs", "--by", "service"]);
+        assert_eq!(settled["totals"][0]["unsettled"], "0");
+        assert_eq!(settled["totals"][0]["total"], closed["totals"][0]["total"]);
+        renter.assert_adds_up(&settled, 4, budgets).await;
+        let rows = settled["rows"].as_array().unwrap();
+        let services: Vec<_> = rows.iter().map(|row| row["service"].as_str().unwrap()).collect();
+        assert_eq!(services, ["lease", "job", "storage", "vpn", "function", "account"]);
+        assert!(rows.iter().all(|row| row["gas"] != "0"), "{settled:#}");
+        assert_eq!(rows[0]["total"], ann.json(&["ps", "--all"])[0]["cost"]);
+        assert_eq!(rows[2]["total"], "1.234567");
+
+        let bob = Person::with_key(devnet, &bobs_key);
+        let calls = &bob.json(&["costs", "--by", "service,name"])["rows"][0];
+        assert_eq!(calls["name"], format!("{}/prices", key.address()));
+        let left = holdings(&bob) + function.budgets_of(bobs_key.address()).await;
+        assert_eq!(dollars(&calls["total"]), U256::from(TENANT_DEPOSIT) - left);
+    }
 }

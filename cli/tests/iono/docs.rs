@@ -2,15 +2,15 @@
 
 use iono_testkit::guide::Guide;
 
+use crate::fake_provider::{Behaviour, FakeProvider};
 use crate::person::{Person, quick_market};
-use crate::test_provider::{Behaviour, TestProvider};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_command_reference_works_as_written() {
     let devnet = quick_market().await;
-    let _host = TestProvider::start(&devnet, 1, Behaviour::default()).await;
+    let _host = FakeProvider::start(&devnet, 1, Behaviour::default()).await;
     let mut guide = Guide::open("docs/reference/cli.md").unwrap();
-    guide.serve_chain(&devnet.anvil).await.unwrap();
+    guide.use_chain(&devnet.anvil);
     guide.run_all().await.unwrap();
 }
 
@@ -20,6 +20,5 @@ async fn the_portal_starts_as_written() {
     let ann = Person::unfunded(&devnet);
     let mut guide = Guide::open("docs/guides/portal.md").unwrap();
     guide.use_home(ann.home.path());
-    guide.hold_fixed_ports().await.unwrap();
     guide.run_all().await.unwrap();
 }

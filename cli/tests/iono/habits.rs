@@ -2,13 +2,13 @@
 
 use serde_json::json;
 
+use crate::fake_provider::{Behaviour, FakeProvider};
 use crate::person::{HELLO, Person, quick_market};
-use crate::test_provider::{Behaviour, TestProvider};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn leases_are_called_by_name_and_closed_together() {
     let devnet = quick_market().await;
-    let _provider = TestProvider::start(&devnet, 1, Behaviour::default()).await;
+    let _provider = FakeProvider::start(&devnet, 1, Behaviour::default()).await;
     let ann = Person::funded(&devnet);
     let file = ann.write("hello.yaml", HELLO);
     let file = file.to_str().unwrap();
@@ -47,7 +47,7 @@ async fn the_cheapest_accepted_card_is_chosen() {
         gpu_prices: &[("a100", "1"), ("h100", "2")],
         ..Behaviour::default()
     };
-    let _provider = TestProvider::start(&devnet, 1, behaviour).await;
+    let _provider = FakeProvider::start(&devnet, 1, behaviour).await;
     let image = format!("{}:index", crate::platforms::start_registry().await);
     let ann = Person::funded(&devnet);
     for (option, expected) in [

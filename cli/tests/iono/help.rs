@@ -52,23 +52,6 @@ fn documented_commands(page: &str) -> Vec<String> {
 }
 
 #[test]
-fn the_reference_lists_every_command() {
-    let mut leaves = Vec::new();
-    walk(&Person::unconfigured(), &[], &mut leaves);
-    let page = std::fs::read_to_string(crate::person::repository("docs/reference/cli.md")).unwrap();
-    let mut listed = documented_commands(&page);
-    leaves.sort();
-    listed.sort();
-    assert_eq!(listed, leaves);
-}
-
-#[test]
-fn the_help_overview_is_unchanged() {
-    let run = Person::unconfigured().run(&["--help"]);
-    insta::assert_snapshot!("help", run.stdout);
-}
-
-#[test]
 fn completions_know_every_command() {
     let person = Person::unconfigured();
     for shell in ["bash", "zsh", "fish", "elvish", "powershell"] {
@@ -85,4 +68,25 @@ fn codes_are_explained() {
     assert_eq!(codes.as_array().unwrap().len(), 13);
     assert!(person.run(&["explain", "close-reasons"]).stdout.contains("closed by the tenant"));
     person.fails(2, &["explain", "nothing"]);
+}
+
+mod smoke {
+    use super::*;
+
+    #[test]
+    fn the_reference_lists_every_command() {
+        let mut leaves = Vec::new();
+        walk(&Person::unconfigured(), &[], &mut leaves);
+        let page = std::fs::read_to_string(crate::person::repository("docs/reference/cli.md")).unwrap();
+        let mut listed = documented_commands(&page);
+        leaves.sort();
+        listed.sort();
+        assert_eq!(listed, leaves);
+    }
+
+    #[test]
+    fn the_help_overview_is_unchanged() {
+        let run = Person::unconfigured().run(&["--help"]);
+        insta::assert_snapshot!("help", run.stdout);
+    }
 }

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use iono_testkit::eventually;
 
+use crate::fake_provider::{Behaviour, FakeProvider};
 use crate::person::{self, Person, quick_market, repository};
-use crate::test_provider::{Behaviour, TestProvider};
 
 /// The saved job has an open lease, about which a chain would be asked.
 fn assert_shows_a_saved_job(person: &Person) {
@@ -26,23 +26,6 @@ fn assert_shows_a_saved_job(person: &Person) {
     }
 }
 
-#[test]
-fn jobs_are_shown_without_a_network() {
-    let ann = Person::unconfigured();
-    assert_shows_a_saved_job(&ann);
-    assert_eq!(ann.run(&["jobs"]).stderr, "");
-    let refusal = ann.fails(2, &["close", "0a1b2c3d"]);
-    assert!(refusal.contains("`iono jobs stop 0a1b2c3d`"), "{refusal}");
-
-    // The first two lines of the journal have the lease, but no task yet.
-    let journal = std::fs::read_to_string(ann.path("jobs/0a1b2c3d/journal.jsonl")).unwrap();
-    ann.write("jobs/0a1b2c3d/journal.jsonl", &journal.split_inclusive('\n').take(2).collect::<String>());
-    let table = ann.run(&["jobs"]).stdout;
-    assert!(table.contains("not started") && table.contains("at most 0.06"), "{table}");
-    let shown = ann.run(&["jobs", "show", "0a1b2c3d"]).stdout;
-    assert!(shown.contains("iono jobs resume 0a1b2c3d"), "{shown}");
-}
-
 #[tokio::test(flavor = "multi_thread")]
 async fn jobs_are_shown_while_the_chain_is_down() {
     let devnet = quick_market().await;
@@ -54,7 +37,7 @@ async fn jobs_are_shown_while_the_chain_is_down() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_job_whose_lease_is_closed_during_its_start_orders_no_other() {
     let devnet = quick_market().await;
-    let _provider = TestProvider::start(
+    let _provider = FakeProvider::start(
         &devnet,
         1,
         Behaviour { confirms: false, features: &["manifest-2"], ..Behaviour::default() },
@@ -70,4 +53,25 @@ async fn a_job_whose_lease_is_closed_during_its_start_orders_no_other() {
     assert!(closed.is_ok() && run.code == 130, "{}", run.stderr);
     assert!(run.stderr.contains("so the job stops"), "{}", run.stderr);
     ann.fails(7, &["status", "2"]);
+}
+
+mod smoke {
+    use super::*;
+
+    #[test]
+    fn jobs_are_shown_without_a_network() {
+        let ann = Person::unconfigured();
+        assert_shows_a_saved_job(&ann);
+        assert_eq!(ann.run(&["jobs"]).stderr, "");
+        let refusal = ann.fails(2, &["close", "0a1b2c3d"]);
+        assert!(refusal.contains("`iono jobs stop 0a1b2c3d`"), "{refusal}");
+
+        // The first two lines of the journal have the lease, but no task yet.
+        let journal = std::fs::read_to_string(ann.path("jobs/0a1b2c3d/journal.jsonl")).unwrap();
+        ann.write("jobs/0a1b2c3d/journal.jsonl", &journal.split_inclusive('\n').take(2).collect::<String>());
+        let table = ann.run(&["jobs"]).stdout;
+        assert!(table.contains("not started") && table.contains("at most 0.06"), "{table}");
+        let shown = ann.run(&["jobs", "show", "0a1b2c3d"]).stdout;
+        assert!(shown.contains("iono jobs resume 0a1b2c3d"), "{shown}");
+    }
 }

@@ -4,13 +4,13 @@ use alloy::primitives::B256;
 use iono_bindings::{IProviderRegistry, ProviderRecord};
 use serde_json::Value;
 
+use crate::fake_provider::{Behaviour, FakeProvider};
 use crate::person::{HELLO, Person, quick_market};
-use crate::test_provider::{Behaviour, TestProvider};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_provider_of_an_earlier_release_gets_no_new_keys() {
     let devnet = quick_market().await;
-    let _provider = TestProvider::start(&devnet, 1, Behaviour::default()).await;
+    let _provider = FakeProvider::start(&devnet, 1, Behaviour::default()).await;
     let ann = Person::funded(&devnet);
     let old = ann.write("old.yaml", HELLO);
     let new = ann.write("new.yaml", &HELLO.replace("    env:", "    init: true\n    env:"));
@@ -36,7 +36,7 @@ async fn a_provider_of_an_earlier_release_gets_no_new_keys() {
 #[tokio::test(flavor = "multi_thread")]
 async fn status_does_not_restart_a_lease_whose_volume_may_be_lost() {
     let devnet = quick_market().await;
-    let provider = TestProvider::start(&devnet, 1, Behaviour::default()).await;
+    let provider = FakeProvider::start(&devnet, 1, Behaviour::default()).await;
     let ann = Person::funded(&devnet);
     let storage = "[{size: 64Mi}, {name: data, size: 64Mi, attributes: {persistent: true}}]";
     let manifest = HELLO
@@ -53,7 +53,7 @@ async fn status_does_not_restart_a_lease_whose_volume_may_be_lost() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_lease_is_warned_in_its_last_quarter() {
     let devnet = quick_market().await;
-    let _provider = TestProvider::start(&devnet, 1, Behaviour::default()).await;
+    let _provider = FakeProvider::start(&devnet, 1, Behaviour::default()).await;
     let ann = Person::funded(&devnet);
     ann.json(&["deploy", ann.write("hello.yaml", HELLO).to_str().unwrap()]);
     devnet.anvil.advance(5_500).await.unwrap();
@@ -64,9 +64,9 @@ async fn a_lease_is_warned_in_its_last_quarter() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_lease_is_deployed_used_and_closed() {
     let devnet = quick_market().await;
-    let provider = TestProvider::start(&devnet, 1, Behaviour::default()).await;
+    let provider = FakeProvider::start(&devnet, 1, Behaviour::default()).await;
     let other =
-        TestProvider::start(&devnet, 3, Behaviour { bid: None, matchmaker: false, ..Behaviour::default() })
+        FakeProvider::start(&devnet, 3, Behaviour { bid: None, matchmaker: false, ..Behaviour::default() })
             .await;
     let ann = Person::funded(&devnet);
     let file = ann.write("hello.yaml", HELLO);
@@ -133,7 +133,7 @@ async fn a_lease_is_deployed_used_and_closed() {
 }
 
 /// Tests logs, events, shell and file copies.
-fn workload(ann: &Person, provider: &TestProvider) {
+fn workload(ann: &Person, provider: &FakeProvider) {
     assert_eq!(ann.run(&["logs", "1", "--tail", "2"]).stdout, "line 8\nline 9\n");
     assert_eq!(ann.json(&["logs", "1", "--tail", "1"])[0]["text"], "line 9");
     assert!(
@@ -172,7 +172,7 @@ fn workload(ann: &Person, provider: &TestProvider) {
 }
 
 /// Tests extension, updates, a lost manifest and ratings.
-async fn changes(ann: &Person, provider: &TestProvider, file: &str) {
+async fn changes(ann: &Person, provider: &FakeProvider, file: &str) {
     let extended = ann.json(&["extend", "1", "30h"]);
     assert!(extended["seconds_left"].as_u64().unwrap() > 31 * 3_600, "{extended}");
     let message = ann.fails(6, &["extend", "1", "300d"]);
@@ -215,65 +215,10 @@ async fn changes(ann: &Person, provider: &TestProvider, file: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn only_accounts_with_rights_reach_a_lease() {
-    let devnet = quick_market().await;
-    let provider = TestProvider::start(&devnet, 1, Behaviour::default()).await;
-    let (ann, bob) = (Person::funded(&devnet), Person::funded(&devnet));
-    let file = ann.write("hello.yaml", HELLO);
-    ann.json(&["deploy", file.to_str().unwrap()]);
-
-    let message = bob.fails(5, &["logs", "1"]);
-    assert!(
-        message.contains("has no right to the leases of escrow account 1")
-            && message.contains("iono delegate add"),
-        "{message}"
-    );
-    assert_eq!(bob.json(&["ps"]).as_array().unwrap().len(), 0);
-    ann.json(&["delegate", "add", &bob.address().to_string()]);
-    assert_eq!(bob.run(&["logs", "1", "--tail", "1"]).stdout, "line 9\n");
-    // Delegated leases are listed and marked.
-    let access = |person: &Person| person.json(&["ps"])[0]["access"].as_str().map(str::to_owned);
-    assert_eq!((access(&ann).as_deref(), access(&bob).as_deref()), (Some("owner"), Some("read")));
-    assert!(bob.run(&["ps"]).stdout.contains("1 (delegate, reads)"));
-    bob.fails(5, &["manifest", "get", "1"]);
-    let message = bob.fails(125, &["shell", "1", "--", "true"]);
-    assert!(message.contains("may only read"), "{message}");
-    ann.json(&["delegate", "add", &bob.address().to_string(), "--write"]);
-    assert_eq!(bob.run(&["shell", "1", "--no-tty", "--", "true"]).code, 0);
-    assert_eq!(access(&bob).as_deref(), Some("write"));
-    assert_eq!(bob.json(&["manifest", "get", "1"])["source"], "provider");
-    ann.json(&["delegate", "remove", &bob.address().to_string()]);
-    assert_eq!(bob.json(&["ps"]).as_array().unwrap().len(), 0, "the right is gone");
-
-    // Revoked certificates are replaced automatically; only the owner can read the file.
-    ann.json(&["revoke", "1"]);
-    assert_eq!(ann.run(&["logs", "1", "--tail", "1"]).stdout, "line 9\n");
-    let certificates: Vec<_> = std::fs::read_dir(ann.path("certificates")).unwrap().collect();
-    assert_eq!(certificates.len(), 1, "one certificate per wallet and key");
-    use std::os::unix::fs::PermissionsExt;
-    assert_eq!(certificates[0].as_ref().unwrap().metadata().unwrap().permissions().mode() & 0o777, 0o600);
-
-    // A transferred wallet includes its lease.
-    ann.json(&["transfer", "1", &bob.address().to_string()]);
-    ann.fails(5, &["logs", "1"]);
-    assert_eq!((bob.json(&["ps"])[0]["lease"].as_u64(), access(&bob).as_deref()), (Some(1), Some("owner")));
-
-    // A server whose key is not pinned in the registry is refused.
-    let registry = IProviderRegistry::new(devnet.book.provider_registry, devnet.anvil.provider());
-    let record = registry.record(alloy::primitives::U256::from(provider.id)).call().await.unwrap();
-    let record = ProviderRecord { pin: B256::repeat_byte(9), ..record };
-    let call =
-        IProviderRegistry::setRecordCall { provider: alloy::primitives::U256::from(provider.id), record };
-    devnet.send(&devnet.anvil.key(1), devnet.book.provider_registry, call).await.unwrap();
-    let message = bob.fails(8, &["logs", "1"]);
-    assert!(message.contains("is not the provider") && message.contains("do not trust"), "{message}");
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn a_provider_that_misses_its_confirmation_costs_nothing() {
     let devnet = quick_market().await;
     let provider =
-        TestProvider::start(&devnet, 1, Behaviour { confirms: false, ..Behaviour::default() }).await;
+        FakeProvider::start(&devnet, 1, Behaviour { confirms: false, ..Behaviour::default() }).await;
     let ann = Person::funded(&devnet);
     let file = ann.write("hello.yaml", HELLO);
     let mut child = ann.command(&["deploy", file.to_str().unwrap(), "--json"]);
@@ -299,26 +244,9 @@ async fn a_provider_that_misses_its_confirmation_costs_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_forged_quote_is_refused_before_anything_is_sent() {
-    let devnet = quick_market().await;
-    let _host =
-        TestProvider::start(&devnet, 1, Behaviour { forges_quotes: true, ..Behaviour::default() }).await;
-    let ann = Person::funded(&devnet);
-    let file = ann.write("hello.yaml", HELLO);
-    ann.json(&["deploy", file.to_str().unwrap()]);
-    let two = ann.write("two.yaml", &HELLO.replace("count: 1", "count: 2"));
-    let message = ann.fails(8, &["update", "1", two.to_str().unwrap()]);
-    assert!(
-        message.contains("not signed by the provider's hot key") && message.contains("nothing was sent"),
-        "{message}"
-    );
-    assert_eq!(ann.json(&["ps"])[0]["rate_per_hour"], "0.02");
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn an_update_without_its_deposit_leaves_nothing_to_resume() {
     let devnet = quick_market().await;
-    let _provider = TestProvider::start(&devnet, 1, Behaviour::default()).await;
+    let _provider = FakeProvider::start(&devnet, 1, Behaviour::default()).await;
     let ann = Person::funded(&devnet);
     let file = ann.write("hello.yaml", HELLO);
     ann.json(&["deploy", file.to_str().unwrap()]);
@@ -334,7 +262,7 @@ async fn an_update_without_its_deposit_leaves_nothing_to_resume() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_manifest_lost_on_both_sides_is_replaced() {
     let devnet = quick_market().await;
-    let provider = TestProvider::start(&devnet, 1, Behaviour::default()).await;
+    let provider = FakeProvider::start(&devnet, 1, Behaviour::default()).await;
     let ann = Person::funded(&devnet);
     let file = ann.write("hello.yaml", HELLO);
     let file = file.to_str().unwrap();
@@ -389,7 +317,7 @@ async fn a_manifest_lost_on_both_sides_is_replaced() {
 #[tokio::test(flavor = "multi_thread")]
 async fn nothing_is_deposited_for_the_lease_of_somebody_else() {
     let devnet = quick_market().await;
-    let _provider = TestProvider::start(&devnet, 1, Behaviour::default()).await;
+    let _provider = FakeProvider::start(&devnet, 1, Behaviour::default()).await;
     let (ann, bob) = (Person::funded(&devnet), Person::funded(&devnet));
     ann.json(&["deploy", ann.write("hello.yaml", HELLO).to_str().unwrap()]);
     ann.json(&["delegate", "add", &bob.address().to_string(), "--write"]);
@@ -405,7 +333,7 @@ async fn nothing_is_deposited_for_the_lease_of_somebody_else() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_provider_that_does_not_settle_can_be_rated() {
     let devnet = quick_market().await;
-    let _provider = TestProvider::start(&devnet, 1, Behaviour::default()).await;
+    let _provider = FakeProvider::start(&devnet, 1, Behaviour::default()).await;
     let ann = Person::funded(&devnet);
     let file = ann.write("hello.yaml", HELLO);
     ann.json(&["deploy", file.to_str().unwrap()]);
@@ -422,7 +350,7 @@ async fn an_outage_of_the_chain_is_not_blamed_on_the_provider() {
     let parameters = [("BLOCK_MILLISECONDS", "1000".to_owned())];
     let devnet = iono_testkit::Devnet::deployed_on(anvil, &parameters).await.unwrap();
     let _provider =
-        TestProvider::start(&devnet, 1, Behaviour { confirms: false, ..Behaviour::default() }).await;
+        FakeProvider::start(&devnet, 1, Behaviour { confirms: false, ..Behaviour::default() }).await;
     let ann = Person::funded(&devnet);
     let file = ann.write("hello.yaml", HELLO);
     let mut deploy = ann.command(&["deploy", file.to_str().unwrap()]);
@@ -434,5 +362,84 @@ async fn an_outage_of_the_chain_is_not_blamed_on_the_provider() {
     let failure = crate::person::run(child.wait_with_output().unwrap()).stderr;
     for text in [failure, ann.run(&["status", "1"]).stdout, ann.fails(5, &["mark", "1"])] {
         assert!(text.contains("an outage of the chain") && !text.contains("--deny"), "{text}");
+    }
+}
+
+mod smoke {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn only_accounts_with_rights_reach_a_lease() {
+        let devnet = quick_market().await;
+        let provider = FakeProvider::start(&devnet, 1, Behaviour::default()).await;
+        let (ann, bob) = (Person::funded(&devnet), Person::funded(&devnet));
+        let file = ann.write("hello.yaml", HELLO);
+        ann.json(&["deploy", file.to_str().unwrap()]);
+
+        let message = bob.fails(5, &["logs", "1"]);
+        assert!(
+            message.contains("has no right to the leases of escrow account 1")
+                && message.contains("iono delegate add"),
+            "{message}"
+        );
+        assert_eq!(bob.json(&["ps"]).as_array().unwrap().len(), 0);
+        ann.json(&["delegate", "add", &bob.address().to_string()]);
+        assert_eq!(bob.run(&["logs", "1", "--tail", "1"]).stdout, "line 9\n");
+        // Delegated leases are listed and marked.
+        let access = |person: &Person| person.json(&["ps"])[0]["access"].as_str().map(str::to_owned);
+        assert_eq!((access(&ann).as_deref(), access(&bob).as_deref()), (Some("owner"), Some("read")));
+        assert!(bob.run(&["ps"]).stdout.contains("1 (delegate, reads)"));
+        bob.fails(5, &["manifest", "get", "1"]);
+        let message = bob.fails(125, &["shell", "1", "--", "true"]);
+        assert!(message.contains("may only read"), "{message}");
+        ann.json(&["delegate", "add", &bob.address().to_string(), "--write"]);
+        assert_eq!(bob.run(&["shell", "1", "--no-tty", "--", "true"]).code, 0);
+        assert_eq!(access(&bob).as_deref(), Some("write"));
+        assert_eq!(bob.json(&["manifest", "get", "1"])["source"], "provider");
+        ann.json(&["delegate", "remove", &bob.address().to_string()]);
+        assert_eq!(bob.json(&["ps"]).as_array().unwrap().len(), 0, "the right is gone");
+
+        // Revoked certificates are replaced automatically; only the owner can read the file.
+        ann.json(&["revoke", "1"]);
+        assert_eq!(ann.run(&["logs", "1", "--tail", "1"]).stdout, "line 9\n");
+        let certificates: Vec<_> = std::fs::read_dir(ann.path("certificates")).unwrap().collect();
+        assert_eq!(certificates.len(), 1, "one certificate per wallet and key");
+        use std::os::unix::fs::PermissionsExt;
+        assert_eq!(certificates[0].as_ref().unwrap().metadata().unwrap().permissions().mode() & 0o777, 0o600);
+
+        // A transferred wallet includes its lease.
+        ann.json(&["transfer", "1", &bob.address().to_string()]);
+        ann.fails(5, &["logs", "1"]);
+        assert_eq!(
+            (bob.json(&["ps"])[0]["lease"].as_u64(), access(&bob).as_deref()),
+            (Some(1), Some("owner"))
+        );
+
+        // A server whose key is not pinned in the registry is refused.
+        let registry = IProviderRegistry::new(devnet.book.provider_registry, devnet.anvil.provider());
+        let record = registry.record(alloy::primitives::U256::from(provider.id)).call().await.unwrap();
+        let record = ProviderRecord { pin: B256::repeat_byte(9), ..record };
+        let call =
+            IProviderRegistry::setRecordCall { provider: alloy::primitives::U256::from(provider.id), record };
+        devnet.send(&devnet.anvil.key(1), devnet.book.provider_registry, call).await.unwrap();
+        let message = bob.fails(8, &["logs", "1"]);
+        assert!(message.contains("is not the provider") && message.contains("do not trust"), "{message}");
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_forged_quote_is_refused_before_anything_is_sent() {
+        let devnet = quick_market().await;
+        let _host =
+            FakeProvider::start(&devnet, 1, Behaviour { forges_quotes: true, ..Behaviour::default() }).await;
+        let ann = Person::funded(&devnet);
+        let file = ann.write("hello.yaml", HELLO);
+        ann.json(&["deploy", file.to_str().unwrap()]);
+        let two = ann.write("two.yaml", &HELLO.replace("count: 1", "count: 2"));
+        let message = ann.fails(8, &["update", "1", two.to_str().unwrap()]);
+        assert!(
+            message.contains("not signed by the provider's hot key") && message.contains("nothing was sent"),
+            "{message}"
+        );
+        assert_eq!(ann.json(&["ps"])[0]["rate_per_hour"], "0.02");
     }
 }

@@ -6,8 +6,8 @@ use std::sync::atomic::{AtomicU16, Ordering};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, copy_bidirectional};
 use tokio::net::{TcpListener, TcpStream};
 
+use crate::fake_provider::{Behaviour, FakeProvider};
 use crate::person::{HELLO, Person, quick_market};
-use crate::test_provider::{Behaviour, TestProvider};
 
 /// A host name that only the proxy can resolve.
 const PROVIDER_HOST: &str = "provider.test";
@@ -93,9 +93,9 @@ async fn socks(client: &mut TcpStream) -> std::io::Result<Option<u16>> {
 async fn a_provider_is_reached_through_a_proxy_and_still_pinned() {
     let devnet = quick_market().await;
     let _host =
-        TestProvider::start(&devnet, 1, Behaviour { name: PROVIDER_HOST, ..Behaviour::default() }).await;
+        FakeProvider::start(&devnet, 1, Behaviour { name: PROVIDER_HOST, ..Behaviour::default() }).await;
     let other =
-        TestProvider::start(&devnet, 3, Behaviour { bid: None, matchmaker: false, ..Behaviour::default() })
+        FakeProvider::start(&devnet, 3, Behaviour { bid: None, matchmaker: false, ..Behaviour::default() })
             .await;
     let proxy = Proxy::start().await;
     let ann = Person::funded(&devnet);

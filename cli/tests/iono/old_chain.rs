@@ -19,8 +19,8 @@ use iono_testkit::slark_quorum::result;
 use iono_testkit::{Anvil, Devnet, Fault, ProviderSetup, PublicRpc, SlarkQuorum, eventually};
 use serde_json::{Value, json};
 
+use crate::fake_provider::machine;
 use crate::person::{HELLO, Person, quick_market};
-use crate::test_provider::machine;
 
 const MAX_REQUESTS: usize = 50;
 const MODEL: &str = "h100-sxm-80gi";

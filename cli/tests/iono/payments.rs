@@ -17,9 +17,9 @@ use iono_testkit::{Devnet, Fault, PublicRpc, eventually};
 use tokio::sync::Barrier;
 
 use crate::chain::{mine_again, undo_last_transaction};
+use crate::fake_provider::{Behaviour, FakeProvider};
 use crate::person::{HELLO, quick_market};
 use crate::shared_client::builder;
-use crate::test_provider::{Behaviour, TestProvider};
 
 /// An account that stops after some steps, so that a test can act there.
 struct StoppingAccount {
@@ -69,49 +69,53 @@ impl Account for StoppingAccount {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn a_deposit_does_not_follow_a_wallet_number_to_a_stranger() {
-    let devnet = quick_market().await;
-    let account = StoppingAccount::funded(&devnet, &["sign"]).await;
-    let client = builder(&devnet).account(account.clone()).connect().await.unwrap();
-    let (stranger, escrow) = (devnet.anvil.key(1), client.chain().escrow());
-    // While the permit is signed, a re-org puts the stranger's wallet before the account's.
-    let reorg = account.at_stop(async {
-        let own = undo_last_transaction(&devnet).await;
-        let call = IEscrow::createWalletCall { owner: stranger.address() };
-        devnet.send(&stranger, devnet.book.escrow, call).await.unwrap();
-        mine_again(&devnet, &own).await;
-        let seen = async || (escrow.walletCount().call().await.unwrap() == U256::from(2)).then_some(());
-        eventually("both wallets", Duration::from_secs(60), seen).await.unwrap();
-    });
-    let (deposited, ()) = tokio::join!(client.deposit("5", None, DepositTarget::Default), reorg);
-    assert_eq!(escrow.balanceOf(U256::from(1), U256::from(1)).call().await.unwrap(), U256::ZERO);
-    assert_eq!(deposited.unwrap_err().kind, ErrorKind::Refused);
-}
+mod smoke {
+    use super::*;
 
-/// An error would make the caller pay again.
-#[tokio::test(flavor = "multi_thread")]
-async fn a_mined_payment_succeeds_when_the_next_read_fails() {
-    let devnet = quick_market().await;
-    let _provider = TestProvider::start(&devnet, 1, Behaviour::default()).await;
-    let account = StoppingAccount::funded(&devnet, &["deposit", "withdraw", "extend"]).await;
-    let endpoint = PublicRpc::to(&devnet.anvil.url()).await.unwrap();
-    let client = Client::builder([endpoint.url().parse().unwrap()], devnet.book.clone());
-    let client = client.token("DUSD").account(account.clone()).connect().await.unwrap();
-    let fail = || account.at_stop(async { endpoint.misbehave(&[Fault::FailingReads]) });
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_deposit_does_not_follow_a_wallet_number_to_a_stranger() {
+        let devnet = quick_market().await;
+        let account = StoppingAccount::funded(&devnet, &["sign"]).await;
+        let client = builder(&devnet).account(account.clone()).connect().await.unwrap();
+        let (stranger, escrow) = (devnet.anvil.key(1), client.chain().escrow());
+        // While the permit is signed, a re-org puts the stranger's wallet before the account's.
+        let reorg = account.at_stop(async {
+            let own = undo_last_transaction(&devnet).await;
+            let call = IEscrow::createWalletCall { owner: stranger.address() };
+            devnet.send(&stranger, devnet.book.escrow, call).await.unwrap();
+            mine_again(&devnet, &own).await;
+            let seen = async || (escrow.walletCount().call().await.unwrap() == U256::from(2)).then_some(());
+            eventually("both wallets", Duration::from_secs(60), seen).await.unwrap();
+        });
+        let (deposited, ()) = tokio::join!(client.deposit("5", None, DepositTarget::Default), reorg);
+        assert_eq!(escrow.balanceOf(U256::from(1), U256::from(1)).call().await.unwrap(), U256::ZERO);
+        assert_eq!(deposited.unwrap_err().kind, ErrorKind::Refused);
+    }
 
-    let (deposited, ()) = tokio::join!(client.deposit("30", None, DepositTarget::Default), fail());
-    endpoint.misbehave(&[]);
-    let to = Some(Address::repeat_byte(7));
-    let (withdrawn, ()) = tokio::join!(client.withdraw("5", None, None, to), fail());
-    endpoint.misbehave(&[]);
-    let order = client.place_order(&Manifest::from_text(HELLO), &OrderOptions::default()).await.unwrap();
-    let deployed = order.wait().await.unwrap();
-    let lease = client.lease(deployed.lease);
-    let (extended, ()) = tokio::join!(lease.extend(60), fail());
-    let free = (deposited.map(|done| done.free.plain()), withdrawn.map(|done| done.free.plain()));
-    assert_eq!(
-        (free, extended.map(|done| done.ends_at)),
-        ((Ok("30".into()), Ok("25".into())), Ok(deployed.ends_at + 60))
-    );
+    /// An error would make the caller pay again.
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_mined_payment_succeeds_when_the_next_read_fails() {
+        let devnet = quick_market().await;
+        let _provider = FakeProvider::start(&devnet, 1, Behaviour::default()).await;
+        let account = StoppingAccount::funded(&devnet, &["deposit", "withdraw", "extend"]).await;
+        let endpoint = PublicRpc::to(&devnet.anvil.url()).await.unwrap();
+        let client = Client::builder([endpoint.url().parse().unwrap()], devnet.book.clone());
+        let client = client.token("DUSD").account(account.clone()).connect().await.unwrap();
+        let fail = || account.at_stop(async { endpoint.misbehave(&[Fault::FailingReads]) });
+
+        let (deposited, ()) = tokio::join!(client.deposit("30", None, DepositTarget::Default), fail());
+        endpoint.misbehave(&[]);
+        let to = Some(Address::repeat_byte(7));
+        let (withdrawn, ()) = tokio::join!(client.withdraw("5", None, None, to), fail());
+        endpoint.misbehave(&[]);
+        let order = client.place_order(&Manifest::from_text(HELLO), &OrderOptions::default()).await.unwrap();
+        let deployed = order.wait().await.unwrap();
+        let lease = client.lease(deployed.lease);
+        let (extended, ()) = tokio::join!(lease.extend(60), fail());
+        let free = (deposited.map(|done| done.free.plain()), withdrawn.map(|done| done.free.plain()));
+        assert_eq!(
+            (free, extended.map(|done| done.ends_at)),
+            ((Ok("30".into()), Ok("25".into())), Ok(deployed.ends_at + 60))
+        );
+    }
 }

@@ -8,8 +8,8 @@ use iono_bindings::IOrderBook;
 use iono_testkit::Devnet;
 use serde_json::json;
 
+use crate::fake_provider::{Behaviour, FakeProvider};
 use crate::person::{Person, quick_market};
-use crate::test_provider::{Behaviour, TestProvider};
 
 const ARM: &[&str] = &["platform:arch=arm64,gpu=l40s-48gi,driver=570.1,cuda=12.8"];
 const OLD_DRIVER: &[&str] = &["platform:arch=amd64,gpu=l40s-48gi,driver=525.1,cuda=12.0"];
@@ -88,63 +88,13 @@ async fn a_lease_whose_winner_does_not_fit_is_closed() {
     let devnet = quick_market().await;
     let image = start_registry().await;
     let behaviour = Behaviour { later_features: Some(ARM), ..bidding(&[]) };
-    let winner = TestProvider::start(&devnet, 1, behaviour).await;
+    let winner = FakeProvider::start(&devnet, 1, behaviour).await;
     let ann = Person::funded(&devnet);
     let file = write_manifest(&ann, &format!("image: '{image}:index'"), NO_GPU);
     let refusal = ann.fails(11, &["deploy", &file]);
     assert!(refusal.contains("it has arm64 processors") && refusal.contains("is closed"), "{refusal}");
     assert_eq!(ann.json(&["status", "1"])["state"], "closed");
     assert!(!winner.has_manifest(1));
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn only_providers_that_fit_the_image_may_bid() {
-    let devnet = quick_market().await;
-    let image = start_registry().await;
-    let _arm = TestProvider::start(&devnet, 1, idle(ARM)).await;
-    let _old = TestProvider::start(&devnet, 3, idle(OLD_DRIVER)).await;
-    let ann = Person::funded(&devnet);
-    let gpu = with_gpu("l40s");
-    let reasons = [
-        format!("provider 1 is left out: it has arm64 processors, and {image}:index is built for amd64\n"),
-        format!("driver 525.1, CUDA 12.0, and {image}:index requires cuda>=12.4\n"),
-    ];
-    let assert_explains = |said: &str| assert!(reasons.iter().all(|reason| said.contains(reason)), "{said}");
-
-    let index = format!("{image}:index");
-    let file = write_manifest(&ann, &format!("image: '{index}'"), &gpu);
-    for command in [&["deploy", &file][..], &["run", &index, "--gpu", "l40s", "--", "true"]] {
-        let refused = ann.run(command);
-        assert!(refused.code != 0 && refused.stderr.contains("nothing was sent"), "{}", refused.stderr);
-        assert_explains(&refused.stderr);
-    }
-
-    let _new = TestProvider::start(&devnet, 5, bidding(NEW_DRIVER)).await;
-    let _states_nothing = TestProvider::start(&devnet, 7, idle(&[])).await;
-    let deployed = ann.run(&["deploy", &file]);
-    assert_eq!(deployed.code, 0, "{}", deployed.stderr);
-    assert_explains(&deployed.stderr);
-    assert_eq!(listed_providers(&devnet).await, [1, 2]);
-    let newer = write_manifest(&ann, &format!("image: '{index}', env: [NVIDIA_REQUIRE_CUDA=cuda>=13]"), &gpu);
-    let refused = ann.run(&["update", "1", &newer]);
-    assert!(refused.code != 0 && refused.stderr.contains("requires cuda>=13"), "{}", refused.stderr);
-    let shown = ann.run(&["provider", "show", "3"]).stdout;
-    assert!(shown.contains("amd64 with l40s-48gi, driver 570.1, CUDA 12.8"), "{shown}");
-
-    for (tag, more_keys, resources, lacking) in [
-        ("single", "", gpu.as_str(), json!({ "architecture": 1, "cuda": 1 })),
-        ("index", "", NO_GPU, json!({ "architecture": 1 })),
-        ("index", ", env: [NVIDIA_DISABLE_REQUIRE=1]", &gpu, json!({ "architecture": 1 })),
-        ("index", ", pull_policy: Never", &gpu, json!({})),
-        ("missing", "", "cpu: {units: 1, attributes: {arch: amd64}}", json!({ "architecture": 1 })),
-        ("limited", "", &gpu, json!({})),
-        ("hangs", "", &gpu, json!({})),
-    ] {
-        let file = write_manifest(&ann, &format!("image: '{image}:{tag}'{more_keys}"), resources);
-        let providers = &ann.json(&["quote", &file])["providers"];
-        assert_eq!(providers["lacking"], lacking, "{tag}{more_keys}");
-        assert_eq!(providers["eligible"], 4 - lacking.as_object().unwrap().len(), "{tag}{more_keys}");
-    }
 }
 
 /// The providers that the first order allows or denies.
@@ -162,7 +112,7 @@ async fn listed_providers(devnet: &Devnet) -> Vec<u32> {
 async fn a_price_is_advised_only_for_a_gpu_that_somebody_has() {
     let devnet = quick_market().await;
     let image = format!("{}:index", start_registry().await);
-    let _provider = TestProvider::start(&devnet, 1, Behaviour { gpu_prices: &[], ..idle(&[]) }).await;
+    let _provider = FakeProvider::start(&devnet, 1, Behaviour { gpu_prices: &[], ..idle(&[]) }).await;
     let ann = Person::funded(&devnet);
     let said = ann.fails(125, &["run", &image, "--gpu", "h100", "--", "true"]);
     assert!(said.contains("no provider has the GPU h100") && !said.contains("--max-rate"), "{said}");
@@ -173,7 +123,7 @@ async fn a_price_is_advised_only_for_a_gpu_that_somebody_has() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_misspelt_gpu_model_gets_a_suggestion() {
     let devnet = quick_market().await;
-    let _provider = TestProvider::start(&devnet, 1, idle(&[])).await;
+    let _provider = FakeProvider::start(&devnet, 1, idle(&[])).await;
     let ann = Person::funded(&devnet);
     let file = write_manifest(&ann, "image: app", &with_gpu("i40s"));
     for command in [
@@ -185,5 +135,63 @@ async fn a_misspelt_gpu_model_gets_a_suggestion() {
         let run = ann.run(command);
         let said = run.stdout + &run.stderr;
         assert!(said.contains("`i40s` is no known GPU model; did you mean `l40s`?"), "{command:?}: {said}");
+    }
+}
+
+mod smoke {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn only_providers_that_fit_the_image_may_bid() {
+        let devnet = quick_market().await;
+        let image = start_registry().await;
+        let _arm = FakeProvider::start(&devnet, 1, idle(ARM)).await;
+        let _old = FakeProvider::start(&devnet, 3, idle(OLD_DRIVER)).await;
+        let ann = Person::funded(&devnet);
+        let gpu = with_gpu("l40s");
+        let reasons = [
+            format!(
+                "provider 1 is left out: it has arm64 processors, and {image}:index is built for amd64\n"
+            ),
+            format!("driver 525.1, CUDA 12.0, and {image}:index requires cuda>=12.4\n"),
+        ];
+        let assert_explains =
+            |said: &str| assert!(reasons.iter().all(|reason| said.contains(reason)), "{said}");
+
+        let index = format!("{image}:index");
+        let file = write_manifest(&ann, &format!("image: '{index}'"), &gpu);
+        for command in [&["deploy", &file][..], &["run", &index, "--gpu", "l40s", "--", "true"]] {
+            let refused = ann.run(command);
+            assert!(refused.code != 0 && refused.stderr.contains("nothing was sent"), "{}", refused.stderr);
+            assert_explains(&refused.stderr);
+        }
+
+        let _new = FakeProvider::start(&devnet, 5, bidding(NEW_DRIVER)).await;
+        let _states_nothing = FakeProvider::start(&devnet, 7, idle(&[])).await;
+        let deployed = ann.run(&["deploy", &file]);
+        assert_eq!(deployed.code, 0, "{}", deployed.stderr);
+        assert_explains(&deployed.stderr);
+        assert_eq!(listed_providers(&devnet).await, [1, 2]);
+        let newer =
+            write_manifest(&ann, &format!("image: '{index}', env: [NVIDIA_REQUIRE_CUDA=cuda>=13]"), &gpu);
+        let refused = ann.run(&["update", "1", &newer]);
+        assert!(refused.code != 0 && refused.stderr.contains("requires cuda>=13"), "{}", refused.stderr);
+        let shown = ann.run(&["provider", "show", "3"]).stdout;
+        assert!(shown.contains("amd64 with l40s-48gi, driver 570.1, CUDA 12.8"), "{shown}");
+
+        for (tag, more_keys, resources, lacking) in [
+            ("single", "", gpu.as_str(), json!({ "architecture": 1, "cuda": 1 })),
+            ("index", "", NO_GPU, json!({ "architecture": 1 })),
+            ("index", ", env: [NVIDIA_DISABLE_REQUIRE=1]", &gpu, json!({ "architecture": 1 })),
+            ("index", ", pull_policy: Never", &gpu, json!({})),
+            ("missing", "", "cpu: {units: 1, attributes: {arch: amd64}}", json!({ "architecture": 1 })),
+            ("limited", "", &gpu, json!({})),
+            ("hangs", "", &gpu, json!({})),
+        ] {
+            let file = write_manifest(&ann, &format!("image: '{image}:{tag}'{more_keys}"), resources);
+            let providers = &ann.json(&["quote", &file])["providers"];
+            assert_eq!(providers["lacking"], lacking, "{tag}{more_keys}");
+            assert_eq!(providers["eligible"], 4 - lacking.as_object().unwrap().len(), "{tag}{more_keys}");
+        }
     }
 }

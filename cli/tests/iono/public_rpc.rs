@@ -5,8 +5,8 @@ use alloy::sol_types::SolCall as _;
 use iono_bindings::ILeaseBook::leaseWordsCall;
 use iono_testkit::{Fault, PublicRpc};
 
+use crate::fake_provider::{Behaviour, FakeProvider};
 use crate::person::{HELLO, Person, quick_market};
-use crate::test_provider::{Behaviour, TestProvider};
 
 /// The output of `iono wallets`.
 fn wallet_list(person: &Person) -> String {
@@ -14,32 +14,9 @@ fn wallet_list(person: &Person) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn money_moves_once_whatever_the_endpoint_does() {
-    let devnet = quick_market().await;
-    let ann = Person::funded(&devnet);
-    ann.json(&["deposit", "10"]);
-    let endpoint = PublicRpc::to(&devnet.anvil.url()).await.unwrap();
-    let url = endpoint.url();
-    for (place, fault) in
-        [Fault::OldState, Fault::OneRefusal, Fault::ShortRanges(1), Fault::RateLimit(10), Fault::LostAnswer]
-            .into_iter()
-            .enumerate()
-    {
-        endpoint.misbehave(&[fault]);
-        let deposited = ann.json(&["deposit", "1", "--rpc", &url]);
-        let expected = (11 + place).to_string();
-        assert_eq!(deposited["free"], expected.as_str(), "{fault:?}: {deposited}");
-        // The faulty endpoint must show the change immediately.
-        let wallets = ann.json(&["wallets", "--rpc", &url]).to_string();
-        assert_eq!(wallets, wallet_list(&ann), "{fault:?}");
-    }
-    assert!(endpoint.fault_count() > 0);
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn a_lease_works_over_a_restricted_endpoint() {
     let devnet = quick_market().await;
-    let _host = TestProvider::start(&devnet, 1, Behaviour::default()).await;
+    let _host = FakeProvider::start(&devnet, 1, Behaviour::default()).await;
     let ann = Person::funded(&devnet);
     let file = ann.write("hello.yaml", HELLO);
     let endpoint = PublicRpc::to(&devnet.anvil.url()).await.unwrap();
@@ -87,7 +64,7 @@ async fn no_market_is_deployed_where_contracts_see_other_block_numbers() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_match_that_is_seen_before_its_lease_is_no_reorg() {
     let devnet = quick_market().await;
-    let _host = TestProvider::start(&devnet, 1, Behaviour::default()).await;
+    let _host = FakeProvider::start(&devnet, 1, Behaviour::default()).await;
     let ann = Person::funded(&devnet);
     let file = ann.write("hello.yaml", HELLO);
     let endpoint = PublicRpc::to(&devnet.anvil.url()).await.unwrap();
@@ -107,4 +84,36 @@ async fn a_stale_nonce_is_corrected_on_the_op_stack() {
     let endpoint = PublicRpc::to(&devnet.anvil.url()).await.unwrap();
     endpoint.misbehave(&Fault::OP_STACK);
     assert_eq!(ann.json(&["deposit", "1", "--rpc", &endpoint.url()])["free"], "11");
+}
+
+mod smoke {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn money_moves_once_whatever_the_endpoint_does() {
+        let devnet = quick_market().await;
+        let ann = Person::funded(&devnet);
+        ann.json(&["deposit", "10"]);
+        let endpoint = PublicRpc::to(&devnet.anvil.url()).await.unwrap();
+        let url = endpoint.url();
+        for (place, fault) in [
+            Fault::OldState,
+            Fault::OneRefusal,
+            Fault::ShortRanges(1),
+            Fault::RateLimit(10),
+            Fault::LostAnswer,
+        ]
+        .into_iter()
+        .enumerate()
+        {
+            endpoint.misbehave(&[fault]);
+            let deposited = ann.json(&["deposit", "1", "--rpc", &url]);
+            let expected = (11 + place).to_string();
+            assert_eq!(deposited["free"], expected.as_str(), "{fault:?}: {deposited}");
+            // The faulty endpoint must show the change immediately.
+            let wallets = ann.json(&["wallets", "--rpc", &url]).to_string();
+            assert_eq!(wallets, wallet_list(&ann), "{fault:?}");
+        }
+        assert!(endpoint.fault_count() > 0);
+    }
 }

@@ -18,9 +18,9 @@ use iono_primitives::LeaseState;
 use iono_testkit::{Fault, PublicRpc, eventually};
 
 use crate::chain::{mine_again, undo_last_transaction};
+use crate::fake_provider::{Behaviour, FakeProvider};
 use crate::person::{HELLO, quick_market};
 use crate::shared_client::funded;
-use crate::test_provider::{Behaviour, TestProvider};
 
 fn hello() -> Manifest {
     Manifest::from_text(HELLO)
@@ -33,7 +33,7 @@ fn changed() -> Manifest {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_provider_cannot_pass_off_a_billed_lease_as_closed() {
     let devnet = quick_market().await;
-    let provider = TestProvider::start(&devnet, 1, Behaviour::default()).await;
+    let provider = FakeProvider::start(&devnet, 1, Behaviour::default()).await;
     let client = funded(&devnet).await;
     provider.claim_closed(2);
     client.place_order(&hello(), &OrderOptions::default()).await.unwrap().wait().await.unwrap();
@@ -68,7 +68,7 @@ async fn an_order_outlives_the_one_that_took_its_number() {
 #[tokio::test(flavor = "multi_thread")]
 async fn missing_logs_do_not_end_a_deployment() {
     let devnet = quick_market().await;
-    let _provider = TestProvider::start(&devnet, 1, Behaviour::default()).await;
+    let _provider = FakeProvider::start(&devnet, 1, Behaviour::default()).await;
     let endpoint = PublicRpc::to(&devnet.anvil.url()).await.unwrap();
     let client = Client::builder([endpoint.url().parse().unwrap()], devnet.book.clone()).token("DUSD");
     let client = client.signer(PrivateKeySigner::random()).connect().await.unwrap();
@@ -93,7 +93,7 @@ async fn missing_logs_do_not_end_a_deployment() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_manifest_that_an_update_replaced_is_not_resumed() {
     let devnet = quick_market().await;
-    let _provider = TestProvider::start(&devnet, 1, Behaviour::default()).await;
+    let _provider = FakeProvider::start(&devnet, 1, Behaviour::default()).await;
     let (client, options) = (funded(&devnet).await, OrderOptions::default());
     let lease = client.lease(client.place_order(&hello(), &options).await.unwrap().id());
     let active = async || {

@@ -19,31 +19,14 @@ use iono_testkit::{Devnet, Fault, PublicRpc};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 
+use crate::fake_provider::{Behaviour, FakeProvider};
 use crate::person::{HELLO, quick_market};
 use crate::shared_client::{behind_public_rpc, builder, funded};
-use crate::test_provider::{Behaviour, TestProvider};
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_false_revert_does_not_repeat_an_order() {
-    let devnet = quick_market().await;
-    let _provider = TestProvider::start(&devnet, 1, Behaviour::default()).await;
-    let (client, endpoint) = behind_public_rpc(&devnet).await;
-    let account = client.address().await.unwrap();
-    let sent = async || devnet.anvil.provider().get_transaction_count(account).await.unwrap();
-    let before = sent().await;
-
-    endpoint.misbehave(&[Fault::FalseReverts]);
-    let order = client.place_order(&Manifest::from_text(HELLO), &OrderOptions::default()).await.unwrap();
-    assert_eq!(order.id(), 1);
-    assert!(endpoint.fault_count() > 0);
-    assert_eq!(sent().await - before, 1);
-    assert_eq!(client.unfinished().await.unwrap()[0].order, Some(1));
-}
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_false_revert_without_logs_leaves_one_order_to_resume() {
     let devnet = quick_market().await;
-    let _provider = TestProvider::start(&devnet, 1, Behaviour::default()).await;
+    let _provider = FakeProvider::start(&devnet, 1, Behaviour::default()).await;
     let (client, endpoint) = behind_public_rpc(&devnet).await;
     let account = client.address().await.unwrap();
     let sent = async || devnet.anvil.provider().get_transaction_count(account).await.unwrap();
@@ -250,4 +233,25 @@ async fn resume_without_logs_keeps_the_manifest_of_a_mined_order() {
     endpoint.misbehave(&[Fault::NoLogs]);
     let resumed = client.resume(Duration::from_secs(1)).await.map(|deployed| deployed.len());
     assert_eq!(orders_and_records(&devnet, &client).await, (1, 1), "{resumed:?}");
+}
+
+mod smoke {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_false_revert_does_not_repeat_an_order() {
+        let devnet = quick_market().await;
+        let _provider = FakeProvider::start(&devnet, 1, Behaviour::default()).await;
+        let (client, endpoint) = behind_public_rpc(&devnet).await;
+        let account = client.address().await.unwrap();
+        let sent = async || devnet.anvil.provider().get_transaction_count(account).await.unwrap();
+        let before = sent().await;
+
+        endpoint.misbehave(&[Fault::FalseReverts]);
+        let order = client.place_order(&Manifest::from_text(HELLO), &OrderOptions::default()).await.unwrap();
+        assert_eq!(order.id(), 1);
+        assert!(endpoint.fault_count() > 0);
+        assert_eq!(sent().await - before, 1);
+        assert_eq!(client.unfinished().await.unwrap()[0].order, Some(1));
+    }
 }

@@ -14,9 +14,9 @@ use iono_testkit::{Devnet, SlarkQuorum};
 use iono_time::{DAY, HOUR};
 use serde_json::json;
 
+use crate::fake_provider::{Behaviour, FakeProvider};
 use crate::person::{HELLO, Person, quick_market};
 use crate::platforms::start_registry;
-use crate::test_provider::{Behaviour, TestProvider};
 
 fn write_manifest(person: &Person, text: &str) -> String {
     // With this policy no registry is asked about the image.
@@ -52,7 +52,7 @@ async fn end_a_lease_falsely(devnet: &Devnet, tenant: &PrivateKeySigner, hot: &P
 #[tokio::test(flavor = "multi_thread")]
 async fn a_marked_provider_is_shown_and_left_out_until_the_mark_expires() {
     let devnet = quick_market().await;
-    let _liar = TestProvider::start(&devnet, 1, idle()).await;
+    let _liar = FakeProvider::start(&devnet, 1, idle()).await;
     let tenant = devnet.anvil.key(7);
     end_a_lease_falsely(&devnet, &tenant, &devnet.anvil.key(2)).await;
     let ann = Person::with_key(&devnet, &tenant);
@@ -71,7 +71,7 @@ async fn a_marked_provider_is_shown_and_left_out_until_the_mark_expires() {
     let said = ann.fails(11, &["deploy", &file]);
     assert!(said.contains("provider 1 is left out: you have marked"), "{said}");
     ann.json(&["deploy", &file, "--allow", "1", "--dry-run"]);
-    let _other = TestProvider::start(&devnet, 3, idle()).await;
+    let _other = FakeProvider::start(&devnet, 3, idle()).await;
     ann.run(&["deploy", &file, "--timeout", "1s"]);
     assert_lists(&devnet, order_flags::DENY_LIST, 1).await;
 
@@ -92,7 +92,7 @@ async fn a_marked_provider_is_shown_and_left_out_until_the_mark_expires() {
 #[tokio::test(flavor = "multi_thread")]
 async fn attested_does_not_take_the_owners_word() {
     let devnet = quick_market().await;
-    let _provider = TestProvider::start(&devnet, 1, Behaviour::default()).await;
+    let _provider = FakeProvider::start(&devnet, 1, Behaviour::default()).await;
     claim_hipaa(&devnet).await;
     let ann = Person::funded(&devnet);
     let admin = Person::admin(&devnet);
@@ -131,7 +131,7 @@ async fn claim_hipaa(devnet: &Devnet) {
 async fn cards_that_were_found_wrong_get_no_orders_until_they_pass() {
     let devnet = quick_market().await;
     let _provider =
-        TestProvider::start(&devnet, 1, Behaviour { gpus: &[("h100-sxm-80gi", 2)], ..idle() }).await;
+        FakeProvider::start(&devnet, 1, Behaviour { gpus: &[("h100-sxm-80gi", 2)], ..idle() }).await;
     let quorum = SlarkQuorum::of_one(&devnet, &devnet.admin()).await.unwrap();
     let publish = async |outcome| {
         quorum.end_slot(&[result(1, Outcome::Verified)]).await.unwrap();

@@ -10,8 +10,8 @@ use iono_client::{Client, ClientBuilder, ErrorKind, LocalAccount, Manifest, Orde
 use iono_testkit::{Devnet, Fault, PublicRpc};
 use serde_json::{Value, json};
 
+use crate::fake_provider::{Behaviour, FakeProvider};
 use crate::person::{HELLO, quick_market};
-use crate::test_provider::{Behaviour, TestProvider};
 
 pub(crate) fn builder(devnet: &Devnet) -> ClientBuilder {
     Client::builder([devnet.anvil.url().parse().unwrap()], devnet.book.clone()).token("DUSD")
@@ -40,7 +40,7 @@ async fn concurrent_deposits_reach_one_wallet() {
 #[tokio::test(flavor = "multi_thread")]
 async fn concurrent_orders_take_one_transaction_each() {
     let devnet = quick_market().await;
-    let _provider = TestProvider::start(&devnet, 1, Behaviour::default()).await;
+    let _provider = FakeProvider::start(&devnet, 1, Behaviour::default()).await;
     let client = funded(&devnet).await;
     let account = client.address().await.unwrap();
     let sent = async || devnet.anvil.provider().get_transaction_count(account).await.unwrap();

@@ -10,8 +10,8 @@ use iono_testkit::{Devnet, ProviderSetup, SlarkQuorum};
 use iono_time::DAY;
 use serde_json::json;
 
+use crate::fake_provider::machine;
 use crate::person::Person;
-use crate::test_provider::machine;
 
 const MODEL: &str = "h100-sxm-80gi";
 

@@ -6,8 +6,8 @@ use iono_bindings::IERC20;
 use iono_testkit::Devnet;
 use serde_json::Value;
 
+use crate::fake_provider::compile_and_deploy;
 use crate::person::{HELLO, Person, quick_market};
-use crate::test_provider::compile_and_deploy;
 
 pub(crate) const DAI: &str = r#"// SPDX-License-Identifier: MIT
 pragma solidity ^0.8.0;

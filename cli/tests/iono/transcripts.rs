@@ -4,8 +4,8 @@ use alloy::primitives::U256;
 use iono_primitives::money::parse_decimal;
 use serde_json::Value;
 
+use crate::fake_provider::{Behaviour, FakeProvider};
 use crate::person::{HELLO, Person, quick_market};
-use crate::test_provider::{Behaviour, TestProvider};
 
 /// Decimals of the devnet's dollar.
 const DECIMALS: u8 = 6;
@@ -53,7 +53,7 @@ fn units(amount: &Value) -> U256 {
 #[tokio::test(flavor = "multi_thread")]
 async fn routine_output_has_price_provider_url_and_cost() {
     let devnet = quick_market().await;
-    let _provider = TestProvider::start(&devnet, 1, Behaviour::default()).await;
+    let _provider = FakeProvider::start(&devnet, 1, Behaviour::default()).await;
     let ann = Person::unfunded(&devnet);
     ann.write("hello.yaml", HELLO);
     let commands = [
@@ -77,7 +77,7 @@ async fn routine_output_has_price_provider_url_and_cost() {
 #[tokio::test(flavor = "multi_thread")]
 async fn verbose_output_has_blocks_transactions_and_deposits() {
     let devnet = quick_market().await;
-    let _provider = TestProvider::start(&devnet, 1, Behaviour::default()).await;
+    let _provider = FakeProvider::start(&devnet, 1, Behaviour::default()).await;
     let ann = Person::funded(&devnet);
     ann.write("hello.yaml", HELLO);
     let commands = [
@@ -93,7 +93,7 @@ async fn verbose_output_has_blocks_transactions_and_deposits() {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_shown_cost_is_what_has_left_the_escrow_account() {
     let devnet = quick_market().await;
-    let _provider = TestProvider::start(&devnet, 1, Behaviour::default()).await;
+    let _provider = FakeProvider::start(&devnet, 1, Behaviour::default()).await;
     let ann = Person::funded(&devnet);
     let deposited = units(&ann.json(&["deposit", "20"])["free"]);
     let paid = || deposited - units(&ann.json(&["wallets"])[0]["balances"][0]["free"]);

@@ -8,12 +8,12 @@
 //! | `yaml file=deploy.yaml` | The block is written to that file. Any language will do. |
 //!
 //! A test cannot change a page's commands. It only fills in the reader's own values, which the page writes as
-//! `YOUR_SOMETHING`.
+//! `YOUR_SOMETHING`. Ports such as 8545 are replaced by free ones, so that pages run side by side.
 
 mod cleanup;
 mod compare;
-mod fixed_ports;
 mod page;
+mod ports;
 mod shell;
 mod transcript;
 mod values;
@@ -26,17 +26,15 @@ use std::time::Duration;
 use anyhow::{Context as _, Result, bail, ensure};
 
 use self::cleanup::Cleanup;
-use self::fixed_ports::FixedPorts;
 use self::page::{Action, ShownCommand, Step};
+use self::ports::{CHAIN_PORT, Ports};
 use self::shell::{Finished, Shell};
 use self::transcript::Difference;
 use self::values::Values;
 pub use self::workplace::StandIn;
 use self::workplace::Workplace;
-use crate::{Anvil, eventually, repo_root};
+use crate::{Anvil, eventually, free_port, repo_root};
 
-/// The port at which the manual expects a local chain.
-const CHAIN_PORT: u16 = 8545;
 /// How long a program in the background may take to print what the page shows.
 const BACKGROUND_TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -49,9 +47,9 @@ pub struct Guide {
     /// The first lines of the steps that have run.
     done_lines: Vec<usize>,
     values: Values,
-    // Fields are dropped in this order. Programs have to end before their ports are released and their folder is removed.
+    ports: Ports,
+    // Fields are dropped in this order. Programs have to end before their folder is removed.
     session: Option<Session>,
-    fixed_ports: Option<FixedPorts>,
     workplace: Workplace,
 }
 
@@ -75,49 +73,40 @@ impl Guide {
     fn from_text(name: &str, text: String) -> Result<Self> {
         let steps = page::parse(&text).with_context(|| format!("cannot understand {name}"))?;
         ensure!(!steps.is_empty(), "{name} has no block marked `console run` or `sh run`");
+        let ports = Ports::new()?;
+        let mut workplace = Workplace::new()?;
+        workplace.set_variable("IONO_DEVNET_PORT", ports.real(CHAIN_PORT).to_string().as_ref());
         Ok(Self {
             name: name.to_owned(),
             text,
             steps,
             done_lines: Vec::new(),
             values: Values::default(),
+            ports,
             session: None,
-            fixed_ports: None,
-            workplace: Workplace::new()?,
+            workplace,
         })
     }
 
-    /// Waits until no other test uses fixed ports such as 8545, and keeps them until this is dropped.
-    ///
-    /// # Errors
-    /// When the lock cannot be taken, or a command has run already.
-    pub async fn hold_fixed_ports(&mut self) -> Result<()> {
-        self.fixed_ports().await.map(drop)
+    /// Leads the commands that name `127.0.0.1:8545` to a test's chain.
+    pub fn use_chain(&mut self, anvil: &Anvil) {
+        self.ports.set(CHAIN_PORT, anvil.port());
     }
 
-    /// Makes a test's chain answer at `127.0.0.1:8545`, where the manual expects it.
-    ///
-    /// # Errors
-    /// As [`Guide::forward`].
-    pub async fn serve_chain(&mut self, anvil: &Anvil) -> Result<()> {
-        self.forward(CHAIN_PORT, anvil.port()).await
+    /// The URL that stands for the manual's `http://127.0.0.1:8545`.
+    #[must_use]
+    pub fn chain_url(&self) -> String {
+        format!("http://127.0.0.1:{}", self.ports.real(CHAIN_PORT))
     }
 
-    /// Makes the server at `real_port` answer at the port that the page names.
+    /// Replaces a further port in the commands by a free one, and returns that. The test has to make its server listen there.
     ///
     /// # Errors
-    /// As [`Guide::hold_fixed_ports`], or when another program listens at that port.
-    pub async fn forward(&mut self, page_port: u16, real_port: u16) -> Result<()> {
-        self.fixed_ports().await?.forward(page_port, real_port).await
-    }
-
-    async fn fixed_ports(&mut self) -> Result<&mut FixedPorts> {
-        let ports = match self.fixed_ports.take() {
-            Some(ports) => ports,
-            None if self.session.is_some() => bail!("take the fixed ports before the first command"),
-            None => FixedPorts::lock().await?,
-        };
-        Ok(self.fixed_ports.insert(ports))
+    /// When no port is free.
+    pub fn move_port(&mut self, page_port: u16) -> Result<u16> {
+        let real_port = free_port()?;
+        self.ports.set(page_port, real_port);
+        Ok(real_port)
     }
 
     /// Gives the reader an `IONO_HOME` that is set up already. Call it before the first command.
@@ -197,7 +186,8 @@ impl Guide {
     /// # Errors
     /// With their output, when one of them fails.
     pub async fn check(&mut self, commands: &str) -> Result<String> {
-        let finished = self.shell_for(commands)?.run_until_failure(commands).await?;
+        let commands = self.ports.apply(commands);
+        let finished = self.shell()?.run_until_failure(&commands).await?;
         let printed = finished.printed()?;
         ensure!(finished.succeeded, "{printed}");
         Ok(printed)
@@ -245,8 +235,8 @@ impl Guide {
     }
 
     async fn run_command(&mut self, command: &ShownCommand, shown: &str) -> Result<String> {
-        let text = self.values.fill(&command.text)?;
-        let finished = self.shell_for(&text)?.run(&text).await?;
+        let text = self.ports.apply(&self.values.fill(&command.text)?);
+        let finished = self.shell()?.run(&text).await?;
         if command.runs_in_background() {
             self.wait_for_output(&finished, shown).await;
         }
@@ -271,23 +261,12 @@ impl Guide {
         compare::matches(&self.workplace.as_in_manual(shown), &self.workplace.as_in_manual(printed))
     }
 
-    /// The shell, unless these commands would reach the chain of another test.
-    fn shell_for(&mut self, commands: &str) -> Result<&mut Shell> {
-        let uses_fixed_port =
-            commands.contains("iono devnet") || commands.contains(&format!(":{CHAIN_PORT}"));
-        ensure!(
-            self.fixed_ports.is_some() || !uses_fixed_port,
-            "these commands use port {CHAIN_PORT}, so call `hold_fixed_ports` or `serve_chain` first:\n{commands}"
-        );
-        self.shell()
-    }
-
     fn shell(&mut self) -> Result<&mut Shell> {
         let session = match self.session.take() {
             Some(session) => session,
             None => {
                 let shell = Shell::start(&self.workplace)?;
-                let cleanup = Cleanup::start(&self.workplace, &shell, self.fixed_ports.as_ref())?;
+                let cleanup = Cleanup::start(&self.workplace, &shell)?;
                 Session { _cleanup: cleanup, shell }
             }
         };

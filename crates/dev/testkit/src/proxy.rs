@@ -44,11 +44,6 @@ impl Proxy {
         Self::serve(TcpListener::bind((address, 0)).await?, target)
     }
 
-    /// Forwards this port of 127.0.0.1 to the port `target` there.
-    pub(crate) async fn from_port(port: u16, target: u16) -> Result<Self> {
-        Self::serve(TcpListener::bind(("127.0.0.1", port)).await?, target)
-    }
-
     fn serve(listener: TcpListener, target: u16) -> Result<Self> {
         let port = listener.local_addr()?.port();
         let (open, filter) = (Arc::new(watch::Sender::new(true)), Arc::new(Filter::default()));

@@ -164,6 +164,11 @@ pub fn all() -> Vec<Deviation> {
             "no test can store terabytes, so megabytes have to reach the shipped daily limit and a holder's credit",
         ),
         other(
+            "the providers of holders, in tests that rent no lease",
+            &"a server that only names the holder",
+            "a provider's daemon for each holder would double the processes of such a test",
+        ),
+        other(
             "`iono storage init --max-price` in tests and the demo",
             &"the holders' price",
             "the default ceiling is the nominal price, which is below the raised prices",

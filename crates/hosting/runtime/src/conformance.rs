@@ -93,15 +93,23 @@ pub async fn with_lease<T>(harness: &dyn Harness, test: impl AsyncFnOnce(LeaseId
 #[macro_export]
 macro_rules! conformance_tests {
     ($harness:expr) => {
+        mod smoke {
+            use super::*;
+
+            $crate::conformance_tests!(@each $harness;
+                serves_a_nonce_through_the_router, isolates_leases_and_host,
+                volume_is_bounded_and_survives_updates, leaves_nothing_behind
+            );
+        }
+
         $crate::conformance_tests!(@each $harness;
-            services_find_each_other, services_reach_what_is_exposed_to_them, serves_a_nonce_through_the_router, answers_udp,
-            isolates_leases_and_host,
+            services_find_each_other, services_reach_what_is_exposed_to_them, answers_udp,
             updates_without_a_failed_request, failed_update_keeps_old_replicas, scales_and_drops_services,
-            volume_is_bounded_and_survives_updates, memory_and_read_only_volumes, secrets_are_files, copies_in_and_out,
+            memory_and_read_only_volumes, secrets_are_files, copies_in_and_out,
             runs_commands, shell_has_a_terminal, dropping_a_shell_ends_it,
             memory_limit_is_the_exit_reason, process_limit_holds, disk_filler_is_stopped, log_flood_is_bounded,
             unreachable_engine_is_an_error, missing_image_is_reported,
-            applies_twice_without_change, adopts_containers_without_state, keeps_manifests, leaves_nothing_behind,
+            applies_twice_without_change, adopts_containers_without_state, keeps_manifests,
             keeps_logs_of_replaced_containers, restarts_and_reports_exits, streams_events,
             follows_logs_over_restarts_and_updates, joins_parts_of_a_long_line,
             a_hung_replica_is_restarted, readiness_waits_for_the_path, the_process_fits_its_lease, files_outlive_cuts_and_the_end,

@@ -14,7 +14,8 @@ impl Story {
     /// Runs on a network of its own.
     pub(crate) async fn storage(&mut self) -> Result<StorageFigures> {
         self.build(&["storage-node", "indexer", "iono"]).await?;
-        let mut storage = StorageNetwork::start(Network::with_default_terms().await?, 5, SILENCE).await?;
+        let mut storage =
+            StorageNetwork::with_providers(Network::with_default_terms().await?, 5, SILENCE).await?;
         self.timeline.step("providers", "start five holders and an indexer", None, "");
         storage_recovery::run_scenario(&mut storage, &mut |who, what, note| {
             self.timeline.step(who, what, None, note)

@@ -5,7 +5,6 @@ use std::process::{Child, Stdio};
 
 use anyhow::{Context as _, Result};
 
-use super::fixed_ports::FixedPorts;
 use super::shell::Shell;
 use super::workplace::Workplace;
 
@@ -15,15 +14,10 @@ const SCRIPT: &str = include_str!("cleanup.sh");
 pub(super) struct Cleanup(Child);
 
 impl Cleanup {
-    pub(super) fn start(workplace: &Workplace, shell: &Shell, ports: Option<&FixedPorts>) -> Result<Self> {
-        // With the lock as its stdout, the script keeps the next test waiting until the ports are really free.
-        let lock = match ports {
-            Some(ports) => Stdio::from(ports.share_lock()?),
-            None => Stdio::null(),
-        };
+    pub(super) fn start(workplace: &Workplace, shell: &Shell) -> Result<Self> {
         let mut command = workplace.bash()?;
         command.args(["-c", SCRIPT, "cleanup", &shell.process_group()?.to_string()]);
-        command.stdin(Stdio::piped()).stdout(lock).stderr(Stdio::null());
+        command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null());
         // Ctrl-C and nextest's time limit signal the test's whole group.
         command.process_group(0);
         Ok(Self(command.spawn().context("cannot start bash")?))

@@ -38,7 +38,7 @@ error: no funds
 
 #[tokio::test]
 async fn a_failure_says_where_and_what_was_printed() {
-    let cases: [(&str, &[&str]); 7] = [
+    let cases: [(&str, &[&str]); 6] = [
         (
             "console run\n$ echo one\n$ echo two\nthree",
             &["example.md:2", "$ echo one\none", "$ echo two\ntwo"],
@@ -51,7 +51,6 @@ async fn a_failure_says_where_and_what_was_printed() {
         ("console run\n$ echo bye; exit", &["the shell has ended", "bye"]),
         ("sh run\ntest 1 = 2\ntrue", &["failed with status 1: test 1 = 2"]),
         ("sh run\necho YOUR_NAME", &["no value for YOUR_NAME"]),
-        ("sh run\necho 127.0.0.1:8545", &["hold_fixed_ports"]),
     ];
     for (block, parts) in cases {
         let error = guide(&format!("```{block}\n```")).run_all().await.unwrap_err().to_string();

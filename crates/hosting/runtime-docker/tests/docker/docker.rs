@@ -38,35 +38,6 @@ fn web(image: &str) -> Service {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn sets_every_limit() {
-    let docker = Docker::new();
-    with_lease(&docker, async |lease| {
-        let mut service = web(IMAGE);
-        service.limits.cpu_millis = 250;
-        service.limits.pids = 99;
-        docker.runtime().apply(&workload(lease, "1", service), &NoEndpointUpdater).await.unwrap();
-        let inspected = output("docker", &["inspect", &containers(lease)[0]]);
-        let value: serde_json::Value = serde_json::from_str(&inspected).unwrap();
-        let host = &value[0]["HostConfig"];
-        assert_eq!(host["NanoCpus"], 250_000_000);
-        assert_eq!((&host["Memory"], &host["MemorySwap"]), (&(32 << 20).into(), &(32 << 20).into()));
-        assert_eq!(host["PidsLimit"], 99);
-        assert_eq!(host["CapDrop"][0], "ALL");
-        assert!(!host["CapAdd"].to_string().contains("NET_RAW"));
-        assert_eq!(host["SecurityOpt"][0], "no-new-privileges");
-        assert_eq!(host["LogConfig"]["Config"]["max-file"], "2");
-        assert_eq!((&host["Privileged"], &host["PortBindings"]), (&false.into(), &serde_json::Value::Null));
-        let checked = docker.runtime().check().await.unwrap();
-        for limit in
-            [Limit::Cpu, Limit::Memory, Limit::Pids, Limit::Egress, Limit::VolumeSize, Limit::SecretFiles]
-        {
-            assert!(checked.enforces(limit), "{checked:?}");
-        }
-    })
-    .await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn keeps_the_image_of_the_first_start() {
     let docker = Docker::new();
     let tag = format!("iono-test/moving:{}", std::process::id());
@@ -168,40 +139,6 @@ async fn apply_does_not_wait_for_a_stopped_container() {
     .await;
 }
 
-/// As after a reboot: nothing is mounted and no rule is set. The container must not start without its volume.
-#[tokio::test(flavor = "multi_thread")]
-async fn a_volume_that_is_not_mounted_stops_its_container() {
-    let docker = Docker::new();
-    with_lease(&docker, async |lease| {
-        let mut service = web(IMAGE);
-        let kind = iono_runtime::VolumeKind::Persistent;
-        let volume = iono_runtime::Volume {
-            name: "db".into(),
-            path: "/db".into(),
-            size_mib: 8,
-            kind,
-            read_only: false,
-        };
-        service.volumes.push(volume);
-        let desired = workload(lease, "1", service);
-        let runtime = docker.runtime();
-        runtime.apply(&desired, &NoEndpointUpdater).await.unwrap();
-        let id = containers(lease).remove(0);
-        output("docker", &["exec", &id, "sh", "-c", "echo kept > /db/file"]);
-        output("docker", &["stop", "-t", "0", &id]);
-        let mounts = std::fs::read_to_string("/proc/mounts").unwrap();
-        let mount = mounts
-            .lines()
-            .find_map(|line| line.split(' ').nth(1).filter(|path| path.contains(&format!("/{lease}/"))));
-        output("umount", &[mount.unwrap()]);
-        output("docker", &["start", &id]);
-        assert_eq!(output("docker", &["inspect", "-f", "{{.State.Running}}", &id]).trim(), "false");
-        runtime.apply(&desired, &NoEndpointUpdater).await.unwrap();
-        assert_eq!(output("docker", &["exec", &id, "cat", "/db/file"]), "kept\n");
-    })
-    .await;
-}
-
 #[tokio::test(flavor = "multi_thread")]
 async fn a_network_that_someone_removed_is_made_again() {
     let docker = Docker::new();
@@ -279,4 +216,74 @@ async fn disk_filler_stays_stopped() {
         assert_eq!(now.state, ReplicaState::Ready);
     })
     .await;
+}
+
+mod smoke {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn sets_every_limit() {
+        let docker = Docker::new();
+        with_lease(&docker, async |lease| {
+            let mut service = web(IMAGE);
+            service.limits.cpu_millis = 250;
+            service.limits.pids = 99;
+            docker.runtime().apply(&workload(lease, "1", service), &NoEndpointUpdater).await.unwrap();
+            let inspected = output("docker", &["inspect", &containers(lease)[0]]);
+            let value: serde_json::Value = serde_json::from_str(&inspected).unwrap();
+            let host = &value[0]["HostConfig"];
+            assert_eq!(host["NanoCpus"], 250_000_000);
+            assert_eq!((&host["Memory"], &host["MemorySwap"]), (&(32 << 20).into(), &(32 << 20).into()));
+            assert_eq!(host["PidsLimit"], 99);
+            assert_eq!(host["CapDrop"][0], "ALL");
+            assert!(!host["CapAdd"].to_string().contains("NET_RAW"));
+            assert_eq!(host["SecurityOpt"][0], "no-new-privileges");
+            assert_eq!(host["LogConfig"]["Config"]["max-file"], "2");
+            assert_eq!(
+                (&host["Privileged"], &host["PortBindings"]),
+                (&false.into(), &serde_json::Value::Null)
+            );
+            let checked = docker.runtime().check().await.unwrap();
+            for limit in
+                [Limit::Cpu, Limit::Memory, Limit::Pids, Limit::Egress, Limit::VolumeSize, Limit::SecretFiles]
+            {
+                assert!(checked.enforces(limit), "{checked:?}");
+            }
+        })
+        .await;
+    }
+
+    /// As after a reboot: nothing is mounted and no rule is set. The container must not start without its volume.
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_volume_that_is_not_mounted_stops_its_container() {
+        let docker = Docker::new();
+        with_lease(&docker, async |lease| {
+            let mut service = web(IMAGE);
+            let kind = iono_runtime::VolumeKind::Persistent;
+            let volume = iono_runtime::Volume {
+                name: "db".into(),
+                path: "/db".into(),
+                size_mib: 8,
+                kind,
+                read_only: false,
+            };
+            service.volumes.push(volume);
+            let desired = workload(lease, "1", service);
+            let runtime = docker.runtime();
+            runtime.apply(&desired, &NoEndpointUpdater).await.unwrap();
+            let id = containers(lease).remove(0);
+            output("docker", &["exec", &id, "sh", "-c", "echo kept > /db/file"]);
+            output("docker", &["stop", "-t", "0", &id]);
+            let mounts = std::fs::read_to_string("/proc/mounts").unwrap();
+            let mount = mounts
+                .lines()
+                .find_map(|line| line.split(' ').nth(1).filter(|path| path.contains(&format!("/{lease}/"))));
+            output("umount", &[mount.unwrap()]);
+            output("docker", &["start", &id]);
+            assert_eq!(output("docker", &["inspect", "-f", "{{.State.Running}}", &id]).trim(), "false");
+            runtime.apply(&desired, &NoEndpointUpdater).await.unwrap();
+            assert_eq!(output("docker", &["exec", &id, "cat", "/db/file"]), "kept\n");
+        })
+        .await;
+    }
 }

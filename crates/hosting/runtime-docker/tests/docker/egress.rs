@@ -114,29 +114,6 @@ fn sleeping(lease: LeaseId) -> Workload {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_internet_is_reached_and_private_networks_are_not() {
-    let outside = Outside::new();
-    let docker = Docker::new();
-    with_lease(&docker, async |lease| {
-        let runtime = docker.runtime();
-        runtime.apply(&sleeping(lease), &NoEndpointUpdater).await.unwrap();
-        let code = async |address: &str| code(&*runtime, lease, address).await;
-        // On a busy machine a connection may take more than two seconds.
-        eventually("the public address is reached", async || (code(PUBLIC).await == 0).then_some(())).await;
-        for address in FORBIDDEN {
-            assert_ne!(code(address).await, 0, "{address} was reached");
-        }
-        // The host's own address on that network is the host.
-        assert_ne!(code("203.0.113.1").await, 0);
-
-        let bypassed = without_filter_rules(code(FORBIDDEN[0])).await;
-        assert_ne!(bypassed, 0, "reached while the engine rewrites its rules");
-    })
-    .await;
-    drop(outside);
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn a_sealed_lease_reaches_no_public_address() {
     let outside = Outside::new();
     let docker = Docker::new();
@@ -191,4 +168,32 @@ async fn a_private_name_server_is_reached_only_for_dns() {
     .await;
     server_task.abort();
     drop(outside);
+}
+
+mod smoke {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn the_internet_is_reached_and_private_networks_are_not() {
+        let outside = Outside::new();
+        let docker = Docker::new();
+        with_lease(&docker, async |lease| {
+            let runtime = docker.runtime();
+            runtime.apply(&sleeping(lease), &NoEndpointUpdater).await.unwrap();
+            let code = async |address: &str| code(&*runtime, lease, address).await;
+            // On a busy machine a connection may take more than two seconds.
+            eventually("the public address is reached", async || (code(PUBLIC).await == 0).then_some(()))
+                .await;
+            for address in FORBIDDEN {
+                assert_ne!(code(address).await, 0, "{address} was reached");
+            }
+            // The host's own address on that network is the host.
+            assert_ne!(code("203.0.113.1").await, 0);
+
+            let bypassed = without_filter_rules(code(FORBIDDEN[0])).await;
+            assert_ne!(bypassed, 0, "reached while the engine rewrites its rules");
+        })
+        .await;
+        drop(outside);
+    }
 }

@@ -33,43 +33,6 @@ async fn until_stopped_for_its_disk(runtime: &dyn Runtime, lease: LeaseId) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_trial_container_tells_whose_fault_a_failed_start_is() {
-    let proxy = DockerProxy::start().unwrap();
-    let docker = behind(&proxy);
-    let runtime = docker.runtime();
-    with_lease(&docker, async |lease| {
-        let mut broken = job(&docker, "app", "");
-        broken.command = vec!["/no space left on device".to_owned()];
-        assert_cannot_start(&runtime.apply(&workload(lease, "1", broken), &NoEndpointUpdater).await);
-        assert_eq!(replicas(&*runtime, lease, "app").await[0].state, ReplicaState::Created);
-        runtime.try_container(&[], None).await.unwrap();
-
-        let desired = workload(lease, "2", shell(&docker, "app", IDLE));
-        runtime.apply(&desired, &NoEndpointUpdater).await.unwrap();
-        runtime.stop(lease, "app").await.unwrap();
-        eventually("the exit", async || replicas(&*runtime, lease, "app").await.remove(0).last_exit).await;
-        proxy.fail(DockerFault::CannotStart);
-        assert_cannot_start(&runtime.apply(&desired, &NoEndpointUpdater).await);
-        assert_cannot_start(&runtime.try_container(&[], None).await);
-        let replica = replicas(&*runtime, lease, "app").await.remove(0);
-        assert_eq!(replica.state, ReplicaState::Created);
-        assert_eq!(replica.last_exit.unwrap().reason, ExitReason::CannotStart);
-
-        proxy.repair();
-        runtime.apply(&desired, &NoEndpointUpdater).await.unwrap();
-        output("docker", &["pause", &replica.id]);
-        runtime.apply(&desired, &NoEndpointUpdater).await.unwrap();
-        assert_eq!(replicas(&*runtime, lease, "app").await[0].state, ReplicaState::Ready);
-    })
-    .await;
-    proxy.fail(DockerFault::FailsAt("/networks/create"));
-    assert_cannot_start(&runtime.try_container(&[], None).await);
-    let own = format!("label=network.ionosphere.owner={}", owner());
-    assert_eq!(output("docker", &["ps", "-aq", "--filter", &own]), "");
-    assert_eq!(output("docker", &["network", "ls", "-q", "--filter", &own]), "");
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn cards_are_assigned_by_cdi_where_the_engine_lists_them() {
     let proxy = DockerProxy::start().unwrap();
     proxy.set_info("DiscoveredDevices", json!([{"Source": "cdi", "ID": "nvidia.com/gpu=GPU-1"}]));
@@ -171,4 +134,46 @@ async fn other_kinds_of_engine_are_named(#[case] field: &str, #[case] value: Val
     let problem = docker.runtime().problems().await.unwrap().remove(0);
     assert!(problem.kind == ProblemKind::UnsupportedEngine && problem.message.contains(name), "{problem:?}");
     assert_eq!(docker.runtime().check().await, Err(RuntimeError::Refused(problem.message)));
+}
+
+mod smoke {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_trial_container_tells_whose_fault_a_failed_start_is() {
+        let proxy = DockerProxy::start().unwrap();
+        let docker = behind(&proxy);
+        let runtime = docker.runtime();
+        with_lease(&docker, async |lease| {
+            let mut broken = job(&docker, "app", "");
+            broken.command = vec!["/no space left on device".to_owned()];
+            assert_cannot_start(&runtime.apply(&workload(lease, "1", broken), &NoEndpointUpdater).await);
+            assert_eq!(replicas(&*runtime, lease, "app").await[0].state, ReplicaState::Created);
+            runtime.try_container(&[], None).await.unwrap();
+
+            let desired = workload(lease, "2", shell(&docker, "app", IDLE));
+            runtime.apply(&desired, &NoEndpointUpdater).await.unwrap();
+            runtime.stop(lease, "app").await.unwrap();
+            eventually("the exit", async || replicas(&*runtime, lease, "app").await.remove(0).last_exit)
+                .await;
+            proxy.fail(DockerFault::CannotStart);
+            assert_cannot_start(&runtime.apply(&desired, &NoEndpointUpdater).await);
+            assert_cannot_start(&runtime.try_container(&[], None).await);
+            let replica = replicas(&*runtime, lease, "app").await.remove(0);
+            assert_eq!(replica.state, ReplicaState::Created);
+            assert_eq!(replica.last_exit.unwrap().reason, ExitReason::CannotStart);
+
+            proxy.repair();
+            runtime.apply(&desired, &NoEndpointUpdater).await.unwrap();
+            output("docker", &["pause", &replica.id]);
+            runtime.apply(&desired, &NoEndpointUpdater).await.unwrap();
+            assert_eq!(replicas(&*runtime, lease, "app").await[0].state, ReplicaState::Ready);
+        })
+        .await;
+        proxy.fail(DockerFault::FailsAt("/networks/create"));
+        assert_cannot_start(&runtime.try_container(&[], None).await);
+        let own = format!("label=network.ionosphere.owner={}", owner());
+        assert_eq!(output("docker", &["ps", "-aq", "--filter", &own]), "");
+        assert_eq!(output("docker", &["network", "ls", "-q", "--filter", &own]), "");
+    }
 }

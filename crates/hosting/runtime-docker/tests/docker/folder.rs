@@ -99,37 +99,6 @@ impl Drop for Machine {
     }
 }
 
-#[rstest]
-#[case::known_by_the_daemons_files("state", &["container", "volume"])]
-#[case::known_by_the_engines_records("disk/state", &["container"])]
-#[case::known_by_containers_as_those_of_a_release("disk/state", &["volume"])]
-#[tokio::test(flavor = "multi_thread")]
-async fn a_lease_waits_for_its_disk(#[case] state: &'static str, #[case] pruned: &[&str]) {
-    let docker = Docker::new();
-    with_lease(&docker, async |lease| {
-        let machine = Machine::new(&docker, lease, state, RestartPolicy::Always).await;
-        machine.start("disk").detach(lease).await.unwrap();
-        machine.prune(pruned);
-        machine.on_host("mv disk unmounted; mkdir disk");
-
-        let runtime = machine.start("disk");
-        runtime.store_manifest(lease, b"sent again").await.unwrap();
-        machine.assert_misses(&runtime, &machine.root.join("disk")).await;
-        for replica in replicas(&runtime, lease, "app").await {
-            assert_eq!(replica.state, ReplicaState::Created);
-            assert_eq!(replica.last_exit.unwrap().reason, ExitReason::CannotStart);
-        }
-
-        // `rmdir` fails if anything was written to the mount point.
-        machine.on_host("rmdir disk; mv unmounted disk");
-        machine.assert_has_its_data(&runtime).await;
-        runtime.remove(lease).await.unwrap();
-        assert_eq!(runtime.problems().await.unwrap(), []);
-        assert_eq!(docker.leftovers(lease).await, Vec::<String>::new());
-    })
-    .await;
-}
-
 #[tokio::test(flavor = "multi_thread")]
 async fn a_released_volume_is_adopted_and_made_anew_only_once_its_loss_is_accepted() {
     let docker = Docker::new();
@@ -199,4 +168,39 @@ async fn a_job_that_is_detached_has_not_ended() {
         machine.assert_has_its_data(&machine.start("disk")).await;
     })
     .await;
+}
+
+mod smoke {
+    use super::*;
+
+    #[rstest]
+    #[case::known_by_the_daemons_files("state", &["container", "volume"])]
+    #[case::known_by_the_engines_records("disk/state", &["container"])]
+    #[case::known_by_containers_as_those_of_a_release("disk/state", &["volume"])]
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_lease_waits_for_its_disk(#[case] state: &'static str, #[case] pruned: &[&str]) {
+        let docker = Docker::new();
+        with_lease(&docker, async |lease| {
+            let machine = Machine::new(&docker, lease, state, RestartPolicy::Always).await;
+            machine.start("disk").detach(lease).await.unwrap();
+            machine.prune(pruned);
+            machine.on_host("mv disk unmounted; mkdir disk");
+
+            let runtime = machine.start("disk");
+            runtime.store_manifest(lease, b"sent again").await.unwrap();
+            machine.assert_misses(&runtime, &machine.root.join("disk")).await;
+            for replica in replicas(&runtime, lease, "app").await {
+                assert_eq!(replica.state, ReplicaState::Created);
+                assert_eq!(replica.last_exit.unwrap().reason, ExitReason::CannotStart);
+            }
+
+            // `rmdir` fails if anything was written to the mount point.
+            machine.on_host("rmdir disk; mv unmounted disk");
+            machine.assert_has_its_data(&runtime).await;
+            runtime.remove(lease).await.unwrap();
+            assert_eq!(runtime.problems().await.unwrap(), []);
+            assert_eq!(docker.leftovers(lease).await, Vec::<String>::new());
+        })
+        .await;
+    }
 }

@@ -47,32 +47,36 @@ async fn a_claim_does_not_touch_a_public_image_that_is_here_already() {
     output("docker", &["rmi", "-f", id.trim()]);
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn a_layer_of_anothers_login_runs_only_if_the_own_registry_delivers_it() {
-    let docker = Docker::new();
-    let whole = MockRegistry::start(Pulls::Free).await;
-    let hollow = MockRegistry::start(Pulls::WithoutLayer).await;
-    let of_alice = with_login(ALICE, &whole);
-    run(&docker, &of_alice).await.unwrap();
+mod smoke {
+    use super::*;
 
-    for service in [
-        with_login(BOB, &hollow),
-        without_login(BOB, &hollow, "app:1"),
-        // By now the engine has the image under a name that needs no login.
-        without_login(BOB, &hollow, "app:1"),
-        without_login(BOB, &whole, "secret:1"),
-    ] {
-        let refused = run(&docker, &service).await;
-        let is_refused = matches!(&refused, Err(RuntimeError::ImageUnavailable { reason, .. }) if reason.contains("not deliver"));
-        assert!(is_refused, "{}: {refused:?}", service.image);
-    }
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_layer_of_anothers_login_runs_only_if_the_own_registry_delivers_it() {
+        let docker = Docker::new();
+        let whole = MockRegistry::start(Pulls::Free).await;
+        let hollow = MockRegistry::start(Pulls::WithoutLayer).await;
+        let of_alice = with_login(ALICE, &whole);
+        run(&docker, &of_alice).await.unwrap();
 
-    for service in [&of_alice, &with_login(BOB, &whole), &without_login(BOB, &whole, "app:1")] {
-        run(&docker, service).await.unwrap();
-        let downloads = whole.downloads();
-        run(&docker, service).await.unwrap();
-        assert_eq!(whole.downloads(), downloads, "{} is shown only once", service.image);
+        for service in [
+            with_login(BOB, &hollow),
+            without_login(BOB, &hollow, "app:1"),
+            // By now the engine has the image under a name that needs no login.
+            without_login(BOB, &hollow, "app:1"),
+            without_login(BOB, &whole, "secret:1"),
+        ] {
+            let refused = run(&docker, &service).await;
+            let is_refused = matches!(&refused, Err(RuntimeError::ImageUnavailable { reason, .. }) if reason.contains("not deliver"));
+            assert!(is_refused, "{}: {refused:?}", service.image);
+        }
+
+        for service in [&of_alice, &with_login(BOB, &whole), &without_login(BOB, &whole, "app:1")] {
+            run(&docker, service).await.unwrap();
+            let downloads = whole.downloads();
+            run(&docker, service).await.unwrap();
+            assert_eq!(whole.downloads(), downloads, "{} is shown only once", service.image);
+        }
+        let id = output("docker", &["images", "-q", &of_alice.image]);
+        output("docker", &["rmi", "-f", id.trim()]);
     }
-    let id = output("docker", &["images", "-q", &of_alice.image]);
-    output("docker", &["rmi", "-f", id.trim()]);
 }

@@ -43,44 +43,6 @@ fn forget(images: &[&str]) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn pulls_with_credentials_and_pins_the_digest() {
-    let docker = Docker::new();
-    let registry = Registry::start().await.unwrap();
-    let image = push(&registry, "private/app:1", 1).await;
-    with_lease(&docker, async |lease| {
-        let runtime = docker.runtime();
-        let apply = async |hash: &str, password: &str, pull| {
-            runtime.apply(&workload(lease, hash, service(&image, password, pull)), &NoEndpointUpdater).await
-        };
-        let digest = async || {
-            let all = runtime.observe().await.unwrap();
-            all.into_iter().find(|seen| seen.lease == lease).unwrap().services[0].replicas[0]
-                .image_digest
-                .clone()
-        };
-        let refused = apply("1", "wrong", PullPolicy::IfNotPresent).await;
-        assert!(matches!(refused, Err(RuntimeError::ImageUnavailable { .. })), "{refused:?}");
-        apply("1", PASSWORD, PullPolicy::Always).await.unwrap();
-        let first = digest().await;
-        assert!(first.starts_with("sha256:"));
-        let id = output("docker", &["inspect", "-f", "{{.Image}}", &containers(lease)[0]]);
-        assert_ne!(first, id.trim(), "the registry's digest is no image id");
-        // The tag moves: the lease keeps its digest until a new manifest always pulls.
-        push(&registry, "private/app:1", 2).await;
-        apply("1", PASSWORD, PullPolicy::Always).await.unwrap();
-        assert_eq!(digest().await, first);
-        apply("2", PASSWORD, PullPolicy::IfNotPresent).await.unwrap();
-        assert_eq!(digest().await, first);
-        apply("3", PASSWORD, PullPolicy::Always).await.unwrap();
-        assert_ne!(digest().await, first);
-        // The engine's listings show no password.
-        assert!(!docker.leftovers(lease).await.join("\n").contains(PASSWORD));
-    })
-    .await;
-    forget(&[&image]);
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn a_local_image_runs_only_with_access_to_its_registry() {
     let docker = Docker::new();
     let registry = Registry::start().await.unwrap();
@@ -165,4 +127,48 @@ async fn images_take_no_more_than_their_space() {
     })
     .await;
     forget(&[&images[0], &images[2]]);
+}
+
+mod smoke {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn pulls_with_credentials_and_pins_the_digest() {
+        let docker = Docker::new();
+        let registry = Registry::start().await.unwrap();
+        let image = push(&registry, "private/app:1", 1).await;
+        with_lease(&docker, async |lease| {
+            let runtime = docker.runtime();
+            let apply = async |hash: &str, password: &str, pull| {
+                runtime
+                    .apply(&workload(lease, hash, service(&image, password, pull)), &NoEndpointUpdater)
+                    .await
+            };
+            let digest = async || {
+                let all = runtime.observe().await.unwrap();
+                all.into_iter().find(|seen| seen.lease == lease).unwrap().services[0].replicas[0]
+                    .image_digest
+                    .clone()
+            };
+            let refused = apply("1", "wrong", PullPolicy::IfNotPresent).await;
+            assert!(matches!(refused, Err(RuntimeError::ImageUnavailable { .. })), "{refused:?}");
+            apply("1", PASSWORD, PullPolicy::Always).await.unwrap();
+            let first = digest().await;
+            assert!(first.starts_with("sha256:"));
+            let id = output("docker", &["inspect", "-f", "{{.Image}}", &containers(lease)[0]]);
+            assert_ne!(first, id.trim(), "the registry's digest is no image id");
+            // The tag moves: the lease keeps its digest until a new manifest always pulls.
+            push(&registry, "private/app:1", 2).await;
+            apply("1", PASSWORD, PullPolicy::Always).await.unwrap();
+            assert_eq!(digest().await, first);
+            apply("2", PASSWORD, PullPolicy::IfNotPresent).await.unwrap();
+            assert_eq!(digest().await, first);
+            apply("3", PASSWORD, PullPolicy::Always).await.unwrap();
+            assert_ne!(digest().await, first);
+            // The engine's listings show no password.
+            assert!(!docker.leftovers(lease).await.join("\n").contains(PASSWORD));
+        })
+        .await;
+        forget(&[&image]);
+    }
 }

@@ -20,19 +20,6 @@ async fn run(docker: &Docker, registry: &MockRegistry, name: &str) -> Result<(),
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_limit_is_not_the_tenants_fault_and_its_wait_is_obeyed() {
-    let docker = Docker::new();
-    let registry = MockRegistry::start(Pulls::Limited).await;
-    let mut downloads = Vec::new();
-    for _ in 0..2 {
-        let error = run(&docker, &registry, "app:1").await.unwrap_err();
-        assert!(matches!(error, RuntimeError::RegistryUnavailable { retry_after: Some(_), .. }), "{error:?}");
-        downloads.push(registry.downloads());
-    }
-    assert_eq!(downloads[0], downloads[1]);
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn an_image_that_is_too_large_when_unpacked_is_downloaded_once() {
     let docker = Docker::with(|config| DockerConfig { image_space: Some(UNPACKED_BYTES), ..config });
     let registry = MockRegistry::start(Pulls::Free).await;
@@ -66,5 +53,25 @@ async fn a_mirror_and_then_the_providers_login_serve_public_images_only() {
 
         let id = output("docker", &["images", "-q", &format!("{}/app:1", registry.host)]);
         output("docker", &["rmi", "-f", id.trim()]);
+    }
+}
+
+mod smoke {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_limit_is_not_the_tenants_fault_and_its_wait_is_obeyed() {
+        let docker = Docker::new();
+        let registry = MockRegistry::start(Pulls::Limited).await;
+        let mut downloads = Vec::new();
+        for _ in 0..2 {
+            let error = run(&docker, &registry, "app:1").await.unwrap_err();
+            assert!(
+                matches!(error, RuntimeError::RegistryUnavailable { retry_after: Some(_), .. }),
+                "{error:?}"
+            );
+            downloads.push(registry.downloads());
+        }
+        assert_eq!(downloads[0], downloads[1]);
     }
 }

@@ -183,10 +183,14 @@ impl KillTest<'_> {
     }
 }
 
-#[test]
-fn every_fail_point_is_in_one_of_these_tests() {
-    let tests = include_str!("kills.rs");
-    for point in FAIL_POINTS {
-        assert!(tests.contains(&format!("#[case(\"{point}\"")), "nothing is killed at {point}");
+mod smoke {
+    use super::*;
+
+    #[test]
+    fn every_fail_point_is_in_one_of_these_tests() {
+        let tests = include_str!("kills.rs");
+        for point in FAIL_POINTS {
+            assert!(tests.contains(&format!("#[case(\"{point}\"")), "nothing is killed at {point}");
+        }
     }
 }

@@ -1,0 +1,19 @@
+//! Orders, leases and their money, with the devnet, the launch of a market and the released records.
+
+mod any_wallet;
+mod client;
+mod deploy_guide;
+mod devnet;
+mod economy;
+mod faults;
+mod gas;
+mod lease;
+mod manifests;
+mod monitoring;
+mod quorum;
+#[cfg(feature = "released")]
+mod released;
+mod reorgs;
+mod tenant_guide;
+mod tutorial_operators;
+mod tutorials;
