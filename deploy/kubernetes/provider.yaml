@@ -98,7 +98,7 @@ metadata:
     network.ionosphere/part: provider
     app.kubernetes.io/name: provider
     app.kubernetes.io/part-of: ionosphere
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   selector: {network.ionosphere/part: provider}
@@ -116,7 +116,7 @@ metadata:
     network.ionosphere/part: node-agent
     app.kubernetes.io/name: node-agent
     app.kubernetes.io/part-of: ionosphere
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   selector:
@@ -129,7 +129,7 @@ spec:
         network.ionosphere/part: node-agent
         app.kubernetes.io/name: node-agent
         app.kubernetes.io/part-of: ionosphere
-        app.kubernetes.io/version: "0.4.0"
+        app.kubernetes.io/version: "0.5.0"
         app.kubernetes.io/managed-by: Helm
     spec:
       automountServiceAccountToken: false
@@ -146,7 +146,7 @@ spec:
       tolerations: [{operator: Exists}]
       containers:
         - name: node-agent
-          image: ionosphere/provider:0.4.0
+          image: ionosphere/provider:0.5.0
           imagePullPolicy: IfNotPresent
           command: [/usr/bin/node-agent]
           args:
@@ -182,7 +182,7 @@ metadata:
     network.ionosphere/part: provider
     app.kubernetes.io/name: provider
     app.kubernetes.io/part-of: ionosphere
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   replicas: 1
@@ -197,7 +197,7 @@ spec:
         network.ionosphere/part: provider
         app.kubernetes.io/name: provider
         app.kubernetes.io/part-of: ionosphere
-        app.kubernetes.io/version: "0.4.0"
+        app.kubernetes.io/version: "0.5.0"
         app.kubernetes.io/managed-by: Helm
       annotations: {prometheus.io/scrape: "true", prometheus.io/port: "9464"}
     spec:
@@ -215,7 +215,7 @@ spec:
         # Helm 3 and `kubectl apply` identify a container's ports by number alone, so a changed range would lose TCP or
         # UDP ports. With the range in its name, the container is replaced instead.
         - name: provider-20000-20099
-          image: ionosphere/provider:0.4.0
+          image: ionosphere/provider:0.5.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -236,8 +236,8 @@ spec:
             - {name: IONO_PROVIDER__RUNTIME__ENGINE, value: kubernetes}
             - name: IONO_PROVIDER__RUNTIME__KUBERNETES__NAMESPACE
               valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
-            - {name: IONO_PROVIDER__RUNTIME__KUBERNETES__PROBE_IMAGE, value: "ionosphere/provider:0.4.0"}
-            - {name: IONO_PROVIDER__RUNTIME__KUBERNETES__CHALLENGE_IMAGE, value: "ionosphere/provider:0.4.0"}
+            - {name: IONO_PROVIDER__RUNTIME__KUBERNETES__PROBE_IMAGE, value: "ionosphere/provider:0.5.0"}
+            - {name: IONO_PROVIDER__RUNTIME__KUBERNETES__CHALLENGE_IMAGE, value: "ionosphere/provider:0.5.0"}
             - {name: IONO_PROVIDER__TELEMETRY__LISTEN, value: "0.0.0.0:9464"}
           ports:
             - {name: metrics, containerPort: 9464, protocol: TCP}

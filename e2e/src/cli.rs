@@ -14,6 +14,8 @@ use tokio::process::{Child, ChildStdout, Command};
 pub struct Iono {
     binary: PathBuf,
     home: PathBuf,
+    /// Names and values that each command gets in its environment.
+    variables: Vec<(&'static str, String)>,
 }
 
 /// Longest time that a command of these tests may take.
@@ -25,13 +27,20 @@ impl Iono {
     /// # Errors
     /// When the binary is not built.
     pub fn new(home: impl Into<PathBuf>) -> Result<Self> {
-        Ok(Self { binary: iono_testkit::binary("iono")?, home: home.into() })
+        Ok(Self { binary: iono_testkit::binary("iono")?, home: home.into(), variables: Vec::new() })
     }
 
     /// The same user with another program, such as a script that starts `iono` elsewhere.
     #[must_use]
     pub fn with_binary(&self, binary: PathBuf) -> Self {
-        Self { binary, home: self.home.clone() }
+        Self { binary, ..self.clone() }
+    }
+
+    /// The same user with one more environment variable.
+    #[must_use]
+    pub fn with_variable(mut self, name: &'static str, value: &str) -> Self {
+        self.variables.push((name, value.to_owned()));
+        self
     }
 
     /// The home folder.
@@ -45,6 +54,7 @@ impl Iono {
     pub fn command(&self, args: &[&str]) -> Command {
         let mut command = Command::new(&self.binary);
         command.env("IONO_HOME", &self.home).env_remove("IONO_PASSPHRASE_FILE").args(args);
+        command.envs(self.variables.iter().cloned());
         command.stdin(std::process::Stdio::null()).kill_on_drop(true);
         command
     }

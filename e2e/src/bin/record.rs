@@ -19,10 +19,13 @@ async fn main() -> Result<()> {
     settings::read()?.save(&folder.join("settings.txt"))?;
     contracts::read()?.save(&folder.join("contracts.txt"))?;
     public_items::read()?.save(&folder.join("public-items.txt"))?;
-    eprintln!("a market with running leases");
-    saved_market::record(&folder.join(saved_market::FILE)).await?;
-    eprintln!("a market with a vault, a job, a function and a pass");
-    services::record(&folder.join(services::FILE)).await?;
+    eprintln!("a market with running leases, and one with a vault, a job, a function, a service and a pass");
+    let leases_file = folder.join(saved_market::FILE);
+    let services_file = folder.join(services::FILE);
+    let (leases, services) =
+        tokio::join!(saved_market::record(&leases_file), services::record(&services_file));
+    leases.context("the market with leases")?;
+    services.context("the market with a vault")?;
     eprintln!("what their programs write and answer");
     let observed = released::replay(&folder).await?;
     observed.documents.save(&folder.join("documents.txt"))?;

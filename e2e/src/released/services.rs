@@ -1,9 +1,13 @@
-//! A second saved market, with a vault, a job, a function and a VPN pass. It has a chain of its own, since an exit
-//! passes traffic only while the chain's clock shows the present, and that of the first market is years behind.
+//! A second saved market, with a vault, a job, a function, a service and a VPN pass. It has a chain of its own, since
+//! an exit passes traffic only while the chain's clock shows the present, and that of the first market is years behind.
 
 mod function;
 mod job;
 mod pass;
+mod service;
+mod snapshot;
+mod spending_key;
+mod undo;
 mod vault;
 
 use std::collections::BTreeMap;
@@ -35,6 +39,11 @@ struct Expected {
     link_url: String,
     job_id: String,
     pass_used_bytes: u64,
+    /// The last commit that has a removed file. This field and the following ones are in records from 0.4.0 on.
+    commit_before_removal: Option<u64>,
+    snapshot: Option<String>,
+    replica_lease: Option<u64>,
+    signer_lease: Option<u64>,
 }
 
 /// Makes the market with the present programs, and saves it. It needs root for the exit's network namespaces.
@@ -48,17 +57,31 @@ pub async fn record(file: &Path) -> Result<()> {
 
     let network = &mut vpn.network;
     let user = Iono::new(network.dir().join(USER))?;
-    let link_url = vault::record(network, &user).await?;
+    let (link_url, mut vault) = vault::record(network, &user).await?;
+    let commit_before_removal = undo::record(network, &user).await?;
+    vault.end_providers();
 
     let provider = &mut vpn.provider;
     prepare_provider(provider).await?;
     let mut matchmaker = network.matchmaker("matchmaker").await?;
     let job_id = job::record(network.dir(), &user).await.with_context(|| provider.log())?;
     function::record(network.dir(), &user).await.with_context(|| provider.log())?;
+    let snapshot = snapshot::record(network.dir(), &user).await.with_context(|| provider.log())?;
+    let signer_lease = spending_key::record(network, &user).await.with_context(|| provider.log())?;
+    let replica_lease = service::record(&user).await.with_context(|| provider.log())?;
+    vault.stop().await?;
     matchmaker.daemon.terminate(READY_TIMEOUT).await?;
     provider.daemon()?.terminate(READY_TIMEOUT).await?;
 
-    let expected = Expected { link_url, job_id, pass_used_bytes };
+    let expected = Expected {
+        link_url,
+        job_id,
+        pass_used_bytes,
+        commit_before_removal: Some(commit_before_removal),
+        snapshot: Some(snapshot),
+        replica_lease: Some(replica_lease),
+        signer_lease: Some(signer_lease),
+    };
     fs::write(network.dir().join(EXPECTED_FILE), toml::to_string(&expected)?)?;
     pass::remove_hosts(network.dir())?;
     let contents = Contents {
@@ -66,8 +89,8 @@ pub async fn record(file: &Path) -> Result<()> {
         book: &network.book,
         dir: network.dir(),
         provider,
-        // One of the job, and one of the function's node.
-        sealed_manifests: 2,
+        // Those of the job, the function's node, the signer's lease and the replica.
+        sealed_manifests: 4,
         fizz: None,
         unclaimed: BTreeMap::new(),
     };
@@ -94,17 +117,42 @@ pub async fn replay(archive: &Path) -> Result<Interface> {
 async fn continue_services(market: &mut SavedMarket) -> Result<Interface> {
     let expected: Expected = toml::from_str(&fs::read_to_string(market.dir().join(EXPECTED_FILE))?)?;
     let mut documents = Documents::default();
-    // No order is placed, so no matchmaker is needed. The provider restores its leases while the vault is read.
+    // The provider restores its leases while the vault is read.
     function::build_image().await?;
     market.announce_provider().await?;
     market.start_daemons(&["provider"]).await?;
-    vault::replay(market, &expected.link_url, &mut documents).await.context("the vault")?;
+    replay_storage(market, &expected, &mut documents).await?;
     job::replay(market, &expected.job_id, &mut documents).await.context("the job")?;
     function::replay(market, &mut documents).await.context("the function")?;
+    if let Some(lease) = expected.signer_lease {
+        spending_key::replay(market, lease, &mut documents).await.context("the spending key")?;
+    }
+    if let Some(lease) = expected.replica_lease {
+        service::replay(market, lease, &mut documents).await.context("the service")?;
+    }
     // The pass comes last, since it moves the chain's clock beyond the end of all leases.
     pass::replay(market, expected.pass_used_bytes, &mut documents).await.context("the pass")?;
     for balances in balances::all(market.anvil.provider(), &market.book).await? {
         ensure!(balances.unaccounted() == 0, "{balances:?}");
     }
     Ok(documents.interface)
+}
+
+async fn replay_storage(
+    market: &mut SavedMarket,
+    expected: &Expected,
+    documents: &mut Documents,
+) -> Result<()> {
+    vault::start_daemons(market).await?;
+    vault::replay(market, &expected.link_url, documents).await.context("the vault")?;
+    if let Some(commit) = expected.commit_before_removal {
+        undo::replay(market, commit, documents).await.context("the undo time")?;
+    }
+    if let Some(snapshot) = &expected.snapshot {
+        market.start_daemons(&["matchmaker"]).await?;
+        snapshot::replay(market, snapshot, documents).await.context("the snapshot")?;
+        market.stop_daemons(&["matchmaker"]);
+    }
+    vault::stop_daemons(market);
+    Ok(())
 }

@@ -14,7 +14,7 @@ use iono_time::Periodic;
 use tokio_util::sync::CancellationToken;
 
 /// Grows by one with each release; docs/reference/compatibility.md lists them.
-const VERSION: u32 = 5;
+const VERSION: u32 = 6;
 /// A new minimum counts after 14 eras.
 const CHECK_INTERVAL: Duration = Duration::from_secs(600);
 

@@ -19,7 +19,7 @@ use crate::TestProvider;
 use crate::network::path;
 use crate::storage::files_in;
 
-/// Where a provider keeps volumes and their records. Like containers, they are not saved.
+/// Where a provider or a light node keeps volumes and their records. Like containers, they are not saved.
 const VOLUMES: [&str; 2] = ["data/engine/volumes", "data/volume-records"];
 
 /// What is saved of a market.
@@ -52,11 +52,7 @@ pub(in crate::released) async fn save(contents: Contents<'_>, file: &Path) -> Re
     };
     clear(book, &metadata, dir);
     ensure!(metadata.volumes.len() == sealed_manifests, "the sealed manifests are {:?}", metadata.volumes);
-    for folder in VOLUMES.map(|folder| provider.dir().join(folder)) {
-        if folder.exists() {
-            fs::remove_dir_all(folder)?;
-        }
-    }
+    remove_volumes(dir)?;
     remove_sockets(dir)?;
 
     fs::write(dir.join("saved.json"), serde_json::to_vec_pretty(&metadata)?)?;
@@ -66,6 +62,18 @@ pub(in crate::released) async fn save(contents: Contents<'_>, file: &Path) -> Re
     let mut archive = tar::Builder::new(GzEncoder::new(File::create(file)?, Compression::best()));
     archive.append_dir_all(".", dir)?;
     archive.into_inner()?.finish()?;
+    Ok(())
+}
+
+fn remove_volumes(dir: &Path) -> Result<()> {
+    for entry in fs::read_dir(dir)? {
+        let daemon = entry?.path();
+        for folder in VOLUMES.map(|folder| daemon.join(folder)) {
+            if folder.exists() {
+                fs::remove_dir_all(folder)?;
+            }
+        }
+    }
     Ok(())
 }
 
@@ -107,11 +115,14 @@ fn require_no_local_path(dir: &Path) -> Result<()> {
     let repository = repo_root()?;
     let program = binary("iono")?;
     let programs = program.parent().context("a program is in a folder")?;
+    let local_paths = [path(dir)?, path(&repository)?, path(programs)?];
+    let mut offending = Vec::new();
     for file in files_in(dir)? {
         let content = String::from_utf8_lossy(&fs::read(&file)?).into_owned();
-        for local in [dir, &repository, programs] {
-            ensure!(!content.contains(path(local)?), "{} contains {}", file.display(), local.display());
+        if local_paths.iter().any(|local| content.contains(local)) {
+            offending.push(file);
         }
     }
+    ensure!(offending.is_empty(), "these files contain one of {local_paths:?}: {offending:#?}");
     Ok(())
 }

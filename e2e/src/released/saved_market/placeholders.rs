@@ -1,4 +1,4 @@
-//! Placeholders for folders and ports in the configuration files and jobs of a saved market, which are replaced by this
+//! Placeholders for folders and ports in the configuration files, jobs and services of a saved market, which are replaced by this
 //! machine's when the market is restored.
 
 use std::collections::BTreeMap;
@@ -16,10 +16,14 @@ const FOLDER_PLACEHOLDER: &str = "{folder}";
 /// The start of the line with the range from which leases get their networks.
 const NETWORKS_SETTING: &str = "addresses = ";
 
-/// All configuration files below a folder, and the descriptions of jobs, which name their output folders.
+/// The description of a job names its output folder, and that of a service the chain and the gateway's port.
+const DESCRIPTIONS: [&str; 2] = ["job.json", "description.json"];
+
+/// All configuration files and descriptions below a folder.
 fn config_files(folder: &Path) -> Result<Vec<PathBuf>> {
     let mut found = files_in(folder)?;
-    found.retain(|file| file.extension().is_some_and(|found| found == "toml") || file.ends_with("job.json"));
+    let is_description = |file: &Path| DESCRIPTIONS.iter().any(|name| file.ends_with(name));
+    found.retain(|file| file.extension().is_some_and(|found| found == "toml") || is_description(file));
     found.sort();
     Ok(found)
 }

@@ -62,7 +62,10 @@ pub(super) async fn replay(market: &SavedMarket, documents: &mut Documents) -> R
     owner.json(&["fn", "call", NAME, "echo limited"]).await?;
     documents.run_with(&owner, "fn deploy", &["--dir", path(&folder)?]).await?;
     documents.run_with(&owner, "fn repair", &[NAME]).await?;
-    refuses_hidden_share(market, &owner).await?;
+    // The contracts that have spending keys refuse to publish such a version.
+    if market.book.spending_keys().is_none() {
+        refuses_hidden_share(market, &owner).await?;
+    }
     documents.run_with(&owner, "fn close", &[NAME]).await?;
     Ok(())
 }

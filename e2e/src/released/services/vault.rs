@@ -28,9 +28,33 @@ const SHARED_FILE: &str = "person.json";
 /// The start of the year 2200 in unix seconds.
 const FAR_FUTURE: i64 = 7_258_118_400;
 
-/// Stores the files, shares one, and stops all daemons of storage. Returns the link's URL.
-pub(super) async fn record(network: &mut Network, owner: &Iono) -> Result<String> {
-    let mut indexer = start_indexer(network, owner).await?;
+/// The daemons of the vault that is being recorded.
+pub(super) struct RunningVault {
+    indexer: ServiceDaemon,
+    holders: Vec<ServiceDaemon>,
+    /// They name the holders to a computer that does not know them yet.
+    providers: Vec<TestProvider>,
+}
+
+impl RunningVault {
+    /// Ends the holders' providers, so that they bid on no order.
+    pub(super) fn end_providers(&mut self) {
+        self.providers.clear();
+    }
+
+    /// Stops the holders and the indexer, so that their folders can be saved.
+    pub(super) async fn stop(mut self) -> Result<()> {
+        stop(&mut self.indexer).await?;
+        for holder in &mut self.holders {
+            stop(holder).await?;
+        }
+        keep_link_open(&self.indexer.data().join("index.db"))
+    }
+}
+
+/// Stores the files and shares one. Returns the link's URL, and the daemons.
+pub(super) async fn record(network: &mut Network, owner: &Iono) -> Result<(String, RunningVault)> {
+    let indexer = start_indexer(network, owner).await?;
     let mut holders = Vec::new();
     for (name, port) in HOLDERS.into_iter().zip(INDEXER_PORT + 1..) {
         holders.push(start_holder(network, name, port).await?);
@@ -45,12 +69,8 @@ pub(super) async fn record(network: &mut Network, owner: &Iono) -> Result<String
     owner.json(&["storage", "put", path(&originals)?, "saved/files"]).await?;
     let link = owner.json(&["storage", "share", path(&originals.join(SHARED_FILE))?]).await?;
 
-    stop(&mut indexer).await?;
-    for (holder, _provider) in &mut holders {
-        stop(holder).await?;
-    }
-    keep_link_open(&indexer.data().join("index.db"))?;
-    text(&link, "/url")
+    let (holders, providers) = holders.into_iter().unzip();
+    Ok((text(&link, "/url")?, RunningVault { indexer, holders, providers }))
 }
 
 async fn start_indexer(network: &Network, owner: &Iono) -> Result<ServiceDaemon> {
@@ -114,22 +134,26 @@ fn keep_link_open(index: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Reads the saved files and the link, and writes to the vault.
-pub(super) async fn replay(
-    market: &mut SavedMarket,
-    link_url: &str,
-    documents: &mut Documents,
-) -> Result<()> {
+/// Starts the holders and the indexer of a saved market.
+pub(super) async fn start_daemons(market: &mut SavedMarket) -> Result<()> {
     market.start_daemons(&HOLDERS).await?;
-    market.start_daemons(&[INDEXER]).await?;
+    market.start_daemons(&[INDEXER]).await
+}
+
+/// Kills them.
+pub(super) fn stop_daemons(market: &mut SavedMarket) {
+    market.stop_daemons(&[INDEXER]);
+    market.stop_daemons(&HOLDERS);
+}
+
+/// Reads the saved files and the link, and writes to the vault.
+pub(super) async fn replay(market: &SavedMarket, link_url: &str, documents: &mut Documents) -> Result<()> {
     let owner = market.user(USER)?;
     read_saved_files(market.dir(), &owner, link_url, documents).await?;
     write_new_file(market.dir(), &owner, documents).await?;
     run_other_commands(market.dir(), &owner, documents).await?;
     documents.run_daemon_command(market, INDEXER, &["status"]).await?;
     documents.run_daemon_command(market, HOLDERS[0], &["status"]).await?;
-    market.stop_daemons(&[INDEXER]);
-    market.stop_daemons(&HOLDERS);
     Ok(())
 }
 
