@@ -25,10 +25,7 @@ pub(crate) async fn measure() -> Result<Vec<Figure>> {
         ("function_fulfil_10_gas", "fulfil_10", "the same from ten nodes"),
         ("function_post_gas", "post", "a message through the chain"),
     ];
-    let gas = gas_snapshot::measure("FunctionGas", "functions", &rows).await?;
-    let bounds = [85_000.0, 110_000.0, 150_000.0, 40_000.0];
-    let mut figures: Vec<Figure> =
-        gas.into_iter().zip(bounds).map(|(figure, bound)| figure.at_most(bound)).collect();
+    let mut figures = gas_snapshot::measure("FunctionGas", "functions", &rows).await?;
 
     let net = FunctionNetwork::start(Network::with_default_terms().await?, 4).await?;
     let folder = net.project("hello", "code: hello.wasm\n", &[("hello.wasm", &hello_wasm()?)])?;

@@ -1,5 +1,7 @@
 //! Gas of each step of a lease, from the receipts of whole transactions on a real Anvil. The payment token is
 //! OpenZeppelin's ERC-20. The second order of a funded wallet is measured, as the common case.
+//!
+//! Gas is the same on every machine, so its bounds are in `contracts/test/gas`, where `make test` checks them.
 
 use alloy::network::Ethereum;
 use alloy::primitives::{Address, B256, U256, keccak256};
@@ -43,23 +45,22 @@ pub(crate) async fn measure() -> Result<Vec<Figure>> {
     let permit_and_create = market.permit_and_create().await?;
 
     #[allow(clippy::cast_precision_loss)] // far below 2^52
-    let figure = |name, what, gas: u64, max_gas| Figure::new(name, what, gas as f64, "gas").at_most(max_gas);
+    let figure = |name, what, gas: u64| Figure::new(name, what, gas as f64, "gas");
     Ok(vec![
-        figure("gas_create_order", "create an order", create_order, 125_000.0),
+        figure("gas_create_order", "create an order", create_order),
         figure(
             "gas_permit_and_create",
             "deposit by permit and create an order, empty wallet",
             permit_and_create,
-            185_000.0,
         ),
-        figure("gas_place_bid", "place a bid", place_bid, 62_000.0),
-        figure("gas_replace_bid", "replace a bid", replace_bid, 45_000.0),
-        figure("gas_resolve", "resolve an order of 3 bids, lease included", resolve, 160_000.0),
-        figure("gas_resolve_8_bids", "resolve an order of 8 bids, lease included", resolve_8, 165_000.0),
-        figure("gas_confirm", "confirm a lease", confirm, 42_000.0),
-        figure("gas_settle", "settle a lease", settle, 46_000.0),
-        figure("gas_cash_out", "cash out", cash_out, 50_000.0),
-        figure("gas_close", "close a lease", close, 55_500.0),
+        figure("gas_place_bid", "place a bid", place_bid),
+        figure("gas_replace_bid", "replace a bid", replace_bid),
+        figure("gas_resolve", "resolve an order of 3 bids, lease included", resolve),
+        figure("gas_resolve_8_bids", "resolve an order of 8 bids, lease included", resolve_8),
+        figure("gas_confirm", "confirm a lease", confirm),
+        figure("gas_settle", "settle a lease", settle),
+        figure("gas_cash_out", "cash out", cash_out),
+        figure("gas_close", "close a lease", close),
     ])
 }
 

@@ -30,21 +30,18 @@ const BID_COUNTS: [BidCount; 3] = [
         resolved: "gas_quorum_resolve_8",
         pending: "gas_challenge_8",
         confirmed: "gas_challenge_8_confirmed",
-        max_gas: Some(165_000.0),
     },
     BidCount {
         bids: 32,
         resolved: "gas_quorum_resolve_32",
         pending: "gas_challenge_32",
         confirmed: "gas_challenge_32_confirmed",
-        max_gas: None,
     },
     BidCount {
         bids: 64,
         resolved: "gas_quorum_resolve_64",
         pending: "gas_challenge_64",
         confirmed: "gas_challenge_64_confirmed",
-        max_gas: Some(350_000.0),
     },
 ];
 
@@ -53,8 +50,6 @@ struct BidCount {
     resolved: &'static str,
     pending: &'static str,
     confirmed: &'static str,
-    /// Bound for resolving and for challenging.
-    max_gas: Option<f64>,
 }
 
 /// Runs all measurements on one chain. Their order matters, since later ones reuse what earlier ones have stored.
@@ -82,8 +77,7 @@ async fn quorum_checks(market: &QuorumMarket) -> Result<Vec<Figure>> {
         let call = IOperatorRegistry::checkQuorumCall { digest, quorum };
         let receipt = market.send(market.net.book.operator_registry, call).await?;
         let what = format!("check a quorum of {} operators, {silent} of them silent", OPERATORS);
-        let figure = gas(name, what, receipt.gas_used);
-        figures.push(if silent == 0 { figure.at_most(155_000.0) } else { figure });
+        figures.push(gas(name, what, receipt.gas_used));
     }
     Ok(figures)
 }
@@ -96,8 +90,7 @@ async fn batches(market: &QuorumMarket) -> Result<Vec<Figure>> {
     let mut figures = Vec::new();
     for (count, name) in BATCHES {
         let gas_per_order = respond(market, &market.orders(count, 3).await?, count, 0).await?;
-        let figure = gas(name, format!("a batch of {count}, leases included, per order"), gas_per_order);
-        figures.push(if count == 10 { figure.at_most(120_000.0) } else { figure });
+        figures.push(gas(name, format!("a batch of {count}, leases included, per order"), gas_per_order));
     }
     let large_task = respond(market, &market.orders(LARGE_TASK_ORDERS, 1).await?, 10, 0).await?;
     let what = format!("  a batch of 10 out of {LARGE_TASK_ORDERS} that close together, per order");
@@ -138,11 +131,8 @@ async fn orders_with_many_bids(market: &QuorumMarket) -> Result<Vec<Figure>> {
     };
     resolve(market.orders(1, 3).await?[0]).await?;
     let mut figures = Vec::new();
-    for BidCount { bids, resolved, pending, confirmed, max_gas } in BID_COUNTS {
-        let mut add = |name, what, spent| {
-            let figure = gas(name, what, spent);
-            figures.push(max_gas.map_or(figure.clone(), |max_gas| figure.at_most(max_gas)));
-        };
+    for BidCount { bids, resolved, pending, confirmed } in BID_COUNTS {
+        let mut add = |name, what, spent| figures.push(gas(name, what, spent));
         let spent = resolve(market.order_with_bids(bids).await?).await?;
         add(resolved, format!("resolve an order of {bids} bids by a keeper, lease included"), spent);
         let spent = challenge(market, bids, false).await?;

@@ -3,7 +3,7 @@
 //! | placeholder | becomes |
 //! |---|---|
 //! | `{{gas_close}}` | the value of that figure |
-//! | `{{bound gas_close}}` | its bound |
+//! | `{{bound backfill_ratio}}` | its bound |
 //! | `{{comparisons}}` | the table of comparisons with other programs |
 //! | `{{machines}}` | the hardware on which the results were measured |
 //! | `{{missed}}` | the figures that miss their bounds |

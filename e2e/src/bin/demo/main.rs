@@ -1,5 +1,5 @@
 //! `make demo`: rents containers on this machine from providers that it starts, and prints each step. It writes
-//! `target/demo.json` and succeeds only if every figure in it is within its bound. `STAGES` chooses the stages, and
+//! `target/demo.json` and fails only if something has not worked. `STAGES` chooses the stages, and
 //! `KEEP=1` leaves the network running.
 
 mod economy;
@@ -8,6 +8,7 @@ mod functions;
 mod market;
 mod portal;
 mod rent;
+mod report;
 mod rpc_proxy;
 mod services;
 mod slark;
@@ -17,9 +18,12 @@ mod story;
 mod update;
 mod vpn;
 
-use anyhow::{Context as _, Result};
+use std::process::ExitCode;
+
+use anyhow::{Context as _, Result, ensure};
 use iono_e2e::timeline::print;
 
+use crate::report::Report;
 use crate::stage::Stage;
 use crate::story::Story;
 
@@ -27,24 +31,33 @@ use crate::story::Story;
 const FIGURES: &str = "target/demo.json";
 
 #[tokio::main]
-async fn main() -> Result<()> {
+async fn main() -> ExitCode {
+    match run().await {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(error) => {
+            // Returning the error would add a backtrace, which tells a newcomer nothing.
+            print(&format!("the demo has failed: {error:#}"));
+            ExitCode::FAILURE
+        }
+    }
+}
+
+async fn run() -> Result<()> {
     let stages = Stage::chosen(&std::env::var("STAGES").unwrap_or_default())?;
     remove_old_figures()?;
     let mut story = Story::start(stages).await?;
     story.run().await?;
     let figures = story.figures().await?;
     figures.write(FIGURES)?;
-    print("");
-    let missed = figures.missed();
-    for line in figures.lines() {
-        print(&line);
-    }
+    let report = Report::of(&figures);
+    print(&format!("\n{report}"));
     if std::env::var_os("KEEP").is_some_and(|keep| !keep.is_empty() && keep != "0") {
         story.keep().await?;
     }
     story.stop().await?;
-    anyhow::ensure!(missed.is_empty(), "not reached: {}", missed.join("; "));
-    print(&format!("all figures are within their bounds; {FIGURES} has them"));
+    let failures = report.failures();
+    ensure!(failures.is_empty(), "{}", failures.join("; "));
+    print(&format!("everything has worked; {FIGURES} has the figures"));
     Ok(())
 }
 
