@@ -50,7 +50,7 @@ impl Rpc {
     /// # Errors
     /// [`ChainError`] when no HTTP endpoint is configured.
     pub fn connect(config: &ChainConfig, chain_id: u64, check: Check) -> Result<Self, ChainError> {
-        let pool = Pool::new(config, chain_id, check, DAEMON_TIMEOUT)?;
+        let pool = Pool::new(config, chain_id, check, Caller::Daemon)?;
         Ok(Self::over(pool.clone(), config, move |request| Box::pin(pool.clone().send(request))))
     }
 
@@ -60,7 +60,7 @@ impl Rpc {
     /// # Errors
     /// As [`Rpc::connect`].
     pub fn for_command(config: &ChainConfig, chain_id: u64, check: Check) -> Result<Self, ChainError> {
-        let pool = Pool::new(config, chain_id, check, COMMAND_TIMEOUT)?;
+        let pool = Pool::new(config, chain_id, check, Caller::Command)?;
         let reads = MonotonicReads::new(pool.clone());
         let transport = reads.clone();
         let rpc = Self::over(pool, config, move |request| Box::pin(transport.clone().send(request)));
@@ -150,17 +150,33 @@ fn provider_over(
     ProviderBuilder::new().disable_recommended_fillers().connect_client(client).erased()
 }
 
+/// Who waits for a call, which decides how long a failure is retried.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Caller {
+    Daemon,
+    Command,
+}
+
+impl Caller {
+    fn timeout(self) -> Duration {
+        match self {
+            Self::Daemon => DAEMON_TIMEOUT,
+            Self::Command => COMMAND_TIMEOUT,
+        }
+    }
+}
+
 /// The transport of the alloy provider.
 #[derive(Clone)]
 struct Pool {
     endpoints: Arc<[Endpoint]>,
     chain_id: u64,
     check: Arc<Check>,
-    timeout: Duration,
+    caller: Caller,
 }
 
 impl Pool {
-    fn new(config: &ChainConfig, chain_id: u64, check: Check, timeout: Duration) -> Result<Self, ChainError> {
+    fn new(config: &ChainConfig, chain_id: u64, check: Check, caller: Caller) -> Result<Self, ChainError> {
         if config.rpc.is_empty() {
             return Err(ChainError::NoEndpoint);
         }
@@ -177,7 +193,7 @@ impl Pool {
             }
             endpoints.push(Endpoint::new(client.clone(), url));
         }
-        Ok(Self { endpoints: endpoints.into(), chain_id, check: Arc::new(check), timeout })
+        Ok(Self { endpoints: endpoints.into(), chain_id, check: Arc::new(check), caller })
     }
 
     /// Whether no endpoint has answered since this process began: then the caller gets an error at once.
@@ -194,7 +210,7 @@ impl Pool {
     }
 
     async fn send(self, request: RequestPacket) -> Result<ResponsePacket, TransportError> {
-        let mut deadline = Instant::now() + self.timeout;
+        let mut deadline = Instant::now() + self.caller.timeout();
         let mut rounds = 0;
         let mut last = "waiting before the next attempt".to_owned();
         loop {
@@ -214,6 +230,10 @@ impl Pool {
                 }
             }
             rounds += 1;
+            // A request that hangs until its own timeout would leave a command no time for a second attempt.
+            if rounds == 1 && self.caller == Caller::Command {
+                deadline = deadline.max(Instant::now() + COMMAND_TIMEOUT);
+            }
             let retry_at = self.endpoints.iter().filter_map(Endpoint::backoff_until).min();
             let again =
                 if behind { Instant::now() + RETRY_DELAY } else { retry_at.unwrap_or_else(Instant::now) };

@@ -6,7 +6,7 @@ use std::time::Duration;
 use alloy::primitives::Bytes;
 use alloy::providers::Provider as _;
 use alloy::rpc::types::Filter;
-use iono_chain::{ChainError, Update};
+use iono_chain::{ChainError, Rpc, Update};
 use iono_database::StoreError;
 use iono_testkit::{Anvil, Fault, PublicRpc, eventually};
 
@@ -37,6 +37,25 @@ async fn follow_all(rig: &Rig, follower: &mut iono_chain::Follower) -> Vec<Updat
 
 fn rollbacks(updates: &[Update]) -> usize {
     updates.iter().filter(|update| matches!(update, Update::Rollback { .. })).count()
+}
+
+#[tokio::test]
+async fn a_command_repeats_a_request_that_hangs() {
+    let (rig, endpoint) = rig().await;
+    let chain_id = rig.anvil.provider().get_chain_id().await.unwrap();
+    let rpc = Rpc::for_command(&rig.config, chain_id, rig.health.check("rpc")).unwrap();
+    let head = rpc.provider().get_block_number().await.unwrap();
+
+    endpoint.misbehave(&[Fault::Latency(Duration::from_secs(600))]);
+    let requests_before = endpoint.request_count();
+    let recover = async {
+        let has_arrived = async || (endpoint.request_count() > requests_before).then_some(());
+        eventually("the request that hangs", Duration::from_secs(60), has_arrived).await.unwrap();
+        endpoint.misbehave(&[]);
+    };
+    let (answer, ()) = tokio::join!(rpc.provider().get_block_number(), recover);
+    assert_eq!(answer.unwrap(), head);
+    assert!(endpoint.request_count() >= requests_before + 2, "the first attempt has not hung");
 }
 
 #[tokio::test]
