@@ -252,12 +252,8 @@ async fn waiting_logs_outlast_the_replacement_of_their_quorum() {
     assert_eq!(show(&net).await["dropped_triggers"], json!([]));
 }
 
-mod smoke {
-    use super::*;
-
-    #[tokio::test(flavor = "multi_thread")]
-    async fn bursts_of_logs_are_delivered_once_while_the_gas_price_moves() {
-        // On a busy machine two nodes may send the same report, and only many calls make up for that gas.
-        Box::pin(deliver_bursts(1, &[GWEI / 10, 20 * GWEI], 10)).await;
-    }
+#[tokio::test(flavor = "multi_thread")]
+async fn bursts_of_logs_are_delivered_once_while_the_gas_price_moves() {
+    // On a busy machine two nodes may send the same report, and only many calls make up for that gas.
+    Box::pin(deliver_bursts(1, &[GWEI / 10, 20 * GWEI], 10)).await;
 }

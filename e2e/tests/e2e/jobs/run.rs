@@ -113,6 +113,11 @@ async fn nodes_find_their_leader_on_docker() {
     nodes_find_their_leader(Engine::Docker).await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn nodes_find_their_leader_on_kubernetes() {
+    nodes_find_their_leader(Engine::Kubernetes).await;
+}
+
 mod smoke {
     use super::*;
 
@@ -174,10 +179,5 @@ mod smoke {
         shell("touch /dev/shm/go").await;
         assert_eq!(tenant.json(&["jobs", "resume", &id]).await.unwrap()["state"], "done");
         assert_eq!((read(dir, "out/runs").as_str(), jobs::leases_left(tenant).await.unwrap()), ("run\n", 0));
-    }
-
-    #[tokio::test(flavor = "multi_thread")]
-    async fn nodes_find_their_leader_on_kubernetes() {
-        nodes_find_their_leader(Engine::Kubernetes).await;
     }
 }

@@ -43,6 +43,20 @@ macro_rules! replay_tests {
     };
 }
 
+/// Some new contracts work only with contracts that know them from their deployment. Deploying again therefore does
+/// not add them to a released market, and the address book, by which programs detect features, does not name them.
+#[tokio::test(flavor = "multi_thread")]
+async fn deploying_again_does_not_change_a_released_market() {
+    for release in released::all().unwrap() {
+        let mut market = SavedMarket::restore(&release.join(saved_market::FILE)).await.unwrap();
+        let anvil = std::mem::replace(&mut market.anvil, Anvil::start().await.unwrap());
+        let again = Devnet::deployed_on(anvil, &[]).await.unwrap().book;
+        assert_eq!((again.escrow, again.order_book), (market.book.escrow, market.book.order_book));
+        assert_eq!((again.arbiter, again.market_lens), (market.book.arbiter, market.book.market_lens));
+        assert_eq!(again.usage_book.is_some(), !release.ends_with("22b08b9"), "its Escrow has no `charge`");
+    }
+}
+
 mod smoke {
     use super::*;
 
@@ -101,24 +115,6 @@ mod smoke {
         for release in released::all().unwrap() {
             let has_test = REPLAYED.iter().any(|name| release.ends_with(name));
             assert!(has_test, "add {} to `replay_tests!`", release.display());
-        }
-    }
-
-    /// Some new contracts work only with contracts that know them from their deployment. Deploying again therefore does
-    /// not add them to a released market, and the address book, by which programs detect features, does not name them.
-    #[tokio::test(flavor = "multi_thread")]
-    async fn deploying_again_does_not_change_a_released_market() {
-        for release in released::all().unwrap() {
-            let mut market = SavedMarket::restore(&release.join(saved_market::FILE)).await.unwrap();
-            let anvil = std::mem::replace(&mut market.anvil, Anvil::start().await.unwrap());
-            let again = Devnet::deployed_on(anvil, &[]).await.unwrap().book;
-            assert_eq!((again.escrow, again.order_book), (market.book.escrow, market.book.order_book));
-            assert_eq!((again.arbiter, again.market_lens), (market.book.arbiter, market.book.market_lens));
-            assert_eq!(
-                again.usage_book.is_some(),
-                !release.ends_with("22b08b9"),
-                "its Escrow has no `charge`"
-            );
         }
     }
 }

@@ -64,12 +64,8 @@ async fn requests_need_the_token_stay_within_the_limit_and_reach_no_other_file()
     assert_eq!(jobs::leases_left(&market.tenant).await.unwrap(), 0);
 }
 
-mod smoke {
-    use super::*;
-
-    #[tokio::test(flavor = "multi_thread")]
-    async fn the_guide_of_rest_works_as_written() {
-        let mut guide = Guide::open("docs/reference/rest.md").unwrap();
-        guide.run_all().await.unwrap();
-    }
+#[tokio::test(flavor = "multi_thread")]
+async fn the_guide_of_rest_works_as_written() {
+    let mut guide = Guide::open("docs/reference/rest.md").unwrap();
+    guide.run_all().await.unwrap();
 }

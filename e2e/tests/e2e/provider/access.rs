@@ -51,6 +51,30 @@ async fn a_tenants_own_name_gets_a_certificate() {
     market.close(app.lease).await.unwrap();
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn the_record_of_accesses_and_a_liveness_probe_outlast_the_daemon() {
+    let mut market = Market::open().await.unwrap();
+    let server = "echo up > /dev/shm/index.html; exec httpd -f -p 8080 -h /dev/shm";
+    let spec = Spec::new(server, &[EXPOSED, "live: {path: /index.html, every: 1s}"]);
+    let app = Workload::deploy(&market.tenant, &spec).await.unwrap();
+    assert!(!app.run("env").await.unwrap().contains("index.html"));
+    market.provider.daemon().unwrap().terminate(TEST_TIMEOUT).await.unwrap();
+    market.provider.run().await.unwrap();
+
+    app.run("rm /dev/shm/index.html").await.unwrap();
+    let has_event = || async {
+        output(app.tenant.command(&["events", &app.id])).await.ok()?.contains("liveness probe").then_some(())
+    };
+    eventually("the replica is restarted", TEST_TIMEOUT, has_event).await.unwrap();
+
+    market.close(app.lease).await.unwrap();
+    let record = app.tenant.json(&["accesses", &app.id]).await.unwrap();
+    let shells = record["accesses"].as_array().unwrap().iter().filter(|entry| entry["action"] == "shell");
+    assert_eq!(shells.map(|entry| number(entry, "/count").unwrap()).sum::<u64>(), 2, "{record:#}");
+    let table = output(app.tenant.command(&["accesses", &app.id])).await.unwrap();
+    assert!(table.contains("put_manifest"), "{table}");
+}
+
 mod smoke {
     use super::*;
 
@@ -112,33 +136,5 @@ mod smoke {
             eventually("the limit in the status", TEST_TIMEOUT, limit).await.unwrap().contains("init: true")
         );
         market.close(app.lease).await.unwrap();
-    }
-
-    #[tokio::test(flavor = "multi_thread")]
-    async fn the_record_of_accesses_and_a_liveness_probe_outlast_the_daemon() {
-        let mut market = Market::open().await.unwrap();
-        let server = "echo up > /dev/shm/index.html; exec httpd -f -p 8080 -h /dev/shm";
-        let spec = Spec::new(server, &[EXPOSED, "live: {path: /index.html, every: 1s}"]);
-        let app = Workload::deploy(&market.tenant, &spec).await.unwrap();
-        assert!(!app.run("env").await.unwrap().contains("index.html"));
-        market.provider.daemon().unwrap().terminate(TEST_TIMEOUT).await.unwrap();
-        market.provider.run().await.unwrap();
-
-        app.run("rm /dev/shm/index.html").await.unwrap();
-        let has_event = || async {
-            output(app.tenant.command(&["events", &app.id]))
-                .await
-                .ok()?
-                .contains("liveness probe")
-                .then_some(())
-        };
-        eventually("the replica is restarted", TEST_TIMEOUT, has_event).await.unwrap();
-
-        market.close(app.lease).await.unwrap();
-        let record = app.tenant.json(&["accesses", &app.id]).await.unwrap();
-        let shells = record["accesses"].as_array().unwrap().iter().filter(|entry| entry["action"] == "shell");
-        assert_eq!(shells.map(|entry| number(entry, "/count").unwrap()).sum::<u64>(), 2, "{record:#}");
-        let table = output(app.tenant.command(&["accesses", &app.id])).await.unwrap();
-        assert!(table.contains("put_manifest"), "{table}");
     }
 }

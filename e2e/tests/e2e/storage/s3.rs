@@ -133,6 +133,46 @@ async fn stock_clients_work_through_two_servers_and_a_restart() {
     assert!(servers[0].terminate().await.unwrap().success());
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn versions_are_kept_until_their_rules_end_them() {
+    let mut storage = StorageNetwork::start(Network::start().await.unwrap(), 3, 3_600).await.unwrap();
+    // The test opens the vault itself, to say what day it is. So it needs an owner whose key it knows.
+    let wallet = storage.network.fresh_key();
+    storage.owner = storage.network.user("known", Some(&wallet)).await.unwrap();
+    storage.owner.json(&["faucet", "--amount", "100"]).await.unwrap();
+    storage.indexer = storage.standby().await.unwrap();
+    storage.create_vault().await.unwrap();
+    let mut server = S3Server::start(&storage.owner).await.unwrap();
+    run(&storage, &python("s3_versions.py", &[&server.url, "write"])).await;
+    server.terminate().await.unwrap();
+    storage.storage(&["snapshot"]).await.unwrap();
+
+    let network = &storage.network;
+    let client = Client::builder([network.anvil.url().parse().unwrap()], network.book.clone());
+    let client = client.signer(wallet.clone()).connect().await.unwrap();
+    let folder = network.dir().join("other-machine");
+    let access = Access { client, wallet, name: "default".to_owned(), folder, slice_mib: 16 };
+    let vault = Arc::new(Vault::open(&access).await.unwrap());
+    let began_at = unix_now();
+    for (day, expected, what) in [
+        (2, 0, "nothing"),
+        (4, 2, "the current logs"),
+        (6, 1, "the upload"),
+        (11, 2, "the two oldest notes"),
+        (22, 4, "three versions of logs, and a marker between two of them"),
+        (22, 0, "nothing, since the bucket was searched on that day"),
+        (23, 2, "the markers of the logs"),
+        (365, 0, "nothing"),
+    ] {
+        let removed = iono_s3::expire(&vault, began_at + day * DAY).await.unwrap();
+        assert_eq!(removed, expected, "day {day} removes {what}");
+    }
+    vault.close().await;
+
+    let server = S3Server::start(&storage.owner).await.unwrap();
+    run(&storage, &python("s3_versions.py", &[&server.url, "read"])).await;
+}
+
 mod smoke {
     use super::*;
 
@@ -142,45 +182,5 @@ mod smoke {
         storage.create_vault().await.unwrap();
         let script = repo_root().unwrap().join("e2e/tests/e2e/storage/s3_keys.py");
         run(&storage, &format!("python3 '{}' {}", script.display(), free_port().unwrap())).await;
-    }
-
-    #[tokio::test(flavor = "multi_thread")]
-    async fn versions_are_kept_until_their_rules_end_them() {
-        let mut storage = StorageNetwork::start(Network::start().await.unwrap(), 3, 3_600).await.unwrap();
-        // The test opens the vault itself, to say what day it is. So it needs an owner whose key it knows.
-        let wallet = storage.network.fresh_key();
-        storage.owner = storage.network.user("known", Some(&wallet)).await.unwrap();
-        storage.owner.json(&["faucet", "--amount", "100"]).await.unwrap();
-        storage.indexer = storage.standby().await.unwrap();
-        storage.create_vault().await.unwrap();
-        let mut server = S3Server::start(&storage.owner).await.unwrap();
-        run(&storage, &python("s3_versions.py", &[&server.url, "write"])).await;
-        server.terminate().await.unwrap();
-        storage.storage(&["snapshot"]).await.unwrap();
-
-        let network = &storage.network;
-        let client = Client::builder([network.anvil.url().parse().unwrap()], network.book.clone());
-        let client = client.signer(wallet.clone()).connect().await.unwrap();
-        let folder = network.dir().join("other-machine");
-        let access = Access { client, wallet, name: "default".to_owned(), folder, slice_mib: 16 };
-        let vault = Arc::new(Vault::open(&access).await.unwrap());
-        let began_at = unix_now();
-        for (day, expected, what) in [
-            (2, 0, "nothing"),
-            (4, 2, "the current logs"),
-            (6, 1, "the upload"),
-            (11, 2, "the two oldest notes"),
-            (22, 4, "three versions of logs, and a marker between two of them"),
-            (22, 0, "nothing, since the bucket was searched on that day"),
-            (23, 2, "the markers of the logs"),
-            (365, 0, "nothing"),
-        ] {
-            let removed = iono_s3::expire(&vault, began_at + day * DAY).await.unwrap();
-            assert_eq!(removed, expected, "day {day} removes {what}");
-        }
-        vault.close().await;
-
-        let server = S3Server::start(&storage.owner).await.unwrap();
-        run(&storage, &python("s3_versions.py", &[&server.url, "read"])).await;
     }
 }

@@ -56,53 +56,45 @@ async fn a_closed_or_empty_vault_names_the_date_of_its_deletion() {
     assert_all_is_readable(&storage).await;
 }
 
-mod smoke {
-    use super::*;
+#[tokio::test(flavor = "multi_thread")]
+async fn a_default_limit_follows_the_rent_and_an_explicit_one_is_shared() {
+    let storage = network(3, 3_600, &[]).await;
+    // Any deposit up to 20 dollars begins with the same limit.
+    let fund = create_vault(&storage, "2", &[]).await;
+    let first = fund_of(&storage, fund).await;
+    storage.owner.json(&["faucet", "--amount", "1000"]).await.unwrap();
+    top_up(&storage, fund, 900.0).await;
+    // They stand for 10 TB and cost four dollars a day, which is twice the first limit.
+    put(&storage, "file", 10 * MEGABYTE).await;
+    assert_eq!(daily_limit(&storage, fund).await.round(), 150.0);
+    until_paid(&storage).await;
 
-    #[tokio::test(flavor = "multi_thread")]
-    async fn a_default_limit_follows_the_rent_and_an_explicit_one_is_shared() {
-        let storage = network(3, 3_600, &[]).await;
-        // Any deposit up to 20 dollars begins with the same limit.
-        let fund = create_vault(&storage, "2", &[]).await;
-        let first = fund_of(&storage, fund).await;
-        storage.owner.json(&["faucet", "--amount", "1000"]).await.unwrap();
-        top_up(&storage, fund, 900.0).await;
-        // They stand for 10 TB and cost four dollars a day, which is twice the first limit.
-        put(&storage, "file", 10 * MEGABYTE).await;
-        assert_eq!(daily_limit(&storage, fund).await.round(), 150.0);
-        until_paid(&storage).await;
+    // A top-up raises a limit that has fallen behind, too.
+    send(&storage, first.owner, IUsageBook::configureCall { fund, settings: first.settings }).await;
+    assert_eq!(daily_limit(&storage, fund).await.round(), 2.0);
+    top_up(&storage, fund, 1.0).await;
+    assert_eq!(daily_limit(&storage, fund).await.round(), 150.0);
+    pass_days(&storage, 8).await;
+    assert_paid_once(&storage).await;
+    put(&storage, "later", 100).await;
+    storage.storage(&["status", "--check"]).await.unwrap();
 
-        // A top-up raises a limit that has fallen behind, too.
-        send(&storage, first.owner, IUsageBook::configureCall { fund, settings: first.settings }).await;
-        assert_eq!(daily_limit(&storage, fund).await.round(), 2.0);
-        top_up(&storage, fund, 1.0).await;
-        assert_eq!(daily_limit(&storage, fund).await.round(), 150.0);
-        pass_days(&storage, 8).await;
-        assert_paid_once(&storage).await;
-        put(&storage, "later", 100).await;
-        storage.storage(&["status", "--check"]).await.unwrap();
+    storage.storage(&["init", "--daily-limit", "1.5"]).await.unwrap();
+    put(&storage, "last", 100).await;
+    top_up(&storage, fund, 100.0).await;
+    assert_eq!(daily_limit(&storage, fund).await, 1.5);
+    let before = channels(&storage, fund).await;
+    pass_days(&storage, 30).await;
+    let are_all_raised = async || {
+        let mut pairs = channels(&storage, fund).await.into_iter().zip(&before);
+        pairs.all(|(now, before)| dollars(now.limit - before.limit) > 0.4).then_some(())
+    };
+    until(&storage, "a third of the limit for each holder", are_all_raised).await;
+    let refused = write(storage.network.dir(), "refused", 100);
+    let (code, message) = storage.owner.expect_failure(&["storage", "put", &refused, BUCKET]).await.unwrap();
+    assert!(code == 6 && message.contains("--daily-limit auto") && !message.contains("top-up"), "{message}");
 
-        storage.storage(&["init", "--daily-limit", "1.5"]).await.unwrap();
-        put(&storage, "last", 100).await;
-        top_up(&storage, fund, 100.0).await;
-        assert_eq!(daily_limit(&storage, fund).await, 1.5);
-        let before = channels(&storage, fund).await;
-        pass_days(&storage, 30).await;
-        let are_all_raised = async || {
-            let mut pairs = channels(&storage, fund).await.into_iter().zip(&before);
-            pairs.all(|(now, before)| dollars(now.limit - before.limit) > 0.4).then_some(())
-        };
-        until(&storage, "a third of the limit for each holder", are_all_raised).await;
-        let refused = write(storage.network.dir(), "refused", 100);
-        let (code, message) =
-            storage.owner.expect_failure(&["storage", "put", &refused, BUCKET]).await.unwrap();
-        assert!(
-            code == 6 && message.contains("--daily-limit auto") && !message.contains("top-up"),
-            "{message}"
-        );
-
-        storage.storage(&["init", "--daily-limit", "auto"]).await.unwrap();
-        assert_paid_once(&storage).await;
-        assert_all_is_readable(&storage).await;
-    }
+    storage.storage(&["init", "--daily-limit", "auto"]).await.unwrap();
+    assert_paid_once(&storage).await;
+    assert_all_is_readable(&storage).await;
 }

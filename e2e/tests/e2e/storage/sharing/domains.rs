@@ -170,20 +170,16 @@ impl Scene {
     }
 }
 
-mod smoke {
-    use super::*;
+#[tokio::test(flavor = "multi_thread")]
+async fn a_domain_follows_its_dns_and_keeps_a_certificate() {
+    let mut scene = Scene::start().await;
+    scene.only_the_site_that_dns_names_is_served().await;
+    scene.a_restart_needs_neither_dns_nor_an_order().await;
+    scene.an_old_certificate_is_renewed().await;
+    scene.a_recovery_brings_the_domain_back().await;
+    scene.the_domain_moves_and_ends().await;
 
-    #[tokio::test(flavor = "multi_thread")]
-    async fn a_domain_follows_its_dns_and_keeps_a_certificate() {
-        let mut scene = Scene::start().await;
-        scene.only_the_site_that_dns_names_is_served().await;
-        scene.a_restart_needs_neither_dns_nor_an_order().await;
-        scene.an_old_certificate_is_renewed().await;
-        scene.a_recovery_brings_the_domain_back().await;
-        scene.the_domain_moves_and_ends().await;
-
-        let mut guide = Guide::open("docs/guides/domains.md").unwrap();
-        guide.use_home(scene.sharing.storage.owner.home());
-        guide.run_all().await.unwrap();
-    }
+    let mut guide = Guide::open("docs/guides/domains.md").unwrap();
+    guide.use_home(scene.sharing.storage.owner.home());
+    guide.run_all().await.unwrap();
 }
