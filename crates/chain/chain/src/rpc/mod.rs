@@ -143,6 +143,10 @@ impl Rpc {
     }
 }
 
+fn is_broadcast(request: &RequestPacket) -> bool {
+    request.method_names().any(|method| method == "eth_sendRawTransaction")
+}
+
 fn provider_over(
     send: impl Fn(RequestPacket) -> TransportFut<'static> + Clone + Send + Sync + 'static,
 ) -> DynProvider {
@@ -230,8 +234,10 @@ impl Pool {
                 }
             }
             rounds += 1;
-            // A request that hangs until its own timeout would leave a command no time for a second attempt.
-            if rounds == 1 && self.caller == Caller::Command {
+            // A request that hangs until its own timeout would leave a command no time for a second attempt. A
+            // transaction that hung may have arrived, and an error of its repetition would look like a refusal. Its sender
+            // looks for the receipt instead.
+            if rounds == 1 && self.caller == Caller::Command && !is_broadcast(&request) {
                 deadline = deadline.max(Instant::now() + COMMAND_TIMEOUT);
             }
             let retry_at = self.endpoints.iter().filter_map(Endpoint::backoff_until).min();
