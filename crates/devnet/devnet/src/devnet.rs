@@ -126,12 +126,13 @@ impl Devnet {
         self.start_stopped(services, progress).await
     }
 
-    /// Deletes the devnet, and starts a new one. Its chain has the same port, unless the options name another.
+    /// Deletes the devnet, and starts a new one. Its chain has the same port.
     ///
     /// # Errors
     /// As [`Devnet::start`]. If the machine lacks something or the chain's port is in use, nothing is deleted.
     pub async fn start_fresh(&self, options: &StartOptions, progress: &impl Fn(Progress<'_>)) -> Result<()> {
         let _turn = self.wait_for_turn(progress).await?;
+        self.require_chain_port(options.chain_port)?;
         let chain_port = ports::for_new_chain(options.chain_port, self.chain_port())?;
         check_machine(&options.services, progress).await?;
         self.end_processes().await;

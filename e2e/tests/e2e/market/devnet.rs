@@ -148,6 +148,9 @@ async fn a_fresh_devnet_keeps_only_the_port_and_the_users_own_files() {
     shell.check("iono devnet gas 5; iono devnet advance 1h").await.unwrap();
     let own_key = json(&mut shell, "iono wallet new").await;
 
+    shell.check("! iono devnet --fresh --port 9545").await.unwrap();
+    assert_eq!(json(&mut shell, "iono devnet status").await["account"], former["account"]);
+
     let fresh = json(&mut shell, "env -u IONO_DEVNET_PORT iono devnet --fresh").await;
 
     assert_eq!(fresh["rpc"], former["rpc"]);
