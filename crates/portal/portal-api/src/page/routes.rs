@@ -7,6 +7,7 @@ use axum::extract::{DefaultBodyLimit, State};
 use axum::routing::get;
 use axum::{Json, Router};
 use iono_client::funds::{Balances, EscrowWallet};
+use iono_client::{Client, ErrorKind};
 use iono_manifest::MAX_FILE_BYTES;
 use iono_operations::Spending;
 use schemars::JsonSchema;
@@ -116,9 +117,17 @@ pub(super) struct Funds {
 
 async fn account(Reader(client): Reader) -> Answered<Funds> {
     // A deposit between the two reads would be in both.
-    let client = client.snapshot().await?;
+    let funds = match read_funds(&client.snapshot().await?).await {
+        // The search of a large market can take longer than a node keeps the state of one block.
+        Err(error) if error.kind == ErrorKind::Rpc => read_funds(&client).await,
+        outcome => outcome,
+    };
+    Ok(Json(funds?))
+}
+
+async fn read_funds(client: &Client) -> iono_client::Result<Funds> {
     let (account, wallets) = tokio::try_join!(client.balances(), client.wallets())?;
-    Ok(Json(Funds { account, wallets }))
+    Ok(Funds { account, wallets })
 }
 
 async fn spending(WithKey(operations): WithKey) -> Json<Spending> {
