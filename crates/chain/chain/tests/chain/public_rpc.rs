@@ -41,7 +41,9 @@ fn rollbacks(updates: &[Update]) -> usize {
 
 #[tokio::test]
 async fn a_command_repeats_a_request_that_hangs() {
-    let (rig, endpoint) = rig().await;
+    let (mut rig, endpoint) = rig().await;
+    // The shipped timeout of one request is as long as a command's time for retries.
+    rig.config.timeout_ms = 10_000;
     let chain_id = rig.anvil.provider().get_chain_id().await.unwrap();
     let rpc = Rpc::for_command(&rig.config, chain_id, rig.health.check("rpc")).unwrap();
     let head = rpc.provider().get_block_number().await.unwrap();
