@@ -77,6 +77,8 @@ async fn the_owner_pays_without_an_indexer() {
 async fn undo_since_first(storage: &StorageNetwork, event: B256, check: impl AsyncFnOnce()) {
     let anvil = &storage.network.anvil;
     anvil.mine_every(0).await.unwrap();
+    // A block that is still under way would make the re-org too short. Anvil mines one at a time, so this one is the last.
+    anvil.mine(1).await.unwrap();
     let filter = Filter::new().address(book_address(storage)).event_signature(event).from_block(0);
     let first = anvil.provider().get_logs(&filter).await.unwrap()[0].block_number.unwrap();
     anvil.reorg(anvil.provider().get_block_number().await.unwrap() + 1 - first).await.unwrap();
