@@ -8,7 +8,7 @@ from pathlib import Path
 import boto3
 from botocore.config import Config
 
-BROWSER = Path(__file__).parents[3] / "portal/test/upload.mjs"
+BROWSER = Path(__file__).parents[4] / "portal/test/upload.mjs"
 AVATAR = {"Bucket": "uploads", "Key": "avatar.png"}
 
 url, port = sys.argv[1:]
