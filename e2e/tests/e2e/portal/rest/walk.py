@@ -28,7 +28,7 @@ Json = Any
 IONO, IMAGE = sys.argv[1:]
 LIMIT = Decimal(60)
 SMALL = {"image": IMAGE, "cpus": 0.25, "memory": "64m", "disk": "64m"}
-MANIFEST = (Path(__file__).parents[4] / "examples/hello.yaml").read_text()
+MANIFEST = (Path(__file__).parents[5] / "examples/hello.yaml").read_text()
 # A hang has to end, and nothing here takes this long on a busy machine.
 TIMEOUT_SECONDS = 600
 
