@@ -20,7 +20,7 @@ devnet: ## Build iono and its daemons, and run `iono devnet`; SERVICES=storage,f
 check: ## Linters, and the tests of changed crates and their dependants; BASE=COMMIT says since when
 	@tools/setup test && tools/check
 
-test: ## Contracts, rules, and a way through each feature on real parts; ONLY=TEXT runs the Rust tests with that text in their name
+test: ## Contracts, rules, and a way through each product on real parts; ONLY=TEXT runs the Rust tests with that text in their name
 	@tools/setup test && tools/test $(if $(ONLY),'test($(ONLY))')
 
 test-all: ## Also the slow tests; LANE=storage runs all tests of one product
