@@ -22,8 +22,13 @@ pub fn unix_now() -> u64 {
 /// As [`unix_now`], with the fraction of a second.
 #[must_use]
 pub fn since_unix_epoch() -> Duration {
-    let offset = clock_offset_file().map(read_clock_offset).unwrap_or_default();
-    machine_since_unix_epoch().saturating_add(offset)
+    machine_since_unix_epoch().saturating_add(clock_offset())
+}
+
+/// How far this program's clock is ahead of the machine's. It is zero except on a devnet that was advanced.
+#[must_use]
+pub fn clock_offset() -> Duration {
+    clock_offset_file().map(read_clock_offset).unwrap_or_default()
 }
 
 /// The present Unix time in seconds without a devnet's offset. Use it to compare with a time from a program that does

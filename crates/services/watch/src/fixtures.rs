@@ -80,6 +80,7 @@ pub(crate) fn market() -> Market {
         GasPayer { address: Address::ZERO, key_name: Some("ci".into()), wei: U256::from(2_500_000 * GWEI) };
     Market {
         now: NOW,
+        clock_offset: std::time::Duration::ZERO,
         leases: vec![lease(12, 1), lease(13, 2)],
         ends: Vec::new(),
         escrow_accounts: vec![EscrowAccount {

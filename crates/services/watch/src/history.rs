@@ -51,8 +51,9 @@ impl History {
         self.crashes.retain(|lease, _| self.live_leases.contains(lease));
         for lease in &market.leases {
             let Ok(services) = &lease.workload else { continue };
-            if let Some((_, exit)) = last_crash(services).filter(|(_, exit)| exit.at_ms / 1_000 >= begins_at)
-            {
+            let Some((_, exit)) = last_crash(services) else { continue };
+            let crashed_at = exit.at_ms / 1_000 + market.clock_offset.as_secs();
+            if crashed_at >= begins_at {
                 self.record_crash(lease.id, exit.at_ms, market.now);
             }
         }

@@ -1,5 +1,7 @@
 //! What one look at the chain, the providers, the services and the vaults has shown.
 
+use std::time::Duration;
+
 use iono_client::lease::{Notice, ServiceSummary};
 use iono_client::token::Token;
 use iono_client::{Address, B256, U256};
@@ -30,6 +32,8 @@ pub(crate) enum Reading<T> {
 pub(crate) struct Market {
     /// The time of the newest block, in unix seconds.
     pub(crate) now: u64,
+    /// How far the chain of an advanced devnet is ahead of the engines, which date the crashes.
+    pub(crate) clock_offset: Duration,
     pub(crate) leases: Vec<LiveLease>,
     /// Leases that have ended other than by the tenant. Those that earlier looks have seen may be left out.
     pub(crate) ends: Vec<EndedLease>,

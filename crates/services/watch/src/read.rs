@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 
 use iono_client::time::format_span;
 use iono_client::{Client, Error, ErrorKind, PrivateKeySigner, Result};
-use iono_time::{HOUR, MINUTE, unix_now};
+use iono_time::{HOUR, MINUTE, clock_offset, unix_now};
 
 use crate::memory::Memory;
 use crate::observation::{Market, Observation, Reading};
@@ -84,7 +84,7 @@ async fn read_market(client: &Client, memory: &mut Memory) -> Result<Market> {
         return Err(Error::new(ErrorKind::Rpc, format!("the RPC has no block after that of {}", date(now))));
     }
     let keys = client.usable_spending_keys().await?;
-    let mut market = Market { now, ..Market::default() };
+    let mut market = Market { now, clock_offset: clock_offset(), ..Market::default() };
     let own_wallets = leases::read(client, &keys, &memory.history, &mut market).await?;
     funds::read(client, &keys, &own_wallets, &mut market).await?;
     Ok(market)

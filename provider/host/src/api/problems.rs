@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use iono_lease_api::{CrashWarning, Problem};
 use iono_manifest::{Protocol, Service};
 use iono_runtime::{ObservedLease, ObservedService, Replica, ReplicaState, now};
-use iono_time::unix_now;
+use iono_time::machine_unix_now;
 
 use crate::config::Leases;
 use crate::lease::crashes::{self, CrashingService};
@@ -142,8 +142,8 @@ pub fn crash_warnings(
         let limit = limits.crash_limit;
         let end = if others_serve {
             let notice = limits.crash_notice.0.as_secs();
-            let since = if notice_at > one.crashes.since / 1_000 { notice_at } else { unix_now() };
-            let left = (since + notice).saturating_sub(unix_now()).div_ceil(60);
+            let since = if notice_at > one.crashes.since / 1_000 { notice_at } else { machine_unix_now() };
+            let left = (since + notice).saturating_sub(machine_unix_now()).div_ceil(60);
             format!("the provider closes the whole lease at {limit}, though not within the next {left} min")
         } else {
             format!("the provider closes the lease at {limit}")

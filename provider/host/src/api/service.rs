@@ -18,7 +18,7 @@ use iono_lease_api::{
 use iono_primitives::{LeaseId, LeaseState, OrderId};
 use iono_runtime::archive;
 use iono_telemetry::fail_point;
-use iono_time::unix_now;
+use iono_time::machine_unix_now;
 use tokio::sync::Semaphore;
 
 use super::stream::{self, api_error};
@@ -100,7 +100,7 @@ impl LeaseApiService {
         let mut market = self.node.market();
         let notice_at = market.leases().get(&status.lease).map_or(0, |lease| lease.crash_notice_at);
         if is_warned != (notice_at > 0) {
-            let now = if is_warned { unix_now() } else { 0 };
+            let now = if is_warned { machine_unix_now() } else { 0 };
             market.change_lease(status.lease, |lease| lease.crash_notice_at = now);
         }
     }

@@ -174,7 +174,9 @@ pub fn count_absence(
     let absent_seconds = before_end(now, now.host_now.saturating_sub(left_at));
     let was_unreachable = needs_router && absent_seconds > timeouts.pause.as_secs();
     let replicas = observed.into_iter().flat_map(|seen| &seen.services).flat_map(|seen| &seen.replicas);
-    let longest_run = replicas.map(|replica| seconds_run(replica, left_at, left_at + absent_seconds)).max();
+    let engine_left_at = left_at.saturating_sub(now.clock_offset.as_secs());
+    let engine_returned_at = engine_left_at + absent_seconds;
+    let longest_run = replicas.map(|replica| seconds_run(replica, engine_left_at, engine_returned_at)).max();
     let served_seconds = if was_unreachable { 0 } else { longest_run.unwrap_or(0) };
     if served_seconds < absent_seconds {
         downtime.owed_seconds += absent_seconds - served_seconds;
@@ -184,7 +186,7 @@ pub fn count_absence(
     downtime
 }
 
-/// How long a replica is known to have run between two unix times.
+/// How long a replica is known to have run between two unix times on the engine's clock.
 fn seconds_run(replica: &Replica, from: u64, to: u64) -> u64 {
     let Some(started_at_ms) = replica.started_at else { return 0 };
     let ended_at = match (replica.state, &replica.last_exit) {

@@ -29,6 +29,8 @@ pub struct LeaseSnapshot {
     pub chain_now: u64,
     /// This machine's clock.
     pub host_now: u64,
+    /// How far `host_now` is ahead of the engine's clock, which does not follow an advanced devnet.
+    pub clock_offset: Duration,
     /// State of the manifest whose hash is on chain.
     pub manifest: ManifestState,
     /// When bytes of a blob last arrived, by this machine's clock; 0 for never.

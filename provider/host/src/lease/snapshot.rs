@@ -8,7 +8,7 @@ use iono_lease_api::SaltedManifest;
 use iono_manifest::LeaseManifest;
 use iono_primitives::{LeaseId, LeaseState};
 use iono_runtime::{ExitReason, ObservedLease, Replica, RuntimeError};
-use iono_time::{machine_unix_now, unix_now};
+use iono_time::{clock_offset, machine_unix_now, unix_now};
 
 use super::completion::{self, Progress};
 use super::crashes;
@@ -66,6 +66,7 @@ pub fn snapshot(
             && has_earned(&facts.words, chain_now),
         chain_now,
         host_now: unix_now(),
+        clock_offset: clock_offset(),
         manifest: match manifest {
             Ok(Some(_)) if current.is_some() => ManifestState::Current,
             Ok(Some(_)) => ManifestState::Outdated,
@@ -116,10 +117,9 @@ fn failing(
     // Crashes are not held against the tenant while the machine fails.
     let machine_fails = lease.failure.as_ref().is_some_and(|failure| failure.kind == FailureKind::Machine);
     // The engine dates crashes by the machine's clock, which is behind that of an advanced devnet.
-    let machine_now = machine_unix_now();
-    let notice_at = lease.crash_notice_at.saturating_sub(host_now.saturating_sub(machine_now));
-    if !machine_fails && seen.is_some_and(|seen| crashes::should_close(seen, limits, notice_at, machine_now))
-    {
+    let keeps_crashing =
+        |seen| crashes::should_close(seen, limits, lease.crash_notice_at, machine_unix_now());
+    if !machine_fails && seen.is_some_and(keeps_crashing) {
         return Some(Failing { since: host_now, cause: FailureCause::Crashing });
     }
     let failure = lease.failure.as_ref()?;

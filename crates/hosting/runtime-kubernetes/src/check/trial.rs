@@ -171,7 +171,7 @@ async fn remove_leftovers(pods: &Api<Pod>) -> Result<(), RuntimeError> {
     for pod in api_call(pods.list(&trials)).await? {
         let created =
             pod.metadata.creation_timestamp.as_ref().map_or(0, |time| time.0.as_second().unsigned_abs());
-        if created + 2 * TIMEOUT.as_secs() < iono_time::unix_now() {
+        if created + 2 * TIMEOUT.as_secs() < iono_time::machine_unix_now() {
             remove(pods, &pod).await?;
         }
     }

@@ -51,3 +51,13 @@ fn crashes_within_an_hour_of_each_other_are_one_series() {
         assert_eq!(history.crashing_since(12, now), expected_since, "after {} s", now - NOW);
     }
 }
+
+#[test]
+fn a_crash_is_news_on_an_advanced_devnet() {
+    let now = NOW + 8 * DAY;
+    let mut market = Market { now, clock_offset: std::time::Duration::from_secs(8 * DAY), ..market() };
+    container(&mut market.leases[0]).last_exit = exit(1, NOW - 30);
+    let mut history = History::default();
+    look(&mut history, &market);
+    assert_eq!(history.crashing_since(12, now), Some(now));
+}

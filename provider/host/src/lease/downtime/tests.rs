@@ -146,6 +146,19 @@ fn the_daemons_absence_is_owed_unless_the_workload_did_without_it() {
 }
 
 #[test]
+fn an_absence_costs_the_same_on_an_advanced_devnet() {
+    let now = LeaseSnapshot {
+        downtime: Downtime { counted_at: DAY + 2_000, ..Downtime::default() },
+        host_now: DAY + 3_000,
+        clock_offset: std::time::Duration::from_secs(DAY),
+        ..running()
+    };
+    let owed_seconds = |seen| count_absence(&now, Some(&seen), false, TIMEOUTS).owed_seconds;
+    assert_eq!(owed_seconds(observed(1_000, Some(0))), 600, "a job that ended");
+    assert_eq!(owed_seconds(observed(2_900, None)), 900, "a start by the engine");
+}
+
+#[test]
 fn a_daemon_begins_with_the_newer_of_its_two_counts() {
     let counted = |counted_at| Downtime { counted_at, ..Downtime::default() };
     for (case, stored_at, records_since, copied_at, expected) in [

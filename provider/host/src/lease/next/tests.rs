@@ -22,6 +22,7 @@ pub(crate) fn running() -> LeaseSnapshot {
         paused_by_arbiter: false,
         chain_now: 2_000,
         host_now: 2_000,
+        clock_offset: Duration::ZERO,
         manifest: ManifestState::Current,
         is_routed: true,
         last_upload_at: 0,
