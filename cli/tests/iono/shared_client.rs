@@ -38,6 +38,25 @@ async fn concurrent_deposits_reach_one_wallet() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_snapshot_sees_no_later_deposit_over_http_or_a_websocket() {
+    let devnet = Devnet::start().await.unwrap();
+    let free = async |client: &Client| client.wallets().await.unwrap()[0].balances[0].free.to_string();
+    for url in [devnet.anvil.url(), devnet.anvil.ws_url()] {
+        let builder = Client::builder([url.parse().unwrap()], devnet.book.clone()).token("DUSD");
+        let client = builder.signer(PrivateKeySigner::random()).connect().await.unwrap();
+        client.faucet("10", None).await.unwrap();
+        client.deposit("1", None, DepositTarget::Default).await.unwrap();
+        let snapshot = client.snapshot().await.unwrap();
+        client.deposit("2", None, DepositTarget::Default).await.unwrap();
+
+        // Both read at once, since their requests share a connection.
+        let (earlier, present) = tokio::join!(free(&snapshot), free(&client));
+        assert_eq!(earlier, "1 DUSD", "{url}");
+        assert_eq!(present, "3 DUSD", "{url}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn concurrent_orders_take_one_transaction_each() {
     let devnet = quick_market().await;
     let _provider = FakeProvider::start(&devnet, 1, Behaviour::default()).await;

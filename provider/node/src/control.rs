@@ -236,7 +236,9 @@ async fn exchange<T: DeserializeOwned>(
 ) -> Result<T, ControlError> {
     let path = socket_path(data_dir);
     let refused = |error: reqwest::Error| ControlError::Refused(error.to_string());
-    let client = reqwest::Client::builder().unix_socket(path.clone()).build().map_err(refused)?;
+    // The socket has no TLS, so the system's certificates need not be read.
+    let builder = reqwest::Client::builder().unix_socket(path.clone()).tls_certs_only([]);
+    let client = builder.build().map_err(refused)?;
     let answer = request(&client).send().await.map_err(|error| {
         if error.is_connect() { ControlError::NotRunning(path.clone()) } else { refused(error) }
     })?;

@@ -20,7 +20,7 @@ use iono_bindings::{
     AddressBook, IArbiter, IEscrow, IFoundationDelegation, ILeaseAccess, ILeaseBook, IMatchPolicy,
     IOrderBook, IPaymentTokens, IProviderRegistry, IStakingManager, errors,
 };
-use iono_chain::{ChainConfig, LogReader, Rpc};
+use iono_chain::{ChainConfig, LogReader, Rpc, pinned_provider};
 use iono_primitives::with_causes;
 use iono_telemetry::Health;
 use url::Url;
@@ -108,14 +108,14 @@ impl Chain {
     /// The chain as it is in its newest block, which stays the head of the result. Amounts that are added or compared
     /// are read from one snapshot, or a payment between two reads would count twice or not at all.
     ///
-    /// Nodes keep the state of a block only for minutes, so a snapshot is for one answer, and not for sending. Over a
-    /// WebSocket alone, the result follows the chain.
+    /// Nodes keep the state of a block only for minutes, so a snapshot is for one answer, and not for sending.
     pub async fn snapshot(&self) -> Result<Arc<Self>> {
-        let (Some(endpoints), None) = (&self.endpoints, self.fixed_head) else {
+        if self.fixed_head.is_some() {
             return Ok(Arc::new(self.clone()));
-        };
+        }
         let (head, time) = self.head().await?;
-        let (rpc, block) = endpoints.snapshot(head);
+        let block = self.endpoints.as_ref().map_or(head, |endpoints| endpoints.record_head(head));
+        let rpc = pinned_provider(self.rpc.clone(), block);
         Ok(Arc::new(Self { rpc, fixed_head: Some((block, time)), ..self.clone() }))
     }
 

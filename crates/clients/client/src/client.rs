@@ -206,6 +206,19 @@ impl Client {
         Ok(Self { chain, ..self.clone() })
     }
 
+    /// Runs a long read on a [snapshot](Client::snapshot). The search of a large market can take longer than a node keeps
+    /// the state of one block, and then the read runs again on the growing chain.
+    pub async fn read_preferring_snapshot<T, Reading>(&self, read: impl Fn(Self) -> Reading) -> Result<T>
+    where
+        Reading: Future<Output = Result<T>>,
+    {
+        let snapshot = self.snapshot().await?;
+        match read(snapshot).await {
+            Err(error) if error.kind == ErrorKind::Rpc => read(self.clone()).await,
+            outcome => outcome,
+        }
+    }
+
     /// The store of manifests and certificates.
     pub fn store(&self) -> &dyn Store {
         &*self.settings.store

@@ -105,17 +105,15 @@ impl Client {
     /// The account's escrow wallets and those of its [usable keys](Client::usable_spending_keys), lowest number first.
     pub async fn wallets(&self) -> Result<Vec<EscrowWallet>> {
         // A match or a refund moves money between what is free, reserved and locked.
-        let snapshot = self.chain().snapshot().await?;
-        match self.wallets_on(&snapshot).await {
-            // The search of a large market can take longer than a node keeps the state of one block.
-            Err(error) if error.kind == ErrorKind::Rpc => self.wallets_on(self.chain()).await,
-            outcome => outcome,
-        }
+        self.read_preferring_snapshot(Self::read_wallets).await
     }
 
-    async fn wallets_on(&self, chain: &Chain) -> Result<Vec<EscrowWallet>> {
-        let (owner, tokens) = (self.address().await?, self.tokens().await?);
-        let (mut wallets, mut is_first) = (Vec::new(), true);
+    async fn read_wallets(self) -> Result<Vec<EscrowWallet>> {
+        let chain = self.chain();
+        let owner = self.address().await?;
+        let tokens = self.tokens().await?;
+        let mut wallets = Vec::new();
+        let mut is_first = true;
         let keys = self.usable_spending_keys().await?;
         let mut owned = wallets_of(chain, owner).await?;
         owned.extend(keys.iter().map(|key| key.wallet()));

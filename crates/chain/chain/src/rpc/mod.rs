@@ -4,7 +4,9 @@
 
 mod answer;
 mod endpoint;
+mod http_client;
 mod monotonic;
+mod pinned;
 mod rate_limit;
 
 use std::sync::Arc;
@@ -12,7 +14,6 @@ use std::time::{Duration, Instant};
 
 use alloy::providers::{DynProvider, Provider, ProviderBuilder};
 use alloy::rpc::client::RpcClient;
-use alloy::transports::http::reqwest;
 use alloy::transports::{TransportError, TransportErrorKind, TransportFut};
 use alloy_json_rpc::{RequestPacket, ResponsePacket};
 use iono_telemetry::Check;
@@ -23,6 +24,7 @@ use crate::recent_blocks::RecentBlocks;
 use crate::{ChainConfig, ChainError};
 use endpoint::Endpoint;
 use monotonic::MonotonicReads;
+pub use pinned::pinned_provider;
 
 /// How long a daemon's call waits for an endpoint that works; short, since daemons retry by themselves.
 const DAEMON_TIMEOUT: Duration = Duration::from_secs(2);
@@ -67,14 +69,11 @@ impl Rpc {
         Ok(Self { reads, ..rpc })
     }
 
-    /// A provider whose calls all read one block, and the number of that block. It is `head`, which a node has just
-    /// reported as its newest, unless that node lags behind what a command has seen before.
+    /// Takes note of the head that a node has just reported. Returns the newest block that a command has seen, which is a
+    /// later one if that node lags.
     #[must_use]
-    pub fn snapshot(&self, head: u64) -> (DynProvider, u64) {
-        let block = self.reads.record_head(head);
-        let reads = self.reads.fixed_at(block);
-        let provider = provider_over(move |request| Box::pin(reads.clone().send(request)));
-        (provider, block)
+    pub fn record_head(&self, head: u64) -> u64 {
+        self.reads.record_head(head)
     }
 
     /// The same endpoints for reads that can wait: they use only a small part of a rate limit.
@@ -184,12 +183,7 @@ impl Pool {
         if config.rpc.is_empty() {
             return Err(ChainError::NoEndpoint);
         }
-        let client = reqwest::Client::builder()
-            .timeout(config.timeout())
-            .connect_timeout(config.timeout().min(Duration::from_secs(3)))
-            .pool_idle_timeout(Duration::from_secs(30))
-            .build()
-            .map_err(|error| ChainError::Client(error.to_string()))?;
+        let client = http_client::build(config).map_err(|error| ChainError::Client(error.to_string()))?;
         let mut endpoints = Vec::new();
         for url in &config.rpc {
             if !matches!(url.scheme(), "http" | "https") {

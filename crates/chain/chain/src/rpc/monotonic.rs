@@ -7,20 +7,18 @@ use std::time::{Duration, Instant};
 
 use alloy::primitives::U64;
 use alloy::transports::{TransportError, TransportErrorKind};
-use alloy_json_rpc::{Id, Request, RequestPacket, ResponsePacket, SerializedRequest};
+use alloy_json_rpc::{Id, Request, RequestPacket, ResponsePacket};
 use parking_lot::Mutex;
 use serde::Deserialize;
-use serde_json::Value;
 
 use super::Pool;
+use super::pinned::LatestRead;
 
 /// Age at which the newest block's number is requested again.
 const MAX_AGE: Duration = Duration::from_millis(500);
 /// A block's number is dropped when no node has reported it or a higher one for this long: it was false, or the chain
 /// was reset.
 const MAX_UNCONFIRMED: Duration = Duration::from_secs(30);
-/// Methods whose second parameter is a block, by default `latest`.
-const STATE_METHODS: &[&str] = &["eth_call", "eth_estimateGas", "eth_getBalance", "eth_getCode"];
 
 /// A pool whose answers never have an older state than those before.
 #[derive(Clone)]
@@ -29,8 +27,6 @@ pub(super) struct MonotonicReads {
     newest: Arc<Mutex<NewestBlock>>,
     /// Held while the number is requested, so that concurrent calls share one request.
     requesting: Arc<tokio::sync::Mutex<()>>,
-    /// The block that `latest` stands for in a snapshot, however the chain grows.
-    fixed_block: Option<u64>,
 }
 
 #[derive(Clone, Copy, Default)]
@@ -65,7 +61,7 @@ struct Receipt {
 
 impl MonotonicReads {
     pub(super) fn new(pool: Pool) -> Self {
-        Self { pool, newest: Arc::default(), requesting: Arc::default(), fixed_block: None }
+        Self { pool, newest: Arc::default(), requesting: Arc::default() }
     }
 
     /// Takes note of the head that a node has just reported. Returns the newest block that any node has reported.
@@ -73,17 +69,14 @@ impl MonotonicReads {
         self.newest.lock().record(head, true, Instant::now())
     }
 
-    /// The same pool, whose calls at `latest` all read this block.
-    pub(super) fn fixed_at(&self, block: u64) -> Self {
-        Self { fixed_block: Some(block), ..self.clone() }
-    }
-
     pub(super) async fn send(self, request: RequestPacket) -> Result<ResponsePacket, TransportError> {
         let RequestPacket::Single(single) = request else { return self.pool.send(request).await };
         let is_receipt = single.method() == "eth_getTransactionReceipt";
         let is_block_number = single.method() == "eth_blockNumber";
-        let single =
-            if STATE_METHODS.contains(&single.method()) { self.pin_block(single).await? } else { single };
+        let single = match LatestRead::parse(&single) {
+            Some(read) => read.pinned_to(self.newest().await?)?,
+            None => single,
+        };
         let answer = self.pool.clone().send(RequestPacket::Single(single)).await?;
         if is_receipt
             && let Some(Ok(Some(Receipt { block_number: Some(number) }))) =
@@ -98,26 +91,6 @@ impl MonotonicReads {
             self.newest.lock().record(number.to(), false, Instant::now());
         }
         Ok(answer)
-    }
-
-    /// Replaces `latest` by the number of the newest block.
-    async fn pin_block(&self, request: SerializedRequest) -> Result<SerializedRequest, TransportError> {
-        let params = request.params().map(|params| serde_json::from_str::<Vec<Value>>(params.get()));
-        let Some(Ok(mut params)) = params else { return Ok(request) };
-        if params.get(1).is_some_and(|block| !block.is_null() && block != "latest") {
-            return Ok(request);
-        }
-        let block = match self.fixed_block {
-            Some(block) => block,
-            None => self.newest().await?,
-        };
-        let number = Value::from(format!("{block:#x}"));
-        match params.get_mut(1) {
-            Some(block) => *block = number,
-            None => params.push(number),
-        }
-        let pinned = Request::new(request.method().to_owned(), request.id().clone(), params);
-        pinned.serialize().map_err(TransportErrorKind::custom)
     }
 
     async fn newest(&self) -> Result<u64, TransportError> {

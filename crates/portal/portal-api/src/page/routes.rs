@@ -6,8 +6,8 @@ use alloy::primitives::Address;
 use axum::extract::{DefaultBodyLimit, State};
 use axum::routing::get;
 use axum::{Json, Router};
+use iono_client::Client;
 use iono_client::funds::{Balances, EscrowWallet};
-use iono_client::{Client, ErrorKind};
 use iono_manifest::MAX_FILE_BYTES;
 use iono_operations::Spending;
 use schemars::JsonSchema;
@@ -117,15 +117,10 @@ pub(super) struct Funds {
 
 async fn account(Reader(client): Reader) -> Answered<Funds> {
     // A deposit between the two reads would be in both.
-    let funds = match read_funds(&client.snapshot().await?).await {
-        // The search of a large market can take longer than a node keeps the state of one block.
-        Err(error) if error.kind == ErrorKind::Rpc => read_funds(&client).await,
-        outcome => outcome,
-    };
-    Ok(Json(funds?))
+    Ok(Json(client.read_preferring_snapshot(read_funds).await?))
 }
 
-async fn read_funds(client: &Client) -> iono_client::Result<Funds> {
+async fn read_funds(client: Client) -> iono_client::Result<Funds> {
     let (account, wallets) = tokio::try_join!(client.balances(), client.wallets())?;
     Ok(Funds { account, wallets })
 }
