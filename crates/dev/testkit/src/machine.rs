@@ -1,4 +1,4 @@
-//! What the system's tools say about this machine.
+//! This machine's processors, by the system's tools.
 
 use std::process::Command;
 
@@ -16,4 +16,16 @@ pub fn threads() -> Result<u64> {
     let output = shell.output()?;
     ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     Ok(String::from_utf8(output.stdout)?.trim().parse()?)
+}
+
+/// Lets the calling thread, and the threads that it starts, run before other work. A proof of hardware counts the work of
+/// real seconds, so its result would otherwise depend on what else runs.
+///
+/// # Errors
+/// When the tests do not run as root.
+pub fn prefer_this_thread() -> Result<()> {
+    let thread = nix::unistd::gettid().to_string();
+    let output = Command::new("renice").args(["--priority", "-20", "--pid", &thread]).output()?;
+    ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    Ok(())
 }

@@ -9,9 +9,6 @@ use crate::support::provider::{Behaviour, ScriptedProver};
 use crate::support::slot::Slot;
 use crate::support::{Market, Node, Report};
 
-/// Slots in which an honest provider has to pass once. Its proof measures this machine, which may be busy.
-const ATTEMPTS: usize = 3;
-
 /// Takes the nodes through the present slot; returns its report.
 async fn pass_slot(market: &Market, nodes: &[Node], daemons: &[Daemon]) -> Report {
     let slot = Slot::present(market, nodes).await;
@@ -65,14 +62,9 @@ mod smoke {
         let (plan, _) = market.until_planned(market.next_era().await).await;
         let [honest, failing, silent] = [0, 1, 2].map(|index| providers[index].id);
 
-        let mut report = pass_slot(&market, &nodes, &daemons).await;
+        let report = pass_slot(&market, &nodes, &daemons).await;
         assert_eq!(report.outcome_of(failing), Some(Outcome::Failed), "{report:?}");
         assert_eq!(report.outcome_of(silent), Some(Outcome::Down), "{report:?}");
-        for _ in 1..ATTEMPTS {
-            if report.outcome_of(honest) != Some(Outcome::Verified) {
-                report = pass_slot(&market, &nodes, &daemons).await;
-            }
-        }
         assert_eq!(report.outcome_of(honest), Some(Outcome::Verified), "{report:?}");
 
         let voter = nodes.iter().find(|node| plan.targets[&silent].seats.contains(&node.number)).unwrap();
@@ -88,7 +80,8 @@ mod smoke {
         assert_eq!(report.signed, 30, "three of four operators are a quorum: {report:?}");
 
         // None of them is a keeper, so after their turns a node without a license closes the era with what they measured.
-        let (net, slots) = (&market.net, &market.deployment.slots);
+        let net = &market.net;
+        let slots = &market.deployment.slots;
         net.anvil.set_time(slots.start(slots.first_of_era(plan.era + 1) + 1)).await.unwrap();
         // The nodes' clock goes beyond the chain's, so that they begin no further slot.
         market.clock.set(slots.start(slots.first_of_era(plan.era + 2))).unwrap();

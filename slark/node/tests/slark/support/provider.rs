@@ -17,7 +17,7 @@ use iono_lease_api::*;
 use iono_primitives::{ProviderId, Resources};
 use iono_puzzle::{Puzzle, Solver, VERSION};
 use iono_puzzle_client::RoundError;
-use iono_testkit::{ProviderSetup, free_port};
+use iono_testkit::{ProviderSetup, free_port, machine};
 use tokio::sync::Mutex;
 
 use super::rounds::{Conduct, RoundSolver};
@@ -207,7 +207,10 @@ impl ChallengeService for Challenged {
 
     async fn answer(&self, slot: u64, operator: u32, nonce: B256) -> Result<SignedAnswer, ApiError> {
         let solver = self.with(slot, |slot, _| Ok(slot.solver.clone())).await?;
-        let answer = tokio::task::spawn_blocking(move || solver.get().map(|solver| solver.answer(nonce.0)));
+        let answer = tokio::task::spawn_blocking(move || {
+            machine::prefer_this_thread().unwrap();
+            solver.get().map(|solver| solver.answer(nonce.0))
+        });
         let answer = answer.await.unwrap();
         let answer = answer.ok_or_else(|| ApiError::conflict("not_solved", "there is no solution", ""))?;
         let answer = serde_json::to_string(&answer).unwrap();
