@@ -19,6 +19,7 @@ mod gpu;
 mod image_upload;
 mod job_inputs;
 mod jobs;
+mod lease_start;
 mod matching;
 mod memory;
 mod network_test;
@@ -88,6 +89,8 @@ enum Part {
     Backfill,
     /// Time to the first bid of a new provider, over an RPC endpoint with a free plan's limits.
     FirstStart,
+    /// The time from a manifest to its first answer, against Docker alone.
+    LeaseStart,
     /// The router against nginx and HAProxy.
     Router,
     /// A service's gateway against HAProxy, and its delay of a stream's first token.
@@ -162,6 +165,7 @@ impl Part {
             Self::Scale => scale::measure().await,
             Self::Backfill => backfill::measure().await,
             Self::FirstStart => first_start::measure().await,
+            Self::LeaseStart => lease_start::measure().await,
             Self::Router => router::measure().await,
             Self::Gateway => gateway::measure().await,
             Self::Services => services::measure().await,
