@@ -410,7 +410,8 @@ mod smoke {
 
     #[tokio::test(flavor = "multi_thread")]
     async fn a_devnet_is_deployed_once() {
-        let (anvil, admin) = (Anvil::start().await.unwrap(), Person::unconfigured());
+        let anvil = Anvil::start().await.unwrap();
+        let admin = Person::unconfigured();
         let deploy = || {
             let run = succeeds(deploy(&anvil, &admin, &["--dev"]));
             let minters = format!("role minter: {} (the deployer) EraManager", anvil.key(0).address());
@@ -418,7 +419,8 @@ mod smoke {
             AddressBook::load(admin.path("book.json")).unwrap()
         };
 
-        let (book, chain) = (deploy(), anvil.provider());
+        let book = deploy();
+        let chain = anvil.provider();
         assert_eq!(book.chain_id, chain.get_chain_id().await.unwrap());
         assert_eq!(book.tokens.len(), 2, "SPON and the test dollar");
         let blocks = chain.get_block_number().await.unwrap();

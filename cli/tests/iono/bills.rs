@@ -66,7 +66,8 @@ mod smoke {
         let expected = alloy::providers::Provider::call(devnet.anvil.provider(), request).await.unwrap();
         let expected = addedCall::abi_decode_returns(&expected).unwrap();
         for (row, expected) in rows.iter().zip(expected) {
-            let (payable, longer) = (row.payable.to(), row.longer.to());
+            let payable = row.payable.to();
+            let longer = row.longer.to();
             let ours = Rate(row.rate.to()).extension_cost(payable, longer, row.decimals.to(), row.fee.to());
             assert_eq!(ours, expected, "{payable} to {longer} seconds at {}", row.rate);
         }

@@ -15,8 +15,11 @@ mod smoke {
     #[tokio::test(flavor = "multi_thread")]
     async fn a_copy_is_not_resumed_though_its_wallet_is_now_the_tenants() {
         let devnet = quick_market().await;
-        let (anvil, book, stranger) = (&devnet.anvil, &devnet.book, devnet.anvil.key(1));
-        let (ann, rpc) = (Person::funded(&devnet), PublicRpc::to(&anvil.url()).await.unwrap());
+        let anvil = &devnet.anvil;
+        let book = &devnet.book;
+        let stranger = devnet.anvil.key(1);
+        let ann = Person::funded(&devnet);
+        let rpc = PublicRpc::to(&anvil.url()).await.unwrap();
         ann.json(&["deposit", "50"]);
         let foreign = devnet.wallet(&stranger, 100_000_000).await.unwrap();
         ann.fails(9, &["deploy", ann.write("hello.yaml", HELLO).to_str().unwrap(), "--timeout", "1s"]);
@@ -24,7 +27,8 @@ mod smoke {
             events::last::<IOrderBook::OrderCreated>(anvil.provider(), book.order_book, |_| true).await;
         let spec = created.unwrap().event.spec;
         let order_from = |wallet: u64| {
-            let (wallet, flags) = (U48::from(wallet), order_flags::PROVIDER);
+            let wallet = U48::from(wallet);
+            let flags = order_flags::PROVIDER;
             let terms = Terms {
                 wallet,
                 token: 1,

@@ -103,7 +103,8 @@ mod smoke {
         person.json(&["wallet", "import", "first", "--private-key-file", hex.to_str().unwrap()]);
         // The keystore has the standard format, so another home can import it.
         let other = Person::unconfigured();
-        let (file, pass) = (person.path("keystore/first.json"), person.path("passphrase"));
+        let file = person.path("keystore/first.json");
+        let pass = person.path("passphrase");
         let carried = other.json(&[
             "wallet",
             "import",

@@ -56,7 +56,8 @@ mod smoke {
     #[tokio::test(flavor = "multi_thread")]
     async fn an_owner_joins_a_subnet_and_leaves_it() {
         let devnet = quick_market().await;
-        let (owner, ann) = (gateway(&devnet).await, Person::funded(&devnet));
+        let owner = gateway(&devnet).await;
+        let ann = Person::funded(&devnet);
         ann.json(&["faucet", "--token", "SPON", "--amount", "200"]);
         let register = [&["fizz", "register", "1", "--pin", PIN][..], &OFFER].concat();
         assert!(ann.fails(5, &register).contains("subnet"), "nobody founded one yet");

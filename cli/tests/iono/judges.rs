@@ -34,7 +34,9 @@ mod smoke {
     #[tokio::test(flavor = "multi_thread")]
     async fn a_judge_refunds_punishes_and_suspends() {
         let devnet = quick_market().await;
-        let (owner, hot, judge) = (devnet.anvil.key(1), devnet.anvil.key(2), devnet.anvil.key(6));
+        let owner = devnet.anvil.key(1);
+        let hot = devnet.anvil.key(2);
+        let judge = devnet.anvil.key(6);
         let provider = devnet.provider(&ProviderSetup::new(owner, hot.clone())).await.unwrap();
         let tenant = devnet.anvil.key(5);
         let wallet = devnet.wallet(&tenant, 100_000_000).await.unwrap();

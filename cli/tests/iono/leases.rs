@@ -318,7 +318,8 @@ async fn a_manifest_lost_on_both_sides_is_replaced() {
 async fn nothing_is_deposited_for_the_lease_of_somebody_else() {
     let devnet = quick_market().await;
     let _provider = FakeProvider::start(&devnet, 1, Behaviour::default()).await;
-    let (ann, bob) = (Person::funded(&devnet), Person::funded(&devnet));
+    let ann = Person::funded(&devnet);
+    let bob = Person::funded(&devnet);
     ann.json(&["deploy", ann.write("hello.yaml", HELLO).to_str().unwrap()]);
     ann.json(&["delegate", "add", &bob.address().to_string(), "--write"]);
     let before = ann.json(&["wallets"])[0]["balances"][0]["free"].clone();
@@ -372,7 +373,8 @@ mod smoke {
     async fn only_accounts_with_rights_reach_a_lease() {
         let devnet = quick_market().await;
         let provider = FakeProvider::start(&devnet, 1, Behaviour::default()).await;
-        let (ann, bob) = (Person::funded(&devnet), Person::funded(&devnet));
+        let ann = Person::funded(&devnet);
+        let bob = Person::funded(&devnet);
         let file = ann.write("hello.yaml", HELLO);
         ann.json(&["deploy", file.to_str().unwrap()]);
 

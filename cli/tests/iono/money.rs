@@ -12,7 +12,8 @@ mod smoke {
     #[tokio::test(flavor = "multi_thread")]
     async fn a_newcomer_gets_spon_and_sends_it_on() {
         let devnet = quick_market().await;
-        let (ann, bob) = (Person::unfunded(&devnet), Person::unfunded(&devnet));
+        let ann = Person::unfunded(&devnet);
+        let bob = Person::unfunded(&devnet);
         let plan = ann.json(&["faucet", "--token", "SPON", "--amount", "250", "--dry-run"]);
         assert_eq!((&plan["dry_run"], &plan["transactions"][0]["step"]), (&true.into(), &"transfer".into()));
         let given = ann.json(&["faucet", "--token", "SPON", "--amount", "250"]);

@@ -77,7 +77,8 @@ mod smoke {
         let devnet = quick_market().await;
         let account = StoppingAccount::funded(&devnet, &["sign"]).await;
         let client = builder(&devnet).account(account.clone()).connect().await.unwrap();
-        let (stranger, escrow) = (devnet.anvil.key(1), client.chain().escrow());
+        let stranger = devnet.anvil.key(1);
+        let escrow = client.chain().escrow();
         // While the permit is signed, a re-org puts the stranger's wallet before the account's.
         let reorg = account.at_stop(async {
             let own = undo_last_transaction(&devnet).await;

@@ -65,7 +65,8 @@ mod smoke {
         let ann = Person::funded(&devnet);
         let hot = PrivateKeySigner::random();
         devnet.provider(&ProviderSetup::new(PrivateKeySigner::random(), hot.clone())).await.unwrap();
-        let (owner, secret) = (PrivateKeySigner::random(), SecretKey::derive(&[1; 32]));
+        let owner = PrivateKeySigner::random();
+        let secret = SecretKey::derive(&[1; 32]);
         devnet.operator(&owner, &secret, 10_000).await.unwrap();
         for _ in 0..2 {
             devnet.anvil.advance(DAY).await.unwrap();
@@ -78,7 +79,8 @@ mod smoke {
 
         let status = ann.json(&["operator", "status", "1"]);
         let eras = status["eras"].as_array().unwrap();
-        let (now, fee) = (status["era"].as_u64().unwrap(), eras[0]["unclaimed"].clone());
+        let now = status["era"].as_u64().unwrap();
+        let fee = eras[0]["unclaimed"].clone();
         assert!(fee.as_str().unwrap().parse::<f64>().unwrap() > 0.0, "{status}");
         for (shown, era) in eras.iter().zip([now - 1, now]) {
             assert_eq!(
@@ -90,7 +92,8 @@ mod smoke {
         assert!(table.contains("MATCHED") && table.contains("DUSD"), "{table}");
 
         // Anyone may claim; the owner is paid.
-        let (old, now) = ((now - 1).to_string(), now.to_string());
+        let old = (now - 1).to_string();
+        let now = now.to_string();
         ann.fails(7, &["operator", "claim", "1", "--era", "1"]);
         ann.fails(7, &["operator", "claim", "1", "--token", "SPON"]);
         let plan = ann.json(&["operator", "claim", "1", "--dry-run"]);

@@ -122,7 +122,8 @@ async fn reports_show_who_agrees_and_which_provider_is_verified() {
     let devnet = quick_market().await;
     let setup = ProviderSetup::new(devnet.anvil.key(1), devnet.anvil.key(2));
     devnet.provider(&setup).await.unwrap();
-    let (admin, ann) = (Person::admin(&devnet), Person::funded(&devnet));
+    let admin = Person::admin(&devnet);
+    let ann = Person::funded(&devnet);
     admin.json(&["admin", "slark", "grant", &ann.address().to_string(), "--tier", "1"]);
     let (operator, secret) = register(&ann).await;
     ann.json(&["slark", "offer", "1", "--to", &operator]);
@@ -171,7 +172,8 @@ mod smoke {
     #[tokio::test(flavor = "multi_thread")]
     async fn licenses_are_sold_at_the_shown_price() {
         let devnet = quick_market().await;
-        let (admin, ann) = (Person::admin(&devnet), Person::funded(&devnet));
+        let admin = Person::admin(&devnet);
+        let ann = Person::funded(&devnet);
         assert!(ann.fails(5, &["slark", "buy", "1"]).contains("0 licenses of tier 1 are for sale"));
         let sale = ["admin", "slark", "sale", "1", "--count", "6", "--price", "25"];
         assert!(ann.fails(5, &sale).contains("is not allowed"));

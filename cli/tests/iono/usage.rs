@@ -35,9 +35,11 @@ mod smoke {
     #[tokio::test(flavor = "multi_thread")]
     async fn only_the_owner_closes_a_fund_and_its_manager_cannot_delay_that() {
         let devnet = quick_market().await;
-        let (owner, manager, book) =
-            (devnet.anvil.key(1), devnet.anvil.key(2), devnet.book.usage_book.unwrap());
-        let (ann, bob) = (Person::with_key(&devnet, &owner), Person::funded(&devnet));
+        let owner = devnet.anvil.key(1);
+        let manager = devnet.anvil.key(2);
+        let book = devnet.book.usage_book.unwrap();
+        let ann = Person::with_key(&devnet, &owner);
+        let bob = Person::funded(&devnet);
         let settings =
             FundSettings { manager: manager.address(), standby: bob.address(), dailyLimit: U96::MAX };
         devnet

@@ -24,18 +24,21 @@ mod smoke {
         let code = hello_wasm().unwrap();
         let function =
             net.deploy(&net.project("hello", settings, &[("hello.wasm", &code)]).unwrap()).await.unwrap();
-        let (addresses, chain) = (&net.network.book, net.network.anvil.provider());
+        let addresses = &net.network.book;
+        let chain = net.network.anvil.provider();
         let book = IFunctionBook::new(addresses.function_book.unwrap(), chain);
         let version = book.functionOf(function).call().await.unwrap().current;
         let record = book.versionOf(version).call().await.unwrap();
         let registry = IProviderRegistry::new(addresses.provider_registry, chain);
         let provider = registry.record(U256::from(net.providers[0].id)).call().await.unwrap();
         let api = iono_lease_api::Client::new(&provider.endpoint, vec![Pin(provider.pin)], None).unwrap();
-        let (domain, key) = (Domain::new(addresses.chain_id, *book.address()), net.key.clone());
+        let domain = Domain::new(addresses.chain_id, *book.address());
+        let key = net.key.clone();
 
         let account = Account { payer: key.address(), caller: key.address(), kind: Kind::Signed, epoch: 0 };
         // A round with so large an output is soon forgotten.
-        let (input, share) = (Bytes::from(vec![b'a'; 20_000]), max_share(&record).to::<u128>());
+        let input = Bytes::from(vec![b'a'; 20_000]);
+        let share = max_share(&record).to::<u128>();
         let signed = |time: u64, cap: u128| {
             let call = Call { version, account, time, nonce: B256::random(), input: keccak256(&input) };
             SignedCall {

@@ -54,7 +54,8 @@ async fn the_guide_works_as_written() {
 async fn starters_build_and_run() {
     let net = FunctionNetwork::start(Network::start().await.unwrap(), 1).await.unwrap();
     for language in ["js", "python", "go", "container"] {
-        let (name, dir) = (format!("in-{language}"), net.network.dir());
+        let name = format!("in-{language}");
+        let dir = net.network.dir();
         let made =
             net.owner.command(&["fn", "new", &name, "--lang", language]).current_dir(dir).status().await;
         assert!(made.unwrap().success());
@@ -85,7 +86,8 @@ async fn starters_build_and_run() {
 
 /// On the image of `e2e/workloads/images plain-python`, since test machines cannot pull one.
 async fn build_starter_image(folder: &Path, name: &str) {
-    let (file, image) = (folder.join("Dockerfile"), format!("registry.example.com/{name}:1"));
+    let file = folder.join("Dockerfile");
+    let image = format!("registry.example.com/{name}:1");
     let text = std::fs::read_to_string(&file).unwrap();
     let base = text.lines().find(|line| line.starts_with("FROM ")).unwrap();
     std::fs::write(&file, text.replace(base, "FROM ionosphere/plain-python:soak")).unwrap();

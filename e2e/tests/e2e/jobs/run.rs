@@ -36,12 +36,14 @@ async fn a_lease_is_extended_within_the_budget_and_leaves_its_checkpoint() {
     let plan = iono_e2e::ProviderPlan { extra, ..iono_e2e::ProviderPlan::new("fair") };
     let market = Market::open_on(iono_e2e::Network::start().await.unwrap(), plan).await.unwrap();
     let dir = tempfile::tempdir().unwrap();
-    let (tenant, before) = (&market.tenant, jobs::dollars(&market.tenant).await.unwrap());
+    let tenant = &market.tenant;
+    let before = jobs::dollars(&market.tenant).await.unwrap();
     // The bid is a third of a cent an hour, and the match costs five cents.
     let options = "--out out --duration 1m --max-rate 0.004 --budget 0.0501 --json";
     let client = run(tenant, dir.path(), options, "echo saved > out/checkpoint; sleep 1000").spawn().unwrap();
     let job = in_lease(tenant, "until [ -e /job/work/out/checkpoint ]; do sleep 0.2; done").await;
-    let (lease, chain) = (number(&job, "/leases/0/lease").unwrap(), market.network.anvil.provider());
+    let lease = number(&job, "/leases/0/lease").unwrap();
+    let chain = market.network.anvil.provider();
     let is_extended = || async { (market.lease_words(lease).await.ok()?.duration > 60).then_some(()) };
     eventually("an extension", TEST_TIMEOUT, is_extended).await.unwrap();
     chain.anvil_increase_time(200).await.unwrap();
@@ -55,7 +57,8 @@ async fn a_lease_is_extended_within_the_budget_and_leaves_its_checkpoint() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_interrupted_job_keeps_its_lease_if_its_outputs_cannot_be_fetched() {
-    let (market, dir) = (Market::open().await.unwrap(), tempfile::tempdir().unwrap());
+    let market = Market::open().await.unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let script = "truncate -s 200M out/large; touch /dev/shm/written; sleep 1000";
     let client = run(&market.tenant, dir.path(), "--out out", script).spawn().unwrap();
     in_lease(&market.tenant, "until [ -e /dev/shm/written ]; do sleep 0.2; done").await;
@@ -67,8 +70,9 @@ async fn an_interrupted_job_keeps_its_lease_if_its_outputs_cannot_be_fetched() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_job_takes_input_and_connections_and_is_cancelled_from_elsewhere() {
-    let (market, dir, port) =
-        (Market::open().await.unwrap(), tempfile::tempdir().unwrap(), free_port().unwrap());
+    let market = Market::open().await.unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    let port = free_port().unwrap();
     let mut job = run(
         &market.tenant,
         dir.path(),
@@ -123,9 +127,11 @@ mod smoke {
 
     #[tokio::test(flavor = "multi_thread")]
     async fn a_job_gives_its_log_outputs_code_and_cost() {
-        let (market, dir) = (Market::open().await.unwrap(), tempfile::tempdir().unwrap());
-        let (tenant, dir, before) =
-            (&market.tenant, dir.path(), jobs::dollars(&market.tenant).await.unwrap());
+        let market = Market::open().await.unwrap();
+        let dir = tempfile::tempdir().unwrap();
+        let tenant = &market.tenant;
+        let dir = dir.path();
+        let before = jobs::dollars(&market.tenant).await.unwrap();
         local(dir, "truncate -s 33M large").await.unwrap();
         for (options, cause) in [
             ("--in missing", "cannot read the input"),
@@ -158,8 +164,10 @@ mod smoke {
 
     #[tokio::test(flavor = "multi_thread")]
     async fn a_killed_client_goes_on_without_running_a_task_twice() {
-        let (market, dir) = (Market::open().await.unwrap(), tempfile::tempdir().unwrap());
-        let (tenant, dir) = (&market.tenant, dir.path());
+        let market = Market::open().await.unwrap();
+        let dir = tempfile::tempdir().unwrap();
+        let tenant = &market.tenant;
+        let dir = dir.path();
         let script = "echo run >> runs; until [ -e /dev/shm/go ]; do sleep 0.2; done; cp runs out/";
         let mut client = run(tenant, dir, "--out out", script).spawn().unwrap();
         let id =

@@ -174,7 +174,8 @@ mod smoke {
     #[tokio::test(flavor = "multi_thread")]
     async fn a_provider_that_misses_the_confirmation_window_is_slashed() {
         let mut market = Market::open().await.unwrap();
-        let (chain, book) = (market.network.anvil.provider().clone(), market.network.book.clone());
+        let chain = market.network.anvil.provider().clone();
+        let book = market.network.book.clone();
         let stakes = IStakingManager::new(book.staking_manager, chain.clone());
         let provider = U256::from(market.provider.id);
         let staked = stakes.stakeOf(provider).call().await.unwrap().counted;

@@ -52,7 +52,8 @@ mod smoke {
     async fn every_sample_is_priced_or_refused_with_the_reason() {
         let home = tempfile::tempdir().unwrap();
         let offline = Iono::new(home.path()).unwrap();
-        let (mut deployable, mut refused) = (0, 0);
+        let mut deployable = 0;
+        let mut refused = 0;
         for file in samples() {
             let report = check(&offline, &file).await;
             let name = file.display();

@@ -39,8 +39,9 @@ async fn a_reverted_confirmation_is_sent_again_while_the_workload_runs_on() {
     let (lease, url) = market.deploy("confirmed").await.unwrap();
     let before = market.containers(lease).await.unwrap();
     assert_eq!(before.len(), 1);
-    let (chain, book, id) =
-        (market.network.anvil.provider(), market.network.book.lease_book, U256::from(lease));
+    let chain = market.network.anvil.provider();
+    let book = market.network.book.lease_book;
+    let id = U256::from(lease);
     let created = events::last::<ILeaseBook::LeaseCreated>(chain, book, |e| e.lease == id).await.unwrap();
     let confirmed = events::last::<ILeaseBook::LeaseConfirmed>(chain, book, |e| e.lease == id).await.unwrap();
     assert!(confirmed.block > created.block);
@@ -133,8 +134,9 @@ mod smoke {
         let (lease, url) = market.deploy("matched").await.unwrap();
         let before = market.containers(lease).await.unwrap();
         assert_eq!(before.len(), 1);
-        let (chain, book, id) =
-            (market.network.anvil.provider(), market.network.book.lease_book, U256::from(lease));
+        let chain = market.network.anvil.provider();
+        let book = market.network.book.lease_book;
+        let id = U256::from(lease);
         let created = events::last::<ILeaseBook::LeaseCreated>(chain, book, |e| e.lease == id).await.unwrap();
         let state = revert_from(&market, created.block, lease).await;
         assert_eq!(state, Some(LeaseState::None), "the re-org took the lease");

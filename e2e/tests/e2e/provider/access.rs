@@ -82,7 +82,9 @@ mod smoke {
     async fn a_tenant_works_in_a_lease_without_a_public_port() {
         let market = Market::open().await.unwrap();
         let app = Workload::deploy(&market.tenant, &Spec::new(SERVERS, &[EXPOSED])).await.unwrap();
-        let (tenant, id, dir) = (&app.tenant, app.id.as_str(), market.network.dir());
+        let tenant = &app.tenant;
+        let id = app.id.as_str();
+        let dir = market.network.dir();
 
         let mut forward = tenant.stream(&["port-forward", id, ":6006", "--json"]).unwrap();
         let listening =

@@ -161,7 +161,8 @@ fn assert_ended(shell: StockShell, since: Instant, code: &str) {
 #[tokio::test(flavor = "multi_thread")]
 async fn strangers_are_refused_with_the_reason_and_the_tenant_gets_a_shell() {
     let market = PinnedMarket::open().await;
-    let (mut tenant, mut other) = (market.tenant("owner").await, market.tenant("other").await);
+    let mut tenant = market.tenant("owner").await;
+    let mut other = market.tenant("other").await;
     let (lease, foreign) = (market.deploy(&mut tenant).await, market.deploy(&mut other).await);
     let (folder, now) = (market.network.dir(), unix_now());
     let (own, request) = (market.own_pem(&tenant).await, market.request(tenant.wallet));

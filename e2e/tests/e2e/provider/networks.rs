@@ -10,7 +10,8 @@ use crate::jobs::read;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_nodes_of_a_spread_job_start_and_end_together() {
-    let (mut market, dir) = (Market::open().await.unwrap(), tempfile::tempdir().unwrap());
+    let mut market = Market::open().await.unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let _second = market.network.running_provider(ProviderPlan::new("second")).await.unwrap();
     let (code, _, stderr) =
         ended(run(&market.tenant, dir.path(), "--nodes 3 --spread --budget 0.12", "true")).await.unwrap();
@@ -41,8 +42,8 @@ mod smoke {
     async fn leases_reach_each_other_over_restarts_until_they_leave() {
         let mut market = Market::open().await.unwrap();
         let mut second = market.network.running_provider(ProviderPlan::new("second")).await.unwrap();
-        let (tenant, script) =
-            (&market.tenant, "echo page > /dev/shm/index.html; exec httpd -f -p 8080 -h /dev/shm");
+        let tenant = &market.tenant;
+        let script = "echo page > /dev/shm/index.html; exec httpd -f -p 8080 -h /dev/shm";
         let manifest = Spec { size: ["0.1", "64Mi", "32Mi"], ..Spec::new(script, &["init: true"]) }
             .write(tenant.home())
             .unwrap();

@@ -104,10 +104,8 @@ mod heavy {
         let Deployment { slots, domain, registry, .. } =
             Deployment::read(network.book.clone(), network.anvil.provider()).await.unwrap();
         let clock = SlotClock::start_in(network.dir(), &network.anvil, slots).await.unwrap();
-        let (at, admin) = (
-            network.book.challenge_rules.unwrap(),
-            network.user("admin", Some(&network.anvil.key(0))).await.unwrap(),
-        );
+        let at = network.book.challenge_rules.unwrap();
+        let admin = network.user("admin", Some(&network.anvil.key(0))).await.unwrap();
         let era = (slots.era(clock.slot().unwrap()) + 1).to_string();
         admin.json(&["admin", "challenge-rules", "schedule", "3", "--from-era", &era]).await.unwrap();
         network.slot_clock = Some(clock.file().to_owned());
@@ -123,7 +121,8 @@ mod heavy {
             ProviderPlan { cpu: "0.2".into(), memory: "128Mi".into(), extra, ..ProviderPlan::new("small") };
         let mut gateway = network.running_provider(plan).await.unwrap();
         let (light, _) = LightNode::joined(&network, &gateway, tunnel).await.unwrap();
-        let (chain, id) = (network.anvil.provider(), U256::from(gateway.id));
+        let chain = network.anvil.provider();
+        let id = U256::from(gateway.id);
         let speed = async || IChallengeRules::new(at, chain).speedOf(id).call().await.ok();
         until("a speed", || gateway.log(), async || speed().await.filter(|speed| *speed == MIN_SPEED)).await;
         let anchor =

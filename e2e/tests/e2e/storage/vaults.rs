@@ -40,7 +40,8 @@ async fn the_key_restores_a_vault_that_its_daemons_cannot_read() {
 #[tokio::test(flavor = "multi_thread")]
 async fn rent_follows_the_bytes_and_a_closed_vault_is_kept_for_a_while() {
     let storage = network(3, 3_600).await;
-    let (dir, anvil) = (storage.network.dir(), &storage.network.anvil);
+    let dir = storage.network.dir();
+    let anvil = &storage.network.anvil;
     let (_, message) = storage.owner.expect_failure(&["storage", "ls"]).await.unwrap();
     assert!(message.contains("iono storage init"), "{message}");
     let mut guide = Guide::open("docs/guides/storage.md").unwrap();
@@ -119,7 +120,8 @@ mod smoke {
     async fn no_acknowledged_object_is_lost_to_kills_or_to_a_second_client() {
         let mut storage = network(4, 3_600).await;
         storage.create_vault().await.unwrap();
-        let (files, restored) = (storage.network.dir().join("files"), storage.network.dir().join("restored"));
+        let files = storage.network.dir().join("files");
+        let restored = storage.network.dir().join("restored");
         for point in [
             "storage.after_file",
             "storage.after_piece",
@@ -153,10 +155,11 @@ mod smoke {
         for point in ["indexer.after_commit", "indexer.after_push"] {
             storage.indexer.start(Some(point)).await.unwrap();
             let (file, StorageNetwork { indexer, owner, .. }) = (write(&files, point, 70_000), &mut storage);
-            let (arguments, restart) = (["storage", "put", &file, "kills"], async {
+            let arguments = ["storage", "put", &file, "kills"];
+            let restart = async {
                 indexer.daemon.as_mut().unwrap().wait_killed(WAIT).await.unwrap();
                 indexer.start(None).await.unwrap();
-            });
+            };
             tokio::join!(owner.json(&arguments), restart).0.unwrap();
         }
 
@@ -166,8 +169,8 @@ mod smoke {
             std::process::Command::new("cp").arg("-a").args([storage.owner.home(), second.home()]).status();
         assert!(copied.unwrap().success());
         let puts = (0..6).map(async |number| {
-            let (client, file) =
-                ([&storage.owner, &second][number % 2], write(&files, &format!("race-{number}"), 1_000));
+            let client = [&storage.owner, &second][number % 2];
+            let file = write(&files, &format!("race-{number}"), 1_000);
             client.json(&["storage", "put", &file, "kills"]).await.unwrap()
         });
         futures::future::join_all(puts).await;

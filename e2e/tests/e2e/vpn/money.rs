@@ -83,9 +83,10 @@ mod smoke {
             assert!(format!("{refused:#}").contains(why), "{refused:#}");
         }
         assert_eq!(net.vpn("status").await.unwrap(), serde_json::json!([]));
-        let (metered, verified) =
-            (net.buy("--limit 2").await.unwrap(), net.buy("--limit 20 --verified").await.unwrap());
-        let (ended, abandoned) = (net.buy("--limit 3").await.unwrap(), net.buy("--limit 4").await.unwrap());
+        let metered = net.buy("--limit 2").await.unwrap();
+        let verified = net.buy("--limit 20 --verified").await.unwrap();
+        let ended = net.buy("--limit 3").await.unwrap();
+        let abandoned = net.buy("--limit 4").await.unwrap();
 
         // Downloads that are given up leave no difference between the counts.
         let mut socks = net.socks(&format!("--pass {verified}")).await.unwrap();
@@ -94,8 +95,8 @@ mod smoke {
         }
         assert!(socks.download(1_000_000, WAIT.as_secs()).await.unwrap().is_complete);
         socks.client.terminate(WAIT).await.unwrap();
-        let (honest, folder) =
-            (net.used(&verified).await.unwrap(), net.user.home().join("vpn").join(&verified[2..]));
+        let honest = net.used(&verified).await.unwrap();
+        let folder = net.user.home().join("vpn").join(&verified[2..]);
         let counted: u64 = std::fs::read_to_string(folder.join("count.json")).unwrap().parse().unwrap();
         assert!(honest.abs_diff(counted) < 100_000, "{honest} and {counted}");
 

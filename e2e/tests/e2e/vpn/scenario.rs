@@ -40,7 +40,8 @@ async fn a_reader_of_the_guide_leaves_through_the_exit() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_browser_wallet_buys_a_pass_and_its_qr_code_is_its_profile() {
     let mut net = start().await;
-    let (folder, wallet) = (net.network.dir().display().to_string(), net.network.fresh_key().address());
+    let folder = net.network.dir().display().to_string();
+    let wallet = net.network.fresh_key().address();
     let node = net.user_host.launcher(Path::new("node")).unwrap();
     let seen: Value = browse_from(
         &node,

@@ -60,7 +60,8 @@ async fn a_key_that_a_reorg_brings_back_is_admitted_again() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_gateway_whose_key_changed_twice_is_found_again() {
     let subnet = Subnet::open().await;
-    let (_gateway, mut light) = (subnet.gateway().await, subnet.light_node().await);
+    let _gateway = subnet.gateway().await;
+    let mut light = subnet.light_node().await;
     for _ in 0..2 {
         subnet.rotate_provider_pin().await;
     }
@@ -135,7 +136,8 @@ mod smoke {
     #[tokio::test(flavor = "multi_thread")]
     async fn from_an_order_to_http_200_and_back_to_nothing() {
         let subnet = Subnet::open().await;
-        let (_gateway, mut light) = (subnet.gateway().await, subnet.light_node().await);
+        let _gateway = subnet.gateway().await;
+        let mut light = subnet.light_node().await;
         let ordered = subnet.order("nonce-of-light").await;
         let lease = ordered.lease;
         subnet.activate(&ordered).await;

@@ -37,14 +37,16 @@ mod smoke {
     #[tokio::test(flavor = "multi_thread")]
     async fn secrets_of_manifest_log_and_shell_never_reach_the_gateway() {
         let subnet = Subnet::open().await;
-        let (gateway, _light) = (subnet.gateway().await, subnet.light_node().await);
+        let gateway = subnet.gateway().await;
+        let _light = subnet.light_node().await;
         let secrets =
             ["manifest", "log", "shell"].map(|of| format!("secret-of-{of}-{:016x}", rand::random::<u64>()));
         let [in_manifest, in_log, in_shell] = &secrets;
         let ordered = subnet.order_with("plain-nonce", &[("TOKEN", in_manifest)]).await;
         subnet.activate(&ordered).await;
         subnet.serve(&ordered).await;
-        let (client, lease) = (subnet.client().await, ordered.lease);
+        let client = subnet.client().await;
+        let lease = ordered.lease;
 
         // The shell prints the manifest's secret and one of its own, and writes a third to the service's log.
         let command = format!("echo $TOKEN {in_shell}; echo {in_log} > /proc/1/fd/1; cat");

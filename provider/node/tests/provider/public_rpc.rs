@@ -192,7 +192,8 @@ async fn is_leased(market: &Market, lease: LeaseId) -> bool {
 /// Mines a block each second, but waits while the provider is more than a block behind. On a busy machine it would
 /// otherwise see each order after its close of bidding.
 async fn mine_at_providers_pace(market: &Market) -> Infallible {
-    let (anvil, metrics) = (&market.devnet.anvil, market.instance.metrics_url());
+    let anvil = &market.devnet.anvil;
+    let metrics = market.instance.metrics_url();
     anvil.mine_every(0).await.unwrap();
     let mut ticks = tokio::time::interval(Duration::from_secs(1));
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);

@@ -127,10 +127,12 @@ mod smoke {
     #[tokio::test(flavor = "multi_thread")]
     async fn a_quorum_publishes_the_speeds_of_cards_and_its_own_response_times() {
         let market = Market::new().await;
-        let (mut providers, mut checks) = (Vec::new(), Vec::new());
+        let mut providers = Vec::new();
+        let mut checks = Vec::new();
         for cards in [Cards::Honest, Cards::TooFew, Cards::WrongProofs, Cards::Hanging] {
             let provider = register(&market).await;
-            let (id, session) = (provider.id.into(), OnceLock::new());
+            let id = provider.id.into();
+            let session = OnceLock::new();
             checks.push(Arc::new(Checks { cards, id, session, informed: Mutex::default() }));
             provider.server().answer_gpu_checks(checks[checks.len() - 1].clone());
             providers.push(provider);
@@ -167,7 +169,8 @@ mod smoke {
 
         let outcomes: Vec<_> =
             report.gpus.iter().map(|entry| (entry.outcome, entry.seats, entry.cards)).collect();
-        let (wrong, unknown) = ((GpuOutcome::Wrong, 5, 0), (GpuOutcome::Unknown, 5, 0));
+        let wrong = (GpuOutcome::Wrong, 5, 0);
+        let unknown = (GpuOutcome::Unknown, 5, 0);
         assert_eq!(outcomes, [(GpuOutcome::Measured, 5, 2), wrong, wrong, unknown, unknown], "{report:?}");
         let honest = report.gpus[0];
         assert_eq!((slot, honest.provider, honest.model), (plan.slot, providers[0].id, model()));

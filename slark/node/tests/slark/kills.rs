@@ -138,8 +138,11 @@ mod smoke {
     #[tokio::test(flavor = "multi_thread")]
     async fn an_era_is_paid_once_after_every_kill() {
         let market = Market::new().await;
-        let (net, node) = (&market.net, market.node(1).await);
-        let (book, chain, owner) = (&net.book, net.anvil.provider(), net.anvil.key(1));
+        let net = &market.net;
+        let node = market.node(1).await;
+        let book = &net.book;
+        let chain = net.anvil.provider();
+        let owner = net.anvil.key(1);
         let provider =
             net.provider(&ProviderSetup::new(owner.clone(), net.anvil.key(2))).await.unwrap().into();
         let promote = IProviderRegistry::setTrustTierCall { provider, tier: U256::ONE };

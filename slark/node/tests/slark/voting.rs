@@ -57,7 +57,8 @@ async fn pass_with_a_closed_port(market: &Market, nodes: &[Node], daemons: &mut 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_submitter_with_a_closed_port_loses_its_turn_before_and_after_the_rules_are_added() {
     let market = Market::new().await;
-    let (net, provider) = (&market.net, ScriptedProver::register(&market, Behaviour::Silent).await.id);
+    let net = &market.net;
+    let provider = ScriptedProver::register(&market, Behaviour::Silent).await.id;
     let mut nodes = Vec::new();
     for index in 1..=4 {
         nodes.push(market.node_with(index, "[eras]\nkeeper = false\n").await);

@@ -50,7 +50,9 @@ impl Subnet {
     pub(crate) async fn open() -> Self {
         let devnet = Devnet::mining().await.unwrap();
         docker::hello_image().await.unwrap();
-        let (owner, hot, lender) = (devnet.anvil.key(1), devnet.anvil.key(2), devnet.anvil.key(4));
+        let owner = devnet.anvil.key(1);
+        let hot = devnet.anvil.key(2);
+        let lender = devnet.anvil.key(4);
         let listeners = ProviderListeners::reserve(Ipv4Addr::LOCALHOST.into()).unwrap();
         let tunnel = free_port().unwrap();
         let taps = [Tap::to(listeners.lease_api.port()).await, Tap::to(tunnel).await];

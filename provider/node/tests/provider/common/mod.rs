@@ -59,7 +59,8 @@ impl Market {
         capacity: Option<Resources>,
     ) -> Self {
         docker::hello_image().await.unwrap();
-        let (owner, hot) = (devnet.anvil.key(1), devnet.anvil.key(2));
+        let owner = devnet.anvil.key(1);
+        let hot = devnet.anvil.key(2);
         let listeners = ProviderListeners::reserve(Ipv4Addr::LOCALHOST.into()).unwrap();
         let endpoint = listeners.lease_api.to_string();
         let mut setup = ProviderSetup::new(owner.clone(), hot.clone());
