@@ -26,6 +26,8 @@ pub(crate) mod operator;
 #[cfg(feature = "portal")]
 pub(crate) mod portal;
 pub(crate) mod provider;
+#[cfg(test)]
+mod reference;
 pub(crate) mod rewards;
 #[cfg(feature = "services")]
 pub(crate) mod service;
