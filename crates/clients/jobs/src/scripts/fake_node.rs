@@ -8,6 +8,11 @@ use std::time::{Duration, Instant};
 use crate::answer::{Answer, RunState, parse};
 
 const TIMEOUT: Duration = Duration::from_secs(120);
+/// How a script goes through the processes of its container.
+const ALL_PROCESSES: &str = "in /proc/[0-9]*;";
+/// The processes that work in the node's folder. A script starts a program for each process that it looks at, which
+/// would take seconds with all of this machine's.
+const OWN_PROCESSES: &str = "in $(find /proc/[0-9]*/cwd -maxdepth 0 -lname '/job*' -printf '%h ');";
 
 pub(super) struct FakeNode {
     folder: tempfile::TempDir,
@@ -33,8 +38,10 @@ impl FakeNode {
         for word in &words[1..] {
             // The memory of this machine is not the node's.
             let word = word.replace("/sys/fs/cgroup", "/job");
+            let word = word.replace(ALL_PROCESSES, OWN_PROCESSES);
             command.arg(word.replace("/job", root).replace("IONO_LEADER", &self.marker));
         }
+        command.current_dir(root);
         command.env("IONO_CHECKPOINT", self.path("work/state"));
         command
     }
