@@ -4,7 +4,6 @@
 
 mod answer;
 mod endpoint;
-mod http_client;
 mod monotonic;
 mod pinned;
 mod rate_limit;
@@ -14,6 +13,7 @@ use std::time::{Duration, Instant};
 
 use alloy::providers::{DynProvider, Provider, ProviderBuilder};
 use alloy::rpc::client::RpcClient;
+use alloy::transports::http::reqwest;
 use alloy::transports::{TransportError, TransportErrorKind, TransportFut};
 use alloy_json_rpc::{RequestPacket, ResponsePacket};
 use iono_telemetry::Check;
@@ -183,7 +183,12 @@ impl Pool {
         if config.rpc.is_empty() {
             return Err(ChainError::NoEndpoint);
         }
-        let client = http_client::build(config).map_err(|error| ChainError::Client(error.to_string()))?;
+        let client = reqwest::Client::builder()
+            .timeout(config.timeout())
+            .connect_timeout(config.timeout().min(Duration::from_secs(3)))
+            .pool_idle_timeout(Duration::from_secs(30))
+            .build()
+            .map_err(|error| ChainError::Client(error.to_string()))?;
         let mut endpoints = Vec::new();
         for url in &config.rpc {
             if !matches!(url.scheme(), "http" | "https") {
