@@ -145,7 +145,7 @@ impl Anvil {
         let builder = builder.chain_id(chain_id).args(["--accounts".to_owned(), KEY_COUNT.to_string()]);
         // Loading a saved state is a large request.
         let builder = builder.arg("--no-request-size-limit").args(args.iter().copied());
-        let states = tempfile::Builder::new().prefix(&format!("ionosphere-chain-{chain_id}.")).tempdir()?;
+        let states = paths::chain_folder(chain_id)?;
         let builder = builder.arg("--cache-path").arg(states.path());
         let instance = tokio::task::spawn_blocking(move || builder.try_spawn()).await??;
         let (port, keys) = (instance.port(), instance.keys().iter().cloned().map(Into::into).collect());

@@ -18,7 +18,7 @@ use iono_primitives::{LightNodeId, ProviderId, Resources, TokenId, WalletId};
 use tempfile::TempDir;
 
 use crate::deviations::{BID_BLOCKS, BLOCK_SECONDS};
-use crate::{Anvil, deployment};
+use crate::{Anvil, deployment, paths};
 
 /// Id of the test dollar.
 const DOLLAR: TokenId = TokenId(1);
@@ -144,8 +144,8 @@ impl Devnet {
     /// # Errors
     /// When the chain does not answer.
     pub async fn with_book(anvil: Anvil, mut book: AddressBook) -> Result<Self> {
-        let dir = tempfile::Builder::new().prefix("ionosphere-").tempdir()?;
-        book.chain_id = alloy::providers::Provider::get_chain_id(anvil.provider()).await?;
+        book.chain_id = anvil.provider().get_chain_id().await?;
+        let dir = paths::chain_folder(book.chain_id)?;
         fs::write(dir.path().join("addresses.json"), serde_json::to_vec_pretty(&book)?)?;
         Ok(Self { anvil, book, dir })
     }

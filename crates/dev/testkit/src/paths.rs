@@ -6,6 +6,7 @@ use std::path::PathBuf;
 
 use anyhow::{Context, Result, ensure};
 use parking_lot::Mutex;
+use tempfile::TempDir;
 
 /// The repository's root: the nearest folder above the working directory with a `foundry.toml`.
 ///
@@ -54,6 +55,12 @@ pub fn binary(name: &str) -> Result<PathBuf> {
 pub(crate) fn binaries_dir() -> Result<PathBuf> {
     let test = std::env::current_exe()?;
     test.ancestors().nth(2).map(PathBuf::from).context("the test is not in a folder of cargo")
+}
+
+/// A temporary folder that `tools/sweep` deletes if the test with this chain is killed. A service's controller outlives the
+/// test's process, and ends only with its folder.
+pub(crate) fn chain_folder(chain_id: u64) -> Result<TempDir> {
+    Ok(tempfile::Builder::new().prefix(&format!("ionosphere-{chain_id}.")).tempdir()?)
 }
 
 /// Ports outside the ephemeral range, in which the system could use a port at any time, and outside the NodePorts
