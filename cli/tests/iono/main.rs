@@ -20,6 +20,7 @@ mod functions;
 mod gov;
 mod habits;
 mod help;
+mod https_rpc;
 mod jobs;
 mod judges;
 mod leases;

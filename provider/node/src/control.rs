@@ -236,8 +236,7 @@ async fn exchange<T: DeserializeOwned>(
 ) -> Result<T, ControlError> {
     let path = socket_path(data_dir);
     let refused = |error: reqwest::Error| ControlError::Refused(error.to_string());
-    // The socket has no TLS, so the system's certificates need not be read.
-    let builder = reqwest::Client::builder().unix_socket(path.clone()).tls_certs_only([]);
+    let builder = iono_http::client_builder().unix_socket(path.clone());
     let client = builder.build().map_err(refused)?;
     let answer = request(&client).send().await.map_err(|error| {
         if error.is_connect() { ControlError::NotRunning(path.clone()) } else { refused(error) }

@@ -3,9 +3,10 @@
 //! - A [`Server`] accepts connections within its [`ConnectionLimits`], and serves an axum router on each
 //!   [`Connection`], with or without TLS.
 //! - An [`ErrorResponse`] tells a client why its request failed.
-//! - The [`PublicResolver`] keeps a client away from private addresses.
+//! - A client starts from [`client_builder`], and the [`PublicResolver`] keeps it away from private addresses.
 
 mod admission;
+mod client;
 mod connection;
 mod error_response;
 mod protocol;
@@ -13,6 +14,7 @@ mod resolver;
 mod server;
 
 pub use self::admission::{ConnectionLimits, WhenFull};
+pub use self::client::client_builder;
 pub use self::connection::{Connection, TlsConnection};
 pub use self::error_response::ErrorResponse;
 pub use self::protocol::{Http1, Http2, Protocol};

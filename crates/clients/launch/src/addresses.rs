@@ -121,7 +121,7 @@ async fn download_book(url: Url) -> Result<AddressBook> {
     let doing = format!("cannot get an address book from {}", redacted(&url));
     let download = async {
         let client =
-            reqwest::Client::builder().timeout(TIMEOUT).https_only(url.scheme() == "https").build()?;
+            iono_http::client_builder().timeout(TIMEOUT).https_only(url.scheme() == "https").build()?;
         let response = client.get(url).send().await?.error_for_status()?;
         iono_chain::read_body(response, MAX_BOOK_BYTES).await
     };

@@ -93,7 +93,8 @@ impl Drand {
 
     /// Uses the relay with this base URL; rounds are below `/public`.
     fn new(url: &str) -> Result<Self> {
-        let client = Client::builder().timeout(TIMEOUT).redirect(redirect::Policy::none()).build()?;
+        let client =
+            iono_http::client_builder().timeout(TIMEOUT).redirect(redirect::Policy::none()).build()?;
         Ok(Self { url: url.trim_end_matches('/').to_owned(), client, network: OnceCell::new() })
     }
 

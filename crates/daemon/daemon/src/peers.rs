@@ -125,7 +125,10 @@ impl Peers {
 fn builder(timeout: Duration) -> reqwest::ClientBuilder {
     // A request is lost if it meets the server's close of an idle connection, so the client gives those up first.
     let max_idle = HEADER_TIMEOUT / 2;
-    Client::builder().timeout(timeout).pool_idle_timeout(max_idle).redirect(redirect::Policy::none())
+    iono_http::client_builder()
+        .timeout(timeout)
+        .pool_idle_timeout(max_idle)
+        .redirect(redirect::Policy::none())
 }
 
 /// Whether the same request may be taken later: the operator may not have a block yet, or be overloaded.

@@ -48,9 +48,9 @@ impl Daemon {
     }
 }
 
-/// A client for plain HTTP on this machine. It ignores the user's proxy, and does not read the system's certificates.
+/// A client for plain HTTP on this machine. It ignores the user's proxy.
 pub(crate) fn local_client() -> Result<reqwest::Client> {
-    let client = reqwest::Client::builder().no_proxy().tls_certs_only([]).build();
+    let client = iono_http::client_builder().no_proxy().build();
     client.or_fail(ErrorKind::Failed, "cannot prepare a client for HTTP")
 }
 

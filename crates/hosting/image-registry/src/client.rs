@@ -164,7 +164,7 @@ impl<'a> Registry<'a> {
         login: Option<Login<'a>>,
         allowed: AllowedAddresses,
     ) -> reqwest::Result<Self> {
-        let client = Client::builder().user_agent("ionosphere");
+        let client = iono_http::client_builder().user_agent("ionosphere");
         let client = match allowed {
             AllowedAddresses::Any => client,
             AllowedAddresses::Public => {

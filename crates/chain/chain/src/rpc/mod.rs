@@ -13,7 +13,6 @@ use std::time::{Duration, Instant};
 
 use alloy::providers::{DynProvider, Provider, ProviderBuilder};
 use alloy::rpc::client::RpcClient;
-use alloy::transports::http::reqwest;
 use alloy::transports::{TransportError, TransportErrorKind, TransportFut};
 use alloy_json_rpc::{RequestPacket, ResponsePacket};
 use iono_telemetry::Check;
@@ -183,7 +182,7 @@ impl Pool {
         if config.rpc.is_empty() {
             return Err(ChainError::NoEndpoint);
         }
-        let client = reqwest::Client::builder()
+        let client = iono_http::client_builder()
             .timeout(config.timeout())
             .connect_timeout(config.timeout().min(Duration::from_secs(3)))
             .pool_idle_timeout(Duration::from_secs(30))

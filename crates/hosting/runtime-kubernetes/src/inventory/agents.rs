@@ -48,7 +48,7 @@ struct CachedReport {
 impl Default for Agents {
     fn default() -> Self {
         // Agents are called directly: proxies from the environment and redirects are ignored.
-        let client = reqwest::Client::builder().no_proxy().redirect(reqwest::redirect::Policy::none());
+        let client = iono_http::client_builder().no_proxy().redirect(reqwest::redirect::Policy::none());
         Self { client: client.build().unwrap_or_default(), reports: Mutex::default() }
     }
 }

@@ -71,7 +71,7 @@ impl Webhook {
             url.query_pairs_mut().append_pair("wait", "true");
         }
         // A redirect turns the request into a GET, whose success would count as a delivery.
-        let client = reqwest::Client::builder().redirect(Policy::none()).timeout(REQUEST_TIMEOUT);
+        let client = iono_http::client_builder().redirect(Policy::none()).timeout(REQUEST_TIMEOUT);
         let client = client.user_agent("ionosphere").build();
         let client = client.or_fail(ErrorKind::Setup, "cannot prepare requests to the webhook")?;
         Ok(Self { url, format, client })

@@ -41,7 +41,7 @@ impl Answer {
 
 impl LinkRequests {
     pub(super) fn new(link: &LinkUrl) -> Result<Self> {
-        let builder = Client::builder()
+        let builder = iono_http::client_builder()
             .redirect(redirect::Policy::none())
             .connect_timeout(TIMEOUT)
             .read_timeout(TIMEOUT);
