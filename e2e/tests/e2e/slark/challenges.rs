@@ -17,8 +17,8 @@ use iono_slots::Deployment;
 use iono_testkit::{Devnet, SlotClock, binary, docker, events, eventually};
 
 const TIMEOUT: Duration = Duration::from_secs(180);
-/// Slots in which the provider has to pass once. Its proof measures this machine, which may be busy.
-const ATTEMPTS: usize = 4;
+/// Ten times the weight of a usual container. Much more would stall the containers of other tests.
+const SOLVER_CPU_SHARES: &str = "10240";
 
 async fn until<T>(what: &str, logs: impl Fn() -> String, check: impl AsyncFn() -> Option<T>) -> T {
     eventually(what, TIMEOUT, || check()).await.unwrap_or_else(|error| panic!("{}\n{error}", logs()))
@@ -28,6 +28,17 @@ async fn until<T>(what: &str, logs: impl Fn() -> String, check: impl AsyncFn() -
 async fn challenge_of(provider: &TestProvider, slot: u64) -> Option<serde_json::Value> {
     Some(provider.json(&["status"]).await.ok()?["challenges"][0].clone())
         .filter(|challenge| challenge["slot"] == slot)
+}
+
+/// Lets both parts of a challenge run before the containers of other tests. A proof counts the work of real seconds, and a
+/// provider gives it only the time that no other container wants.
+async fn prefer_solvers(network: &Network, gateway: &TestProvider, light: &LightNode) {
+    let owner = container::owner(&network.book, ProviderId(gateway.id));
+    let filter = format!("label=network.ionosphere.owner={owner}");
+    let of_gateway = docker::run(&["ps", "--quiet", "--filter", &filter]).await.unwrap();
+    docker::run(&["update", "--cpu-shares", SOLVER_CPU_SHARES, &of_gateway]).await.unwrap();
+    let of_light_node = light.docker(&["ps", "--quiet"]).await.unwrap();
+    light.docker(&["update", "--cpu-shares", SOLVER_CPU_SHARES, &of_light_node]).await.unwrap();
 }
 
 /// The settings of a provider that is not registered, and its engine for challenges.
@@ -131,42 +142,29 @@ mod heavy {
             .await;
 
         gateway.daemon().unwrap().kill().await.unwrap();
-        let first = clock.next_era(&network.anvil).await.unwrap();
+        let slot = clock.next_era(&network.anvil).await.unwrap();
         until("the slot", || slark.log(), async || slark.log().contains("the slot begins").then_some(()))
             .await;
-        clock.set(slots.start(first) + 200).unwrap();
+        clock.set(slots.start(slot) + 200).unwrap();
         gateway.run().await.unwrap();
         let logs = || [gateway.log(), light.logs(), slark.log()].join("\n----\n");
-        let mut results = Vec::new();
-        for slot in (first..).take(ATTEMPTS) {
-            until("a solution", logs, async || {
-                challenge_of(&gateway, slot).await.filter(|own| own["state"] == "ready")
-            })
-            .await;
-            let judged = || {
-                slark.log().lines().any(|line| line.contains("judged") && line.contains(&slot.to_string()))
-            };
-            clock.set(slots.times(slot).answers_at).unwrap();
-            // A round that was too slow ends the light node's part, and the operator waits for its time.
-            if eventually("a judgement", Duration::from_secs(90), || async { judged().then_some(()) })
-                .await
-                .is_err()
-            {
-                clock.set(slots.times(slot).last_question()).unwrap();
-                until("a judgement", logs, async || judged().then_some(())).await;
-            }
-            clock.next_slot(&network.anvil).await.unwrap();
-            let is_it = |event: &IChallengeManager::SlotReported| event.slot == U256::from(slot);
-            let report =
-                until("a report", logs, async || events::last(chain, domain.manager, is_it).await.ok()).await;
-            results.extend(report.event.results.as_chunks().0.iter().filter_map(ProviderResult::unpack));
-            if results.iter().any(|result| result.outcome == Outcome::Verified) {
-                break;
-            }
-        }
-        let passed = results.last().filter(|result| result.outcome == Outcome::Verified);
-        assert!(passed.unwrap_or_else(|| panic!("{results:?}\n{}", logs())).asked[0] >= 90);
-        assert!(results.iter().all(|result| result.missing == 0), "{results:?}");
+        let solution = async || challenge_of(&gateway, slot).await.filter(|own| own["state"] == "ready");
+        until("a solution", logs, solution).await;
+
+        prefer_solvers(&network, &gateway, &light).await;
+        clock.set(slots.times(slot).answers_at).unwrap();
+        let is_judgement = |line: &str| line.contains("judged") && line.contains(&slot.to_string());
+        until("a judgement", logs, async || slark.log().lines().any(is_judgement).then_some(())).await;
+
+        clock.next_slot(&network.anvil).await.unwrap();
+        let is_it = |event: &IChallengeManager::SlotReported| event.slot == U256::from(slot);
+        let report =
+            until("a report", logs, async || events::last(chain, domain.manager, is_it).await.ok()).await;
+        let result = report.event.results.first_chunk().and_then(ProviderResult::unpack).unwrap();
+        assert_eq!(result.outcome, Outcome::Verified, "{result:?}\n{}", logs());
+        assert!(result.asked[0] >= 90, "{result:?}");
+        assert_eq!(result.missing, 0, "{result:?}");
+
         gateway.daemon().unwrap().terminate(TIMEOUT).await.unwrap();
         let owner = container::owner(&network.book, ProviderId(gateway.id));
         network.engine.clear(&format!("network.ionosphere.owner={owner}"), gateway.dir());
