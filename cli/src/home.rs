@@ -137,7 +137,7 @@ impl Home {
         &self.own_root
     }
 
-    #[cfg(any(feature = "portal", feature = "storage", feature = "vpn"))]
+    #[cfg(any(feature = "vaults", feature = "vpn"))]
     pub(crate) fn root(&self) -> &Path {
         &self.root
     }
