@@ -23,7 +23,7 @@ impl Resolve for LoopbackResolver {
 /// # Errors
 /// When no client can be made.
 pub fn client() -> Result<reqwest::Client> {
-    let builder = iono_testkit::http::builder().dns_resolver(Arc::new(LoopbackResolver));
+    let builder = iono_http::client_builder().dns_resolver(Arc::new(LoopbackResolver));
     Ok(builder.timeout(Duration::from_secs(20)).build()?)
 }
 

@@ -112,7 +112,7 @@ impl Operator {
     /// # Errors
     /// When the operator does not answer.
     pub async fn post_share(&self, share: &SignedShare) -> Result<u16> {
-        let client = iono_testkit::http::builder().timeout(Duration::from_secs(10)).build()?;
+        let client = iono_http::client_builder().timeout(Duration::from_secs(10)).build()?;
         Ok(client.post(format!("{}/v1/shares", self.endpoint)).json(share).send().await?.status().as_u16())
     }
 }

@@ -189,7 +189,7 @@ impl Engine {
 
 /// Requests a URL every two milliseconds until it answers 200.
 async fn until_served(url: &str, start: Instant) -> Result<()> {
-    let client = iono_testkit::http::builder().timeout(Duration::from_secs(1)).build()?;
+    let client = iono_http::client_builder().timeout(Duration::from_secs(1)).build()?;
     loop {
         if client.get(url).send().await.is_ok_and(|answer| answer.status() == 200) {
             return Ok(());

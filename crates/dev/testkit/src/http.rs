@@ -1,17 +1,12 @@
 //! Requests to the daemons of a test. `reqwest::get` reads all certificates of the system for each request, which keeps a
 //! core busy when a test polls.
 
-use reqwest::{Client, ClientBuilder, IntoUrl, Response};
-
-/// Prepares a client that trusts no certificate.
-pub fn builder() -> ClientBuilder {
-    Client::builder().tls_certs_only([])
-}
+use reqwest::{Client, IntoUrl, Response};
 
 /// A client for plain HTTP.
 #[must_use]
 pub fn client() -> Client {
-    builder().build().unwrap_or_default()
+    iono_http::client_builder().build().unwrap_or_default()
 }
 
 /// Sends a GET on a new connection.

@@ -36,7 +36,7 @@ async fn news_in_portal(user: &Iono, job: &str) -> Value {
     let mut portal = user.stream(&["portal", "--port", &port, "--no-open"]).unwrap();
     let link = portal.line_with("#key=", TEST_TIMEOUT).await.unwrap();
     let (origin, key) = link.trim().split_once("/#key=").unwrap();
-    let http = reqwest::Client::builder().no_proxy().build().unwrap();
+    let http = iono_http::client_builder().no_proxy().build().unwrap();
     let login = http.post(format!("{origin}/api/session")).json(&json!({ "key": key }));
     let session: Value = login.send().await.unwrap().json().await.unwrap();
     let token = text(&session, "/token").unwrap();

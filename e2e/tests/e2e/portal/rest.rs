@@ -40,7 +40,7 @@ async fn requests_need_the_token_stay_within_the_limit_and_reach_no_other_file()
     let mut server = market.tenant.stream(&["serve", "--limit", "5", "--port", "0"]).unwrap();
     let url = server.line_with("http://", TEST_TIMEOUT).await.unwrap();
     let (token, client) =
-        (read(market.tenant.home(), "serve/token"), reqwest::Client::builder().no_proxy().build().unwrap());
+        (read(market.tenant.home(), "serve/token"), iono_http::client_builder().no_proxy().build().unwrap());
     let send = async |request: reqwest::RequestBuilder| {
         let response = request.bearer_auth(token.trim()).send().await.unwrap();
         (response.status().as_u16(), response.json::<Value>().await.unwrap())

@@ -251,7 +251,7 @@ async fn until_leases(net: &ServiceNetwork, service: &TestService, count: u64) {
 
 /// It has no time limit of its own, since the gateway has one for a request that waits.
 async fn status_with_key(service: &TestService, key: &str) -> u16 {
-    let client = iono_testkit::http::builder().build().unwrap();
+    let client = iono_http::client_builder().build().unwrap();
     client.get(&service.url).bearer_auth(key).send().await.unwrap().status().as_u16()
 }
 

@@ -183,7 +183,7 @@ async fn small_slices_are_merged_and_nothing_is_lost() {
     // Not every resolver knows `*.localhost`.
     let host = site.split(['/', ':']).nth(3).unwrap();
     let http =
-        reqwest::Client::builder().no_proxy().resolve(host, ([127, 0, 0, 1], merging.sharing_port).into());
+        iono_http::client_builder().no_proxy().resolve(host, ([127, 0, 0, 1], merging.sharing_port).into());
     let response = http.build().unwrap().get(&site).send().await.unwrap();
     assert_eq!(response.text().await.unwrap(), "index.html");
 }

@@ -72,7 +72,7 @@ impl Sharing {
     /// Not every resolver knows `*.localhost`.
     async fn get(&self, url: &str) -> (u16, String) {
         let host = url.split(['/', ':']).nth(3).unwrap();
-        let http = reqwest::Client::builder().no_proxy().resolve(host, ([127, 0, 0, 1], self.port).into());
+        let http = iono_http::client_builder().no_proxy().resolve(host, ([127, 0, 0, 1], self.port).into());
         let response = http.build().unwrap().get(url).send().await.unwrap();
         (response.status().as_u16(), response.text().await.unwrap())
     }
@@ -173,7 +173,7 @@ impl Sharing {
         let server = iono_e2e::s3::S3Server::start(&self.storage.owner).await.unwrap();
         let token = self.run(&["serve", "--settings"]).await["token"].as_str().unwrap().to_owned();
         let (http, links) =
-            (reqwest::Client::builder().no_proxy().build().unwrap(), format!("{}/v1/links", server.url));
+            (iono_http::client_builder().no_proxy().build().unwrap(), format!("{}/v1/links", server.url));
         let create = |object: &str| {
             http.post(&links).json(&json!({ "object": object, "downloads": 1, "seconds": 600 }))
         };
