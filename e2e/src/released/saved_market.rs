@@ -103,14 +103,17 @@ impl SavedMarket {
     /// # Errors
     /// When a part of it is missing or malformed.
     pub async fn restore(archive: &Path) -> Result<Self> {
-        let dir = tempfile::Builder::new().prefix("ionosphere-").tempdir()?;
+        let unpacked = tempfile::tempdir()?;
         let archive = File::open(archive).with_context(|| archive.display().to_string())?;
-        tar::Archive::new(GzDecoder::new(archive)).unpack(dir.path())?;
-        let metadata: Metadata = serde_json::from_slice(&fs::read(dir.path().join("saved.json"))?)?;
-        let book = AddressBook::load(dir.path().join("addresses.json"))?;
+        tar::Archive::new(GzDecoder::new(archive)).unpack(unpacked.path())?;
+        let metadata: Metadata = serde_json::from_slice(&fs::read(unpacked.path().join("saved.json"))?)?;
+        let book = AddressBook::load(unpacked.path().join("addresses.json"))?;
         let mut state = GzEncoder::new(Vec::new(), Compression::fast());
-        std::io::copy(&mut File::open(dir.path().join("chain.json"))?, &mut state)?;
+        std::io::copy(&mut File::open(unpacked.path().join("chain.json"))?, &mut state)?;
         let anvil = Anvil::restored(metadata.chain_id, metadata.genesis, state.finish()?).await?;
+        // Only the archive says which chain this is, and a folder is swept by its chain.
+        let dir = iono_testkit::paths::chain_folder(metadata.chain_id)?;
+        fs::rename(unpacked.keep(), dir.path())?;
         // A killed test may have left objects: all copies of one saved market have the same labels in the engine.
         clear(&book, &metadata, dir.path());
         let devnet = Devnet::with_book(anvil, book.clone()).await?;

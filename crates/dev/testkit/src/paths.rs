@@ -59,7 +59,10 @@ pub(crate) fn binaries_dir() -> Result<PathBuf> {
 
 /// A temporary folder that `tools/sweep` deletes if the test with this chain is killed. A service's controller outlives the
 /// test's process, and ends only with its folder.
-pub(crate) fn chain_folder(chain_id: u64) -> Result<TempDir> {
+///
+/// # Errors
+/// When the folder cannot be created.
+pub fn chain_folder(chain_id: u64) -> Result<TempDir> {
     Ok(tempfile::Builder::new().prefix(&format!("ionosphere-{chain_id}.")).tempdir()?)
 }
 
