@@ -1,10 +1,11 @@
 //! An account whose key is on this machine.
 
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::Duration;
+mod nonce_use;
 
-use alloy::consensus::Transaction as _;
+use std::sync::atomic::{AtomicU64, Ordering};
+
 use alloy::consensus::constants::GWEI_TO_WEI;
+use alloy::consensus::{Transaction as _, TxEnvelope};
 use alloy::eips::eip1559::Eip1559Estimation;
 use alloy::eips::eip2718::Encodable2718 as _;
 use alloy::network::{EthereumWallet, NetworkTransactionBuilder as _, TransactionBuilder as _};
@@ -16,18 +17,16 @@ use alloy::signers::local::PrivateKeySigner;
 use alloy::transports::{RpcError, TransportErrorKind};
 use alloy_dyn_abi::TypedData;
 use async_trait::async_trait;
-use iono_chain::refusal::{self, ALREADY_KNOWN, NONCE_USED, UNDERPRICED};
-use iono_chain::transaction_with_nonce;
+use iono_chain::refusal::{self, ALREADY_KNOWN, INSUFFICIENT_FUNDS, NONCE_USED, UNDERPRICED};
 
 use crate::account::{Account, SentTransaction};
 use crate::chain::Chain;
 use crate::error::{Error, ErrorContext, ErrorKind, Result};
 use crate::tx::{Step, explain};
+use nonce_use::{MINING_TIME, NonceUser, PROPAGATION_TIME, find_user};
 
 /// Attempts when another transaction of the same key takes the nonce.
 const MAX_ATTEMPTS: u32 = 4;
-/// Number of attempts to find out which transaction used a nonce, and the time between them.
-const NONCE_USER_ATTEMPTS: (u32, Duration) = (20, Duration::from_millis(200));
 
 /// Signs with one key.
 pub struct LocalAccount {
@@ -42,6 +41,14 @@ pub struct LocalAccount {
 /// Whether a node refused a transaction because its nonce is used.
 pub(crate) fn is_nonce_race(error: &RpcError<TransportErrorKind>) -> bool {
     refusal::message_contains(error, NONCE_USED) || refusal::message_contains(error, UNDERPRICED)
+}
+
+/// Adds to a failure of the RPC that another node may have the transaction.
+fn with_doubt(failure: Error, hash: B256) -> Error {
+    if failure.kind != ErrorKind::Rpc {
+        return failure;
+    }
+    failure.hint(format!("transaction {hash} may have arrived: look before you send again"))
 }
 
 #[async_trait]
@@ -64,29 +71,14 @@ impl Account for LocalAccount {
     async fn send(&self, chain: &Chain, step: &Step, request: TransactionRequest) -> Result<SentTransaction> {
         let _sending = self.sending.lock().await;
         for _ in 0..MAX_ATTEMPTS {
-            let (sent, raw) = self.sign_transaction(chain, step, request.clone()).await?;
-            match chain.rpc.send_raw_transaction(&raw).await {
-                Err(error) if is_nonce_race(&error) => {
-                    // Either another command of this key used the nonce: take the next one. Or this transaction
-                    // was accepted and the answer was lost.
-                    let is_pending = refusal::message_contains(&error, UNDERPRICED);
-                    if !self.is_accepted(chain, step, &sent, is_pending).await? {
-                        self.mark_nonce_used(sent.nonce);
-                        continue;
-                    }
-                }
-                // Without a refusal the transaction may have arrived: wait for its receipt.
-                Err(error)
-                    if error.as_error_resp().is_some()
-                        && !refusal::message_contains(&error, ALREADY_KNOWN) =>
-                {
-                    return Err(explain(chain, self.address(), step, &error).await);
-                }
-                Ok(_) | Err(_) => {}
-            }
+            let signed = self.sign_transaction(chain, step, request.clone()).await?;
+            let nonce_user = self.broadcast(chain, step, &signed).await?;
             // The node may not know of it yet when the next transaction follows.
-            self.mark_nonce_used(sent.nonce);
-            return Ok(SentTransaction { raw: Some(raw), ..sent });
+            self.mark_nonce_used(signed.nonce());
+            if nonce_user == NonceUser::ThisTransaction {
+                let raw = Some(signed.encoded_2718());
+                return Ok(SentTransaction { hash: *signed.tx_hash(), nonce: signed.nonce(), raw });
+            }
         }
         Err(Error::new(
             ErrorKind::Refused,
@@ -142,7 +134,7 @@ impl LocalAccount {
         chain: &Chain,
         step: &Step,
         request: TransactionRequest,
-    ) -> Result<(SentTransaction, Vec<u8>)> {
+    ) -> Result<TxEnvelope> {
         let rpc = &chain.rpc;
         let fees = self.fees(chain, step).await?;
         let nonce = match rpc.get_transaction_count(self.address()).pending().await {
@@ -164,38 +156,37 @@ impl LocalAccount {
             .or_fail(ErrorKind::Failed, "cannot sign the transaction")?;
         let hash: B256 = *signed.tx_hash();
         tracing::debug!(step = step.name, %hash, nonce, gas = signed.gas_limit(), "sending");
-        Ok((SentTransaction { hash, nonce, raw: None }, signed.encoded_2718()))
+        Ok(signed)
     }
 
-    /// Whether the used nonce was used by this transaction itself. `is_pending` if the node said that another
-    /// transaction with this nonce waits in its pool.
-    async fn is_accepted(
-        &self,
-        chain: &Chain,
-        step: &Step,
-        sent: &SentTransaction,
-        is_pending: bool,
-    ) -> Result<bool> {
-        let rpc = &chain.rpc;
-        for _ in 0..NONCE_USER_ATTEMPTS.0 {
-            if let Ok(Some(_)) = rpc.get_transaction_by_hash(sent.hash).await {
-                return Ok(true);
-            }
-            let head = chain.block_number().await?;
-            if let Ok(Some(user)) = transaction_with_nonce(rpc, self.address(), sent.nonce, head).await {
-                return Ok(user == sent.hash);
-            }
-            if is_pending {
-                return Ok(false);
-            }
-            // The nonce is used in a block that this node does not have yet.
-            tokio::time::sleep(NONCE_USER_ATTEMPTS.1).await;
+    /// Sends a transaction, and says whether it has got its nonce. An error of the RPC may be that of a repeated request
+    /// whose first attempt has arrived, so the transaction is looked for before the error is believed.
+    async fn broadcast(&self, chain: &Chain, step: &Step, signed: &TxEnvelope) -> Result<NonceUser> {
+        let Err(error) = chain.rpc.send_raw_transaction(&signed.encoded_2718()).await else {
+            return Ok(NonceUser::ThisTransaction);
+        };
+        // Without a refusal the transaction may have arrived, which its receipt will show.
+        if error.as_error_resp().is_none() || refusal::message_contains(&error, ALREADY_KNOWN) {
+            return Ok(NonceUser::ThisTransaction);
         }
-        let message = format!(
-            "cannot tell whether transaction {} was taken: {} is not done twice",
-            sent.hash, step.doing
-        );
-        Err(Error::new(ErrorKind::Timeout, message).hint("look whether it is done before you try again"))
+        if refusal::message_contains(&error, INSUFFICIENT_FUNDS) {
+            return Err(explain(chain, self.address(), step, &error).await);
+        }
+        let is_nonce_in_pool = refusal::message_contains(&error, UNDERPRICED);
+        let timeout = if is_nonce_in_pool { MINING_TIME } else { PROPAGATION_TIME };
+        if let Some(user) = find_user(chain, self.address(), signed, timeout).await {
+            return Ok(user);
+        }
+        let hash = *signed.tx_hash();
+        if is_nonce_race(&error) {
+            let message =
+                format!("cannot tell whether transaction {hash} was taken: {} is not done twice", step.doing);
+            return Err(
+                Error::new(ErrorKind::Timeout, message).hint("look whether it is done before you try again")
+            );
+        }
+        let failure = explain(chain, self.address(), step, &error).await;
+        Err(with_doubt(failure, hash))
     }
 
     /// Remembers a used nonce.

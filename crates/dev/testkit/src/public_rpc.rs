@@ -2,6 +2,7 @@
 //! limits on block ranges and requests, delayed logs, missing blocks and lost answers.
 
 mod op_stack;
+mod transactions;
 
 use std::collections::{HashSet, VecDeque};
 use std::sync::Arc;
@@ -50,6 +51,12 @@ pub enum Fault {
     OtherBlockNumbers,
     /// Once, a transaction is forwarded, but the client gets no answer.
     LostAnswer,
+    /// Every transaction is forwarded, and the client gets this error, as for the repetition of a request.
+    FalseRefusals(&'static str),
+    /// The requests that find a transaction by its hash or its nonce get an internal error.
+    FailingLookups,
+    /// No transaction is found by its hash, and those in blocks have false hashes.
+    DeniedTransactions,
     /// Every receipt says that its transaction reverted.
     FalseReverts,
     /// `eth_feeHistory` names a tip of this many gwei.
@@ -295,17 +302,11 @@ impl Endpoint {
                 let number = format!("{:#x}", self.head().await? + 300_000_000);
                 Some(Outcome::Answer(json!({ "jsonrpc": "2.0", "id": request["id"], "result": number })))
             }
-            Fault::LostAnswer if method == "eth_sendRawTransaction" && once("lost answer".to_owned()) => {
-                self.forward(request).await?;
-                Some(Outcome::NoAnswer)
-            }
-            Fault::FalseReverts if method == "eth_getTransactionReceipt" => {
-                let mut answer = self.forward(request).await?;
-                if let Some(status) = answer.pointer_mut("/result/status") {
-                    *status = json!("0x0");
-                }
-                Some(Outcome::Answer(answer))
-            }
+            Fault::LostAnswer
+            | Fault::FalseRefusals(_)
+            | Fault::FailingLookups
+            | Fault::DeniedTransactions
+            | Fault::FalseReverts => self.apply_transaction_fault(fault, method, request).await?,
             Fault::HighTips(gwei) if method == "eth_feeHistory" => {
                 let mut answer = self.forward(request).await?;
                 answer["result"]["reward"] = json!([[format!("{:#x}", u128::from(gwei) * 1_000_000_000)]]);

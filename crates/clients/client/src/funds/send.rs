@@ -43,10 +43,12 @@ impl Client {
         let sender = self.sender().await?;
         let _funds = self.lock_funds().await;
         token.require_balance(chain, sender.address(), amount).await?;
+        let before = token.balance(chain, sender.address()).await?;
         let call = IERC20::transferCall { to, amount };
         let doing = format!("send {} to {to}", token.show(amount));
         let receipt = sender.send_last(Step::new("send", doing, token.asset, &call)).await?;
-        let balance = token.balance(chain, sender.address()).await?;
+        // It is paid: an error would make the caller pay again.
+        let balance = token.balance(chain, sender.address()).await.unwrap_or(before.saturating_sub(amount));
         Ok(TokensSent {
             from: sender.address(),
             to,
