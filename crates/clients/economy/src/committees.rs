@@ -143,8 +143,7 @@ impl Economy {
         let step = Step::new("found_committee", "found the committee", self.committees_at()?, &call);
         let sent = self.client.send(step).await?;
         let founded: ICommittees::CommitteeFounded = sent.event().unwrap_or_default();
-        let result = self.read_committee(founded.committee.saturating_to()).await?;
-        Ok(Sent { result, transactions: vec![sent] })
+        Sent::of(self.read_committee(founded.committee.saturating_to()).await, vec![sent])
     }
 
     /// Delegates SPON to a committee. `committee` is a number, or the name of a power for the committee that has it.
@@ -155,7 +154,7 @@ impl Economy {
         let doing = format!("delegate {} SPON to committee {number}", Spon::from(tokens));
         let step = Step::new("delegate_to_committee", doing, self.committees_at()?, &call);
         let transactions = self.pay(self.chain().book.spon, tokens, step).await?;
-        Ok(Sent { result: self.read_committee(number).await?, transactions })
+        Sent::of(self.read_committee(number).await, transactions)
     }
 
     /// Takes delegated SPON back from a committee. `amount` may be `all`.
@@ -169,7 +168,7 @@ impl Economy {
         let doing = format!("withdraw {} SPON from committee {number}", Spon::from(tokens));
         let step = Step::new("withdraw_from_committee", doing, self.committees_at()?, &call);
         let sent = self.client.send(step).await?;
-        Ok(Sent { result: self.read_committee(number).await?, transactions: vec![sent] })
+        Sent::of(self.read_committee(number).await, vec![sent])
     }
 
     pub(crate) fn committees_at(&self) -> Result<Address> {

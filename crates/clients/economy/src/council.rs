@@ -208,7 +208,7 @@ impl Economy {
     }
 
     async fn with_council(&self, transactions: Vec<StepReceipt>) -> Result<Sent<Council>> {
-        Ok(Sent { result: self.council().await?, transactions })
+        Sent::of(self.council().await, transactions)
     }
 
     /// The account's ballots, each after the number of its election, the newest first.

@@ -31,6 +31,21 @@ pub struct Sent<T> {
     pub transactions: Vec<StepReceipt>,
 }
 
+impl<T> Sent<T> {
+    /// Joins mined transactions with the result that was read after them. If that read has failed, the error says that they
+    /// are mined, since the user would otherwise pay again.
+    pub(crate) fn of(result: Result<T>, transactions: Vec<StepReceipt>) -> Result<Self> {
+        match result {
+            Ok(result) => Ok(Self { result, transactions }),
+            Err(error) if transactions.is_empty() => Err(error),
+            Err(error) => {
+                Err(error
+                    .hint("the transaction is mined and only its result was not read: do not send it again"))
+            }
+        }
+    }
+}
+
 /// The address of an optional contract, or an error if the market lacks it. `parameter` is the one of a plan that deploys it.
 pub fn part(address: Option<Address>, parameter: &str) -> Result<Address> {
     address.ok_or_else(|| {

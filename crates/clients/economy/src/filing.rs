@@ -96,6 +96,6 @@ impl Economy {
     async fn opened(&self, transactions: Vec<StepReceipt>) -> Result<Sent<Motion>> {
         let opened = transactions.iter().find_map(StepReceipt::event::<ICommittees::MotionOpened>);
         let number = opened.unwrap_or_default().motion.saturating_to();
-        Ok(Sent { result: self.motion(number).await?, transactions })
+        Sent::of(self.motion(number).await, transactions)
     }
 }

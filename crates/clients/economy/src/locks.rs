@@ -93,6 +93,6 @@ impl Economy {
         });
         let transactions = sender.send_each(steps.collect()).await?;
         sender.finish()?;
-        Ok(Sent { result: self.supply().await?, transactions })
+        Sent::of(self.supply().await, transactions)
     }
 }

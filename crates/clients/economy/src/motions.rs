@@ -116,7 +116,7 @@ impl Economy {
         };
         self.client.emit(Event::ProposedChange { change: known.effect });
         let transactions = vec![self.client.send(step).await?];
-        Ok(Sent { result: self.motion(number).await?, transactions })
+        Sent::of(self.motion(number).await, transactions)
     }
 
     /// Closes a motion unless it is closed, and pays what is due: the account's fee or deposit, and the functions of a round.
@@ -150,7 +150,7 @@ impl Economy {
         }
         transactions.extend(sender.send_each(steps).await?);
         sender.finish()?;
-        Ok(Sent { result: self.motion(number).await?, transactions })
+        Sent::of(self.motion(number).await, transactions)
     }
 
     async fn motion_count(&self) -> Result<u64> {
