@@ -5,6 +5,7 @@
 mod admin_deploy;
 mod bills;
 mod chain;
+mod clock;
 mod compose;
 mod copied_orders;
 mod costs;

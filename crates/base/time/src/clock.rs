@@ -3,12 +3,16 @@
 //! `iono devnet advance` moves a devnet's chain into the future. The devnet's programs have to go with it, since they
 //! compare the chain's times with their own. So they add an offset, which they read from a file, to the machine's clock.
 
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 use std::time::{Duration, UNIX_EPOCH};
 
 /// The environment variable with the path of a file that holds the clock's offset in seconds.
 pub const CLOCK_OFFSET_VARIABLE: &str = "IONO_CLOCK_OFFSET_FILE";
+
+/// The ids of devnets' chains, which alone can be advanced. The chains of tests have higher ids.
+pub const DEVNET_CHAIN_IDS: Range<u64> = 900_000_000..1_000_000_000;
 
 static FILE_IN_ENVIRONMENT: OnceLock<Option<PathBuf>> = OnceLock::new();
 static CHOSEN_FILE: OnceLock<PathBuf> = OnceLock::new();
@@ -53,8 +57,8 @@ pub fn read_clock_offset(file: &Path) -> Duration {
 /// The file from which this process takes the clock's offset. A child process gets it in [`CLOCK_OFFSET_VARIABLE`].
 #[must_use]
 pub fn clock_offset_file() -> Option<&'static Path> {
-    let in_environment =
-        FILE_IN_ENVIRONMENT.get_or_init(|| std::env::var_os(CLOCK_OFFSET_VARIABLE).map(PathBuf::from));
+    let read_variable = || std::env::var_os(CLOCK_OFFSET_VARIABLE).filter(|path| !path.is_empty());
+    let in_environment = FILE_IN_ENVIRONMENT.get_or_init(|| read_variable().map(PathBuf::from));
     CHOSEN_FILE.get().or(in_environment.as_ref()).map(PathBuf::as_path)
 }
 

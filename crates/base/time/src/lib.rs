@@ -15,8 +15,8 @@ mod periodic;
 
 pub use backoff::{Backoff, Retries};
 pub use clock::{
-    CLOCK_OFFSET_VARIABLE, clock_offset, clock_offset_file, machine_since_unix_epoch, machine_unix_now,
-    read_clock_offset, since_unix_epoch, unix_now, use_clock_offset_file,
+    CLOCK_OFFSET_VARIABLE, DEVNET_CHAIN_IDS, clock_offset, clock_offset_file, machine_since_unix_epoch,
+    machine_unix_now, read_clock_offset, since_unix_epoch, unix_now, use_clock_offset_file,
 };
 pub use periodic::Periodic;
 

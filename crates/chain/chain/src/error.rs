@@ -16,6 +16,9 @@ pub enum ChainError {
     /// An endpoint is not HTTP.
     #[error("`{0}` is no HTTP endpoint; chain.rpc wants http:// or https:// (a WebSocket goes to chain.ws)")]
     NotHttp(String),
+    /// The program follows a devnet's clock, and this chain is no devnet.
+    #[error("IONO_CLOCK_OFFSET_FILE moves this program's clock, but chain {0} is no devnet; unset it")]
+    ClockOffset(u64),
     /// The HTTP client could not be made.
     #[error("cannot make an HTTP client: {0}")]
     Client(String),

@@ -56,7 +56,7 @@ pub use l1_fee::l1_fee;
 pub use listed_blocks::ListedBlocks;
 pub use logs::LogReader;
 pub use receipt::SealedReceipt;
-pub use rpc::{Rpc, pinned_provider};
+pub use rpc::{Rpc, check_clock, pinned_provider};
 pub use sender::gas::gas_limit;
 pub use sender::{GasSpent, MinedTransaction, Sender, refusal, transaction_with_nonce};
 

@@ -129,6 +129,7 @@ impl Chain {
     }
 
     async fn connect_websocket(urls: &[Url], book: AddressBook) -> Result<Self> {
+        iono_chain::check_clock(book.chain_id).or_fail(ErrorKind::Setup, "cannot connect to the chain")?;
         for url in urls {
             if let Ok((rpc, id)) = connect(url).await
                 && id == book.chain_id

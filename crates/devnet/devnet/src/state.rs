@@ -1,10 +1,10 @@
 //! What stays the same from one start of a devnet to the next.
 
 use std::collections::BTreeMap;
-use std::ops::Range;
 
 use iono_client::Result;
 use iono_primitives::ProviderId;
+use iono_time::DEVNET_CHAIN_IDS;
 use serde::{Deserialize, Serialize};
 
 use crate::folder::Folder;
@@ -13,12 +13,10 @@ use crate::ports::USUAL_CHAIN_PORT;
 use crate::request::Services;
 use crate::slot::Slot;
 
-/// Each devnet draws a chain id of its own. Providers label their containers with it, so the devnets of two homes never
-/// take each other's. The chains of tests have higher ids.
-const CHAIN_IDS: Range<u64> = 900_000_000..1_000_000_000;
-
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct State {
+    /// Each devnet draws a chain id of its own. Providers label their containers with it, so the devnets of two homes
+    /// never take each other's.
     pub(crate) chain_id: u64,
     #[serde(default = "usual_chain_port")]
     pub(crate) chain_port: u16,
@@ -42,7 +40,7 @@ fn usual_chain_port() -> u16 {
 impl State {
     pub(crate) fn for_new_devnet(chain_port: u16, slot: Slot) -> Self {
         Self {
-            chain_id: rand::random_range(CHAIN_IDS),
+            chain_id: rand::random_range(DEVNET_CHAIN_IDS),
             chain_port,
             slot,
             genesis_time: iono_time::machine_unix_now(),

@@ -141,6 +141,19 @@ impl Rpc {
     }
 }
 
+/// Refuses a devnet's clock on another chain, where it would stop services and delete kept volumes early. The offset
+/// may still be zero, since it is read again at each use.
+///
+/// # Errors
+/// [`ChainError::ClockOffset`].
+pub fn check_clock(chain_id: u64) -> Result<(), ChainError> {
+    let is_devnet = iono_time::DEVNET_CHAIN_IDS.contains(&chain_id);
+    if iono_time::clock_offset_file().is_some() && !is_devnet {
+        return Err(ChainError::ClockOffset(chain_id));
+    }
+    Ok(())
+}
+
 fn is_broadcast(request: &RequestPacket) -> bool {
     request.method_names().any(|method| method == "eth_sendRawTransaction")
 }
@@ -179,6 +192,7 @@ struct Pool {
 
 impl Pool {
     fn new(config: &ChainConfig, chain_id: u64, check: Check, caller: Caller) -> Result<Self, ChainError> {
+        check_clock(chain_id)?;
         if config.rpc.is_empty() {
             return Err(ChainError::NoEndpoint);
         }

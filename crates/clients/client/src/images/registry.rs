@@ -11,7 +11,7 @@ use crate::client::Client;
 /// The chain id that Anvil has by default.
 const ANVIL_CHAIN_ID: u64 = 31_337;
 /// The ids that the chains of `iono devnet`, of the demo and of tests draw.
-const DEVNET_CHAIN_IDS: Range<u64> = 900_000_000..2_000_000_000;
+const LOCAL_CHAIN_IDS: Range<u64> = 900_000_000..2_000_000_000;
 
 /// A login at the registry of this image.
 pub fn login_for(image: &str, user: &str, password: &str) -> Credentials {
@@ -32,7 +32,7 @@ impl Client {
 /// Whether the market's providers run on this machine.
 pub(super) fn is_devnet(client: &Client) -> bool {
     let chain_id = client.chain().book.chain_id;
-    chain_id == ANVIL_CHAIN_ID || DEVNET_CHAIN_IDS.contains(&chain_id)
+    chain_id == ANVIL_CHAIN_ID || LOCAL_CHAIN_IDS.contains(&chain_id)
 }
 
 /// `None` if the image has no registry whose answer would hold for a provider.
