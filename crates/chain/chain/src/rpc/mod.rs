@@ -31,6 +31,10 @@ const DAEMON_TIMEOUT: Duration = Duration::from_secs(2);
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(10);
 /// Wait before a block that no endpoint has is requested again.
 const RETRY_DELAY: Duration = Duration::from_millis(300);
+/// An endpoint that accepts no connection in this time is taken to be down, so that the call can still try the next one.
+const MAX_CONNECT_TIME: Duration = Duration::from_secs(3);
+/// An unused connection is closed after this time, before a load balancer drops it without notice.
+const MAX_IDLE_TIME: Duration = Duration::from_secs(30);
 
 /// All endpoints of a chain as one; cheap to clone.
 #[derive(Clone)]
@@ -198,8 +202,8 @@ impl Pool {
         }
         let client = iono_http::client_builder()
             .timeout(config.timeout())
-            .connect_timeout(config.timeout().min(Duration::from_secs(3)))
-            .pool_idle_timeout(Duration::from_secs(30))
+            .connect_timeout(config.timeout().min(MAX_CONNECT_TIME))
+            .pool_idle_timeout(MAX_IDLE_TIME)
             .build()
             .map_err(|error| ChainError::Client(error.to_string()))?;
         let mut endpoints = Vec::new();
