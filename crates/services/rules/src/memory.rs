@@ -181,9 +181,9 @@ impl Memory {
 
     fn learn_end(&mut self, settings: &Settings, ended: &Ended) {
         // An order can end before any view has shown it open.
-        let is_unseen =
-            self.newest_id.is_some_and(|newest| ended.id > newest) && ended.cause != EndCause::Other;
-        let Some(track) = self.tracks.remove(&ended.id).or_else(|| is_unseen.then(Track::default)) else {
+        let is_setback = !matches!(ended.cause, EndCause::Expired | EndCause::Other);
+        let is_unseen = is_setback && self.newest_id.is_some_and(|newest| ended.id > newest);
+        let Some(mut track) = self.tracks.remove(&ended.id).or_else(|| is_unseen.then(Track::default)) else {
             return;
         };
         if track.has_failed || track.recent.closing.is_some() {
@@ -195,6 +195,12 @@ impl Memory {
             EndCause::Provider(provider) => Failure { version, provider: Some(provider), problem: None },
             EndCause::Workload(provider, problem) => {
                 Failure { version, provider: Some(provider), problem: Some(problem) }
+            }
+            EndCause::Expired => {
+                // A replica that has served and then runs out has not failed to start, even if the controller was away for
+                // all but its first seconds.
+                track.is_established |= track.has_served;
+                Failure { version, provider: None, problem: None }
             }
             EndCause::Other => Failure { version, provider: None, problem: None },
         };

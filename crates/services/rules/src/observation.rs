@@ -198,7 +198,9 @@ pub enum EndCause {
     Provider(ProviderId),
     /// This provider closed the lease and blamed the workload.
     Workload(ProviderId, Problem),
-    /// It was cancelled or closed by its tenant, its time ran out, or its manifest did not arrive.
+    /// Its paid time ran out.
+    Expired,
+    /// It was cancelled or closed by its tenant, or its manifest did not arrive.
     Other,
 }
 

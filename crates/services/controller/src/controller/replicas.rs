@@ -340,6 +340,7 @@ fn end_cause(stage: &Stage) -> EndCause {
         Some(CloseReason::ImageUnavailable) => EndCause::Workload(provider, Problem::ImageUnavailable),
         Some(CloseReason::CrashLoop) => EndCause::Workload(provider, Problem::Crashes),
         Some(CloseReason::PolicyViolation) => EndCause::Workload(provider, Problem::Refused),
+        Some(CloseReason::Expired) => EndCause::Expired,
         _ => EndCause::Other,
     }
 }

@@ -167,7 +167,7 @@ impl World {
         };
         let seller = self.seller(provider);
         match rental.stage {
-            Stage::Running { ends_at } if self.now >= ends_at => Some(EndCause::Other),
+            Stage::Running { ends_at } if self.now >= ends_at => Some(EndCause::Expired),
             Stage::Running { .. } => match rental.workload.health(seller, self.now) {
                 Health::NotServing(Problem::Crashes)
                     if secs >= CRASH_LIMIT_SECS && !rental.workload.comes_and_goes() =>

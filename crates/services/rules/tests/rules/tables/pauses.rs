@@ -97,3 +97,17 @@ fn a_provider_that_gives_notice_for_each_new_lease_causes_pauses() {
     }
     assert!(scene.secs_until_order(HOUR) >= Some(15));
 }
+
+#[test]
+fn a_lease_that_runs_out_is_a_failed_start_only_if_it_never_served() {
+    for (health, has_failed_to_start) in [(Health::Serving, false), (HANGS, true)] {
+        let mut scene = lacking();
+        for _ in 0..3 {
+            let id = scene.add(OLD, 2, health);
+            scene.decide();
+            scene.end(id, EndCause::Expired);
+        }
+        assert_eq!(scene.state() == State::StartsFail, has_failed_to_start, "{health:?}");
+        assert_eq!(scene.secs_until_order(HOUR) > Some(0), has_failed_to_start, "{health:?}");
+    }
+}
