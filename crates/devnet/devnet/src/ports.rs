@@ -52,7 +52,8 @@ pub(crate) fn require_same(requested: Option<u16>, present: Option<u16>) -> Resu
         Some((requested, present)) if requested != present => {
             let message = format!("the devnet of this home has port {present}, not {requested}");
             Err(Error::new(ErrorKind::Usage, message).hint(format!(
-                "each devnet needs a home of its own: `iono --home FOLDER devnet --port {requested}` starts another"
+                "each devnet needs a home of its own: `iono --home FOLDER devnet --port {requested}` starts another. \
+                 To move this one, delete it first with `iono devnet stop --delete`"
             )))
         }
         _ => Ok(()),
@@ -86,7 +87,7 @@ pub(crate) fn require_free(
     }
     let message = format!("other programs use ports of this devnet: {}", busy.join(", "));
     Err(Error::new(ErrorKind::Setup, message).hint(
-        "stop them (`ss -ltnp` shows them), or let `iono devnet --fresh --port PORT` replace this devnet by one on \
-         other ports",
+        "stop them (`ss -ltnp` shows them), or delete this devnet with `iono devnet stop --delete` and start \
+         another with `iono devnet --port PORT`",
     ))
 }
