@@ -16,9 +16,10 @@ use super::swap::AdminReserve;
 /// Deploy the contracts and govern them
 #[derive(Debug, Subcommand)]
 pub(crate) enum Admin {
-    /// Print a plan for a testnet, to edit and to deploy
+    /// Print a plan for a market, to edit and to deploy
     ///
-    /// Its `chain_id` is that of the RPC, or Sepolia's if there is none. docs/reference/plan.md has all keys.
+    /// Its `chain_id` is that of the RPC, or Sepolia's if there is none. Base and Base Sepolia get plans with their USDC
+    /// and their feeds, and any other chain that of a testnet. docs/reference/plan.md has all keys.
     #[command(after_help = "Example:\n  iono admin plan --rpc https://rpc.example.org > network.toml")]
     Plan,
     Deploy(Deploy),

@@ -12,6 +12,11 @@ use iono_primitives::parse_address;
 use serde::Deserialize;
 
 const EXAMPLE: &str = include_str!("../../../../deploy/network.toml");
+/// The chains that have an example of their own, with their tokens and feeds.
+const EXAMPLES_BY_CHAIN: [(u64, &str); 2] = [
+    (8_453, include_str!("../../../../deploy/network.base.toml")),
+    (84_532, include_str!("../../../../deploy/network.base-sepolia.toml")),
+];
 /// The tiers that licenses can have.
 pub(crate) const LICENSE_TIERS: RangeInclusive<u8> = 1..=6;
 
@@ -128,9 +133,13 @@ impl fmt::Display for Amount {
 }
 
 impl Plan {
-    /// The text of a plan for a testnet. With an id it is for that chain, else for Sepolia.
+    /// The text of a plan for this chain, or for Sepolia if none is named. Base and Base Sepolia have plans of their own,
+    /// and any other chain gets that of a testnet.
     #[must_use]
     pub fn example(chain_id: Option<u64>) -> String {
+        if let Some((_, own)) = EXAMPLES_BY_CHAIN.iter().find(|(id, _)| Some(*id) == chain_id) {
+            return (*own).to_owned();
+        }
         let mut text = String::new();
         for line in EXAMPLE.lines() {
             match chain_id {
@@ -179,10 +188,29 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_example_adds_no_optional_part() {
-        let plan: Plan = toml::from_str(EXAMPLE).unwrap();
-        for key in ["swap_router", "stb", "committees", "amendments", "council"] {
-            assert!(!plan.parameters.contains_key(key), "{key}");
+    fn no_example_adds_an_optional_part() {
+        for chain_id in [None, Some(8_453), Some(84_532)] {
+            let plan: Plan = toml::from_str(&Plan::example(chain_id)).unwrap();
+            for key in ["swap_router", "stb", "committees", "amendments", "council"] {
+                assert!(!plan.parameters.contains_key(key), "{key} on {chain_id:?}");
+            }
+        }
+    }
+
+    #[test]
+    fn the_example_for_base_gives_nothing_away_and_knows_of_outages() {
+        let plan: Plan = toml::from_str(&Plan::example(Some(8_453))).unwrap();
+        assert!(plan.faucet.is_none());
+        assert!(plan.licenses.is_empty());
+        assert!(plan.parameters.contains_key("sequencer_feed"));
+    }
+
+    #[test]
+    fn the_tokens_of_the_examples_have_the_checksums_of_their_addresses() {
+        for (chain_id, text) in EXAMPLES_BY_CHAIN {
+            let plan: Plan = toml::from_str(text).unwrap();
+            let [usdc] = &plan.tokens[..] else { panic!("chain {chain_id} has other tokens than USDC") };
+            Address::parse_checksummed(&usdc.address, None).unwrap();
         }
     }
 
@@ -190,6 +218,8 @@ mod tests {
     fn the_example_is_a_plan_for_the_chain_that_is_asked_for() {
         let chain_of = |asked| toml::from_str::<Plan>(&Plan::example(asked)).unwrap().chain_id;
         assert_eq!(chain_of(None), Some(11_155_111));
-        assert_eq!(chain_of(Some(31_337)), Some(31_337));
+        for chain_id in [31_337, 8_453, 84_532] {
+            assert_eq!(chain_of(Some(chain_id)), Some(chain_id));
+        }
     }
 }
