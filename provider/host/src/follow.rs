@@ -51,7 +51,7 @@ pub async fn run(node: Arc<HostNode>, mut follower: Follower, check: Check, toke
                 pending = refresh_view(&node, pending).await;
                 prune(&node, &mut pruned).await;
             }
-            Ok(false) => check.fail("reading the chain's past"),
+            Ok(false) => check.fail(follower.backlog().to_string()),
             // An update that was not written is delivered again; applying events is idempotent.
             Err(error) => {
                 tracing::error!(error, "the chain cannot be followed; trying again");

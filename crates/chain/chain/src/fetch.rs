@@ -30,6 +30,24 @@ pub(crate) struct FetchedRange {
     pub(crate) logs: Vec<StoredLog>,
 }
 
+impl FetchedRange {
+    /// Appends the blocks of `next`, whose first header must be that of its first block. They are dropped if this range
+    /// ends earlier than planned, because the endpoint has refused its length.
+    pub(crate) fn followed_by(mut self, next: Self) -> Result<Self, FetchError> {
+        let last = self.blocks.last().ok_or(FetchError::Inconsistent)?;
+        if last.block.number + 1 < next.from {
+            return Ok(self);
+        }
+        let first = next.blocks.first().ok_or(FetchError::Inconsistent)?;
+        if first.parent != last.block.hash {
+            return Err(FetchError::Inconsistent);
+        }
+        self.blocks.extend(next.blocks);
+        self.logs.extend(next.logs);
+        Ok(self)
+    }
+}
+
 /// Reads one chain's contracts; cheap to clone.
 #[derive(Clone)]
 pub(crate) struct Fetcher {
@@ -80,6 +98,11 @@ impl Fetcher {
     /// Last block of a range that begins at `from`: as long as the endpoint accepts, but not beyond `last`.
     pub(crate) fn range_end(&self, from: u64, last: u64) -> u64 {
         self.reader.range_end(from, last)
+    }
+
+    /// Number of blocks above which the endpoint is known to refuse a range.
+    pub(crate) fn longest_range(&self) -> u64 {
+        self.reader.longest_range()
     }
 
     /// Logs of blocks `from` to `to`, or to an earlier block when the endpoint refuses that many; with the last
@@ -214,5 +237,44 @@ impl RpcLog {
             transaction: self.transaction_hash.ok_or_else(missing)?,
             log: alloy::primitives::Log { address: self.address, data },
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use iono_database::BlockRef;
+
+    use super::*;
+
+    /// A range whose only header is that of block `number` on the fork `fork`.
+    fn range(from: u64, number: u8, fork: u8) -> FetchedRange {
+        let hash = |number: u8| B256::right_padding_from(&[fork, number]);
+        let block = BlockRef { number: number.into(), hash: hash(number) };
+        let header =
+            BlockHeader { block, parent: hash(number - 1), timestamp: 0, base_fee: None, bloom: None };
+        FetchedRange { from, blocks: vec![header], logs: Vec::new() }
+    }
+
+    fn numbers(range: &FetchedRange) -> Vec<u64> {
+        range.blocks.iter().map(|header| header.block.number).collect()
+    }
+
+    #[test]
+    fn ranges_of_one_chain_are_joined() {
+        let joined = range(1, 9, 0).followed_by(range(10, 10, 0)).unwrap();
+        assert_eq!(joined.from, 1);
+        assert_eq!(numbers(&joined), [9, 10]);
+    }
+
+    #[test]
+    fn blocks_after_a_gap_are_dropped() {
+        let joined = range(1, 8, 0).followed_by(range(10, 10, 0)).unwrap();
+        assert_eq!(numbers(&joined), [8]);
+    }
+
+    #[test]
+    fn ranges_of_two_forks_are_not_joined() {
+        let joined = range(1, 9, 0).followed_by(range(10, 10, 1));
+        assert!(matches!(joined, Err(FetchError::Inconsistent)));
     }
 }

@@ -3,7 +3,7 @@
 //! a process that dies in between receives the update again.
 
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use alloy::primitives::Address;
 use iono_database::{Batch, BlockRef, Change, LogQuery, SharedStore, StoredLog};
@@ -11,6 +11,7 @@ use iono_telemetry::fail_point;
 use iono_time::{Backoff, Retries};
 
 use crate::ListedBlocks;
+use crate::backlog::{Backlog, BacklogTracker, EndpointLimits};
 use crate::coverage::{Coverage, Restart};
 use crate::error::{FetchError, FollowError};
 use crate::fetch::{FetchedRange, Fetcher};
@@ -24,8 +25,8 @@ use crate::{ChainError, Rpc};
 
 /// The waits between attempts during an outage.
 const RETRY: Backoff = Backoff::doubling(Duration::from_millis(50), Duration::from_secs(5));
-/// Blocks at the head that are read one by one; older ones are read by ranges first, with fewer requests. Logs of
-/// this depth count as indexed.
+/// Blocks at the head that are read one by one; older ones are read by ranges, with fewer requests. Logs of this depth
+/// count as indexed.
 const NEAR_HEAD_BLOCKS: u64 = FIRST_RECHECK_DEPTH;
 
 /// Blocks by which a recheck may be late while new blocks arrive.
@@ -78,6 +79,8 @@ pub struct Follower {
     final_ranges: FinalRanges,
     recheck: Recheck,
     retries: Retries,
+    backlog: Backlog,
+    backlog_tracker: BacklogTracker,
     /// An update that reaches the head was returned at least once.
     reported_head: bool,
     /// Whether the metrics show this follower's position.
@@ -115,6 +118,8 @@ impl Follower {
             cursor,
             recheck: Recheck::new(config.finality_depth, rpc.heads().clone()),
             retries: RETRY.start(),
+            backlog: Backlog::default(),
+            backlog_tracker: BacklogTracker::default(),
             reported_head: false,
             is_shown: true,
             unbound_deployment: Some(format!("{}:{contract}", rpc.chain_id())),
@@ -162,6 +167,12 @@ impl Follower {
         self.cursor
     }
 
+    /// How far the last update was from the head, and why if the follower does not keep up.
+    #[must_use]
+    pub fn backlog(&self) -> Backlog {
+        self.backlog
+    }
+
     /// Waits for the next update, also during outages of the RPC. May be cancelled and called again (`select!`);
     /// until an update is committed, the same blocks are returned again.
     ///
@@ -172,7 +183,7 @@ impl Follower {
             match self.read_next().await {
                 Ok(Some(update)) => {
                     self.retries = RETRY.start();
-                    self.reported_head |= update.is_caught_up();
+                    self.note_progress(&update);
                     return Ok(update);
                 }
                 Ok(None) => self.retries = RETRY.start(),
@@ -281,7 +292,30 @@ impl Follower {
         };
         self.seen = Some(seen);
         self.show("iono_chain_head", seen.header.block.number);
+        self.note_distance(from, seen);
         self.read_up_to(from, seen.header).await
+    }
+
+    fn note_progress(&mut self, update: &Update) {
+        if update.is_caught_up() {
+            self.reported_head = true;
+            self.backlog = Backlog::default();
+            self.backlog_tracker.reset();
+        } else if let Update::Blocks { to, head, .. } = update {
+            self.backlog = self.backlog.with_blocks(head - to.number);
+        }
+    }
+
+    /// Compares the next block to read with a head that was just read, and warns once if the follower does not keep up.
+    fn note_distance(&mut self, from: u64, head: SeenHead) {
+        let blocks = (head.header.block.number + 1).saturating_sub(from);
+        let longest_range = self.fetcher.longest_range();
+        let endpoint = EndpointLimits { round_trip: head.round_trip, longest_range };
+        let backlog = self.backlog_tracker.record(blocks, endpoint, Instant::now());
+        if backlog.is_stuck() && !self.backlog.is_stuck() {
+            tracing::warn!("{backlog}");
+        }
+        self.backlog = backlog;
     }
 
     /// A failed request is repeated after the next poll. New blocks wait for it only when [`RECHECK_SLACK`] is used up.
@@ -378,14 +412,22 @@ impl Follower {
     }
 }
 
-/// Reads blocks from `from` on, which need not be final: up to the head, or only a range of them when there are
-/// many.
+/// Reads blocks from `from` on, which need not be final: up to the head, or only a range of them when there are more than
+/// the endpoint accepts.
 async fn fetch_recent(fetcher: &Fetcher, from: u64, head: BlockHeader) -> Result<FetchedRange, FetchError> {
-    let last = head.block.number.saturating_sub(NEAR_HEAD_BLOCKS);
-    if from < last {
-        return fetcher.recent_range(from, fetcher.range_end(from, last)).await;
+    let first_near = head.block.number.saturating_sub(NEAR_HEAD_BLOCKS);
+    if from >= first_near {
+        return fetcher.near_head(from, head).await;
     }
-    fetcher.near_head(from, head).await
+    let range_end = fetcher.range_end(from, first_near - 1);
+    let range = fetcher.recent_range(from, range_end);
+    if range_end + 1 < first_near {
+        return range.await;
+    }
+    // The newest blocks belong to the same update. On a fast chain more of them arrive during each read, so an update that
+    // left them for the next one would never reach the head.
+    let (range, newest) = tokio::try_join!(range, fetcher.near_head(first_near, head))?;
+    range.followed_by(newest)
 }
 
 fn to_update(fetched: FetchedRange, head: u64) -> Result<Update, FollowError> {

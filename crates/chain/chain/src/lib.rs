@@ -25,6 +25,7 @@
 //! ```
 
 mod announced_offer;
+mod backlog;
 mod bloom;
 mod config;
 mod coverage;
@@ -47,6 +48,7 @@ mod sender;
 mod store_binding;
 
 pub use announced_offer::announced_offer;
+pub use backlog::Backlog;
 pub use config::{ChainConfig, SenderConfig};
 pub use error::{ChainError, SendError};
 pub use final_ranges::PARALLEL_RANGES;

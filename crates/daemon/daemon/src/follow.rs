@@ -51,7 +51,8 @@ pub(crate) async fn follow(
                 check.ok();
                 handler.on_head(to.number, *timestamp).await;
             }
-            Ok(_) => {}
+            Ok(Update::Blocks { .. }) => check.fail(follower.backlog().to_string()),
+            Ok(Update::Rollback { .. }) => {}
             Err(error) => {
                 check.fail(error.to_string());
                 retries.wait().await;

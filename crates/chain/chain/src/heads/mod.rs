@@ -25,6 +25,8 @@ const MAX_SILENCE: Duration = Duration::from_secs(5);
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct SeenHead {
     pub(crate) header: BlockHeader,
+    /// Time that its request took; next to nothing if a WebSocket has announced it.
+    pub(crate) round_trip: Duration,
     at: Instant,
 }
 
@@ -139,7 +141,7 @@ impl Heads {
 
     fn publish(&self, header: BlockHeader, requested: Instant) -> SeenHead {
         self.pace.lock().record(requested, header.block.number, header.timestamp);
-        let head = SeenHead { header, at: Instant::now() };
+        let head = SeenHead { header, round_trip: requested.elapsed(), at: Instant::now() };
         self.latest.send_if_modified(|latest| latest.replace(head).is_none_or(|old| old.header != header));
         head
     }

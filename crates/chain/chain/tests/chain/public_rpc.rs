@@ -156,20 +156,26 @@ async fn one_block_at_a_time_is_enough() {
 
 #[tokio::test]
 async fn the_head_is_reached_although_blocks_arrive_during_each_read() {
-    let (rig, _endpoint) = rig().await;
-    rig.emit("a").await;
-    rig.anvil.mine(100).await.unwrap();
-    let mut follower = rig.follower().await;
-    for reads in 1.. {
-        let update = follower.next().await.unwrap();
-        follower.commit(&update, &[]).await.unwrap();
-        if update.is_caught_up() {
-            break;
+    // Base makes seven blocks while five requests go to an endpoint that is 250 ms away.
+    for blocks_per_read in [1, 7, 12] {
+        let (mut rig, _endpoint) = rig().await;
+        // The shipped depth. Fewer blocks than that must arrive during a read.
+        rig.config.finality_depth = 64;
+        rig.emit("old").await;
+        rig.anvil.mine(2 * rig.config.finality_depth).await.unwrap();
+        let mut follower = rig.follower().await;
+        for reads in 1.. {
+            let update = follower.next().await.unwrap();
+            follower.commit(&update, &[]).await.unwrap();
+            if update.is_caught_up() {
+                break;
+            }
+            assert!(reads < 10, "still behind with {blocks_per_read} blocks for each read: {update:?}");
+            rig.anvil.mine(blocks_per_read - 1).await.unwrap();
+            rig.emit(&format!("after read {reads}")).await;
         }
-        assert!(reads < 10, "still behind: {update:?}");
-        rig.anvil.mine(1).await.unwrap();
+        assert_eq!(rig.stored().await, rig.echoed().await);
     }
-    assert_eq!(rig.stored().await, ["a"]);
 }
 
 #[tokio::test]
