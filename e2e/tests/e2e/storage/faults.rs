@@ -108,23 +108,22 @@ async fn traffic_is_paid_by_receipts_and_a_standby_takes_over() {
     let is_taken_over = |status: &Value| {
         status["indexer"] == standby.endpoint && status["min_replicas"] == 3 && sum(status, "earned") > 0.0
     };
-    status_when(&storage, "the takeover, and the repair", is_taken_over).await;
+    let taken_over = status_when(&storage, "the takeover, and the repair", is_taken_over).await;
     storage.storage(&["put", &write(&files, "later", 100), "paid"]).await.unwrap();
 
-    // A new indexer cannot check a holder's first report, so the lie has to come after that.
-    let are_all_paid = |status: &Value| {
-        status["holders"].as_array().unwrap().iter().all(|holder| amount(&holder["earned"]) > 0.0)
-    };
-    status_when(&storage, "the standby's first pay for each holder", are_all_paid).await;
+    // A new indexer cannot check a holder's first report, so the liar is one that the standby has paid. That need not be
+    // all of them: a holder that misses the standby's first round is paid only when its old channel has ended.
+    let holders = taken_over["holders"].as_array().unwrap();
+    let liar = holders.iter().position(|holder| amount(&holder["earned"]) > 0.0).unwrap();
 
-    // A holder adds a terabyte to its count.
+    // It adds a terabyte to its count.
     let edit = "import sqlite3, sys\nwith sqlite3.connect(sys.argv[1], 30) as db: db.execute('UPDATE vaults SET sent = sent + 1e12')";
     let edited = std::process::Command::new("python3")
         .args(["-c", edit])
-        .arg(storage.holders[0].data().join("vaults.db"))
+        .arg(storage.holders[liar].data().join("vaults.db"))
         .status();
     assert!(edited.unwrap().success());
     let status =
-        status_when(&storage, "the exclusion", |status| status["holders"][0]["health"] == "failed").await;
+        status_when(&storage, "the exclusion", |status| status["holders"][liar]["health"] == "failed").await;
     assert!(sum(&status, "earned") < 1.0, "{status}");
 }
