@@ -80,56 +80,54 @@ async fn behind_endpoint(devnet: &Devnet) -> (Client, PublicRpc) {
     (client, endpoint)
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn a_payment_that_cannot_be_looked_up_is_not_signed_again() {
-    let devnet = quick_market().await;
-    let (client, endpoint) = behind_endpoint(&devnet).await;
-    let refusals = Fault::FalseRefusals("replacement transaction underpriced");
-    endpoint.misbehave(&[refusals, Fault::FailingLookups]);
-    let failure = client.send_tokens(RECEIVER, "1", None).await.unwrap_err();
-    assert_eq!(failure.kind, ErrorKind::Timeout, "{failure}");
-
-    endpoint.misbehave(&[]);
-    let next = client.send_tokens(RECEIVER, "10", None).await.unwrap();
-    assert_eq!(next.balance.plain(), "89");
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn an_rpc_that_denies_a_payment_does_not_get_a_second_one() {
-    let devnet = quick_market().await;
-    let (client, endpoint) = behind_endpoint(&devnet).await;
-    endpoint.misbehave(&[Fault::FalseRefusals("nonce too low"), Fault::DeniedTransactions]);
-    let failure = client.send_tokens(RECEIVER, "1", None).await.unwrap_err();
-    assert_eq!(failure.kind, ErrorKind::Timeout, "{failure}");
-
-    endpoint.misbehave(&[]);
-    let next = client.send_tokens(RECEIVER, "10", None).await.unwrap();
-    assert_eq!(next.balance.plain(), "89");
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_payment_that_has_arrived_succeeds_despite_an_error_of_its_request() {
-    let devnet = quick_market().await;
-    let (client, endpoint) = behind_endpoint(&devnet).await;
-    endpoint.misbehave(&[Fault::FalseRefusals("internal error")]);
-    let sent = client.send_tokens(RECEIVER, "1", None).await.unwrap();
-    assert_eq!(sent.balance.plain(), "99");
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_mined_transfer_succeeds_when_the_next_read_fails() {
-    let devnet = quick_market().await;
-    let account = StoppingAccount::funded(&devnet, &["send"]).await;
-    let endpoint = PublicRpc::to(&devnet.anvil.url()).await.unwrap();
-    let builder = Client::builder([endpoint.url().parse().unwrap()], devnet.book.clone()).token("DUSD");
-    let client = builder.account(account.clone()).connect().await.unwrap();
-    let fail = account.at_stop(async { endpoint.misbehave(&[Fault::FailingReads]) });
-    let (sent, ()) = tokio::join!(client.send_tokens(RECEIVER, "1", None), fail);
-    assert_eq!(sent.unwrap().balance.plain(), "99");
-}
-
 mod smoke {
     use super::*;
+
+    /// The transaction is mined in each case, and the RPC neither admits that nor proves the opposite.
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_payment_whose_fate_is_unknown_is_made_once_and_the_error_says_to_look() {
+        let cases = [
+            ("replacement transaction underpriced", Fault::FailingLookups, ErrorKind::Timeout),
+            ("nonce too low", Fault::DeniedTransactions, ErrorKind::Timeout),
+            ("insufficient funds for gas * price + value", Fault::DeniedTransactions, ErrorKind::Funds),
+        ];
+        let devnet = quick_market().await;
+        for (refusal, lookups, expected) in cases {
+            let (client, endpoint) = behind_endpoint(&devnet).await;
+            endpoint.misbehave(&[Fault::FalseRefusals(refusal), lookups]);
+            let failure = client.send_tokens(RECEIVER, "1", None).await.unwrap_err();
+            assert_eq!(failure.kind, expected, "{refusal}: {failure}");
+            let hint = failure.hint.unwrap();
+            assert!(hint.contains("look "), "{refusal}: {hint}");
+
+            endpoint.misbehave(&[]);
+            let next = client.send_tokens(RECEIVER, "10", None).await.unwrap();
+            assert_eq!(next.balance.plain(), "89", "{refusal}");
+        }
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_payment_that_has_arrived_succeeds_despite_an_error_of_its_request() {
+        let devnet = quick_market().await;
+        for refusal in ["internal error", "insufficient funds for gas * price + value"] {
+            let (client, endpoint) = behind_endpoint(&devnet).await;
+            endpoint.misbehave(&[Fault::FalseRefusals(refusal)]);
+            let sent = client.send_tokens(RECEIVER, "1", None).await.unwrap();
+            assert_eq!(sent.balance.plain(), "99", "{refusal}");
+        }
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_mined_transfer_succeeds_when_the_next_read_fails() {
+        let devnet = quick_market().await;
+        let account = StoppingAccount::funded(&devnet, &["send"]).await;
+        let endpoint = PublicRpc::to(&devnet.anvil.url()).await.unwrap();
+        let builder = Client::builder([endpoint.url().parse().unwrap()], devnet.book.clone()).token("DUSD");
+        let client = builder.account(account.clone()).connect().await.unwrap();
+        let fail = account.at_stop(async { endpoint.misbehave(&[Fault::FailingReads]) });
+        let (sent, ()) = tokio::join!(client.send_tokens(RECEIVER, "1", None), fail);
+        assert_eq!(sent.unwrap().balance.plain(), "99");
+    }
 
     #[tokio::test(flavor = "multi_thread")]
     async fn a_deposit_does_not_follow_a_wallet_number_to_a_stranger() {

@@ -9,7 +9,7 @@ use alloy::consensus::{Transaction as _, TxEnvelope};
 use alloy::eips::eip1559::Eip1559Estimation;
 use alloy::eips::eip2718::Encodable2718 as _;
 use alloy::network::{EthereumWallet, NetworkTransactionBuilder as _, TransactionBuilder as _};
-use alloy::primitives::{Address, B256, Bytes};
+use alloy::primitives::{Address, B256, Bytes, U256};
 use alloy::providers::Provider as _;
 use alloy::rpc::types::TransactionRequest;
 use alloy::signers::SignerSync as _;
@@ -17,7 +17,7 @@ use alloy::signers::local::PrivateKeySigner;
 use alloy::transports::{RpcError, TransportErrorKind};
 use alloy_dyn_abi::TypedData;
 use async_trait::async_trait;
-use iono_chain::refusal::{self, ALREADY_KNOWN, INSUFFICIENT_FUNDS, NONCE_USED, UNDERPRICED};
+use iono_chain::refusal::{self, ALREADY_KNOWN, NONCE_USED, UNDERPRICED};
 
 use crate::account::{Account, SentTransaction};
 use crate::chain::Chain;
@@ -41,14 +41,6 @@ pub struct LocalAccount {
 /// Whether a node refused a transaction because its nonce is used.
 pub(crate) fn is_nonce_race(error: &RpcError<TransportErrorKind>) -> bool {
     refusal::message_contains(error, NONCE_USED) || refusal::message_contains(error, UNDERPRICED)
-}
-
-/// Adds to a failure of the RPC that another node may have the transaction.
-fn with_doubt(failure: Error, hash: B256) -> Error {
-    if failure.kind != ErrorKind::Rpc {
-        return failure;
-    }
-    failure.hint(format!("transaction {hash} may have arrived: look before you send again"))
 }
 
 #[async_trait]
@@ -169,9 +161,6 @@ impl LocalAccount {
         if error.as_error_resp().is_none() || refusal::message_contains(&error, ALREADY_KNOWN) {
             return Ok(NonceUser::ThisTransaction);
         }
-        if refusal::message_contains(&error, INSUFFICIENT_FUNDS) {
-            return Err(explain(chain, self.address(), step, &error).await);
-        }
         let is_nonce_in_pool = refusal::message_contains(&error, UNDERPRICED);
         let timeout = if is_nonce_in_pool { MINING_TIME } else { PROPAGATION_TIME };
         if let Some(user) = find_user(chain, self.address(), signed, timeout).await {
@@ -186,7 +175,25 @@ impl LocalAccount {
             );
         }
         let failure = explain(chain, self.address(), step, &error).await;
-        Err(with_doubt(failure, hash))
+        let may_have_arrived = match failure.kind {
+            ErrorKind::Rpc => true,
+            // A node that is behind has not seen the key's ether yet, while another may have taken the transaction.
+            ErrorKind::Funds => self.can_pay_for(chain, signed).await,
+            _ => false,
+        };
+        if may_have_arrived {
+            let hint = format!("transaction {hash} may have arrived: look before you send again");
+            return Err(failure.hint(hint));
+        }
+        Err(failure)
+    }
+
+    /// Whether the key has the ether that a transaction can cost. A balance that cannot be read counts as enough.
+    async fn can_pay_for(&self, chain: &Chain, signed: &TxEnvelope) -> bool {
+        let max_fee = U256::from(signed.gas_limit()) * U256::from(signed.max_fee_per_gas());
+        let max_cost = max_fee.saturating_add(signed.value());
+        let balance = chain.rpc.get_balance(self.address()).await;
+        balance.unwrap_or(U256::MAX) >= max_cost
     }
 
     /// Remembers a used nonce.

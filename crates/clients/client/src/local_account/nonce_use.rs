@@ -10,6 +10,7 @@ use alloy::consensus::{Transaction as _, TxEnvelope};
 use alloy::primitives::{Address, B256};
 use alloy::providers::Provider as _;
 use iono_chain::transaction_with_nonce;
+use iono_time::Backoff;
 use tokio::time::Instant;
 
 use crate::chain::Chain;
@@ -18,7 +19,8 @@ use crate::chain::Chain;
 pub(super) const PROPAGATION_TIME: Duration = Duration::from_secs(4);
 /// Time in which a transaction leaves the pool, also on a chain with blocks of twelve seconds.
 pub(super) const MINING_TIME: Duration = Duration::from_secs(60);
-const POLL_INTERVAL: Duration = Duration::from_millis(200);
+/// The answer usually comes at once. A long wait asks seldom, since each look takes several requests of the RPC's allowance.
+const POLLING: Backoff = Backoff::doubling(Duration::from_millis(200), Duration::from_secs(2));
 
 /// The transaction that has a nonce.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -37,6 +39,7 @@ pub(super) async fn find_user(
     timeout: Duration,
 ) -> Option<NonceUser> {
     let deadline = Instant::now() + timeout;
+    let mut polls = POLLING.start();
     loop {
         if lookup(chain, *sent.tx_hash()).await.is_some() {
             return Some(NonceUser::ThisTransaction);
@@ -47,7 +50,7 @@ pub(super) async fn find_user(
         if Instant::now() >= deadline {
             return None;
         }
-        tokio::time::sleep(POLL_INTERVAL).await;
+        polls.wait().await;
     }
 }
 
