@@ -201,6 +201,11 @@ impl Token {
     /// Fails if an account holds less than `needed`.
     pub async fn require_balance(&self, chain: &Chain, account: Address, needed: U256) -> Result<()> {
         let held = self.balance(chain, account).await?;
+        self.check_balance(account, held, needed)
+    }
+
+    /// Fails if what an account holds is less than `needed`.
+    pub(crate) fn check_balance(&self, account: Address, held: U256, needed: U256) -> Result<()> {
         if held >= needed {
             return Ok(());
         }

@@ -42,8 +42,8 @@ impl Client {
 
         let sender = self.sender().await?;
         let _funds = self.lock_funds().await;
-        token.require_balance(chain, sender.address(), amount).await?;
         let before = token.balance(chain, sender.address()).await?;
+        token.check_balance(sender.address(), before, amount)?;
         let call = IERC20::transferCall { to, amount };
         let doing = format!("send {} to {to}", token.show(amount));
         let receipt = sender.send_last(Step::new("send", doing, token.asset, &call)).await?;
