@@ -372,7 +372,11 @@ pub(crate) enum Command {
 
 /// A lease's length on the command line: `90m`, `12h`, `7d`, `2h 30m`.
 pub(crate) fn seconds(text: &str) -> Result<u32, String> {
-    let duration = humantime::parse_duration(text).map_err(|error| error.to_string())?;
+    if text.starts_with('-') {
+        return Err("must not be negative".into());
+    }
+    let duration = humantime::parse_duration(text)
+        .map_err(|error| format!("{error}; write a time such as 90m, 12h or 8d"))?;
     match u32::try_from(duration.as_secs()) {
         Ok(0) => Err("must be at least a second".into()),
         Ok(secs) => Ok(secs),
@@ -488,5 +492,15 @@ mod tests {
         assert!(seconds("0s").is_err());
         assert!(seconds("200years").is_err());
         assert!(seconds("soon").is_err());
+    }
+
+    #[cfg(feature = "devnet")]
+    #[test]
+    fn a_wrong_time_is_refused_with_what_to_write() {
+        for (time, expected) in [("abc", "such as 90m"), ("8", "such as 90m"), ("-1d", "not be negative")] {
+            let parsed = Cli::try_parse_from(["iono", "devnet", "advance", time]);
+            let error = parsed.unwrap_err().to_string();
+            assert!(error.contains(expected), "{time}: {error}");
+        }
     }
 }

@@ -51,7 +51,7 @@ pub(crate) enum DevnetCommand {
     #[command(after_help = "Examples:\n  iono devnet advance 8d\n  iono devnet advance 90m")]
     Advance {
         /// How far, such as 90m, 12h or 8d
-        #[arg(value_name = "TIME", value_parser = super::seconds)]
+        #[arg(value_name = "TIME", value_parser = super::seconds, allow_hyphen_values = true)]
         seconds: u32,
     },
     /// Set the base fee of all further blocks; a new devnet has 1 gwei
