@@ -18,8 +18,8 @@ use super::swap::AdminReserve;
 pub(crate) enum Admin {
     /// Print a plan for a market, to edit and to deploy
     ///
-    /// Its `chain_id` is that of the RPC, or Sepolia's if there is none. Base and Base Sepolia get plans with their USDC
-    /// and their feeds, and any other chain that of a testnet. docs/reference/plan.md has all keys.
+    /// Its `chain_id` is that of the RPC, or Sepolia's if there is none. Base and Base Sepolia get plans with their USDC,
+    /// and any other chain that of a testnet. docs/reference/plan.md has all keys.
     #[command(after_help = "Example:\n  iono admin plan --rpc https://rpc.example.org > network.toml")]
     Plan,
     Deploy(Deploy),
