@@ -149,57 +149,53 @@ async fn proposals_from_before_the_hand_over_do_not_take_over() {
     admin.json(&["admin", "hand-over"]);
 }
 
-mod smoke {
-    use super::*;
+#[tokio::test(flavor = "multi_thread")]
+async fn votes_approve_a_provider_enable_a_token_and_change_the_commission() {
+    let devnet = quick_market().await;
+    let (admin, (ann, bob)) = (Person::admin(&devnet), voters(&devnet).await);
+    let first = propose("Look at newcomers", &["iono admin auto-approval off"]);
+    assert!(ann.fails(5, &first).contains("hand-over"));
+    admin.json(&["admin", "hand-over", "--renounce"]);
+    admin.fails(5, &["admin", "auto-approval", "off"]);
+    assert!(admin.fails(5, &first).contains("needs the votes of 10000 SPON"));
+    assert_eq!(ann.json(&first)["changes"], json!(["let new providers wait for approval"]));
+    assert_reserved_for_its_proposer(&devnet, &ann, "Look at newcomers").await;
+    pass(&devnet, &ann, "1").await;
 
-    #[tokio::test(flavor = "multi_thread")]
-    async fn votes_approve_a_provider_enable_a_token_and_change_the_commission() {
-        let devnet = quick_market().await;
-        let (admin, (ann, bob)) = (Person::admin(&devnet), voters(&devnet).await);
-        let first = propose("Look at newcomers", &["iono admin auto-approval off"]);
-        assert!(ann.fails(5, &first).contains("hand-over"));
-        admin.json(&["admin", "hand-over", "--renounce"]);
-        admin.fails(5, &["admin", "auto-approval", "off"]);
-        assert!(admin.fails(5, &first).contains("needs the votes of 10000 SPON"));
-        assert_eq!(ann.json(&first)["changes"], json!(["let new providers wait for approval"]));
-        assert_reserved_for_its_proposer(&devnet, &ann, "Look at newcomers").await;
-        pass(&devnet, &ann, "1").await;
+    let registry = IProviderRegistry::new(devnet.book.provider_registry, devnet.anvil.provider());
+    let record = ProviderRecord {
+        hotKey: Address::repeat_byte(5),
+        ..registry.record(U256::ONE).call().await.unwrap()
+    };
+    let newcomer = devnet.anvil.key(5);
+    devnet.send(&newcomer, *registry.address(), IProviderRegistry::proposeCall { record }).await.unwrap();
+    assert_eq!(registry.providerCount().call().await.unwrap(), U256::from(2));
+    let dai = compile_and_deploy(&devnet.anvil, DAI, "Dai").await;
+    let enable = format!("admin token enable {dai} --price 1");
+    bob.json(&propose("Grow", &["provider approve 3", &enable, "admin terms set commission=1500"]));
+    bob.json(&propose("Earn", &["admin terms set commission=0"]));
+    devnet.anvil.advance(DAY + 1).await.unwrap();
+    bob.json(&["gov", "vote", "3", "yes"]);
+    let voted = bob.run(&["gov", "vote", "2", "no"]);
+    assert!(voted.stderr.contains("commission 2000 → 1500 bp"), "{}", voted.stderr);
+    pass(&devnet, &ann, "2").await;
 
-        let registry = IProviderRegistry::new(devnet.book.provider_registry, devnet.anvil.provider());
-        let record = ProviderRecord {
-            hotKey: Address::repeat_byte(5),
-            ..registry.record(U256::ONE).call().await.unwrap()
-        };
-        let newcomer = devnet.anvil.key(5);
-        devnet.send(&newcomer, *registry.address(), IProviderRegistry::proposeCall { record }).await.unwrap();
-        assert_eq!(registry.providerCount().call().await.unwrap(), U256::from(2));
-        let dai = compile_and_deploy(&devnet.anvil, DAI, "Dai").await;
-        let enable = format!("admin token enable {dai} --price 1");
-        bob.json(&propose("Grow", &["provider approve 3", &enable, "admin terms set commission=1500"]));
-        bob.json(&propose("Earn", &["admin terms set commission=0"]));
-        devnet.anvil.advance(DAY + 1).await.unwrap();
-        bob.json(&["gov", "vote", "3", "yes"]);
-        let voted = bob.run(&["gov", "vote", "2", "no"]);
-        assert!(voted.stderr.contains("commission 2000 → 1500 bp"), "{}", voted.stderr);
-        pass(&devnet, &ann, "2").await;
+    assert_eq!(registry.ownerOf(U256::from(3)).call().await.unwrap(), newcomer.address());
+    let token = &ann.json(&["admin", "token", "list"])[2];
+    assert_eq!((&token["symbol"], &token["enabled"]), (&json!("DAI"), &json!(true)));
+    assert_eq!(ann.json(&["admin", "terms", "show"])["commission"], 1_500);
+    let list = ann.json(&["gov", "list"]);
+    assert_eq!((&list[0]["state"], &list[1]["no"]), (&json!("defeated"), &json!("999999.999")));
+    let changes = [
+        format!("approve provider proposal 3 of {} at 127.0.0.1:8443", newcomer.address()),
+        format!("enable {dai} as a payment token at $1"),
+        "change the terms of new orders: commission 2000 → 1500 bp".to_owned(),
+    ];
+    assert_eq!(list[1]["changes"], json!(changes));
 
-        assert_eq!(registry.ownerOf(U256::from(3)).call().await.unwrap(), newcomer.address());
-        let token = &ann.json(&["admin", "token", "list"])[2];
-        assert_eq!((&token["symbol"], &token["enabled"]), (&json!("DAI"), &json!(true)));
-        assert_eq!(ann.json(&["admin", "terms", "show"])["commission"], 1_500);
-        let list = ann.json(&["gov", "list"]);
-        assert_eq!((&list[0]["state"], &list[1]["no"]), (&json!("defeated"), &json!("999999.999")));
-        let changes = [
-            format!("approve provider proposal 3 of {} at 127.0.0.1:8443", newcomer.address()),
-            format!("enable {dai} as a payment token at $1"),
-            "change the terms of new orders: commission 2000 → 1500 bp".to_owned(),
-        ];
-        assert_eq!(list[1]["changes"], json!(changes));
-
-        // The guardian needs no vote.
-        admin.json(&["admin", "guardian", "pause"]);
-        assert_eq!(ann.json(&["admin", "token", "list"])[2]["enabled"], false);
-        admin.json(&["admin", "guardian", "resume"]);
-        assert_eq!(ann.json(&["admin", "guardian", "show"])["paused"], false);
-    }
+    // The guardian needs no vote.
+    admin.json(&["admin", "guardian", "pause"]);
+    assert_eq!(ann.json(&["admin", "token", "list"])[2]["enabled"], false);
+    admin.json(&["admin", "guardian", "resume"]);
+    assert_eq!(ann.json(&["admin", "guardian", "show"])["paused"], false);
 }

@@ -103,69 +103,62 @@ async fn a_full_set_is_entered_by_evicting_a_lighter_member() {
     assert!(bob.fails(5, &["operator", "enter", "3"]).contains("does not own operator 3"));
 }
 
-mod smoke {
-    use super::*;
+#[tokio::test(flavor = "multi_thread")]
+async fn an_owner_takes_a_seat_and_leaves_it() {
+    let devnet = quick_market().await;
+    let ann = Person::funded(&devnet);
+    ann.json(&["faucet", "--token", "SPON", "--amount", "30000"]);
+    let file = ann.path("operator-bls.json").display().to_string();
+    let key = ann.json(&["operator", "key", "--out", &file]);
+    assert_eq!(key["public_key"].as_str().unwrap().len(), 2 + 512);
+    let mode = |name: &str| {
+        use std::os::unix::fs::PermissionsExt as _;
+        ann.path(name).metadata().unwrap().permissions().mode() & 0o777
+    };
+    assert_eq!((mode("operator-bls.json"), mode("operator-bls.passphrase")), (0o600, 0o600));
+    assert!(ann.fails(3, &["operator", "key", "--out", &file]).contains("operator-bls.json"));
 
-    #[tokio::test(flavor = "multi_thread")]
-    async fn an_owner_takes_a_seat_and_leaves_it() {
-        let devnet = quick_market().await;
-        let ann = Person::funded(&devnet);
-        ann.json(&["faucet", "--token", "SPON", "--amount", "30000"]);
-        let file = ann.path("operator-bls.json").display().to_string();
-        let key = ann.json(&["operator", "key", "--out", &file]);
-        assert_eq!(key["public_key"].as_str().unwrap().len(), 2 + 512);
-        let mode = |name: &str| {
-            use std::os::unix::fs::PermissionsExt as _;
-            ann.path(name).metadata().unwrap().permissions().mode() & 0o777
-        };
-        assert_eq!((mode("operator-bls.json"), mode("operator-bls.passphrase")), (0o600, 0o600));
-        assert!(ann.fails(3, &["operator", "key", "--out", &file]).contains("operator-bls.json"));
+    let endpoint = "http://operator.example:7300";
+    let message =
+        ann.fails(2, &["operator", "register", "--bls-key", &file, "--endpoint", "operator.example"]);
+    assert!(message.contains("no endpoint"), "{message}");
+    let planned = ann.json(&["operator", "register", "--bls-key", &file, "--dry-run"]);
+    assert!(planned.to_string().contains("register"), "{planned}");
+    let made = ann.json(&["operator", "register", "--bls-key", &file, "--endpoint", endpoint]);
+    assert_eq!((&made["operator"], &made["endpoint"]), (&json!(1), &json!(endpoint)));
+    let message = ann.fails(5, &["operator", "register", "--bls-key", &file]);
+    assert!(message.contains("registered already, as operator 1"), "{message}");
 
-        let endpoint = "http://operator.example:7300";
-        let message =
-            ann.fails(2, &["operator", "register", "--bls-key", &file, "--endpoint", "operator.example"]);
-        assert!(message.contains("no endpoint"), "{message}");
-        let planned = ann.json(&["operator", "register", "--bls-key", &file, "--dry-run"]);
-        assert!(planned.to_string().contains("register"), "{planned}");
-        let made = ann.json(&["operator", "register", "--bls-key", &file, "--endpoint", endpoint]);
-        assert_eq!((&made["operator"], &made["endpoint"]), (&json!(1), &json!(endpoint)));
-        let message = ann.fails(5, &["operator", "register", "--bls-key", &file]);
-        assert!(message.contains("registered already, as operator 1"), "{message}");
+    let message = ann.fails(5, &["operator", "enter", "1"]);
+    assert!(message.contains("stake more first"), "{message}");
+    assert_eq!(ann.json(&["operator", "stake", "1", "20000"])["operator"], 1);
+    assert!(ann.json(&["operator", "enter", "1"])["from_era"].as_u64().unwrap() > 1);
+    assert!(ann.fails(5, &["operator", "enter", "1"]).contains("in the set already"));
+    // Without a number, the key's only operator is shown.
+    let status = ann.json(&["operator", "status"]);
+    assert_eq!(status["operator"], 1);
+    assert_eq!((&status["stake"], &status["weight"]), (&json!("20000"), &json!("0")), "{status}");
+    assert_eq!(status["weight_next"], "20000");
 
-        let message = ann.fails(5, &["operator", "enter", "1"]);
-        assert!(message.contains("stake more first"), "{message}");
-        assert_eq!(ann.json(&["operator", "stake", "1", "20000"])["operator"], 1);
-        assert!(ann.json(&["operator", "enter", "1"])["from_era"].as_u64().unwrap() > 1);
-        assert!(ann.fails(5, &["operator", "enter", "1"]).contains("in the set already"));
-        // Without a number, the key's only operator is shown.
-        let status = ann.json(&["operator", "status"]);
-        assert_eq!(status["operator"], 1);
-        assert_eq!((&status["stake"], &status["weight"]), (&json!("20000"), &json!("0")), "{status}");
-        assert_eq!(status["weight_next"], "20000");
+    devnet.anvil.advance(DAY).await.unwrap();
+    let list = ann.json(&["operator", "list"]);
+    assert_eq!(list["weight"], "20000", "{list}");
+    assert_eq!(list["operators"][0]["endpoint"], endpoint, "{list}");
+    let table = ann.run(&["operator", "list"]).stdout;
+    assert!(table.contains("100.0%"), "{table}");
+    assert!(ann.fails(7, &["operator", "claim", "1"]).contains("nothing waits"));
 
-        devnet.anvil.advance(DAY).await.unwrap();
-        let list = ann.json(&["operator", "list"]);
-        assert_eq!(list["weight"], "20000", "{list}");
-        assert_eq!(list["operators"][0]["endpoint"], endpoint, "{list}");
-        let table = ann.run(&["operator", "list"]).stdout;
-        assert!(table.contains("100.0%"), "{table}");
-        assert!(ann.fails(7, &["operator", "claim", "1"]).contains("nothing waits"));
-
-        ann.json(&["operator", "announce", "1", ""]);
-        let left = ann.json(&["operator", "exit", "1"]);
-        assert_eq!(left["from_era"].as_u64().unwrap(), list["era"].as_u64().unwrap() + 1);
-        assert!(ann.fails(5, &["operator", "exit", "1"]).contains("not in the set"));
-        let started = ann.json(&["operator", "unstake", "1", "all"]);
-        // A thousandth of a token always stays in the pool, so that nobody can manipulate the share price.
-        assert_eq!((&started["operator"], &started["tokens"]), (&json!(1), &json!("19999.999")));
-        let status = ann.json(&["operator", "status", "1"]);
-        assert_eq!((&status["weight"], &status["weight_next"]), (&json!("20000"), &json!("0")), "{status}");
-        assert_eq!(
-            (&status["endpoint"], &status["unbonding"][0]["tokens"]),
-            (&json!(""), &started["tokens"])
-        );
-        assert!(ann.fails(7, &["operator", "withdraw"]).contains("nothing has unbonded yet"));
-        devnet.anvil.advance(60 * DAY).await.unwrap();
-        assert_eq!(ann.json(&["operator", "withdraw"])["withdrawn"], started["tokens"]);
-    }
+    ann.json(&["operator", "announce", "1", ""]);
+    let left = ann.json(&["operator", "exit", "1"]);
+    assert_eq!(left["from_era"].as_u64().unwrap(), list["era"].as_u64().unwrap() + 1);
+    assert!(ann.fails(5, &["operator", "exit", "1"]).contains("not in the set"));
+    let started = ann.json(&["operator", "unstake", "1", "all"]);
+    // A thousandth of a token always stays in the pool, so that nobody can manipulate the share price.
+    assert_eq!((&started["operator"], &started["tokens"]), (&json!(1), &json!("19999.999")));
+    let status = ann.json(&["operator", "status", "1"]);
+    assert_eq!((&status["weight"], &status["weight_next"]), (&json!("20000"), &json!("0")), "{status}");
+    assert_eq!((&status["endpoint"], &status["unbonding"][0]["tokens"]), (&json!(""), &started["tokens"]));
+    assert!(ann.fails(7, &["operator", "withdraw"]).contains("nothing has unbonded yet"));
+    devnet.anvil.advance(60 * DAY).await.unwrap();
+    assert_eq!(ann.json(&["operator", "withdraw"])["withdrawn"], started["tokens"]);
 }

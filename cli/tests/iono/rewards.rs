@@ -56,54 +56,46 @@ async fn submit_batch(devnet: &Devnet, secret: &SecretKey, order: OrderId) {
     assert_eq!(responded.matched, U256::from(1));
 }
 
-mod smoke {
-    use super::*;
-
-    #[tokio::test(flavor = "multi_thread")]
-    async fn fees_are_shown_and_claimed_era_by_era() {
-        let devnet = quick_market().await;
-        let ann = Person::funded(&devnet);
-        let hot = PrivateKeySigner::random();
-        devnet.provider(&ProviderSetup::new(PrivateKeySigner::random(), hot.clone())).await.unwrap();
-        let owner = PrivateKeySigner::random();
-        let secret = SecretKey::derive(&[1; 32]);
-        devnet.operator(&owner, &secret, 10_000).await.unwrap();
-        for _ in 0..2 {
-            devnet.anvil.advance(DAY).await.unwrap();
-            let order = order(&devnet, &hot).await;
-            submit_batch(&devnet, &secret, order).await;
-        }
-        // An operator outside the set of those eras has no results.
-        devnet.operator(&owner, &SecretKey::derive(&[2; 32]), 10_000).await.unwrap();
-        assert_eq!(ann.json(&["operator", "status", "2"])["eras"], json!([]));
-
-        let status = ann.json(&["operator", "status", "1"]);
-        let eras = status["eras"].as_array().unwrap();
-        let now = status["era"].as_u64().unwrap();
-        let fee = eras[0]["unclaimed"].clone();
-        assert!(fee.as_str().unwrap().parse::<f64>().unwrap() > 0.0, "{status}");
-        for (shown, era) in eras.iter().zip([now - 1, now]) {
-            assert_eq!(
-                (&shown["era"], &shown["matched"], &shown["missed"]),
-                (&json!(era), &json!(1), &json!(0))
-            );
-        }
-        let table = ann.run(&["operator", "status", "1"]).stdout;
-        assert!(table.contains("MATCHED") && table.contains("DUSD"), "{table}");
-
-        // Anyone may claim; the owner is paid.
-        let old = (now - 1).to_string();
-        let now = now.to_string();
-        ann.fails(7, &["operator", "claim", "1", "--era", "1"]);
-        ann.fails(7, &["operator", "claim", "1", "--token", "SPON"]);
-        let plan = ann.json(&["operator", "claim", "1", "--dry-run"]);
-        assert_eq!(plan["transactions"].as_array().unwrap().len(), 2, "{plan}");
-        let paid = ann.json(&["operator", "claim", "1", "--era", &old, "--token", "DUSD"]);
-        assert_eq!(paid["owner"].as_str().unwrap().to_lowercase(), format!("{:#x}", owner.address()));
-        let part =
-            |era: &str| json!([{ "era": era.parse::<u64>().unwrap(), "token": "DUSD", "amount": fee }]);
-        assert_eq!(paid["paid"], part(&old));
-        assert_eq!(ann.json(&["operator", "claim", "1"])["paid"], part(&now));
-        assert!(ann.fails(7, &["operator", "claim", "1"]).contains("nothing waits"));
+#[tokio::test(flavor = "multi_thread")]
+async fn fees_are_shown_and_claimed_era_by_era() {
+    let devnet = quick_market().await;
+    let ann = Person::funded(&devnet);
+    let hot = PrivateKeySigner::random();
+    devnet.provider(&ProviderSetup::new(PrivateKeySigner::random(), hot.clone())).await.unwrap();
+    let owner = PrivateKeySigner::random();
+    let secret = SecretKey::derive(&[1; 32]);
+    devnet.operator(&owner, &secret, 10_000).await.unwrap();
+    for _ in 0..2 {
+        devnet.anvil.advance(DAY).await.unwrap();
+        let order = order(&devnet, &hot).await;
+        submit_batch(&devnet, &secret, order).await;
     }
+    // An operator outside the set of those eras has no results.
+    devnet.operator(&owner, &SecretKey::derive(&[2; 32]), 10_000).await.unwrap();
+    assert_eq!(ann.json(&["operator", "status", "2"])["eras"], json!([]));
+
+    let status = ann.json(&["operator", "status", "1"]);
+    let eras = status["eras"].as_array().unwrap();
+    let now = status["era"].as_u64().unwrap();
+    let fee = eras[0]["unclaimed"].clone();
+    assert!(fee.as_str().unwrap().parse::<f64>().unwrap() > 0.0, "{status}");
+    for (shown, era) in eras.iter().zip([now - 1, now]) {
+        assert_eq!((&shown["era"], &shown["matched"], &shown["missed"]), (&json!(era), &json!(1), &json!(0)));
+    }
+    let table = ann.run(&["operator", "status", "1"]).stdout;
+    assert!(table.contains("MATCHED") && table.contains("DUSD"), "{table}");
+
+    // Anyone may claim; the owner is paid.
+    let old = (now - 1).to_string();
+    let now = now.to_string();
+    ann.fails(7, &["operator", "claim", "1", "--era", "1"]);
+    ann.fails(7, &["operator", "claim", "1", "--token", "SPON"]);
+    let plan = ann.json(&["operator", "claim", "1", "--dry-run"]);
+    assert_eq!(plan["transactions"].as_array().unwrap().len(), 2, "{plan}");
+    let paid = ann.json(&["operator", "claim", "1", "--era", &old, "--token", "DUSD"]);
+    assert_eq!(paid["owner"].as_str().unwrap().to_lowercase(), format!("{:#x}", owner.address()));
+    let part = |era: &str| json!([{ "era": era.parse::<u64>().unwrap(), "token": "DUSD", "amount": fee }]);
+    assert_eq!(paid["paid"], part(&old));
+    assert_eq!(ann.json(&["operator", "claim", "1"])["paid"], part(&now));
+    assert!(ann.fails(7, &["operator", "claim", "1"]).contains("nothing waits"));
 }

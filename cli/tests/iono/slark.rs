@@ -166,47 +166,43 @@ async fn reports_show_who_agrees_and_which_provider_is_verified() {
     assert_eq!(show()["failures"], 1);
 }
 
-mod smoke {
-    use super::*;
+#[tokio::test(flavor = "multi_thread")]
+async fn licenses_are_sold_at_the_shown_price() {
+    let devnet = quick_market().await;
+    let admin = Person::admin(&devnet);
+    let ann = Person::funded(&devnet);
+    assert!(ann.fails(5, &["slark", "buy", "1"]).contains("0 licenses of tier 1 are for sale"));
+    let sale = ["admin", "slark", "sale", "1", "--count", "6", "--price", "25"];
+    assert!(ann.fails(5, &sale).contains("is not allowed"));
+    assert!(admin.fails(2, &sale[..6]).contains("--price"));
+    admin.json(&sale);
+    let tiers = ann.json(&["slark", "tier"]);
+    assert_eq!((&tiers[0]["price"], &tiers[0]["for_sale"]), (&json!("25"), &json!(6)));
+    assert_eq!((&tiers[5]["price"], &tiers[5]["for_sale"]), (&Value::Null, &json!(0)));
 
-    #[tokio::test(flavor = "multi_thread")]
-    async fn licenses_are_sold_at_the_shown_price() {
-        let devnet = quick_market().await;
-        let admin = Person::admin(&devnet);
-        let ann = Person::funded(&devnet);
-        assert!(ann.fails(5, &["slark", "buy", "1"]).contains("0 licenses of tier 1 are for sale"));
-        let sale = ["admin", "slark", "sale", "1", "--count", "6", "--price", "25"];
-        assert!(ann.fails(5, &sale).contains("is not allowed"));
-        assert!(admin.fails(2, &sale[..6]).contains("--price"));
-        admin.json(&sale);
-        let tiers = ann.json(&["slark", "tier"]);
-        assert_eq!((&tiers[0]["price"], &tiers[0]["for_sale"]), (&json!("25"), &json!(6)));
-        assert_eq!((&tiers[5]["price"], &tiers[5]["for_sale"]), (&Value::Null, &json!(0)));
+    assert!(
+        ann.fails(5, &["slark", "buy", "1", "--count", "7"])
+            .contains("6 licenses of tier 1 are for sale, not 7")
+    );
+    assert!(ann.fails(5, &["slark", "buy", "1", "--max-price", "24.9"]).contains("costs 25 DUSD"));
+    assert!(ann.fails(6, &["slark", "buy", "1", "--count", "5"]).contains("125 DUSD are needed"));
+    let plan = ann.json(&["slark", "buy", "1", "--count", "3", "--dry-run"]);
+    let contracts = plan["transactions"].as_array().unwrap().iter().map(|step| &step["contract"]);
+    assert_eq!(contracts.collect::<Vec<_>>(), ["DUSD", "slarkLicense"]);
+    let bought = ann.json(&["slark", "buy", "1", "--count", "3", "--max-price", "25"]);
+    assert_eq!((&bought["licenses"], &bought["paid"]), (&json!([1, 2, 3]), &json!("75")));
+    assert_eq!(ann.json(&["account"])["tokens"][1]["balance"], "25");
 
-        assert!(
-            ann.fails(5, &["slark", "buy", "1", "--count", "7"])
-                .contains("6 licenses of tier 1 are for sale, not 7")
-        );
-        assert!(ann.fails(5, &["slark", "buy", "1", "--max-price", "24.9"]).contains("costs 25 DUSD"));
-        assert!(ann.fails(6, &["slark", "buy", "1", "--count", "5"]).contains("125 DUSD are needed"));
-        let plan = ann.json(&["slark", "buy", "1", "--count", "3", "--dry-run"]);
-        let contracts = plan["transactions"].as_array().unwrap().iter().map(|step| &step["contract"]);
-        assert_eq!(contracts.collect::<Vec<_>>(), ["DUSD", "slarkLicense"]);
-        let bought = ann.json(&["slark", "buy", "1", "--count", "3", "--max-price", "25"]);
-        assert_eq!((&bought["licenses"], &bought["paid"]), (&json!([1, 2, 3]), &json!("75")));
-        assert_eq!(ann.json(&["account"])["tokens"][1]["balance"], "25");
-
-        let address = ann.address().to_string();
-        let granted =
-            admin.json(&["admin", "slark", "grant", &address, &admin.address().to_string(), "--tier", "2"]);
-        assert_eq!(granted["granted"][0], json!({ "license": 4, "owner": ann.address() }));
-        let list = ann.json(&["slark", "ls"]);
-        let read = list.as_array().unwrap().iter().map(|one| (one["license"].as_u64(), one["tier"].as_u64()));
-        assert_eq!(
-            read.collect::<Vec<_>>(),
-            [(1, 1), (2, 1), (3, 1), (4, 2)].map(|(id, tier)| (Some(id), Some(tier)))
-        );
-        admin.json(&["admin", "slark", "sale", "1", "--count", "0"]);
-        assert_eq!(ann.json(&["slark", "tier"])[0]["for_sale"], 0);
-    }
+    let address = ann.address().to_string();
+    let granted =
+        admin.json(&["admin", "slark", "grant", &address, &admin.address().to_string(), "--tier", "2"]);
+    assert_eq!(granted["granted"][0], json!({ "license": 4, "owner": ann.address() }));
+    let list = ann.json(&["slark", "ls"]);
+    let read = list.as_array().unwrap().iter().map(|one| (one["license"].as_u64(), one["tier"].as_u64()));
+    assert_eq!(
+        read.collect::<Vec<_>>(),
+        [(1, 1), (2, 1), (3, 1), (4, 2)].map(|(id, tier)| (Some(id), Some(tier)))
+    );
+    admin.json(&["admin", "slark", "sale", "1", "--count", "0"]);
+    assert_eq!(ann.json(&["slark", "tier"])[0]["for_sale"], 0);
 }

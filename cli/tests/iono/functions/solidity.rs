@@ -33,47 +33,43 @@ fn import_every_contract(project: &Path) {
     fs::write(project.join("src/All.sol"), lines.join("\n")).unwrap();
 }
 
-mod smoke {
-    use super::*;
+#[test]
+fn the_package_builds_alone_in_a_foundry_project_and_from_npm() {
+    let foundry = tempfile::tempdir().unwrap();
+    run_script(foundry.path(), "forge init --empty --offline --no-git");
+    let installed = install(foundry.path());
+    assert_eq!(installed.code, 0, "{}", installed.stderr);
+    assert_eq!(installed.stderr, "");
+    import_every_contract(foundry.path());
+    run_script(foundry.path(), "forge build && test -f out/PriceConsumer.sol/PriceConsumer.json");
 
-    #[test]
-    fn the_package_builds_alone_in_a_foundry_project_and_from_npm() {
-        let foundry = tempfile::tempdir().unwrap();
-        run_script(foundry.path(), "forge init --empty --offline --no-git");
-        let installed = install(foundry.path());
-        assert_eq!(installed.code, 0, "{}", installed.stderr);
-        assert_eq!(installed.stderr, "");
-        import_every_contract(foundry.path());
-        run_script(foundry.path(), "forge build && test -f out/PriceConsumer.sol/PriceConsumer.json");
+    let npm = tempfile::tempdir().unwrap();
+    fs::write(npm.path().join("package.json"), "{}").unwrap();
+    let script = format!(
+        "package='{}/lib/ionosphere'
+     npm pack --offline \"$package\"
+     npm install --offline --no-audit ./ionosphere-*.tgz
+     diff --recursive \"$package\" node_modules/ionosphere",
+        foundry.path().display()
+    );
+    run_script(npm.path(), &script);
+}
 
-        let npm = tempfile::tempdir().unwrap();
-        fs::write(npm.path().join("package.json"), "{}").unwrap();
-        let script = format!(
-            "package='{}/lib/ionosphere'
-         npm pack --offline \"$package\"
-         npm install --offline --no-audit ./ionosphere-*.tgz
-         diff --recursive \"$package\" node_modules/ionosphere",
-            foundry.path().display()
-        );
-        run_script(npm.path(), &script);
-    }
+#[test]
+fn the_package_replaces_itself_but_not_a_clone() {
+    let folder = tempfile::tempdir().unwrap();
+    let project = folder.path();
+    let first = install(project);
+    assert!(first.code == 0 && first.stderr.contains("has no foundry.toml"), "{}", first.stderr);
 
-    #[test]
-    fn the_package_replaces_itself_but_not_a_clone() {
-        let folder = tempfile::tempdir().unwrap();
-        let project = folder.path();
-        let first = install(project);
-        assert!(first.code == 0 && first.stderr.contains("has no foundry.toml"), "{}", first.stderr);
+    fs::write(project.join(CLIENT), "outdated").unwrap();
+    assert_eq!(install(project).code, 0);
+    assert!(fs::read_to_string(project.join(CLIENT)).unwrap().contains("contract FunctionClient"));
 
-        fs::write(project.join(CLIENT), "outdated").unwrap();
-        assert_eq!(install(project).code, 0);
-        assert!(fs::read_to_string(project.join(CLIENT)).unwrap().contains("contract FunctionClient"));
-
-        let manifest = project.join("lib/ionosphere/package.json");
-        fs::write(&manifest, "the clone's").unwrap();
-        fs::write(project.join("lib/ionosphere/foundry.toml"), "").unwrap();
-        let refused = install(project);
-        assert!(refused.code != 0 && refused.stderr.contains("has `foundry.toml`"), "{}", refused.stderr);
-        assert_eq!(fs::read_to_string(manifest).unwrap(), "the clone's");
-    }
+    let manifest = project.join("lib/ionosphere/package.json");
+    fs::write(&manifest, "the clone's").unwrap();
+    fs::write(project.join("lib/ionosphere/foundry.toml"), "").unwrap();
+    let refused = install(project);
+    assert!(refused.code != 0 && refused.stderr.contains("has `foundry.toml`"), "{}", refused.stderr);
+    assert_eq!(fs::read_to_string(manifest).unwrap(), "the clone's");
 }

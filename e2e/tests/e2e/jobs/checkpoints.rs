@@ -233,11 +233,7 @@ fn spawn(mut client: Command, folder: &std::path::Path) -> Result<Child> {
     Ok(client.stdout(log.try_clone()?).stderr(log).spawn()?)
 }
 
-mod smoke {
-    use super::*;
-
-    #[tokio::test(flavor = "multi_thread")]
-    async fn a_training_loop_outlives_ctrl_c_its_client_and_its_provider() {
-        interrupt_at_random(1, 3).await.unwrap();
-    }
+#[tokio::test(flavor = "multi_thread")]
+async fn a_training_loop_outlives_ctrl_c_its_client_and_its_provider() {
+    interrupt_at_random(1, 3).await.unwrap();
 }

@@ -135,54 +135,49 @@ async fn outputs_that_are_kept_longer_are_billed_until_they_are_fetched() {
     assert_eq!(tenant.json(&["jobs", "show", "kept"]).await.unwrap()["job"], typo["job"]);
 }
 
-mod smoke {
-    use super::*;
+#[tokio::test(flavor = "multi_thread")]
+async fn an_unattended_job_outlives_its_client_and_is_fetched_on_another_computer() {
+    let market = Market::open().await.unwrap();
+    let tenant = &market.tenant;
+    let other = other_computer(&market, "other").await;
+    let here = tempfile::tempdir().unwrap();
+    let there = tempfile::tempdir().unwrap();
+    let third = other_computer(&market, "third").await;
+    let script = "echo begun; until [ -e /dev/shm/go ]; do sleep 0.2; done; echo result | tee -a out/file";
+    let client = run(tenant, here.path(), "--name train --unattended 8h --retries 1 --out out", script)
+        .spawn()
+        .unwrap();
+    let job = in_lease(tenant, "until [ -s /job/run-0/stdout ]; do sleep 0.2; done").await;
+    let lease = number(&job, "/leases/0/lease").unwrap();
+    // This is what a computer does when it shuts down.
+    local(here.path(), &format!("kill -TERM {}", client.id().unwrap())).await.unwrap();
+    let stderr = String::from_utf8(client.wait_with_output().await.unwrap().stderr).unwrap();
+    assert!(stderr.contains("is paid until 2") && stderr.contains("stay for at least 1d"), "{stderr}");
 
-    #[tokio::test(flavor = "multi_thread")]
-    async fn an_unattended_job_outlives_its_client_and_is_fetched_on_another_computer() {
-        let market = Market::open().await.unwrap();
-        let tenant = &market.tenant;
-        let other = other_computer(&market, "other").await;
-        let here = tempfile::tempdir().unwrap();
-        let there = tempfile::tempdir().unwrap();
-        let third = other_computer(&market, "third").await;
-        let script =
-            "echo begun; until [ -e /dev/shm/go ]; do sleep 0.2; done; echo result | tee -a out/file";
-        let client = run(tenant, here.path(), "--name train --unattended 8h --retries 1 --out out", script)
-            .spawn()
-            .unwrap();
-        let job = in_lease(tenant, "until [ -s /job/run-0/stdout ]; do sleep 0.2; done").await;
-        let lease = number(&job, "/leases/0/lease").unwrap();
-        // This is what a computer does when it shuts down.
-        local(here.path(), &format!("kill -TERM {}", client.id().unwrap())).await.unwrap();
-        let stderr = String::from_utf8(client.wait_with_output().await.unwrap().stderr).unwrap();
-        assert!(stderr.contains("is paid until 2") && stderr.contains("stay for at least 1d"), "{stderr}");
+    other.json(&["manifest", "get", &lease.to_string()]).await.unwrap();
+    let listed = other.json(&["jobs"]).await.unwrap();
+    assert!(listed[0]["job"] == job["job"] && listed[0]["ended"].is_null(), "{listed:#}");
+    assert!(number(&listed, "/0/paid_until").unwrap() > unix_now() + 8 * HOUR, "{listed:#}");
+    assert_eq!(jobs_in(&other, there.path(), "logs train").await, "begun\n");
 
-        other.json(&["manifest", "get", &lease.to_string()]).await.unwrap();
-        let listed = other.json(&["jobs"]).await.unwrap();
-        assert!(listed[0]["job"] == job["job"] && listed[0]["ended"].is_null(), "{listed:#}");
-        assert!(number(&listed, "/0/paid_until").unwrap() > unix_now() + 8 * HOUR, "{listed:#}");
-        assert_eq!(jobs_in(&other, there.path(), "logs train").await, "begun\n");
+    in_lease(tenant, "touch /dev/shm/go").await;
+    market.until_state(lease, LeaseState::Closed).await.unwrap();
+    until_kept_for(tenant, "train", 23 * HOUR).await;
+    let news = news_in_portal(tenant, "train").await;
+    assert!(news["ended"]["exit_code"] == 0 && news["summary"]["done"] == 1, "{news:#}");
+    let cost: f64 = text(&news, "/summary/cost").unwrap().parse().unwrap();
+    assert!(cost >= 0.05, "the match fee is left out: {news:#}");
+    let table = jobs_in(tenant, here.path(), "").await;
+    assert!(["train", "finished", "1/1", "fetch by"].iter().all(|cell| table.contains(cell)), "{table}");
+    assert_eq!(jobs_in(tenant, here.path(), "logs train").await, "begun\nresult\n");
 
-        in_lease(tenant, "touch /dev/shm/go").await;
-        market.until_state(lease, LeaseState::Closed).await.unwrap();
-        until_kept_for(tenant, "train", 23 * HOUR).await;
-        let news = news_in_portal(tenant, "train").await;
-        assert!(news["ended"]["exit_code"] == 0 && news["summary"]["done"] == 1, "{news:#}");
-        let cost: f64 = text(&news, "/summary/cost").unwrap().parse().unwrap();
-        assert!(cost >= 0.05, "the match fee is left out: {news:#}");
-        let table = jobs_in(tenant, here.path(), "").await;
-        assert!(["train", "finished", "1/1", "fetch by"].iter().all(|cell| table.contains(cell)), "{table}");
-        assert_eq!(jobs_in(tenant, here.path(), "logs train").await, "begun\nresult\n");
-
-        // This computer has not seen the job before its lease's end.
-        jobs_in(&third, there.path(), "fetch train").await;
-        assert_eq!(read(there.path(), "out/file"), "result\n");
-        assert_eq!(third.json(&["jobs", "show", "train"]).await.unwrap()["state"], "done");
-        let shown = tenant.json(&["jobs", "show", "train"]).await.unwrap();
-        assert_eq!(shown["ended"]["are_outputs_gone"], true, "{shown:#}");
-        let (code, _, stderr) = ended(tenant.command(&["jobs", "resume", "train"])).await.unwrap();
-        assert!(code == 130 && stderr.contains("was fetched on another computer"), "{code}: {stderr}");
-        assert!(!stderr.contains("iono mark"), "{stderr}");
-    }
+    // This computer has not seen the job before its lease's end.
+    jobs_in(&third, there.path(), "fetch train").await;
+    assert_eq!(read(there.path(), "out/file"), "result\n");
+    assert_eq!(third.json(&["jobs", "show", "train"]).await.unwrap()["state"], "done");
+    let shown = tenant.json(&["jobs", "show", "train"]).await.unwrap();
+    assert_eq!(shown["ended"]["are_outputs_gone"], true, "{shown:#}");
+    let (code, _, stderr) = ended(tenant.command(&["jobs", "resume", "train"])).await.unwrap();
+    assert!(code == 130 && stderr.contains("was fetched on another computer"), "{code}: {stderr}");
+    assert!(!stderr.contains("iono mark"), "{stderr}");
 }

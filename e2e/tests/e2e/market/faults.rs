@@ -168,58 +168,53 @@ async fn a_provider_on_postgres_serves_a_lease() {
     market.check_accounts().await.unwrap();
 }
 
-mod smoke {
-    use super::*;
+#[tokio::test(flavor = "multi_thread")]
+async fn a_provider_that_misses_the_confirmation_window_is_slashed() {
+    let mut market = Market::open().await.unwrap();
+    let chain = market.network.anvil.provider().clone();
+    let book = market.network.book.clone();
+    let stakes = IStakingManager::new(book.staking_manager, chain.clone());
+    let provider = U256::from(market.provider.id);
+    let staked = stakes.stakeOf(provider).call().await.unwrap().counted;
 
-    #[tokio::test(flavor = "multi_thread")]
-    async fn a_provider_that_misses_the_confirmation_window_is_slashed() {
-        let mut market = Market::open().await.unwrap();
-        let chain = market.network.anvil.provider().clone();
-        let book = market.network.book.clone();
-        let stakes = IStakingManager::new(book.staking_manager, chain.clone());
-        let provider = U256::from(market.provider.id);
-        let staked = stakes.stakeOf(provider).call().await.unwrap().counted;
+    // The tenant's `iono` stops right after the order.
+    let manifest = hello::manifest(market.network.dir(), "asleep", 1).unwrap();
+    let tenant = market.tenant.stream(&["deploy", &manifest, "--token", "1"]).unwrap();
+    let bid = || async {
+        let bids = events::all::<IOrderBook::BidPlaced>(&chain, book.order_book).await.ok()?;
+        (!bids.is_empty()).then_some(())
+    };
+    eventually("the bid", TEST_TIMEOUT, bid).await.unwrap();
+    market.provider.daemon().unwrap().signal(Signal::SIGSTOP).unwrap();
+    market.until_state(1, LeaseState::Pending).await.unwrap();
+    drop(tenant);
+    let nonce = chain.get_transaction_count(market.provider.hot_key.address()).await.unwrap();
 
-        // The tenant's `iono` stops right after the order.
-        let manifest = hello::manifest(market.network.dir(), "asleep", 1).unwrap();
-        let tenant = market.tenant.stream(&["deploy", &manifest, "--token", "1"]).unwrap();
-        let bid = || async {
-            let bids = events::all::<IOrderBook::BidPlaced>(&chain, book.order_book).await.ok()?;
-            (!bids.is_empty()).then_some(())
-        };
-        eventually("the bid", TEST_TIMEOUT, bid).await.unwrap();
-        market.provider.daemon().unwrap().signal(Signal::SIGSTOP).unwrap();
-        market.until_state(1, LeaseState::Pending).await.unwrap();
-        drop(tenant);
-        let nonce = chain.get_transaction_count(market.provider.hot_key.address()).await.unwrap();
+    let leases = ILeaseBook::new(book.lease_book, chain.clone());
+    let window = leases.confirmWindow().call().await.unwrap();
+    market.network.anvil.advance(window.to::<u64>() + 1).await.unwrap();
+    market.provider.daemon().unwrap().signal(Signal::SIGCONT).unwrap();
+    market.until_state(1, LeaseState::Closed).await.unwrap();
+    assert_eq!(market.lease_words(1).await.unwrap().close_reason(), Some(CloseReason::NotConfirmed));
+    // The provider sends one transaction, which reports its late confirmation, and no other.
+    let sent = chain.get_transaction_count(market.provider.hot_key.address()).await.unwrap() - nonce;
+    assert_eq!(sent, 1);
+    let confirmed = events::all::<ILeaseBook::LeaseConfirmed>(&chain, book.lease_book).await.unwrap();
+    assert!(confirmed.is_empty(), "{confirmed:?}");
+    market.until_removed(1).await.unwrap();
 
-        let leases = ILeaseBook::new(book.lease_book, chain.clone());
-        let window = leases.confirmWindow().call().await.unwrap();
-        market.network.anvil.advance(window.to::<u64>() + 1).await.unwrap();
-        market.provider.daemon().unwrap().signal(Signal::SIGCONT).unwrap();
-        market.until_state(1, LeaseState::Closed).await.unwrap();
-        assert_eq!(market.lease_words(1).await.unwrap().close_reason(), Some(CloseReason::NotConfirmed));
-        // The provider sends one transaction, which reports its late confirmation, and no other.
-        let sent = chain.get_transaction_count(market.provider.hot_key.address()).await.unwrap() - nonce;
-        assert_eq!(sent, 1);
-        let confirmed = events::all::<ILeaseBook::LeaseConfirmed>(&chain, book.lease_book).await.unwrap();
-        assert!(confirmed.is_empty(), "{confirmed:?}");
-        market.until_removed(1).await.unwrap();
-
-        // The tenant gets all but the match fee back, and the provider loses stake.
-        let words = IOrderBook::new(book.order_book, &chain).orderWords(U256::ONE).call().await.unwrap();
-        let words = OrderWords::read([words.word0, words.word1]);
-        let deposits = events::all::<IEscrow::Deposited>(&chain, book.escrow).await.unwrap();
-        let deposited: U256 = deposits.iter().map(|found| found.event.amount).sum();
-        let escrow = IEscrow::new(book.escrow, &chain);
-        let token = U256::from(network::DOLLAR);
-        let free = escrow.balanceOf(U256::from(words.wallet), token).call().await.unwrap();
-        assert_eq!(free, deposited - U256::from(words.match_fee));
-        let slashed =
-            events::all::<IStakingManager::StakeSlashed>(&chain, book.staking_manager).await.unwrap();
-        assert_eq!(slashed.len(), 1);
-        assert!(slashed[0].event.tokens > U256::ZERO);
-        assert_eq!(stakes.stakeOf(provider).call().await.unwrap().counted, staked - slashed[0].event.tokens);
-        market.check_accounts().await.unwrap();
-    }
+    // The tenant gets all but the match fee back, and the provider loses stake.
+    let words = IOrderBook::new(book.order_book, &chain).orderWords(U256::ONE).call().await.unwrap();
+    let words = OrderWords::read([words.word0, words.word1]);
+    let deposits = events::all::<IEscrow::Deposited>(&chain, book.escrow).await.unwrap();
+    let deposited: U256 = deposits.iter().map(|found| found.event.amount).sum();
+    let escrow = IEscrow::new(book.escrow, &chain);
+    let token = U256::from(network::DOLLAR);
+    let free = escrow.balanceOf(U256::from(words.wallet), token).call().await.unwrap();
+    assert_eq!(free, deposited - U256::from(words.match_fee));
+    let slashed = events::all::<IStakingManager::StakeSlashed>(&chain, book.staking_manager).await.unwrap();
+    assert_eq!(slashed.len(), 1);
+    assert!(slashed[0].event.tokens > U256::ZERO);
+    assert_eq!(stakes.stakeOf(provider).call().await.unwrap().counted, staked - slashed[0].event.tokens);
+    market.check_accounts().await.unwrap();
 }

@@ -34,28 +34,24 @@ async fn the_defaults_get_a_lease_at_five_gwei() {
     assert_eq!(code, 0, "{stderr}");
 }
 
-mod smoke {
-    use super::*;
+#[tokio::test(flavor = "multi_thread")]
+async fn a_lease_on_the_op_stack_pays_its_gas_once_when_it_is_extended() {
+    let (market, endpoint) = market_behind(&Fault::OP_STACK).await;
+    let tenant = market.network.tenant_at("ann", &endpoint.url()).await.unwrap();
+    let manifest = hello::manifest(market.network.dir(), "once", 1).unwrap();
+    let deployed = tenant.json(&["deploy", &manifest]).await.unwrap();
+    assert!(amount(&deployed, "/rate_per_hour") > 0.1, "{deployed:#}");
+    let lease = number(&deployed, "/lease").unwrap();
+    let containers = market.containers(lease).await.unwrap();
 
-    #[tokio::test(flavor = "multi_thread")]
-    async fn a_lease_on_the_op_stack_pays_its_gas_once_when_it_is_extended() {
-        let (market, endpoint) = market_behind(&Fault::OP_STACK).await;
-        let tenant = market.network.tenant_at("ann", &endpoint.url()).await.unwrap();
-        let manifest = hello::manifest(market.network.dir(), "once", 1).unwrap();
-        let deployed = tenant.json(&["deploy", &manifest]).await.unwrap();
-        assert!(amount(&deployed, "/rate_per_hour") > 0.1, "{deployed:#}");
-        let lease = number(&deployed, "/lease").unwrap();
-        let containers = market.containers(lease).await.unwrap();
+    // A day's rent is between six and seven cents. At the first rate the day would cost over four dollars.
+    let extended = tenant.json(&["extend", &lease.to_string(), "24h"]).await.unwrap();
+    assert!((0.06..0.08).contains(&amount(&extended, "/locked")), "{extended:#}");
 
-        // A day's rent is between six and seven cents. At the first rate the day would cost over four dollars.
-        let extended = tenant.json(&["extend", &lease.to_string(), "24h"]).await.unwrap();
-        assert!((0.06..0.08).contains(&amount(&extended, "/locked")), "{extended:#}");
+    let (_, stderr) = tenant.expect_failure(&["deploy", &manifest, "--duration", "1m"]).await.unwrap();
+    let bids = tenant.json(&["bids", &(lease + 1).to_string()]).await.unwrap();
+    assert!(bids.to_string().contains("the gas for a lease costs"), "{bids:#}\n{stderr}");
 
-        let (_, stderr) = tenant.expect_failure(&["deploy", &manifest, "--duration", "1m"]).await.unwrap();
-        let bids = tenant.json(&["bids", &(lease + 1).to_string()]).await.unwrap();
-        assert!(bids.to_string().contains("the gas for a lease costs"), "{bids:#}\n{stderr}");
-
-        assert_eq!(market.containers(lease).await.unwrap(), containers, "a new rate restarts nothing");
-        assert!(http::answers(&text(&deployed, "/urls/0").unwrap(), "once").await);
-    }
+    assert_eq!(market.containers(lease).await.unwrap(), containers, "a new rate restarts nothing");
+    assert!(http::answers(&text(&deployed, "/urls/0").unwrap(), "once").await);
 }

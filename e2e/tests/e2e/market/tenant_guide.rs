@@ -3,16 +3,12 @@
 use iono_e2e::Market;
 use iono_testkit::guide::Guide;
 
-mod smoke {
-    use super::*;
-
-    #[tokio::test(flavor = "multi_thread")]
-    async fn the_tenants_guide_works_as_written() {
-        let market = Market::open().await.unwrap();
-        let mut guide = Guide::open("docs/guides/tenant.md").unwrap();
-        guide.use_chain(&market.network.anvil);
-        guide.run_all().await.unwrap();
-        drop(guide);
-        market.until_removed(1).await.unwrap();
-    }
+#[tokio::test(flavor = "multi_thread")]
+async fn the_tenants_guide_works_as_written() {
+    let market = Market::open().await.unwrap();
+    let mut guide = Guide::open("docs/guides/tenant.md").unwrap();
+    guide.use_chain(&market.network.anvil);
+    guide.run_all().await.unwrap();
+    drop(guide);
+    market.until_removed(1).await.unwrap();
 }

@@ -34,35 +34,35 @@ async fn the_key_of_iono_manages_services_data_and_money_in_a_browser() {
     }
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_browser_wallet_rents_a_container_and_gets_its_money_back() {
+    let mut market = Market::open().await.unwrap();
+    let user = PortalUser::new(&mut market.network).await.unwrap();
+    let seen = user.rent().await.with_context(|| market.provider.log()).unwrap();
+
+    assert_eq!(seen.problems, Vec::<String>::new());
+    assert_eq!(seen.prompts, ["eth_signTypedData_v4", "eth_sendTransaction", "eth_signTypedData_v4"]);
+    assert!(seen.url.starts_with("http://"), "{seen:?}");
+    assert_eq!(market.state(seen.lease).await.unwrap(), Some(LeaseState::Closed));
+    market.until_removed(seen.lease).await.unwrap();
+    assert!(!http::answers(&seen.url, "from-the-browser").await);
+    // All of the deposit is back, but for the seconds that were used.
+    let tokens = market.tenant.json(&["account"]).await.unwrap()["tokens"].as_array().unwrap().clone();
+    let dollar = tokens.iter().find(|token| token["id"] == 1).unwrap()["asset"].as_str().unwrap();
+    let dollar = IERC20::new(dollar.parse().unwrap(), market.network.anvil.provider());
+    let left = dollar.balanceOf(user.account).call().await.unwrap();
+    assert!(left < GIFT && left > GIFT * U256::from(99) / U256::from(100), "{left}");
+
+    // A template gets to its URL without showing YAML.
+    let seen = user.rent_from_template().await.with_context(|| market.provider.log()).unwrap();
+    assert_eq!(seen.problems, Vec::<String>::new());
+    assert_eq!((seen.status, seen.showed_yaml), (200, false));
+    market.until_removed(seen.lease).await.unwrap();
+    market.check_accounts().await.unwrap();
+}
+
 mod smoke {
     use super::*;
-
-    #[tokio::test(flavor = "multi_thread")]
-    async fn a_browser_wallet_rents_a_container_and_gets_its_money_back() {
-        let mut market = Market::open().await.unwrap();
-        let user = PortalUser::new(&mut market.network).await.unwrap();
-        let seen = user.rent().await.with_context(|| market.provider.log()).unwrap();
-
-        assert_eq!(seen.problems, Vec::<String>::new());
-        assert_eq!(seen.prompts, ["eth_signTypedData_v4", "eth_sendTransaction", "eth_signTypedData_v4"]);
-        assert!(seen.url.starts_with("http://"), "{seen:?}");
-        assert_eq!(market.state(seen.lease).await.unwrap(), Some(LeaseState::Closed));
-        market.until_removed(seen.lease).await.unwrap();
-        assert!(!http::answers(&seen.url, "from-the-browser").await);
-        // All of the deposit is back, but for the seconds that were used.
-        let tokens = market.tenant.json(&["account"]).await.unwrap()["tokens"].as_array().unwrap().clone();
-        let dollar = tokens.iter().find(|token| token["id"] == 1).unwrap()["asset"].as_str().unwrap();
-        let dollar = IERC20::new(dollar.parse().unwrap(), market.network.anvil.provider());
-        let left = dollar.balanceOf(user.account).call().await.unwrap();
-        assert!(left < GIFT && left > GIFT * U256::from(99) / U256::from(100), "{left}");
-
-        // A template gets to its URL without showing YAML.
-        let seen = user.rent_from_template().await.with_context(|| market.provider.log()).unwrap();
-        assert_eq!(seen.problems, Vec::<String>::new());
-        assert_eq!((seen.status, seen.showed_yaml), (200, false));
-        market.until_removed(seen.lease).await.unwrap();
-        market.check_accounts().await.unwrap();
-    }
 
     #[tokio::test(flavor = "multi_thread")]
     async fn the_key_of_iono_rents_in_a_browser_without_a_wallet() {

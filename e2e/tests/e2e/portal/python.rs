@@ -78,16 +78,16 @@ async fn the_guide_to_python_works_as_written() {
     guide.run_all().await.unwrap();
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_python_program_runs_a_job_and_uses_a_lease() {
+    run_on_a_market("e2e/test_tour.py").await;
+}
+
 mod smoke {
     use super::*;
 
     #[tokio::test]
     async fn the_python_library_passes_its_unit_tests() {
         output(pytest("unit")).await.unwrap();
-    }
-
-    #[tokio::test(flavor = "multi_thread")]
-    async fn a_python_program_runs_a_job_and_uses_a_lease() {
-        run_on_a_market("e2e/test_tour.py").await;
     }
 }

@@ -75,68 +75,57 @@ async fn the_record_of_accesses_and_a_liveness_probe_outlast_the_daemon() {
     assert!(table.contains("put_manifest"), "{table}");
 }
 
-mod smoke {
-    use super::*;
+#[tokio::test(flavor = "multi_thread")]
+async fn a_tenant_works_in_a_lease_without_a_public_port() {
+    let market = Market::open().await.unwrap();
+    let app = Workload::deploy(&market.tenant, &Spec::new(SERVERS, &[EXPOSED])).await.unwrap();
+    let tenant = &app.tenant;
+    let id = app.id.as_str();
+    let dir = market.network.dir();
 
-    #[tokio::test(flavor = "multi_thread")]
-    async fn a_tenant_works_in_a_lease_without_a_public_port() {
-        let market = Market::open().await.unwrap();
-        let app = Workload::deploy(&market.tenant, &Spec::new(SERVERS, &[EXPOSED])).await.unwrap();
-        let tenant = &app.tenant;
-        let id = app.id.as_str();
-        let dir = market.network.dir();
+    let mut forward = tenant.stream(&["port-forward", id, ":6006", "--json"]).unwrap();
+    let listening =
+        serde_json::from_str(&forward.line_with("local_port", TEST_TIMEOUT).await.unwrap()).unwrap();
+    let url = format!("http://localhost:{}/", number(&listening, "/local_port").unwrap());
+    assert_eq!(http::get(&url).await.unwrap(), (200, "private\n".to_owned()));
 
-        let mut forward = tenant.stream(&["port-forward", id, ":6006", "--json"]).unwrap();
-        let listening =
-            serde_json::from_str(&forward.line_with("local_port", TEST_TIMEOUT).await.unwrap()).unwrap();
-        let url = format!("http://localhost:{}/", number(&listening, "/local_port").unwrap());
-        assert_eq!(http::get(&url).await.unwrap(), (200, "private\n".to_owned()));
+    assert_eq!(app.run("id -u").await.unwrap(), "65534");
+    assert_eq!(output(tenant.command(&["shell", id, "--user", "0", "--", "id", "-u"])).await.unwrap(), "0");
+    let ssh =
+        tenant.output(&["ssh", id, "--user", "0", "--", "id -u; echo error >&2; exit 7"]).await.unwrap();
+    assert_eq!(
+        (ssh.status.code(), &ssh.stdout[..], &ssh.stderr[..]),
+        (Some(7), &b"0\n"[..], &b"error\n"[..])
+    );
+    let ssh = format!("ssh -F {} iono-{id}", app.ssh_config().await.unwrap().display());
+    // More than all windows hold, in both directions at once.
+    local(dir, &format!("head -c 12M /dev/urandom > data; {ssh} cat < data | cmp - data")).await.unwrap();
+    assert!(local(dir, &format!("{ssh} -tt tty")).await.unwrap().starts_with("/dev/pts/"));
+    let page =
+        local(dir, &format!(r"printf 'GET / HTTP/1.0\r\n\r\n' | {ssh} -W localhost:6006")).await.unwrap();
+    assert!(page.ends_with("private"), "{page}");
 
-        assert_eq!(app.run("id -u").await.unwrap(), "65534");
-        assert_eq!(
-            output(tenant.command(&["shell", id, "--user", "0", "--", "id", "-u"])).await.unwrap(),
-            "0"
-        );
-        let ssh =
-            tenant.output(&["ssh", id, "--user", "0", "--", "id -u; echo error >&2; exit 7"]).await.unwrap();
-        assert_eq!(
-            (ssh.status.code(), &ssh.stdout[..], &ssh.stderr[..]),
-            (Some(7), &b"0\n"[..], &b"error\n"[..])
-        );
-        let ssh = format!("ssh -F {} iono-{id}", app.ssh_config().await.unwrap().display());
-        // More than all windows hold, in both directions at once.
-        local(dir, &format!("head -c 12M /dev/urandom > data; {ssh} cat < data | cmp - data")).await.unwrap();
-        assert!(local(dir, &format!("{ssh} -tt tty")).await.unwrap().starts_with("/dev/pts/"));
-        let page =
-            local(dir, &format!(r"printf 'GET / HTTP/1.0\r\n\r\n' | {ssh} -W localhost:6006")).await.unwrap();
-        assert!(page.ends_with("private"), "{page}");
+    let usage = tenant.json(&["stats", id]).await.unwrap();
+    assert_eq!(number(&usage, "/replicas/0/memory_limit_bytes").unwrap(), 128 << 20);
+    assert!(number(&usage, "/replicas/0/memory_bytes").unwrap() > 0, "{usage:#}");
+    number(&usage, "/replicas/0/cpu_millicores").unwrap();
 
-        let usage = tenant.json(&["stats", id]).await.unwrap();
-        assert_eq!(number(&usage, "/replicas/0/memory_limit_bytes").unwrap(), 128 << 20);
-        assert!(number(&usage, "/replicas/0/memory_bytes").unwrap() > 0, "{usage:#}");
-        number(&usage, "/replicas/0/cpu_millicores").unwrap();
+    let mut log = tenant.command(&["logs", id, "-f"]).stderr(Stdio::piped()).spawn().unwrap();
+    let mut progress = tokio::io::BufReader::new(log.stderr.take().unwrap()).lines();
+    let line = tokio::time::timeout(TEST_TIMEOUT, progress.next_line()).await.unwrap().unwrap();
+    assert_eq!(line.as_deref(), Some("loading 50%"));
 
-        let mut log = tenant.command(&["logs", id, "-f"]).stderr(Stdio::piped()).spawn().unwrap();
-        let mut progress = tokio::io::BufReader::new(log.stderr.take().unwrap()).lines();
-        let line = tokio::time::timeout(TEST_TIMEOUT, progress.next_line()).await.unwrap().unwrap();
-        assert_eq!(line.as_deref(), Some("loading 50%"));
+    let refusal =
+        local(dir, &format!("head -c 2M data > notebook; curl -sS -T notebook {}", app.url)).await.unwrap();
+    assert!(refusal.contains("http_options.max_body_size"), "{refusal}");
+    let has_event = || async {
+        output(tenant.command(&["events", id])).await.ok()?.contains("max_body_size").then_some(())
+    };
+    eventually("an event that names the key", TEST_TIMEOUT, has_event).await.unwrap();
 
-        let refusal = local(dir, &format!("head -c 2M data > notebook; curl -sS -T notebook {}", app.url))
-            .await
-            .unwrap();
-        assert!(refusal.contains("http_options.max_body_size"), "{refusal}");
-        let has_event = || async {
-            output(tenant.command(&["events", id])).await.ok()?.contains("max_body_size").then_some(())
-        };
-        eventually("an event that names the key", TEST_TIMEOUT, has_event).await.unwrap();
-
-        // Without `init` nothing collects orphans.
-        drop(app.run("for n in $(seq 5000); do (true &) || break; done").await);
-        let limit =
-            || async { text(&tenant.json(&["status", id]).await.ok()?, "/limits_hit/0/message").ok() };
-        assert!(
-            eventually("the limit in the status", TEST_TIMEOUT, limit).await.unwrap().contains("init: true")
-        );
-        market.close(app.lease).await.unwrap();
-    }
+    // Without `init` nothing collects orphans.
+    drop(app.run("for n in $(seq 5000); do (true &) || break; done").await);
+    let limit = || async { text(&tenant.json(&["status", id]).await.ok()?, "/limits_hit/0/message").ok() };
+    assert!(eventually("the limit in the status", TEST_TIMEOUT, limit).await.unwrap().contains("init: true"));
+    market.close(app.lease).await.unwrap();
 }

@@ -35,62 +35,48 @@ async fn the_nodes_of_a_spread_job_start_and_end_together() {
     assert_eq!(jobs::leases_left(&market.tenant).await.unwrap(), 0);
 }
 
-mod smoke {
-    use super::*;
+#[tokio::test(flavor = "multi_thread")]
+async fn leases_reach_each_other_over_restarts_until_they_leave() {
+    let mut market = Market::open().await.unwrap();
+    let mut second = market.network.running_provider(ProviderPlan::new("second")).await.unwrap();
+    let tenant = &market.tenant;
+    let script = "echo page > /dev/shm/index.html; exec httpd -f -p 8080 -h /dev/shm";
+    let manifest = Spec { size: ["0.1", "64Mi", "32Mi"], ..Spec::new(script, &["init: true"]) }
+        .write(tenant.home())
+        .unwrap();
+    let deploy = async |provider: u32| {
+        tenant
+            .json(&["deploy", &manifest, "--token", "1", "--allow", &provider.to_string()])
+            .await
+            .unwrap()["lease"]
+            .to_string()
+    };
+    let (one, other) = tokio::join!(deploy(market.provider.id), deploy(second.id));
+    let get = async |lease: &str, address: &str| {
+        let script =
+            format!("printf 'GET / HTTP/1.0\\r\\n\\r\\n' | nc -w 2 {address} 8080 | grep -q ' 200 '");
+        tenant
+            .json(&["shell", lease, "--", "sh", "-c", &script])
+            .await
+            .ok()
+            .filter(|ended| ended["exit_code"] == 0)
+    };
+    assert!(
+        tenant.expect_failure(&["network", "show", &one]).await.unwrap().1.contains("in no private network")
+    );
+    assert!(
+        tenant.expect_failure(&["network", "join", &one, &one]).await.unwrap().1.contains("different leases")
+    );
+    let members = tenant.json(&["network", "join", &one, &other]).await.unwrap();
+    assert_eq!(members[1]["replicas"][0]["address"], "100.96.1.1");
+    eventually("an answer", TEST_TIMEOUT, || get(&other, "100.96.0.1")).await.unwrap();
 
-    #[tokio::test(flavor = "multi_thread")]
-    async fn leases_reach_each_other_over_restarts_until_they_leave() {
-        let mut market = Market::open().await.unwrap();
-        let mut second = market.network.running_provider(ProviderPlan::new("second")).await.unwrap();
-        let tenant = &market.tenant;
-        let script = "echo page > /dev/shm/index.html; exec httpd -f -p 8080 -h /dev/shm";
-        let manifest = Spec { size: ["0.1", "64Mi", "32Mi"], ..Spec::new(script, &["init: true"]) }
-            .write(tenant.home())
-            .unwrap();
-        let deploy = async |provider: u32| {
-            tenant
-                .json(&["deploy", &manifest, "--token", "1", "--allow", &provider.to_string()])
-                .await
-                .unwrap()["lease"]
-                .to_string()
-        };
-        let (one, other) = tokio::join!(deploy(market.provider.id), deploy(second.id));
-        let get = async |lease: &str, address: &str| {
-            let script =
-                format!("printf 'GET / HTTP/1.0\\r\\n\\r\\n' | nc -w 2 {address} 8080 | grep -q ' 200 '");
-            tenant
-                .json(&["shell", lease, "--", "sh", "-c", &script])
-                .await
-                .ok()
-                .filter(|ended| ended["exit_code"] == 0)
-        };
-        assert!(
-            tenant
-                .expect_failure(&["network", "show", &one])
-                .await
-                .unwrap()
-                .1
-                .contains("in no private network")
-        );
-        assert!(
-            tenant
-                .expect_failure(&["network", "join", &one, &one])
-                .await
-                .unwrap()
-                .1
-                .contains("different leases")
-        );
-        let members = tenant.json(&["network", "join", &one, &other]).await.unwrap();
-        assert_eq!(members[1]["replicas"][0]["address"], "100.96.1.1");
-        eventually("an answer", TEST_TIMEOUT, || get(&other, "100.96.0.1")).await.unwrap();
+    second.daemon().unwrap().kill().await.unwrap();
+    second.run().await.unwrap();
+    tenant.json(&["restart", &one]).await.unwrap();
+    eventually("an answer after the restarts", TEST_TIMEOUT, || get(&one, "100.96.1.1")).await.unwrap();
 
-        second.daemon().unwrap().kill().await.unwrap();
-        second.run().await.unwrap();
-        tenant.json(&["restart", &one]).await.unwrap();
-        eventually("an answer after the restarts", TEST_TIMEOUT, || get(&one, "100.96.1.1")).await.unwrap();
-
-        tenant.json(&["network", "leave", &other]).await.unwrap();
-        let is_gone = || async { get(&one, "100.96.1.1").await.is_none().then_some(()) };
-        eventually("the end of the answers", TEST_TIMEOUT, is_gone).await.unwrap();
-    }
+    tenant.json(&["network", "leave", &other]).await.unwrap();
+    let is_gone = || async { get(&one, "100.96.1.1").await.is_none().then_some(()) };
+    eventually("the end of the answers", TEST_TIMEOUT, is_gone).await.unwrap();
 }

@@ -159,34 +159,30 @@ async fn nothing_is_ordered_for_a_built_image_on_kubernetes() {
     assert_eq!(all_leases(tenant).await, json!([]));
 }
 
-mod smoke {
-    use super::*;
+#[tokio::test(flavor = "multi_thread")]
+async fn a_built_image_runs_and_only_its_changed_layer_is_sent_again() {
+    let market = Market::open().await.unwrap();
+    let tenant = &market.tenant;
+    let program = "rm -rf results; mkdir results; echo first in $PWD > results/note";
+    let project = Project::new(LAYER_BYTES, program).await.unwrap();
+    assert_ended(&project.run(tenant, "--build . --target absent").await.unwrap(), 125, "absent");
+    assert_ended(&project.run(tenant, "--build . -- --epochs 3").await.unwrap(), 125, "ENTRYPOINT");
+    assert_eq!(all_leases(tenant).await, json!([]));
 
-    #[tokio::test(flavor = "multi_thread")]
-    async fn a_built_image_runs_and_only_its_changed_layer_is_sent_again() {
-        let market = Market::open().await.unwrap();
-        let tenant = &market.tenant;
-        let program = "rm -rf results; mkdir results; echo first in $PWD > results/note";
-        let project = Project::new(LAYER_BYTES, program).await.unwrap();
-        assert_ended(&project.run(tenant, "--build . --target absent").await.unwrap(), 125, "absent");
-        assert_ended(&project.run(tenant, "--build . -- --epochs 3").await.unwrap(), 125, "ENTRYPOINT");
-        assert_eq!(all_leases(tenant).await, json!([]));
+    assert_ended(&project.run(tenant, "--build . --out results").await.unwrap(), 0, "of the image's");
+    assert_eq!(read(project.path(), "results/note"), "first in /app\n");
 
-        assert_ended(&project.run(tenant, "--build . --out results").await.unwrap(), 0, "of the image's");
-        assert_eq!(read(project.path(), "results/note"), "first in /app\n");
+    project.set_program("echo second version; exit 3").unwrap();
+    let second = project.run(tenant, "--build . --json").await.unwrap();
+    assert_ended(&second, 3, "sent 1 of the image's");
 
-        project.set_program("echo second version; exit 3").unwrap();
-        let second = project.run(tenant, "--build . --json").await.unwrap();
-        assert_ended(&second, 3, "sent 1 of the image's");
+    // A resumed job keeps its image, also without the client's cache.
+    project.set_program("exit 4").unwrap();
+    std::fs::remove_dir_all(tenant.home().join("cache/images")).unwrap();
+    let resume = format!("jobs resume {}", field_of_summary(&second, "/job"));
+    assert_ended(&project.iono(tenant, &resume).await.unwrap(), 3, "sent 0 of the image's");
 
-        // A resumed job keeps its image, also without the client's cache.
-        project.set_program("exit 4").unwrap();
-        std::fs::remove_dir_all(tenant.home().join("cache/images")).unwrap();
-        let resume = format!("jobs resume {}", field_of_summary(&second, "/job"));
-        assert_ended(&project.iono(tenant, &resume).await.unwrap(), 3, "sent 0 of the image's");
-
-        project.remove_images();
-        assert_ended(&project.iono(tenant, &resume).await.unwrap(), 125, "cannot find the image");
-        assert_eq!(all_leases(tenant).await.as_array().unwrap().len(), 3);
-    }
+    project.remove_images();
+    assert_ended(&project.iono(tenant, &resume).await.unwrap(), 125, "cannot find the image");
+    assert_eq!(all_leases(tenant).await.as_array().unwrap().len(), 3);
 }

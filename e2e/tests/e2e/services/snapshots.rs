@@ -308,51 +308,46 @@ async fn a_signer_cannot_end_a_service_with_data(storage: &StorageNetwork, walle
     assert_refused(&machine, &format!("service down notes --wallet {wallet}"), "with the owner's key").await;
 }
 
-mod smoke {
-    use super::*;
+#[tokio::test(flavor = "multi_thread")]
+async fn a_lease_starts_from_a_snapshot_at_another_provider_and_interruptions_lose_nothing() {
+    const DESCRIBE: &str = "cd /data; stat -c '%n %u %a' . *; md5sum * /var/logs/*";
+    let mut storage =
+        StorageNetwork::with_providers(Network::start().await.unwrap(), 3, 3_600).await.unwrap();
+    hello::build(storage.network.engine).await.unwrap();
+    let _matchmaker = storage.network.matchmaker("matchmaker").await.unwrap();
+    storage.create_vault().await.unwrap();
+    let owner = &storage.owner.clone();
+    let file = notes_file(&storage.network, "data", "32m");
+    run(owner, &format!("deploy {file} --allow 1")).await;
+    inside(owner, 1, "seq 900000 > /data/numbers; chmod 600 /data/numbers; echo line > /var/logs/log").await;
 
-    #[tokio::test(flavor = "multi_thread")]
-    async fn a_lease_starts_from_a_snapshot_at_another_provider_and_interruptions_lose_nothing() {
-        const DESCRIBE: &str = "cd /data; stat -c '%n %u %a' . *; md5sum * /var/logs/*";
-        let mut storage =
-            StorageNetwork::with_providers(Network::start().await.unwrap(), 3, 3_600).await.unwrap();
-        hello::build(storage.network.engine).await.unwrap();
-        let _matchmaker = storage.network.matchmaker("matchmaker").await.unwrap();
-        storage.create_vault().await.unwrap();
-        let owner = &storage.owner.clone();
-        let file = notes_file(&storage.network, "data", "32m");
-        run(owner, &format!("deploy {file} --allow 1")).await;
-        inside(owner, 1, "seq 900000 > /data/numbers; chmod 600 /data/numbers; echo line > /var/logs/log")
-            .await;
+    assert_refused(owner, "snapshot take notes", "--stop").await;
+    assert_refused(owner, "snapshot take notes --hook false", "the hook has ended with code 1").await;
+    an_interrupted_snapshot_does_not_count(&storage).await;
+    // A sparse file makes an honest provider send a gigabyte.
+    let endless = ["snapshot", "take", "notes", "--hook", "truncate -s 1G /data/endless"];
+    assert!(owner.expect_failure(&endless).await.unwrap().1.contains("sends far more than"));
+    assert_eq!(run(owner, "snapshot ls").await, json!([]));
 
-        assert_refused(owner, "snapshot take notes", "--stop").await;
-        assert_refused(owner, "snapshot take notes --hook false", "the hook has ended with code 1").await;
-        an_interrupted_snapshot_does_not_count(&storage).await;
-        // A sparse file makes an honest provider send a gigabyte.
-        let endless = ["snapshot", "take", "notes", "--hook", "truncate -s 1G /data/endless"];
-        assert!(owner.expect_failure(&endless).await.unwrap().1.contains("sends far more than"));
-        assert_eq!(run(owner, "snapshot ls").await, json!([]));
-
-        owner
-            .json(&["snapshot", "take", "notes", "--hook", "rm /data/endless; date > /data/dump"])
-            .await
-            .unwrap();
-        let expected = inside(owner, 1, &format!("echo later > /data/note; {DESCRIBE}")).await;
-        assert_eq!(run(owner, "snapshot take notes --stop").await["number"], 2);
-        assert_refused(owner, "snapshot restore 1 notes/1", "waits for no restore").await;
-        for (file, snapshot, cause) in [
-            (file.clone(), "notes/3", "has no snapshot notes/3"),
-            (notes_file(&storage.network, "other", "32m"), "notes", "web/0/data, which the manifest lacks"),
-            (notes_file(&storage.network, "data", "5m"), "notes", "make that volume larger"),
-        ] {
-            assert_refused(owner, &format!("deploy {file} --from {snapshot}"), cause).await;
-        }
-
-        a_lease_waits_for_its_volumes(&mut storage, &file).await;
-        assert_eq!(run(owner, "deploy --resume").await[0]["provider"], 2);
-        assert_eq!(inside(owner, 2, DESCRIBE).await, expected);
-        assert_eq!(run(owner, "snapshot prune notes --keep 1").await["removed"], json!(["notes/1"]));
-        run(owner, "snapshot rm notes/2").await;
-        assert_eq!(run(owner, "storage ls").await, json!([]));
+    owner
+        .json(&["snapshot", "take", "notes", "--hook", "rm /data/endless; date > /data/dump"])
+        .await
+        .unwrap();
+    let expected = inside(owner, 1, &format!("echo later > /data/note; {DESCRIBE}")).await;
+    assert_eq!(run(owner, "snapshot take notes --stop").await["number"], 2);
+    assert_refused(owner, "snapshot restore 1 notes/1", "waits for no restore").await;
+    for (file, snapshot, cause) in [
+        (file.clone(), "notes/3", "has no snapshot notes/3"),
+        (notes_file(&storage.network, "other", "32m"), "notes", "web/0/data, which the manifest lacks"),
+        (notes_file(&storage.network, "data", "5m"), "notes", "make that volume larger"),
+    ] {
+        assert_refused(owner, &format!("deploy {file} --from {snapshot}"), cause).await;
     }
+
+    a_lease_waits_for_its_volumes(&mut storage, &file).await;
+    assert_eq!(run(owner, "deploy --resume").await[0]["provider"], 2);
+    assert_eq!(inside(owner, 2, DESCRIBE).await, expected);
+    assert_eq!(run(owner, "snapshot prune notes --keep 1").await["removed"], json!(["notes/1"]));
+    run(owner, "snapshot rm notes/2").await;
+    assert_eq!(run(owner, "storage ls").await, json!([]));
 }

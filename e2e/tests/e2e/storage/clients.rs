@@ -297,29 +297,25 @@ async fn a_large_folder_is_not_hidden_by_an_object_of_its_name() {
     assert!(listed.status.success() && note.contains("no objects were found"), "{note}");
 }
 
-mod smoke {
-    use super::*;
+#[tokio::test(flavor = "multi_thread")]
+async fn a_server_stays_right_beside_a_recovery_and_without_its_cache() {
+    let storage = vault(3).await;
+    put(&storage, "default", "files/key", "old").await;
+    let server = S3Server::start(&storage.owner).await.unwrap();
+    assert_eq!(request(&server, "files/key", &[]).await, Response::ok("old"));
 
-    #[tokio::test(flavor = "multi_thread")]
-    async fn a_server_stays_right_beside_a_recovery_and_without_its_cache() {
-        let storage = vault(3).await;
-        put(&storage, "default", "files/key", "old").await;
-        let server = S3Server::start(&storage.owner).await.unwrap();
-        assert_eq!(request(&server, "files/key", &[]).await, Response::ok("old"));
-
-        storage.storage(&["recover"]).await.unwrap();
-        for name in ["files/key", "files/added"] {
-            let stored = request(&server, name, &["--request", "PUT", "--data", "by the server"]).await;
-            assert_eq!(stored, Response::ok(""));
-            assert_all_reads_give(&server, name, "by the server").await;
-        }
-        assert_eq!(get(&storage.owner, "default", "files/key").await, "by the server");
-
-        let later_server = S3Server::start(&storage.owner).await.unwrap();
-        std::fs::remove_dir_all(storage.owner.home().join("storage")).unwrap();
-        assert_all_reads_give(&later_server, "files/key", "by the server").await;
-        put(&storage, "default", "files/key", "by a command").await;
-        assert_all_reads_give(&server, "files/key", "by a command").await;
-        assert_all_reads_give(&later_server, "files/key", "by a command").await;
+    storage.storage(&["recover"]).await.unwrap();
+    for name in ["files/key", "files/added"] {
+        let stored = request(&server, name, &["--request", "PUT", "--data", "by the server"]).await;
+        assert_eq!(stored, Response::ok(""));
+        assert_all_reads_give(&server, name, "by the server").await;
     }
+    assert_eq!(get(&storage.owner, "default", "files/key").await, "by the server");
+
+    let later_server = S3Server::start(&storage.owner).await.unwrap();
+    std::fs::remove_dir_all(storage.owner.home().join("storage")).unwrap();
+    assert_all_reads_give(&later_server, "files/key", "by the server").await;
+    put(&storage, "default", "files/key", "by a command").await;
+    assert_all_reads_give(&server, "files/key", "by a command").await;
+    assert_all_reads_give(&later_server, "files/key", "by a command").await;
 }

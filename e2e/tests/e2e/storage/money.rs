@@ -117,40 +117,36 @@ async fn channels_and_redemptions_come_back_after_a_reorg() {
     assert_all_is_readable(&storage).await;
 }
 
-mod smoke {
-    use super::*;
+#[tokio::test(flavor = "multi_thread")]
+async fn a_top_up_of_the_debts_brings_a_vault_back() {
+    let storage = network(3, 3_600, &[]).await;
+    let fund = create_vault(&storage, "5", &[]).await;
+    put(&storage, "file", MEGABYTE).await;
+    until_paid(&storage).await;
+    // The money is enough for twelve days, at each of them.
+    pass_days(&storage, 10).await;
+    until_paid(&storage).await;
 
-    #[tokio::test(flavor = "multi_thread")]
-    async fn a_top_up_of_the_debts_brings_a_vault_back() {
-        let storage = network(3, 3_600, &[]).await;
-        let fund = create_vault(&storage, "5", &[]).await;
-        put(&storage, "file", MEGABYTE).await;
-        until_paid(&storage).await;
-        // The money is enough for twelve days, at each of them.
-        pass_days(&storage, 10).await;
-        until_paid(&storage).await;
-
-        let server = S3Server::start(&storage.owner).await.unwrap();
-        pass_days(&storage, 20).await;
-        let unpaid = until_each(&storage, "the end of the money", |_, now| now.is_unpaid).await;
-        let later = write(storage.network.dir(), "later", 100);
-        for (key, file) in [("file", None), ("later", Some(later.as_ref()))] {
-            let (body, status) = s3(&server, key, file).await;
-            assert!(status == 403 && body.contains("AccountProblem"), "{key}: {status} {body:.500}");
-        }
-        for command in [["get", "bucket/file", "-"], ["put", &later, BUCKET]] {
-            let (code, message) =
-                storage.owner.expect_failure(&[&["storage"], &command[..]].concat()).await.unwrap();
-            assert!(code == 6 && message.contains("iono usage top-up"), "{message}");
-        }
-
-        top_up(&storage, fund, unpaid.iter().map(|account| account.owed).sum::<f64>() - 5.0 + 0.6).await;
-        assert_paid_once(&storage).await;
-        assert_all_is_readable(&storage).await;
-        assert_eq!(s3(&server, "file", None).await.1, 200);
-        until(&storage, "a PUT", async || {
-            (s3(&server, "later", Some(later.as_ref())).await.1 == 200).then_some(())
-        })
-        .await;
+    let server = S3Server::start(&storage.owner).await.unwrap();
+    pass_days(&storage, 20).await;
+    let unpaid = until_each(&storage, "the end of the money", |_, now| now.is_unpaid).await;
+    let later = write(storage.network.dir(), "later", 100);
+    for (key, file) in [("file", None), ("later", Some(later.as_ref()))] {
+        let (body, status) = s3(&server, key, file).await;
+        assert!(status == 403 && body.contains("AccountProblem"), "{key}: {status} {body:.500}");
     }
+    for command in [["get", "bucket/file", "-"], ["put", &later, BUCKET]] {
+        let (code, message) =
+            storage.owner.expect_failure(&[&["storage"], &command[..]].concat()).await.unwrap();
+        assert!(code == 6 && message.contains("iono usage top-up"), "{message}");
+    }
+
+    top_up(&storage, fund, unpaid.iter().map(|account| account.owed).sum::<f64>() - 5.0 + 0.6).await;
+    assert_paid_once(&storage).await;
+    assert_all_is_readable(&storage).await;
+    assert_eq!(s3(&server, "file", None).await.1, 200);
+    until(&storage, "a PUT", async || {
+        (s3(&server, "later", Some(later.as_ref())).await.1 == 200).then_some(())
+    })
+    .await;
 }

@@ -128,6 +128,46 @@ async fn a_closed_lease_shows_nothing_ready_and_does_not_outlive_its_daemon() {
     assert_eq!(market.containers(lease).await, Vec::<String>::new());
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_card_on_which_no_container_starts_is_not_billed_and_withdrawn_until_one_does() {
+    let card = MockCard { name: "NVIDIA H100 80GB HBM3", memory_mib: 81_559, ..MockCard::default() };
+    let driver = MockNvml::build(&[card]).unwrap();
+    let engine = DockerProxy::start().unwrap();
+    engine.add_nvidia_runtime();
+    let machine = Resources { cpu: 16_000, memory: 65_536, storage: 1 << 20, ..Resources::default() };
+    let capacity = Resources { gpus: 1, gpu_model: "h100-80gi".parse().unwrap(), ..machine };
+    let mut market = Market::with_capacity(Devnet::mining().await.unwrap(), None, Some(capacity)).await;
+    market.wrapper = Some(format!("LD_LIBRARY_PATH={} exec \"$@\"", driver.folder().display()));
+    market.set = vec!["leases.pause_after=2s".to_owned(), "prices.gpu.h100=0.1".to_owned()];
+    market.set.push(format!("runtime.docker={}", engine.socket().display()));
+    let mut daemon = market.start().await;
+    let mut manifest = hello("blame", 1, docker::HELLO);
+    manifest.services[0].resources.gpu =
+        Some(ServiceGpu { count: 1, vendor: String::new(), model: String::new() });
+
+    engine.fail(DockerFault::DriverMismatch);
+    let lease = deploy(&market, manifest.clone()).await.lease;
+    assert_eq!(market.until_state(lease, LeaseState::Paused).await.unbilled, 0);
+    market.until_status_says(&market.client().await, lease, "version mismatch").await;
+    market.close_and_wait(lease).await;
+    assert_eq!(market.words(lease).await.payable_seconds(), 0);
+
+    daemon.terminate(TEST_TIMEOUT).await.unwrap();
+    let _daemon = market.launch();
+    market.until_not_ready("card GPU-0 is withdrawn").await;
+    market.until_says("\"yes\"", async || market.command(&["status"]).await.1["bidding"].to_string()).await;
+    let waiting = market.order_manifest("blame", manifest).await;
+    let client = market.client().await;
+    market
+        .until_says("trial container", async || {
+            format!("{:?}", client.why_no_bid(waiting.lease.into()).await)
+        })
+        .await;
+
+    engine.repair();
+    market.until_ready().await;
+}
+
 mod smoke {
     use super::*;
 
@@ -164,47 +204,5 @@ mod smoke {
         assert_eq!(market.own_stake().await, stake);
         market.until_ready().await;
         market.until_removed(wrong).await;
-    }
-
-    #[tokio::test(flavor = "multi_thread")]
-    async fn a_card_on_which_no_container_starts_is_not_billed_and_withdrawn_until_one_does() {
-        let card = MockCard { name: "NVIDIA H100 80GB HBM3", memory_mib: 81_559, ..MockCard::default() };
-        let driver = MockNvml::build(&[card]).unwrap();
-        let engine = DockerProxy::start().unwrap();
-        engine.add_nvidia_runtime();
-        let machine = Resources { cpu: 16_000, memory: 65_536, storage: 1 << 20, ..Resources::default() };
-        let capacity = Resources { gpus: 1, gpu_model: "h100-80gi".parse().unwrap(), ..machine };
-        let mut market = Market::with_capacity(Devnet::mining().await.unwrap(), None, Some(capacity)).await;
-        market.wrapper = Some(format!("LD_LIBRARY_PATH={} exec \"$@\"", driver.folder().display()));
-        market.set = vec!["leases.pause_after=2s".to_owned(), "prices.gpu.h100=0.1".to_owned()];
-        market.set.push(format!("runtime.docker={}", engine.socket().display()));
-        let mut daemon = market.start().await;
-        let mut manifest = hello("blame", 1, docker::HELLO);
-        manifest.services[0].resources.gpu =
-            Some(ServiceGpu { count: 1, vendor: String::new(), model: String::new() });
-
-        engine.fail(DockerFault::DriverMismatch);
-        let lease = deploy(&market, manifest.clone()).await.lease;
-        assert_eq!(market.until_state(lease, LeaseState::Paused).await.unbilled, 0);
-        market.until_status_says(&market.client().await, lease, "version mismatch").await;
-        market.close_and_wait(lease).await;
-        assert_eq!(market.words(lease).await.payable_seconds(), 0);
-
-        daemon.terminate(TEST_TIMEOUT).await.unwrap();
-        let _daemon = market.launch();
-        market.until_not_ready("card GPU-0 is withdrawn").await;
-        market
-            .until_says("\"yes\"", async || market.command(&["status"]).await.1["bidding"].to_string())
-            .await;
-        let waiting = market.order_manifest("blame", manifest).await;
-        let client = market.client().await;
-        market
-            .until_says("trial container", async || {
-                format!("{:?}", client.why_no_bid(waiting.lease.into()).await)
-            })
-            .await;
-
-        engine.repair();
-        market.until_ready().await;
     }
 }

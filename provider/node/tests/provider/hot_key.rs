@@ -96,40 +96,36 @@ async fn a_lease_goes_on_after_a_replacement_by_hand_and_after_a_lost_key() {
     market.close_and_wait(ordered.lease).await;
 }
 
-mod smoke {
-    use super::*;
+#[tokio::test(flavor = "multi_thread")]
+async fn a_replacement_that_is_killed_after_each_step_leaves_the_lease_untouched() {
+    let market = Market::open().await;
+    let mut daemon = market.start().await;
+    let ordered = market.lease_with_file().await;
+    let containers = market.containers(ordered.lease).await;
+    let [key, passphrase] = market.owner_options().await;
+    let replace = ["replace-hot-key", &market.hot.address().to_string(), &key, &passphrase];
 
-    #[tokio::test(flavor = "multi_thread")]
-    async fn a_replacement_that_is_killed_after_each_step_leaves_the_lease_untouched() {
-        let market = Market::open().await;
-        let mut daemon = market.start().await;
-        let ordered = market.lease_with_file().await;
-        let containers = market.containers(ordered.lease).await;
-        let [key, passphrase] = market.owner_options().await;
-        let replace = ["replace-hot-key", &market.hot.address().to_string(), &key, &passphrase];
-
-        for step in ["keystore", "gas", "record", "the old key's ether"] {
-            assert!(market.command_dies("setup.after_step", &replace).await, "{step}");
-        }
-        let new = stored_key(&market);
-        market.succeeds(&replace).await;
-        assert_ne!(new, market.hot.address());
-        assert_eq!(record(&market).await.hotKey, new);
-        assert!(is_retiring(&market, market.hot.address()).await);
-        let chain = market.devnet.anvil.provider();
-        let left_wei = chain.get_balance(market.hot.address()).await.unwrap();
-        assert!(left_wei * U256::from(1_000) < chain.get_balance(new).await.unwrap(), "{left_wei}");
-
-        assert!(daemon.wait(TEST_TIMEOUT).await.unwrap().success());
-        let daemon = market.start().await;
-        daemon.logged("sealed with the new hot key", TEST_TIMEOUT).await.unwrap();
-        assert_eq!(market.read_file(&ordered).await, "precious");
-        market.active_lease("with the new key").await;
-        assert_eq!(market.containers(ordered.lease).await, containers);
-        assert_eq!(
-            market.count::<ILeaseBook::LeasePaused>(market.devnet.book.lease_book, ordered.lease).await,
-            0
-        );
-        market.close_and_wait(ordered.lease).await;
+    for step in ["keystore", "gas", "record", "the old key's ether"] {
+        assert!(market.command_dies("setup.after_step", &replace).await, "{step}");
     }
+    let new = stored_key(&market);
+    market.succeeds(&replace).await;
+    assert_ne!(new, market.hot.address());
+    assert_eq!(record(&market).await.hotKey, new);
+    assert!(is_retiring(&market, market.hot.address()).await);
+    let chain = market.devnet.anvil.provider();
+    let left_wei = chain.get_balance(market.hot.address()).await.unwrap();
+    assert!(left_wei * U256::from(1_000) < chain.get_balance(new).await.unwrap(), "{left_wei}");
+
+    assert!(daemon.wait(TEST_TIMEOUT).await.unwrap().success());
+    let daemon = market.start().await;
+    daemon.logged("sealed with the new hot key", TEST_TIMEOUT).await.unwrap();
+    assert_eq!(market.read_file(&ordered).await, "precious");
+    market.active_lease("with the new key").await;
+    assert_eq!(market.containers(ordered.lease).await, containers);
+    assert_eq!(
+        market.count::<ILeaseBook::LeasePaused>(market.devnet.book.lease_book, ordered.lease).await,
+        0
+    );
+    market.close_and_wait(ordered.lease).await;
 }

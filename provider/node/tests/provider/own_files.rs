@@ -58,70 +58,66 @@ async fn an_empty_data_dir_under_a_lease_is_no_first_start() {
     market.until_ready().await;
 }
 
-mod smoke {
-    use super::*;
-
-    #[tokio::test(flavor = "multi_thread")]
-    async fn uninstall_removes_all_that_the_provider_made_and_nothing_else() {
-        let mut market = Market::open().await;
-        let folders = [market.dir.join("data"), market.dir.join("disk")];
-        market.set.push(format!("runtime.data_dir={}", folders[1].display()));
-        for folder in &folders {
-            for name in ["photos", "acme", "ended", "engine", "images", "logs", "volumes"] {
-                fs::create_dir_all(folder.join(name)).unwrap();
-                fs::write(folder.join(name).join("wedding.jpg"), "mine").unwrap();
-            }
-        }
-        let before = listing(&folders[0]);
-        let root = format!("--root={}", market.dir.join("root").display());
-        market.fails_with(&["uninstall", &root], "mount its disk").await;
-
-        let mut daemon = market.start().await;
-        let ended = market.served_lease("ended").await;
-        market.close_and_wait(ended.lease).await;
-        market.lease_with_file().await;
-        daemon.terminate(TEST_TIMEOUT).await.unwrap();
-        market.fails_with(&["uninstall", &root], "provider drain on").await;
-        market.succeeds(&["uninstall", "--force", &root]).await;
-        for folder in &folders {
-            assert_eq!(listing(folder), before, "{}", folder.display());
+#[tokio::test(flavor = "multi_thread")]
+async fn uninstall_removes_all_that_the_provider_made_and_nothing_else() {
+    let mut market = Market::open().await;
+    let folders = [market.dir.join("data"), market.dir.join("disk")];
+    market.set.push(format!("runtime.data_dir={}", folders[1].display()));
+    for folder in &folders {
+        for name in ["photos", "acme", "ended", "engine", "images", "logs", "volumes"] {
+            fs::create_dir_all(folder.join(name)).unwrap();
+            fs::write(folder.join(name).join("wedding.jpg"), "mine").unwrap();
         }
     }
+    let before = listing(&folders[0]);
+    let root = format!("--root={}", market.dir.join("root").display());
+    market.fails_with(&["uninstall", &root], "mount its disk").await;
 
-    #[tokio::test(flavor = "multi_thread")]
-    async fn a_lease_goes_on_after_a_move_and_after_a_restore_on_an_empty_machine() {
-        let mut market = Market::open().await;
-        let [first, moved, backup] = ["data", "moved", "backup"].map(|name| market.dir.join(name));
-        let mut daemon = market.start().await;
-        let ordered = market.lease_with_file().await;
-        market.fails_with(&["detach"], "the daemon runs").await;
-        daemon.terminate(TEST_TIMEOUT).await.unwrap();
-        for _ in 0..2 {
-            market.succeeds(&["detach"]).await;
-        }
-        assert_eq!(market.words(ordered.lease).await.lease_state(), Some(LeaseState::Paused));
-        copy(&first, &moved);
-        fs::remove_dir_all(&first).unwrap();
-
-        market.set.push(format!("data_dir={}", moved.display()));
-        let mut daemon = market.start().await;
-        assert_eq!(market.read_file(&ordered).await, "precious");
-        market.write_file(&ordered, "moved").await;
-        daemon.terminate(TEST_TIMEOUT).await.unwrap();
-        market.succeeds(&["detach"]).await;
-        assert!(!first.exists(), "{:?}", listing(&first));
-        copy(&moved, &backup);
-
-        // The backup gets older than the chain before the machine is lost.
-        let mut daemon = market.start().await;
-        assert_eq!(market.read_file(&ordered).await, "moved");
-        daemon.terminate(TEST_TIMEOUT).await.unwrap();
-        market.succeeds(&["detach"]).await;
-        market.wipe_engine().await;
-        fs::remove_dir_all(&moved).unwrap();
-        copy(&backup, &moved);
-        let _daemon = market.start().await;
-        assert_eq!(market.read_file(&ordered).await, "moved");
-        market.close_and_wait(ordered.lease).await;
+    let mut daemon = market.start().await;
+    let ended = market.served_lease("ended").await;
+    market.close_and_wait(ended.lease).await;
+    market.lease_with_file().await;
+    daemon.terminate(TEST_TIMEOUT).await.unwrap();
+    market.fails_with(&["uninstall", &root], "provider drain on").await;
+    market.succeeds(&["uninstall", "--force", &root]).await;
+    for folder in &folders {
+        assert_eq!(listing(folder), before, "{}", folder.display());
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_lease_goes_on_after_a_move_and_after_a_restore_on_an_empty_machine() {
+    let mut market = Market::open().await;
+    let [first, moved, backup] = ["data", "moved", "backup"].map(|name| market.dir.join(name));
+    let mut daemon = market.start().await;
+    let ordered = market.lease_with_file().await;
+    market.fails_with(&["detach"], "the daemon runs").await;
+    daemon.terminate(TEST_TIMEOUT).await.unwrap();
+    for _ in 0..2 {
+        market.succeeds(&["detach"]).await;
+    }
+    assert_eq!(market.words(ordered.lease).await.lease_state(), Some(LeaseState::Paused));
+    copy(&first, &moved);
+    fs::remove_dir_all(&first).unwrap();
+
+    market.set.push(format!("data_dir={}", moved.display()));
+    let mut daemon = market.start().await;
+    assert_eq!(market.read_file(&ordered).await, "precious");
+    market.write_file(&ordered, "moved").await;
+    daemon.terminate(TEST_TIMEOUT).await.unwrap();
+    market.succeeds(&["detach"]).await;
+    assert!(!first.exists(), "{:?}", listing(&first));
+    copy(&moved, &backup);
+
+    // The backup gets older than the chain before the machine is lost.
+    let mut daemon = market.start().await;
+    assert_eq!(market.read_file(&ordered).await, "moved");
+    daemon.terminate(TEST_TIMEOUT).await.unwrap();
+    market.succeeds(&["detach"]).await;
+    market.wipe_engine().await;
+    fs::remove_dir_all(&moved).unwrap();
+    copy(&backup, &moved);
+    let _daemon = market.start().await;
+    assert_eq!(market.read_file(&ordered).await, "moved");
+    market.close_and_wait(ordered.lease).await;
 }

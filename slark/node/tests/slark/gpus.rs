@@ -121,60 +121,53 @@ async fn published(market: &Market) -> Vec<(u64, Report)> {
     all.unwrap().into_iter().map(|mined| read(mined.event)).collect()
 }
 
-mod smoke {
-    use super::*;
-
-    #[tokio::test(flavor = "multi_thread")]
-    async fn a_quorum_publishes_the_speeds_of_cards_and_its_own_response_times() {
-        let market = Market::new().await;
-        let mut providers = Vec::new();
-        let mut checks = Vec::new();
-        for cards in [Cards::Honest, Cards::TooFew, Cards::WrongProofs, Cards::Hanging] {
-            let provider = register(&market).await;
-            let id = provider.id.into();
-            let session = OnceLock::new();
-            checks.push(Arc::new(Checks { cards, id, session, informed: Mutex::default() }));
-            provider.server().answer_gpu_checks(checks[checks.len() - 1].clone());
-            providers.push(provider);
-        }
-        // One of a release without these routes, and one without cards.
-        providers
-            .extend([register(&market).await, ScriptedProver::register(&market, Behaviour::Failing).await]);
-        let mut nodes = Vec::new();
-        for index in 1..=3 {
-            nodes.push(market.node_with(index, "[eras]\nkeeper = false\n").await);
-        }
-        let daemons: Vec<Daemon> = nodes.iter().map(|node| node.start(None)).collect();
-        for (node, daemon) in nodes.iter().zip(&daemons) {
-            market.until_committed(node, daemon).await;
-        }
-        let (plan, _) = market.until_planned(market.next_era().await).await;
-
-        let times = GpuTimes::of(&market.deployment.slots.times(plan.slot));
-        market.clock.set(times.fills_at).unwrap();
-        let has_all = |checks: &Arc<Checks>| {
-            *checks.informed.lock() == plan.targets[checks.id.get().unwrap()].members()
-        };
-        let has_begun = |daemon: &Daemon| daemon.logs().contains("measurements begin");
-        let are_ready = async || (checks.iter().all(has_all) && daemons.iter().all(has_begun)).then_some(());
-        market.until("filled cards", &daemons, are_ready).await;
-        market.clock.set(times.asks_at).unwrap();
-        let have_voted = async || {
-            daemons.iter().all(|daemon| daemon.logs().contains("has its measurements")).then_some(())
-        };
-        market.until("the votes", &daemons, have_voted).await;
-        market.next_slot().await;
-        let (slot, report) =
-            market.until("the measurements", &daemons, async || published(&market).await.pop()).await;
-
-        let outcomes: Vec<_> =
-            report.gpus.iter().map(|entry| (entry.outcome, entry.seats, entry.cards)).collect();
-        let wrong = (GpuOutcome::Wrong, 5, 0);
-        let unknown = (GpuOutcome::Unknown, 5, 0);
-        assert_eq!(outcomes, [(GpuOutcome::Measured, 5, 2), wrong, wrong, unknown, unknown], "{report:?}");
-        let honest = report.gpus[0];
-        assert_eq!((slot, honest.provider, honest.model), (plan.slot, providers[0].id, model()));
-        assert!(honest.speed.products > 0 && honest.speed.steps > 0, "{honest:?}");
-        assert_eq!(report.responses.iter().map(|time| time.operator).collect::<Vec<_>>(), [1, 2, 3]);
+#[tokio::test(flavor = "multi_thread")]
+async fn a_quorum_publishes_the_speeds_of_cards_and_its_own_response_times() {
+    let market = Market::new().await;
+    let mut providers = Vec::new();
+    let mut checks = Vec::new();
+    for cards in [Cards::Honest, Cards::TooFew, Cards::WrongProofs, Cards::Hanging] {
+        let provider = register(&market).await;
+        let id = provider.id.into();
+        let session = OnceLock::new();
+        checks.push(Arc::new(Checks { cards, id, session, informed: Mutex::default() }));
+        provider.server().answer_gpu_checks(checks[checks.len() - 1].clone());
+        providers.push(provider);
     }
+    // One of a release without these routes, and one without cards.
+    providers.extend([register(&market).await, ScriptedProver::register(&market, Behaviour::Failing).await]);
+    let mut nodes = Vec::new();
+    for index in 1..=3 {
+        nodes.push(market.node_with(index, "[eras]\nkeeper = false\n").await);
+    }
+    let daemons: Vec<Daemon> = nodes.iter().map(|node| node.start(None)).collect();
+    for (node, daemon) in nodes.iter().zip(&daemons) {
+        market.until_committed(node, daemon).await;
+    }
+    let (plan, _) = market.until_planned(market.next_era().await).await;
+
+    let times = GpuTimes::of(&market.deployment.slots.times(plan.slot));
+    market.clock.set(times.fills_at).unwrap();
+    let has_all =
+        |checks: &Arc<Checks>| *checks.informed.lock() == plan.targets[checks.id.get().unwrap()].members();
+    let has_begun = |daemon: &Daemon| daemon.logs().contains("measurements begin");
+    let are_ready = async || (checks.iter().all(has_all) && daemons.iter().all(has_begun)).then_some(());
+    market.until("filled cards", &daemons, are_ready).await;
+    market.clock.set(times.asks_at).unwrap();
+    let have_voted =
+        async || daemons.iter().all(|daemon| daemon.logs().contains("has its measurements")).then_some(());
+    market.until("the votes", &daemons, have_voted).await;
+    market.next_slot().await;
+    let (slot, report) =
+        market.until("the measurements", &daemons, async || published(&market).await.pop()).await;
+
+    let outcomes: Vec<_> =
+        report.gpus.iter().map(|entry| (entry.outcome, entry.seats, entry.cards)).collect();
+    let wrong = (GpuOutcome::Wrong, 5, 0);
+    let unknown = (GpuOutcome::Unknown, 5, 0);
+    assert_eq!(outcomes, [(GpuOutcome::Measured, 5, 2), wrong, wrong, unknown, unknown], "{report:?}");
+    let honest = report.gpus[0];
+    assert_eq!((slot, honest.provider, honest.model), (plan.slot, providers[0].id, model()));
+    assert!(honest.speed.products > 0 && honest.speed.steps > 0, "{honest:?}");
+    assert_eq!(report.responses.iter().map(|time| time.operator).collect::<Vec<_>>(), [1, 2, 3]);
 }

@@ -58,26 +58,22 @@ async fn until_next_audit_round(storage: &StorageNetwork) {
     until(storage, "more rent", async || (paid().await > before).then_some(())).await;
 }
 
-mod smoke {
-    use super::*;
+#[tokio::test(flavor = "multi_thread")]
+async fn a_living_holder_is_not_expelled_without_a_replacement() {
+    let mut storage = network(4, HOUR, &[]).await;
+    let fund = create_vault(&storage, "50", &[]).await;
+    put(&storage, "file", MEGABYTE).await;
+    let place = storage.holders.iter().position(|holder| !holder.pieces().unwrap().is_empty()).unwrap();
 
-    #[tokio::test(flavor = "multi_thread")]
-    async fn a_living_holder_is_not_expelled_without_a_replacement() {
-        let mut storage = network(4, HOUR, &[]).await;
-        let fund = create_vault(&storage, "50", &[]).await;
-        put(&storage, "file", MEGABYTE).await;
-        let place = storage.holders.iter().position(|holder| !holder.pieces().unwrap().is_empty()).unwrap();
+    misses_audits_without_a_penalty(&mut storage, place).await;
+    finds_a_bad_sector_by_itself(&mut storage, place).await;
 
-        misses_audits_without_a_penalty(&mut storage, place).await;
-        finds_a_bad_sector_by_itself(&mut storage, place).await;
-
-        // The three others could keep all copies, but the vault would have no spare holder for two months.
-        sql(&storage.holders[place], "UPDATE vaults SET sent = sent + 1000000000000");
-        until_complete_with(&storage, place, "failed").await;
-        until_next_audit_round(&storage).await;
-        until_next_audit_round(&storage).await;
-        let channels = channels(&storage, fund).await;
-        assert!(channels.iter().all(|channel| channel.closesAt.is_zero()), "{channels:?}");
-        assert_all_is_readable(&storage).await;
-    }
+    // The three others could keep all copies, but the vault would have no spare holder for two months.
+    sql(&storage.holders[place], "UPDATE vaults SET sent = sent + 1000000000000");
+    until_complete_with(&storage, place, "failed").await;
+    until_next_audit_round(&storage).await;
+    until_next_audit_round(&storage).await;
+    let channels = channels(&storage, fund).await;
+    assert!(channels.iter().all(|channel| channel.closesAt.is_zero()), "{channels:?}");
+    assert_all_is_readable(&storage).await;
 }

@@ -216,6 +216,68 @@ async fn assert_is_whole(storage: &StorageNetwork) {
     assert!(!log.contains("an audit failed"), "{log}");
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_trimmed_journal_serves_old_and_new_machines_holders_and_indexers() {
+    let mut storage = StorageNetwork::start(Network::start().await.unwrap(), 4, HOUR).await.unwrap();
+    storage.create_vault().await.unwrap();
+    put(&storage, "kept", 1_000).await;
+    put(&storage, "removed", 1_000).await;
+    let caches = storage.owner.home().join("storage");
+    let old_caches = storage.network.dir().join("old-caches");
+    losses::copy(&caches, &old_caches);
+    losses::back_up(&mut storage.holders[0]).await;
+    remove(&storage, "removed").await;
+    let base = write_until_a_snapshot_is_due(&storage).await;
+
+    fs::remove_dir_all(&caches).unwrap();
+    assert_all_is_readable(&storage).await;
+    let files = iono_e2e::storage::files_in(&caches).unwrap();
+    let cache = files.iter().find(|file| file.ends_with("index.db")).unwrap();
+    assert_eq!(
+        sql_in(cache, "SELECT MIN(number) FROM commits"),
+        [base],
+        "a new machine begins at the snapshot"
+    );
+    assert_eq!(
+        sql(&storage.holders[0], "SELECT MIN(number) FROM commits"),
+        [1],
+        "commits stay for seven days"
+    );
+
+    let index = storage.indexer.data().join("index.db");
+    let has_begun = async || sql_in(&index, "SELECT 1 FROM index_snapshots WHERE seen_at > 0").pop();
+    until(&storage, "the beginning of the delay", has_begun).await;
+    storage.network.anvil.advance(8 * DAY).await.unwrap();
+    let is_trimmed = format!("SELECT MIN(number) = {base} AND COUNT(*) > 1 FROM commits");
+    until_all(&storage, &is_trimmed).await;
+    let billed = sql_in(&index, "SELECT journal_bytes FROM index_vaults");
+    assert!(billed[0].as_u64().unwrap() < 2_000, "{billed:?}");
+
+    // A holder and a machine return whose next commits are gone.
+    losses::restore(&mut storage.holders[0]).await;
+    storage.holders[0].start(None).await.unwrap();
+    until_all(&storage, &format!("SELECT journal_bytes = {} FROM vaults", billed[0])).await;
+    until_all(&storage, "SELECT COUNT(*) = 1 FROM named_pieces WHERE NOT is_freed").await;
+    fs::remove_dir_all(&caches).unwrap();
+    fs::rename(old_caches, &caches).unwrap();
+    assert_eq!(storage.storage(&["status"]).await.unwrap()["objects"], 1);
+    assert_is_whole(&storage).await;
+
+    // A new index finds no first commit either.
+    let postgres = Postgres::start().unwrap();
+    let mut successor = storage.standby().await.unwrap();
+    successor.set("store", &format!("'{}'", postgres.url())).unwrap();
+    successor.json("accept-loss").await.unwrap();
+    successor.start(None).await.unwrap();
+    storage.storage(&["init", "--indexer", &successor.endpoint]).await.unwrap();
+    storage.indexer = successor;
+    put(&storage, "later", 1_000).await;
+    assert_eq!(storage.storage(&["snapshot", "--trim"]).await.unwrap()["may_trim"], true);
+    fs::remove_dir_all(&caches).unwrap();
+    assert_all_is_readable(&storage).await;
+    assert_is_whole(&storage).await;
+}
+
 mod smoke {
     use super::*;
 
@@ -248,68 +310,6 @@ mod smoke {
         until_all(&storage, "SELECT MIN(is_committed) FROM pieces").await;
         storage.indexer.start(None).await.unwrap();
         put(&storage, "later", 100).await;
-        assert_all_is_readable(&storage).await;
-        assert_is_whole(&storage).await;
-    }
-
-    #[tokio::test(flavor = "multi_thread")]
-    async fn a_trimmed_journal_serves_old_and_new_machines_holders_and_indexers() {
-        let mut storage = StorageNetwork::start(Network::start().await.unwrap(), 4, HOUR).await.unwrap();
-        storage.create_vault().await.unwrap();
-        put(&storage, "kept", 1_000).await;
-        put(&storage, "removed", 1_000).await;
-        let caches = storage.owner.home().join("storage");
-        let old_caches = storage.network.dir().join("old-caches");
-        losses::copy(&caches, &old_caches);
-        losses::back_up(&mut storage.holders[0]).await;
-        remove(&storage, "removed").await;
-        let base = write_until_a_snapshot_is_due(&storage).await;
-
-        fs::remove_dir_all(&caches).unwrap();
-        assert_all_is_readable(&storage).await;
-        let files = iono_e2e::storage::files_in(&caches).unwrap();
-        let cache = files.iter().find(|file| file.ends_with("index.db")).unwrap();
-        assert_eq!(
-            sql_in(cache, "SELECT MIN(number) FROM commits"),
-            [base],
-            "a new machine begins at the snapshot"
-        );
-        assert_eq!(
-            sql(&storage.holders[0], "SELECT MIN(number) FROM commits"),
-            [1],
-            "commits stay for seven days"
-        );
-
-        let index = storage.indexer.data().join("index.db");
-        let has_begun = async || sql_in(&index, "SELECT 1 FROM index_snapshots WHERE seen_at > 0").pop();
-        until(&storage, "the beginning of the delay", has_begun).await;
-        storage.network.anvil.advance(8 * DAY).await.unwrap();
-        let is_trimmed = format!("SELECT MIN(number) = {base} AND COUNT(*) > 1 FROM commits");
-        until_all(&storage, &is_trimmed).await;
-        let billed = sql_in(&index, "SELECT journal_bytes FROM index_vaults");
-        assert!(billed[0].as_u64().unwrap() < 2_000, "{billed:?}");
-
-        // A holder and a machine return whose next commits are gone.
-        losses::restore(&mut storage.holders[0]).await;
-        storage.holders[0].start(None).await.unwrap();
-        until_all(&storage, &format!("SELECT journal_bytes = {} FROM vaults", billed[0])).await;
-        until_all(&storage, "SELECT COUNT(*) = 1 FROM named_pieces WHERE NOT is_freed").await;
-        fs::remove_dir_all(&caches).unwrap();
-        fs::rename(old_caches, &caches).unwrap();
-        assert_eq!(storage.storage(&["status"]).await.unwrap()["objects"], 1);
-        assert_is_whole(&storage).await;
-
-        // A new index finds no first commit either.
-        let postgres = Postgres::start().unwrap();
-        let mut successor = storage.standby().await.unwrap();
-        successor.set("store", &format!("'{}'", postgres.url())).unwrap();
-        successor.json("accept-loss").await.unwrap();
-        successor.start(None).await.unwrap();
-        storage.storage(&["init", "--indexer", &successor.endpoint]).await.unwrap();
-        storage.indexer = successor;
-        put(&storage, "later", 1_000).await;
-        assert_eq!(storage.storage(&["snapshot", "--trim"]).await.unwrap()["may_trim"], true);
-        fs::remove_dir_all(&caches).unwrap();
         assert_all_is_readable(&storage).await;
         assert_is_whole(&storage).await;
     }

@@ -76,35 +76,30 @@ async fn until_stage(storage: &StorageNetwork, stage: &str) {
     assert_eq!(progress["is_finished"], stage == "released", "{progress}");
 }
 
-mod smoke {
-    use super::*;
+#[tokio::test(flavor = "multi_thread")]
+async fn a_holder_waits_for_its_disk_moves_and_leaves_after_its_pieces() {
+    let mut storage =
+        StorageNetwork::with_providers(Network::start().await.unwrap(), 4, 3_600).await.unwrap();
+    assert_eq!(storage.holders[REPLACEMENT].json("drain on").await.unwrap()["is_finished"], true);
+    let fund = storage.create_vault().await.unwrap()["fund"].as_str().unwrap().parse().unwrap();
+    put(&storage, "file", MEGABYTE).await;
 
-    #[tokio::test(flavor = "multi_thread")]
-    async fn a_holder_waits_for_its_disk_moves_and_leaves_after_its_pieces() {
-        let mut storage =
-            StorageNetwork::with_providers(Network::start().await.unwrap(), 4, 3_600).await.unwrap();
-        assert_eq!(storage.holders[REPLACEMENT].json("drain on").await.unwrap()["is_finished"], true);
-        let fund = storage.create_vault().await.unwrap()["fund"].as_str().unwrap().parse().unwrap();
-        put(&storage, "file", MEGABYTE).await;
+    waits_for_its_disk(&storage).await;
+    moves_to_another_folder_and_address(&mut storage).await;
+    stays_and_is_paid_without_a_replacement(&mut storage).await;
 
-        waits_for_its_disk(&storage).await;
-        moves_to_another_folder_and_address(&mut storage).await;
-        stays_and_is_paid_without_a_replacement(&mut storage).await;
+    storage.holders[REPLACEMENT].json("drain off").await.unwrap();
+    until_stage(&storage, "released").await;
+    assert_eq!(storage.holders[REPLACEMENT].pieces().unwrap().len(), 2);
+    let channels = channels(&storage, fund).await;
+    let own = channels.iter().find(|channel| channel.key.payee.to::<u64>() == 1).unwrap();
+    assert!(!own.paid.is_zero(), "the last rent is redeemed: {own:?}");
+    let log = storage.indexer.daemon.as_ref().unwrap().logs();
+    assert!(!log.contains("an audit failed"), "{log}");
+    let is_free = async || (!uninstall_refusal(&storage).await.contains("storage-node drain")).then_some(());
+    until(&storage, "the holder's consent to uninstall", is_free).await;
 
-        storage.holders[REPLACEMENT].json("drain off").await.unwrap();
-        until_stage(&storage, "released").await;
-        assert_eq!(storage.holders[REPLACEMENT].pieces().unwrap().len(), 2);
-        let channels = channels(&storage, fund).await;
-        let own = channels.iter().find(|channel| channel.key.payee.to::<u64>() == 1).unwrap();
-        assert!(!own.paid.is_zero(), "the last rent is redeemed: {own:?}");
-        let log = storage.indexer.daemon.as_ref().unwrap().logs();
-        assert!(!log.contains("an audit failed"), "{log}");
-        let is_free =
-            async || (!uninstall_refusal(&storage).await.contains("storage-node drain")).then_some(());
-        until(&storage, "the holder's consent to uninstall", is_free).await;
-
-        storage.holders[LEAVER].kill().await;
-        put(&storage, "later", 100).await;
-        assert_all_is_readable(&storage).await;
-    }
+    storage.holders[LEAVER].kill().await;
+    put(&storage, "later", 100).await;
+    assert_all_is_readable(&storage).await;
 }
