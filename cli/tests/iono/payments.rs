@@ -89,7 +89,7 @@ mod smoke {
         let cases = [
             ("replacement transaction underpriced", Fault::FailingLookups, ErrorKind::Timeout),
             ("nonce too low", Fault::DeniedTransactions, ErrorKind::Timeout),
-            ("insufficient funds for gas * price + value", Fault::DeniedTransactions, ErrorKind::Funds),
+            ("insufficient funds for gas * price + value", Fault::DeniedTransactions, ErrorKind::Rpc),
         ];
         let devnet = quick_market().await;
         for (refusal, lookups, expected) in cases {
@@ -104,6 +104,18 @@ mod smoke {
             let next = client.send_tokens(RECEIVER, "10", None).await.unwrap();
             assert_eq!(next.balance.plain(), "89", "{refusal}");
         }
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_payment_without_enough_ether_never_reaches_the_rpc() {
+        let devnet = quick_market().await;
+        let (client, endpoint) = behind_endpoint(&devnet).await;
+        let account = client.address().await.unwrap();
+        devnet.anvil.fund(account, 1).await.unwrap();
+        // A transaction that reached this endpoint would end in doubt.
+        endpoint.misbehave(&[Fault::FalseRefusals("nonce too low")]);
+        let failure = client.send_tokens(RECEIVER, "1", None).await.unwrap_err();
+        assert_eq!(failure.kind, ErrorKind::Funds, "{failure}");
     }
 
     #[tokio::test(flavor = "multi_thread")]

@@ -22,7 +22,7 @@ use iono_chain::refusal::{self, ALREADY_KNOWN, NONCE_USED, UNDERPRICED};
 use crate::account::{Account, SentTransaction};
 use crate::chain::Chain;
 use crate::error::{Error, ErrorContext, ErrorKind, Result};
-use crate::tx::{Step, explain};
+use crate::tx::{Step, explain, too_little_ether};
 use nonce_use::{MINING_TIME, NonceUser, PROPAGATION_TIME, find_user};
 
 /// Attempts when another transaction of the same key takes the nonce.
@@ -41,6 +41,19 @@ pub struct LocalAccount {
 /// Whether a node refused a transaction because its nonce is used.
 pub(crate) fn is_nonce_race(error: &RpcError<TransportErrorKind>) -> bool {
     refusal::message_contains(error, NONCE_USED) || refusal::message_contains(error, UNDERPRICED)
+}
+
+/// The most ether that a transaction can take from its account, in wei, without a rollup's fee for data.
+fn max_cost(signed: &TxEnvelope) -> U256 {
+    let max_fee = U256::from(signed.gas_limit()) * U256::from(signed.max_fee_per_gas());
+    max_fee.saturating_add(signed.value())
+}
+
+/// Whatever reason an RPC gives for refusing a signed transaction, it may have passed it on. Callers take the kinds
+/// `Funds` and `Refused` to mean that nothing is paid, so such a refusal never has them.
+fn with_doubt(refusal: &Error, hash: B256) -> Error {
+    Error::new(ErrorKind::Rpc, &refusal.message)
+        .hint(format!("transaction {hash} may have arrived: look before you send again"))
 }
 
 #[async_trait]
@@ -63,7 +76,15 @@ impl Account for LocalAccount {
     async fn send(&self, chain: &Chain, step: &Step, request: TransactionRequest) -> Result<SentTransaction> {
         let _sending = self.sending.lock().await;
         for _ in 0..MAX_ATTEMPTS {
-            let signed = self.sign_transaction(chain, step, request.clone()).await?;
+            let signing = self.sign_transaction(chain, step, request.clone());
+            let (signed, ether) = tokio::join!(signing, chain.rpc.get_balance(self.address()).into_future());
+            let signed = signed?;
+            // Only a transaction that has not left this machine is certain not to be mined.
+            if let Ok(ether) = ether
+                && ether < max_cost(&signed)
+            {
+                return Err(too_little_ether(self.address(), step, ether));
+            }
             let nonce_user = self.broadcast(chain, step, &signed).await?;
             // The node may not know of it yet when the next transaction follows.
             self.mark_nonce_used(signed.nonce());
@@ -175,25 +196,7 @@ impl LocalAccount {
             );
         }
         let failure = explain(chain, self.address(), step, &error).await;
-        let may_have_arrived = match failure.kind {
-            ErrorKind::Rpc => true,
-            // A node that is behind has not seen the key's ether yet, while another may have taken the transaction.
-            ErrorKind::Funds => self.can_pay_for(chain, signed).await,
-            _ => false,
-        };
-        if may_have_arrived {
-            let hint = format!("transaction {hash} may have arrived: look before you send again");
-            return Err(failure.hint(hint));
-        }
-        Err(failure)
-    }
-
-    /// Whether the key has the ether that a transaction can cost. A balance that cannot be read counts as enough.
-    async fn can_pay_for(&self, chain: &Chain, signed: &TxEnvelope) -> bool {
-        let max_fee = U256::from(signed.gas_limit()) * U256::from(signed.max_fee_per_gas());
-        let max_cost = max_fee.saturating_add(signed.value());
-        let balance = chain.rpc.get_balance(self.address()).await;
-        balance.unwrap_or(U256::MAX) >= max_cost
+        Err(with_doubt(&failure, hash))
     }
 
     /// Remembers a used nonce.

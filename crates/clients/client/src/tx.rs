@@ -282,7 +282,7 @@ impl Sender {
                     step.doing
                 ),
             )
-            .hint("another transaction came between; try again"),
+            .hint("another transaction came between, or the RPC is wrong: look before you send again"),
         }
     }
 
@@ -347,15 +347,21 @@ pub(crate) async fn explain(
     if let Some(explained) = errors::revert_from_rpc(error) {
         return revert_failure(&format!("cannot {}", step.doing), &explained);
     }
-    let ether = chain.rpc.get_balance(account).await.unwrap_or(U256::MAX);
     let message = with_causes(error);
-    if ether.is_zero() || message.contains("nsufficient funds") {
-        let message =
-            format!("cannot {}: {account} has {} ether to pay for gas", step.doing, format_ether(ether));
-        return Error::new(ErrorKind::Funds, message)
-            .hint("send ether to this address; on a devnet `iono faucet` gives some");
+    if let Ok(ether) = chain.rpc.get_balance(account).await
+        && (ether.is_zero() || message.contains("nsufficient funds"))
+    {
+        return too_little_ether(account, step, ether);
     }
     Error::new(ErrorKind::Rpc, format!("cannot {}: {message}", step.doing))
+}
+
+/// The error of an account that cannot pay for the gas of a step. `ether` is its balance in wei.
+pub(crate) fn too_little_ether(account: Address, step: &Step, ether: U256) -> Error {
+    let message =
+        format!("cannot {}: {account} has {} ether to pay for gas", step.doing, format_ether(ether));
+    Error::new(ErrorKind::Funds, message)
+        .hint("send ether to this address; on a devnet `iono faucet` gives some")
 }
 
 pub(crate) fn end_dry_run(from: Address, transactions: Vec<PlannedStep>) -> Error {
