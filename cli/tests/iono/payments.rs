@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use alloy::consensus::constants::ETH_TO_WEI;
 use alloy::primitives::{Address, Bytes, U256};
 use alloy::rpc::types::TransactionRequest;
 use alloy_dyn_abi::TypedData;
@@ -107,7 +108,7 @@ mod smoke {
     }
 
     #[tokio::test(flavor = "multi_thread")]
-    async fn a_payment_without_enough_ether_never_reaches_the_rpc() {
+    async fn a_payment_reaches_the_rpc_only_once_the_key_has_enough_ether() {
         let devnet = quick_market().await;
         let (client, endpoint) = behind_endpoint(&devnet).await;
         let account = client.address().await.unwrap();
@@ -116,6 +117,13 @@ mod smoke {
         endpoint.misbehave(&[Fault::FalseRefusals("nonce too low")]);
         let failure = client.send_tokens(RECEIVER, "1", None).await.unwrap_err();
         assert_eq!(failure.kind, ErrorKind::Funds, "{failure}");
+
+        // The ether arrives in a block that the client has not heard of.
+        endpoint.misbehave(&[]);
+        devnet.anvil.mine(2).await.unwrap();
+        devnet.anvil.fund(account, ETH_TO_WEI).await.unwrap();
+        let sent = client.send_tokens(RECEIVER, "1", None).await.unwrap();
+        assert_eq!(sent.balance.plain(), "99");
     }
 
     #[tokio::test(flavor = "multi_thread")]

@@ -77,10 +77,10 @@ impl Account for LocalAccount {
         let _sending = self.sending.lock().await;
         for _ in 0..MAX_ATTEMPTS {
             let signing = self.sign_transaction(chain, step, request.clone());
-            let (signed, ether) = tokio::join!(signing, chain.rpc.get_balance(self.address()).into_future());
+            let (signed, ether) = tokio::join!(signing, self.ether_at_head(chain));
             let signed = signed?;
             // Only a transaction that has not left this machine is certain not to be mined.
-            if let Ok(ether) = ether
+            if let Some(ether) = ether
                 && ether < max_cost(&signed)
             {
                 return Err(too_little_ether(self.address(), step, ether));
@@ -123,6 +123,13 @@ impl LocalAccount {
     #[must_use]
     pub fn max_tip_gwei(self, max_tip_gwei: u64) -> Self {
         Self { max_tip_gwei, ..self }
+    }
+
+    /// The key's balance in wei; `None` if the RPC does not tell it.
+    async fn ether_at_head(&self, chain: &Chain) -> Option<U256> {
+        // Reads go to the newest block that the connection has heard of, which may be from before the key was funded.
+        chain.rpc.get_block_number().await.ok()?;
+        chain.rpc.get_balance(self.address()).await.ok()
     }
 
     /// The RPC's estimate. Only its tip has a limit: the chain charges the true base fee, whatever the RPC says.
