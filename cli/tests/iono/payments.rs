@@ -4,7 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use alloy::consensus::constants::ETH_TO_WEI;
-use alloy::primitives::{Address, Bytes, U256};
+use alloy::primitives::{Address, Bytes, U256, address, bytes};
+use alloy::providers::Provider as _;
 use alloy::rpc::types::TransactionRequest;
 use alloy_dyn_abi::TypedData;
 use async_trait::async_trait;
@@ -124,6 +125,23 @@ mod smoke {
         devnet.anvil.fund(account, ETH_TO_WEI).await.unwrap();
         let sent = client.send_tokens(RECEIVER, "1", None).await.unwrap();
         assert_eq!(sent.balance.plain(), "99");
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_key_that_lacks_only_a_rollups_fee_for_data_is_told_to_get_ether() {
+        let devnet = quick_market().await;
+        let (client, _endpoint) = behind_endpoint(&devnet).await;
+        let account = client.address().await.unwrap();
+        devnet.anvil.fund(account, ETH_TO_WEI / 1_000).await.unwrap();
+        client.send_tokens(RECEIVER, "1", None).await.unwrap();
+
+        // This oracle of the OP stack asks a thousandth of an ether for any transaction.
+        let code = bytes!("66038d7ea4c680005f5260205ff3");
+        let oracle = (address!("0x420000000000000000000000000000000000000F"), code);
+        devnet.anvil.provider().raw_request::<_, ()>("anvil_setCode".into(), oracle).await.unwrap();
+        let failure = client.send_tokens(RECEIVER, "1", None).await.unwrap_err();
+        assert_eq!(failure.kind, ErrorKind::Funds, "{failure}");
+        assert!(failure.hint.unwrap().contains("send ether"));
     }
 
     #[tokio::test(flavor = "multi_thread")]

@@ -22,7 +22,7 @@ pub enum ErrorKind {
     Usage = 2,
     /// Configuration, address book or key missing or unreadable.
     Setup = 3,
-    /// The chain's RPC does not answer.
+    /// The chain's RPC does not answer or refuses.
     Rpc = 4,
     /// A contract refused the transaction.
     Refused = 5,
@@ -68,7 +68,7 @@ impl ErrorKind {
             ErrorKind::Failed => "something failed that has no class of its own",
             ErrorKind::Usage => "wrong use of the command line",
             ErrorKind::Setup => "configuration, address book or key missing or unreadable",
-            ErrorKind::Rpc => "the chain's RPC does not answer",
+            ErrorKind::Rpc => "the chain's RPC does not answer or refuses",
             ErrorKind::Refused => "a contract refused the transaction",
             ErrorKind::Funds => "not enough tokens or ether",
             ErrorKind::NotFound => "no such order, lease, escrow account or provider",

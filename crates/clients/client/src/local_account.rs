@@ -27,6 +27,9 @@ use nonce_use::{MINING_TIME, NonceUser, PROPAGATION_TIME, find_user};
 
 /// Attempts when another transaction of the same key takes the nonce.
 const MAX_ATTEMPTS: u32 = 4;
+/// A thousandth of an ether, in wei. It is far above a rollup's usual fee for data, so a key with this much to spare
+/// saves the request for that fee.
+const AMPLE_DATA_FEE: u64 = 1_000_000_000_000_000;
 
 /// Signs with one key.
 pub struct LocalAccount {
@@ -47,6 +50,17 @@ pub(crate) fn is_nonce_race(error: &RpcError<TransportErrorKind>) -> bool {
 fn max_cost(signed: &TxEnvelope) -> U256 {
     let max_fee = U256::from(signed.gas_limit()) * U256::from(signed.max_fee_per_gas());
     max_fee.saturating_add(signed.value())
+}
+
+/// Whether a balance, in wei, covers a transaction with a rollup's fee for its data. A fee that the RPC does not tell
+/// counts as none, which leaves the decision to the node.
+async fn can_pay(chain: &Chain, ether: U256, signed: &TxEnvelope) -> bool {
+    let Some(spare) = ether.checked_sub(max_cost(signed)) else { return false };
+    if spare >= U256::from(AMPLE_DATA_FEE) {
+        return true;
+    }
+    let data_fee = iono_chain::l1_fee(&chain.rpc, signed.encode_2718_len()).await;
+    spare >= data_fee.unwrap_or_default()
 }
 
 /// Whatever reason an RPC gives for refusing a signed transaction, it may have passed it on. Callers take the kinds
@@ -81,7 +95,7 @@ impl Account for LocalAccount {
             let signed = signed?;
             // Only a transaction that has not left this machine is certain not to be mined.
             if let Some(ether) = ether
-                && ether < max_cost(&signed)
+                && !can_pay(chain, ether, &signed).await
             {
                 return Err(too_little_ether(self.address(), step, ether));
             }

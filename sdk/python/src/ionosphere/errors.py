@@ -38,7 +38,7 @@ class SetupError(Error):
 
 
 class RpcError(Error):
-    """The chain's RPC does not answer."""
+    """The chain's RPC does not answer or refuses."""
 
     code = "rpc"
 
