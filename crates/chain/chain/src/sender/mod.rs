@@ -189,6 +189,9 @@ impl Sender {
     /// # Errors
     /// When the store fails.
     pub async fn state(&self, key: &str) -> Result<Option<IntentState>, SendError> {
+        // A change reaches the journal before its copy in memory. Without the lock, a caller could see a state here that
+        // `submit` and `open_count` do not know yet.
+        let _guard = self.shared.journal.lock().await;
         Ok(self.shared.store.intent(key).await?.map(|intent| intent.state))
     }
 
