@@ -101,6 +101,7 @@ mod smoke {
             assert_eq!(failure.kind, expected, "{refusal}: {failure}");
             let hint = failure.hint.unwrap();
             assert!(hint.contains("look "), "{refusal}: {hint}");
+            assert_eq!(hint.contains("send ether"), refusal.contains("funds"), "{refusal}: {hint}");
 
             endpoint.misbehave(&[]);
             let next = client.send_tokens(RECEIVER, "10", None).await.unwrap();

@@ -5,7 +5,7 @@ mod nonce_use;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use alloy::consensus::constants::GWEI_TO_WEI;
-use alloy::consensus::{Transaction as _, TxEnvelope};
+use alloy::consensus::{SignableTransaction as _, Transaction as _, TxEnvelope};
 use alloy::eips::eip1559::Eip1559Estimation;
 use alloy::eips::eip2718::Encodable2718 as _;
 use alloy::network::{EthereumWallet, NetworkTransactionBuilder as _, TransactionBuilder as _};
@@ -59,15 +59,20 @@ async fn can_pay(chain: &Chain, ether: U256, signed: &TxEnvelope) -> bool {
     if spare >= U256::from(AMPLE_DATA_FEE) {
         return true;
     }
-    let data_fee = iono_chain::l1_fee(&chain.rpc, signed.encode_2718_len()).await;
+    let unsigned_bytes = signed.clone().into_typed_transaction().payload_len_for_signature();
+    let data_fee = iono_chain::l1_fee(&chain.rpc, unsigned_bytes).await;
     spare >= data_fee.unwrap_or_default()
 }
 
 /// Whatever reason an RPC gives for refusing a signed transaction, it may have passed it on. Callers take the kinds
 /// `Funds` and `Refused` to mean that nothing is paid, so such a refusal never has them.
 fn with_doubt(refusal: &Error, hash: B256) -> Error {
-    Error::new(ErrorKind::Rpc, &refusal.message)
-        .hint(format!("transaction {hash} may have arrived: look before you send again"))
+    let doubt = format!("transaction {hash} may have arrived: look before you send again");
+    let hint = match &refusal.hint {
+        Some(advice) => format!("{doubt}. If it has not, {advice}"),
+        None => doubt,
+    };
+    Error::new(ErrorKind::Rpc, &refusal.message).hint(hint)
 }
 
 #[async_trait]

@@ -3,6 +3,9 @@
 //! A step may be signed again with the next nonce only if its first transaction can never be mined. The RPC's word is not
 //! enough for that: a payee who runs the RPC could forward each transaction, deny having it, and be paid several times. So
 //! the RPC has to show another transaction with this nonce and the key's own signature, which it cannot forge.
+//!
+//! That proves that at most one of the two is mined, but not which. An RPC that has kept an earlier transaction back can show
+//! it in an invented block, just as it can invent a receipt. Only proofs of the chain or a second RPC would expose either.
 
 use std::time::Duration;
 
