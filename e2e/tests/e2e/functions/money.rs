@@ -13,6 +13,8 @@ use iono_rounds::{Account, Call, Domain, Kind, Outcome, Signature, sign};
 use iono_testkit::eventually;
 use iono_time::unix_now;
 
+use crate::storage::accounts::sql_in;
+
 mod smoke {
     use super::*;
 
@@ -73,6 +75,12 @@ mod smoke {
         let has_ended = || async { send(&first).await.err().filter(|code| code == "ended") };
         eventually("the round's end", TEST_TIMEOUT, has_ended).await.unwrap();
 
+        // A node stores its ledgers once a second, and a kill loses what it has counted since.
+        let database = net.providers[0].dir().join("data/provider.db");
+        let counted = "SELECT 1 FROM documents \
+                       WHERE namespace = 'function_ledger' AND json_extract(body, '$.latest') > 0";
+        let is_stored = || async { sql_in(&database, counted).pop() };
+        eventually("the stored ledger", TEST_TIMEOUT, is_stored).await.unwrap();
         net.providers[0].daemon().unwrap().kill().await.unwrap();
         net.providers[0].run().await.unwrap();
         let replay = SignedCall {

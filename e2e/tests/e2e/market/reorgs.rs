@@ -16,6 +16,8 @@ use iono_testkit::{events, eventually};
 async fn revert_from(market: &Market, block: u64, lease: u64) -> Option<LeaseState> {
     let anvil = &market.network.anvil;
     anvil.mine_every(0).await.unwrap();
+    // Anvil mines one block at a time, so after this one no other is under way.
+    anvil.mine(1).await.unwrap();
     let head = anvil.provider().get_block_number().await.unwrap();
     anvil.reorg(head - block + 1).await.unwrap();
     let state = market.state(lease).await.unwrap();

@@ -129,7 +129,11 @@ mod smoke {
             "storage.before_commit",
             "storage.after_commit",
         ] {
-            storage.holders[0].start(Some(point)).await.unwrap();
+            // The indexer sends it the commits that it has missed, so it may reach the point before it is seen to be ready.
+            if let Err(error) = storage.holders[0].start(Some(point)).await {
+                let killed = storage.holders[0].daemon.as_mut().unwrap().wait_killed(WAIT).await;
+                assert!(killed.is_ok(), "{error:#}");
+            }
             // Until the holder is among those of a slice.
             for round in 0.. {
                 storage

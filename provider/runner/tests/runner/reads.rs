@@ -18,12 +18,15 @@ async fn a_read_sees_the_state_at_its_position() {
     node.write("CREATE TABLE t(a)").await.unwrap();
     let count = |at| sql(at, "SELECT count(*) AS n FROM t");
     let rows = |count: u64| Ok(format!(r#"{{"columns":["n"],"rows":[[{count}]]}}"#).into_bytes());
-    let (ahead, ()) = tokio::join!(node.output(count(3)), async {
-        for _ in 0..69 {
+    let insert = async |count: u64| {
+        for _ in 0..count {
             node.write("INSERT INTO t VALUES (1)").await.unwrap();
         }
-    });
+    };
+    // So few writes cannot push the state out of the kept ones, however late the read is.
+    let (ahead, ()) = tokio::join!(node.output(count(3)), insert(9));
     assert_eq!(ahead, rows(2));
+    insert(60).await;
     for at in [70, 69, 6, 6] {
         assert_eq!(node.output(count(at)).await, rows(at - 1));
     }

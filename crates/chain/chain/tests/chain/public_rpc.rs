@@ -268,10 +268,15 @@ async fn a_transaction_whose_answer_is_lost_is_sent_once() {
     rig.config.rpc.push(rig.anvil.url().parse().unwrap());
     rig.config.timeout_ms = 500;
     let sender = rig.sender().await;
-    for text in ["a", "b"] {
+    let mut texts = Vec::new();
+    // An endpoint that was slow is skipped for a while, and loses no answer then.
+    while texts.len() < 2 || endpoint.fault_count() == 0 {
+        assert!(texts.len() < 200, "no answer was lost");
+        let text = texts.len().to_string();
         endpoint.misbehave(&[Fault::LostAnswer]);
-        let mined = sender.submit(text, rig.echo, Bytes::from(text.as_bytes().to_vec())).await.unwrap();
+        let mined = sender.submit(&text, rig.echo, Bytes::from(text.clone().into_bytes())).await.unwrap();
         assert!(mined.gas_used > 21_000);
+        texts.push(text);
     }
     rig.anvil.mine(12).await.unwrap();
     eventually("all is final", Duration::from_secs(20), || async {
@@ -279,8 +284,7 @@ async fn a_transaction_whose_answer_is_lost_is_sent_once() {
     })
     .await
     .unwrap();
-    assert_eq!(rig.echoed().await, ["a", "b"]);
-    assert!(endpoint.fault_count() > 0);
+    assert_eq!(rig.echoed().await, texts);
 }
 
 /// Endpoints charge by the request, and there may be many polls per block.

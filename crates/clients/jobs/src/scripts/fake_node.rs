@@ -89,8 +89,15 @@ impl FakeNode {
     }
 
     /// Stops the container as a provider does, and returns its exit code.
+    #[expect(clippy::disallowed_methods, reason = "these tests have no async runtime")]
     pub(super) fn halt(&mut self) -> Option<i32> {
         let mut runner = self.runner.take().unwrap();
+        // A run can end before the main shell has set its trap.
+        let start = Instant::now();
+        while !catches_sigterm(runner.id()) {
+            assert!(start.elapsed() < TIMEOUT, "the runner sets no trap");
+            std::thread::sleep(Duration::from_millis(10));
+        }
         kill(&format!("-TERM {}", runner.id()));
         let status = runner.wait().unwrap();
         kill(&format!("-KILL -{}", runner.id()));
@@ -100,6 +107,13 @@ impl FakeNode {
     pub(super) fn run_to_end(&self, run: u64) -> Answer {
         self.run_until(run, |answer| matches!(answer.state, RunState::Exited { .. }))
     }
+}
+
+fn catches_sigterm(process: u32) -> bool {
+    const SIGTERM_BIT: u64 = 1 << 14;
+    let status = std::fs::read_to_string(format!("/proc/{process}/status")).unwrap();
+    let caught = status.lines().find_map(|line| line.strip_prefix("SigCgt:")).unwrap();
+    u64::from_str_radix(caught.trim(), 16).unwrap() & SIGTERM_BIT != 0
 }
 
 fn kill(arguments: &str) {

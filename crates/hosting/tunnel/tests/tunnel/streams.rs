@@ -50,7 +50,13 @@ async fn pings_carry_the_counters_to_the_other_end() {
     let port = pair.expose("echo").await;
     visit(port.address(), &[7; 100_000]).await.unwrap();
     let (ours, theirs) = (pair.session.traffic(), pair.client.traffic());
-    eventually("confirmed counters", || ours.confirmed() == 100_000 && theirs.confirmed() == 100_000).await;
+    // After a pause in the traffic, only a new stream brings the next ping soon. An empty one changes no counter.
+    let start = Instant::now();
+    while ours.confirmed() != 100_000 || theirs.confirmed() != 100_000 {
+        assert!(start.elapsed() < common::TEST_TIMEOUT, "the counters are never confirmed");
+        let _ = visit(port.address(), b"").await;
+        tokio::time::sleep(Duration::from_millis(100)).await;
+    }
     let state = pair.client.state();
     // Pings this frequent go unanswered on a busy machine, and the client then connects again.
     let has_same_id = || {
@@ -205,8 +211,10 @@ async fn a_late_reset_reaches_the_visitor() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn streams_to_unavailable_services_fail_at_once() {
-    let free = TcpListener::bind(local()).await.unwrap().local_addr().unwrap();
-    let pair = Pair::new(free, limits()).await;
+    // A port that is bound and does not listen refuses connections, and no other test can take it.
+    let closed = tokio::net::TcpSocket::new_v4().unwrap();
+    closed.bind(local()).unwrap();
+    let pair = Pair::new(closed.local_addr().unwrap(), limits()).await;
     for service in ["nobody listens", "nothing"] {
         let port = pair.expose(service).await;
         assert!(visit(port.address(), b"hello").await.is_err(), "{service}");

@@ -246,7 +246,8 @@ async fn only_the_pinned_server_is_trusted() {
     assert!(gone.provider().await.unwrap_err().is_transient());
 }
 
-#[tokio::test(flavor = "multi_thread")]
+/// It runs on one thread, so that all tasks that are ready have run when its pause ends.
+#[tokio::test]
 async fn a_rotated_key_breaks_no_connection() {
     let world = World::start();
     let next = ServerIdentity::load_or_create(&world.folder.path().join("next.pem")).unwrap();

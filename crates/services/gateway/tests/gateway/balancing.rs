@@ -14,8 +14,9 @@ async fn the_least_busy_replica_gets_the_request() {
     service.until_visits(1).await;
     let busy = service.visits().iter().position(|visits| *visits == 1).unwrap();
     let idle = 1 - busy;
+    // A GET that is overdue would also go to the other replica.
     for _ in 0..10 {
-        assert_eq!(service.send(Method::GET, "/").await, (200, idle.to_string()));
+        assert_eq!(service.send(Method::POST, "/").await, (200, idle.to_string()));
     }
     assert_eq!(service.status(busy).in_flight, 1);
     service.backends[busy].releases.add_permits(1);
@@ -50,7 +51,7 @@ async fn a_draining_replica_finishes_its_requests_and_gets_no_more() {
     until("the end of draining", || service.status(0).in_flight == 0).await;
 
     service.gateway.set_replicas(service.backends.iter().map(|backend| backend.replica()).collect());
-    assert_eq!(service.send(Method::GET, "/").await, (200, "0".to_owned()));
+    assert_eq!(service.send(Method::POST, "/").await, (200, "0".to_owned()));
     others.iter().for_each(|other| other.abort());
 }
 

@@ -52,8 +52,8 @@ async fn of_two_requests_at_a_dying_replica_only_the_idempotent_one_is_repeated(
 async fn a_post_that_was_never_sent_goes_elsewhere() {
     for fault in [Mode::Dead, Mode::Unreachable] {
         let mut service = Service::start(1).await;
-        let probes = service.backends[0].probes().len();
         service.backends[0].set_mode(fault);
+        let probes = service.backends[0].probes().len();
         // The open connection is then gone, or taken by a probe that hangs.
         until("a failing probe", || {
             service.backends[0].probes().len() > probes || service.status(0).health != Health::Healthy

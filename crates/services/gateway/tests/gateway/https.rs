@@ -122,8 +122,14 @@ async fn settings_that_cannot_work_are_refused() {
     assert_refused(by_acme, "is no domain");
 }
 
+/// The port stays bound until the test ends, so no other test gets it. A server with `SO_REUSEADDR` can still listen on it.
 fn free_address() -> SocketAddr {
-    TcpListener::bind(ANY_PORT).unwrap().local_addr().unwrap()
+    let socket = tokio::net::TcpSocket::new_v4().unwrap();
+    socket.set_reuseaddr(true).unwrap();
+    socket.bind(ANY_PORT).unwrap();
+    let address = socket.local_addr().unwrap();
+    std::mem::forget(socket);
+    address
 }
 
 /// A certificate authority with a DNS server in which every name has this machine's address.
