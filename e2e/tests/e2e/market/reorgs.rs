@@ -5,14 +5,14 @@ use std::time::Duration;
 
 use alloy::primitives::{Address, U256};
 use alloy::providers::Provider as _;
-use iono_bindings::{ILeaseBook, IOrderBook};
+use iono_bindings::{ILeaseBook, IOrderBook, LeaseWords};
 use iono_e2e::http::answers;
 use iono_e2e::market::TEST_TIMEOUT;
 use iono_e2e::{Market, Network, ProviderPlan, bill};
 use iono_primitives::LeaseState;
 use iono_testkit::{events, eventually};
 
-/// Removes `block` and all later blocks with a re-org; gives the lease's state before the next block is mined.
+/// Removes `block` and all later blocks with a re-org; gives the lease's state in the empty blocks that replace them.
 async fn revert_from(market: &Market, block: u64, lease: u64) -> Option<LeaseState> {
     let anvil = &market.network.anvil;
     anvil.mine_every(0).await.unwrap();
@@ -20,9 +20,11 @@ async fn revert_from(market: &Market, block: u64, lease: u64) -> Option<LeaseSta
     anvil.mine(1).await.unwrap();
     let head = anvil.provider().get_block_number().await.unwrap();
     anvil.reorg(head - block + 1).await.unwrap();
-    let state = market.state(lease).await.unwrap();
+    // A deep re-org is followed by a block that restores the base fee, and a daemon may have sent again by then.
+    let leases = ILeaseBook::new(market.network.book.lease_book, anvil.provider());
+    let words = leases.leaseWords(U256::from(lease)).block(head.into()).call().await.unwrap();
     anvil.mine_every(1).await.unwrap();
-    state
+    LeaseWords::read([words.word0, words.word1]).lease_state()
 }
 
 /// Number of events on the canonical chain that match.
