@@ -1,4 +1,4 @@
-//! The command line: global options and the list of commands. Each group of commands has a file of its own.
+//! The command line: the list of commands. Each group of commands has a file of its own.
 
 pub(crate) mod access;
 pub(crate) mod admin;
@@ -10,6 +10,7 @@ pub(crate) mod fizz;
 pub(crate) mod function_cases;
 #[cfg(feature = "functions")]
 pub(crate) mod functions;
+mod global;
 pub(crate) mod gov;
 mod groups;
 #[cfg(feature = "jobs")]
@@ -40,6 +41,7 @@ pub(crate) mod snapshot;
 pub(crate) mod spending_key;
 #[cfg(feature = "storage")]
 pub(crate) mod storage;
+mod suggestions;
 pub(crate) mod swap;
 pub(crate) mod usage;
 #[cfg(feature = "vaults")]
@@ -49,13 +51,11 @@ pub(crate) mod vpn;
 #[cfg(feature = "watch")]
 pub(crate) mod watch;
 
-use std::path::PathBuf;
-use std::time::Duration;
-
 use clap::builder::styling;
-use clap::error::{ContextKind, ContextValue};
-use clap::{Args, CommandFactory as _, Parser, Subcommand};
-use url::Url;
+use clap::{CommandFactory as _, Parser, Subcommand};
+
+pub(crate) use self::global::Global;
+use self::suggestions::with_safe_suggestions;
 
 const STYLES: styling::Styles = styling::Styles::styled()
     .header(styling::AnsiColor::Green.on_default().bold())
@@ -123,109 +123,6 @@ impl Program {
     }
 }
 
-/// Options that every command takes.
-#[derive(Debug, Clone, Args)]
-#[command(next_help_heading = "Global options")]
-pub(crate) struct Global {
-    /// Write the result as one JSON document (streams: one document a line)
-    #[arg(long, global = true)]
-    pub(crate) json: bool,
-    /// No prose on stderr but warnings and errors
-    #[arg(long, short, global = true)]
-    pub(crate) quiet: bool,
-    /// Also show blocks, transactions, single fees and every deposit
-    #[arg(long, global = true)]
-    pub(crate) verbose: bool,
-    /// Show what would be sent to the chain, and send nothing
-    #[arg(long, global = true)]
-    pub(crate) dry_run: bool,
-    /// Write an owner's transactions to a file, to sign them elsewhere
-    #[arg(long, global = true, value_name = "ADDRESS", value_parser = iono_primitives::parse_address)]
-    pub(crate) unsigned_for: Option<alloy::primitives::Address>,
-    /// The file for them
-    #[arg(
-        long,
-        global = true,
-        value_name = "FILE",
-        default_value = "unsigned.json",
-        requires = "unsigned_for"
-    )]
-    pub(crate) unsigned_file: PathBuf,
-    /// Folder of configuration, keystore and leases [default: ~/.config/iono]
-    #[cfg_attr(
-        target_os = "macos",
-        arg(
-            help = "Folder of configuration, keystore and leases [default: ~/.config/iono if it exists, or \
-                    ~/Library/Application Support/iono]"
-        )
-    )]
-    #[arg(long, global = true, env = "IONO_HOME", value_name = "DIR", hide_env_values = true)]
-    pub(crate) home: Option<PathBuf>,
-    /// Use the devnet and its funded key, instead of the configured network
-    #[arg(long, global = true, env = "IONO_DEVNET", hide_env_values = true, value_parser = clap::builder::FalseyValueParser::new())]
-    pub(crate) devnet: bool,
-    /// RPC of the chain, instead of the configured ones; may be repeated
-    #[arg(long = "rpc", global = true, value_name = "URL")]
-    pub(crate) rpc: Vec<Url>,
-    /// Address book of the contracts, instead of the configured one
-    #[arg(long, global = true, value_name = "FILE")]
-    pub(crate) address_book: Option<PathBuf>,
-    /// Key to sign with: its name in the keystore
-    #[arg(long, global = true, value_name = "NAME")]
-    pub(crate) key: Option<String>,
-    /// File with the keystore's passphrase [default: IONO_HOME/passphrase]
-    #[arg(long, global = true, env = "IONO_PASSPHRASE_FILE", value_name = "FILE", hide_env_values = true)]
-    pub(crate) passphrase_file: Option<PathBuf>,
-    /// How long to wait for each transaction's receipt
-    #[arg(long, global = true, value_name = "TIME", default_value = "90s", value_parser = humantime::parse_duration)]
-    pub(crate) receipt_timeout: Duration,
-    /// Highest tip for a unit of gas that a key signs for
-    #[arg(long, global = true, env = "IONO_MAX_TIP_GWEI", hide_env_values = true, value_name = "GWEI", default_value_t = iono_client::LocalAccount::DEFAULT_MAX_TIP_GWEI)]
-    pub(crate) max_tip_gwei: u64,
-}
-
-/// Commands that may be suggested for a mistyped one. People run suggestions without checking them, so none may
-/// end a lease, spend money or grant rights.
-const SAFE_SUGGESTIONS: &[&str] = &[
-    "accesses",
-    "account",
-    "admin",
-    "balance",
-    "bids",
-    "check",
-    "completions",
-    "devnet",
-    "events",
-    "exec",
-    "explain",
-    "fizz",
-    "get",
-    "gov",
-    "init",
-    "jobs",
-    "list",
-    "logs",
-    "ls",
-    "manifest",
-    "market",
-    "operator",
-    "portal",
-    "port-forward",
-    "provider",
-    "ps",
-    "quote",
-    "rewards",
-    "shell",
-    "show",
-    "slark",
-    "ssh",
-    "stats",
-    "status",
-    "subnet",
-    "wallet",
-    "wallets",
-];
-
 impl Cli {
     /// Parses the command line; on errors it prints them and exits.
     pub(crate) fn read() -> Self {
@@ -239,23 +136,6 @@ impl Cli {
             with_safe_suggestions(grouped.unwrap_or(error)).exit()
         })
     }
-}
-
-/// Removes suggestions that are not safe from a usage error.
-fn with_safe_suggestions(mut error: clap::Error) -> clap::Error {
-    let suggestions = match error.remove(ContextKind::SuggestedSubcommand) {
-        Some(ContextValue::String(suggestion)) => vec![suggestion],
-        Some(ContextValue::Strings(suggestions)) => suggestions,
-        _ => return error,
-    };
-    let suggestions: Vec<String> = suggestions
-        .into_iter()
-        .filter(|suggestion| SAFE_SUGGESTIONS.contains(&suggestion.as_str()))
-        .collect();
-    if !suggestions.is_empty() {
-        error.insert(ContextKind::SuggestedSubcommand, ContextValue::Strings(suggestions));
-    }
-    error
 }
 
 /// Commands, which the portal runs as well.
@@ -427,17 +307,6 @@ mod tests {
         }
     }
 
-    /// Paths of all commands that may not be suggested.
-    fn unsafe_commands(command: &clap::Command, path: &[String], found: &mut Vec<Vec<String>>) {
-        for inner in command.get_subcommands() {
-            let path = [path, &[inner.get_name().to_owned()]].concat();
-            if !SAFE_SUGGESTIONS.contains(&inner.get_name()) {
-                found.push(path.clone());
-            }
-            unsafe_commands(inner, &path, found);
-        }
-    }
-
     #[test]
     fn no_command_takes_an_address_with_a_wrong_checksum() {
         let mut found = Vec::new();
@@ -454,27 +323,6 @@ mod tests {
             assert_eq!(parsed(&right.to_lowercase()), Ok(()));
             let error = parsed("0x70997970C51812dc3A010C7d01b50e0d17dc79c8").unwrap_err();
             assert!(error.contains("checksum"), "{:?}: {error}", command.get_about());
-        }
-    }
-
-    #[test]
-    fn unsafe_commands_are_never_suggested() {
-        let typed = |words: &[String]| {
-            let words = std::iter::once("iono".to_owned()).chain(words.iter().cloned());
-            with_safe_suggestions(Cli::try_parse_from(words).unwrap_err()).render().to_string()
-        };
-        let mut found = Vec::new();
-        unsafe_commands(&Cli::command(), &[], &mut found);
-        assert!(found.len() > 30, "{found:?}");
-        for mut path in found {
-            let name = path.pop().unwrap();
-            path.push(format!("{name}x"));
-            let words = typed(&path);
-            assert!(!words.contains(&format!("'{name}'")), "{words}");
-        }
-        assert!(typed(&["statsu".to_owned()]).contains("'status'"), "{}", typed(&["statsu".to_owned()]));
-        for name in ["close", "deploy", "extend", "update", "cancel", "withdraw", "send", "revoke"] {
-            assert!(!SAFE_SUGGESTIONS.contains(&name), "{name}");
         }
     }
 
