@@ -1,5 +1,7 @@
 //! Findings of a daemon's `check` command, and the checks that all daemons need.
 
+mod follower;
+
 use std::fmt::{self, Display};
 
 use alloy::consensus::constants::GWEI_TO_WEI;
@@ -13,6 +15,7 @@ use iono_files::FolderState;
 use iono_telemetry::Health;
 use serde::Serialize;
 
+pub use self::follower::follower_problem;
 use crate::data_folder::DataFolder;
 use crate::settings::Settings;
 
@@ -73,7 +76,7 @@ impl Findings {
         self.record("data_dir", folder.verify(settings).await, |_| folder.path.display().to_string())
     }
 
-    /// Checks store, hot key, address book and endpoints; `None` when the chain cannot be read.
+    /// Checks store, hot key, address book, endpoints and a running daemon's follower; `None` when the chain cannot be read.
     pub async fn connect(&mut self, settings: &impl Settings) -> Option<Connected> {
         let store = verify_store(settings).await;
         self.record("store", store, |_| without_password(&settings.store_url()));
@@ -85,6 +88,9 @@ impl Findings {
         let rpc = self.record("endpoints", rpc, |_| chain.rpc.len().to_string())?;
         let head = rpc.provider().get_block_number().await.map_err(Into::into);
         self.record("rpc", head, |head| format!("block {head}"))?;
+        if let Some(problem) = follower_problem(settings.telemetry()).await {
+            self.0.push(Finding { name: "follower", ok: false, detail: problem });
+        }
         Some(Connected { key, book, rpc })
     }
 

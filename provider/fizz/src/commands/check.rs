@@ -6,6 +6,7 @@ use alloy::primitives::U256;
 use alloy::providers::Provider as _;
 use anyhow::Result;
 use iono_bindings::IFizzRegistry;
+use iono_daemon::check::follower_problem;
 use iono_host::capacity::MachineOffer;
 use iono_host::config::{Config, Gateway};
 use iono_host::data_folder::DataFolder;
@@ -41,6 +42,9 @@ pub(super) async fn run(common: &Common, config: &Config) -> Result<()> {
             }
         }
         Err(error) => results.push(failed("chain", error.to_string())),
+    }
+    if let Some(problem) = follower_problem(&config.telemetry).await {
+        results.push(failed("follower", problem));
     }
     let seen = machine::inspect(config).await;
     match &seen {

@@ -1,8 +1,9 @@
 //! `provider check`: runs the checks in the daemon if it runs, else in this process.
 
 use anyhow::Result;
+use iono_daemon::check::follower_problem;
 use iono_host::config::Config;
-use iono_host::program::checks::{self, CheckResult, passed};
+use iono_host::program::checks::{self, CheckResult, failed, passed};
 use iono_primitives::GpuModel;
 
 use super::as_text;
@@ -33,6 +34,9 @@ pub async fn run(common: &Common, config: &Config) -> Result<()> {
     }
     let mut shown = vec![passed("config", valid), passed("daemon", source)];
     shown.extend(results);
+    if let Some(problem) = follower_problem(&config.telemetry).await {
+        shown.push(failed("follower", problem));
+    }
     checks::print(common.json, &shown, |checks| {
         let rows = checks.iter().map(|check| {
             let mark = if check.ok { "ok" } else { "MISSING" };
