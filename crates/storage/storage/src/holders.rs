@@ -131,9 +131,14 @@ impl Holders {
 
     /// Asks the present holders for their state. Those that were silent lately are asked only if too few others answer.
     pub(crate) async fn ask_present(&self, index: &Index) -> Replies {
+        self.ask_at_least(index, 1).await
+    }
+
+    /// Like [`Holders::ask_present`], but gives up on slow holders only once `needed` others have answered.
+    pub(crate) async fn ask_at_least(&self, index: &Index, needed: usize) -> Replies {
         let present = self.present_providers();
         let silent = &present & &self.silent_providers();
-        let enough = present.len().saturating_sub(SPARE_HOLDERS).max(1);
+        let enough = present.len().saturating_sub(SPARE_HOLDERS).max(needed);
         let mut replies = Replies::default();
         self.collect_replies(index, &present - &silent, enough, &mut replies).await;
         if replies.answers.len() < enough {
@@ -166,7 +171,9 @@ impl Holders {
                 Ok(answer) => replies.answers.push(answer),
                 Err(refusal) => replies.refusals.push(Refused { provider, refusal }),
             }
-            if replies.answers.len() == enough {
+            // Empty journals prove nothing unless all holders have one, since a holder may have lost its disk.
+            let has_commits = replies.answers.iter().any(|answer| answer.state.head.number > 0);
+            if replies.answers.len() >= enough && has_commits {
                 deadline = deadline.min(Instant::now() + STRAGGLER_TIMEOUT);
             }
         }

@@ -13,7 +13,7 @@ use serde::Serialize;
 
 use crate::access::{Access, Found};
 use crate::commit::undo_marker;
-use crate::holders::Holders;
+use crate::holders::{Answer, Holders};
 use crate::journal::Journal;
 use crate::terms::indexer_failure;
 use crate::vault::Vault;
@@ -61,6 +61,10 @@ struct Survey {
 impl Survey {
     async fn of(journal: &Journal, descriptor: &SignedDescriptor) -> Self {
         let answers = journal.holders.ask_present(&journal.index).await.answers;
+        Self::among(&answers, journal, descriptor).await
+    }
+
+    async fn among(answers: &[Answer], journal: &Journal, descriptor: &SignedDescriptor) -> Self {
         let requests: Vec<_> = answers.iter().map(|answer| answer.holder.undo_time()).collect();
         let known: Vec<_> = join_all(requests).await.into_iter().filter_map(|reply| reply.ok()?).collect();
         let records: Vec<SignedUndoTime> = known.iter().filter_map(|known| known.signed.clone()).collect();
@@ -71,6 +75,11 @@ impl Survey {
 
     async fn of_vault(vault: &Vault) -> Self {
         Self::of(&vault.journal, &vault.terms.get().signed).await
+    }
+
+    async fn of_majority(vault: &Vault) -> Self {
+        let answers = ask_majority(vault).await;
+        Self::among(&answers, &vault.journal, &vault.terms.get().signed).await
     }
 
     fn time(&self) -> UndoTime {
@@ -193,8 +202,7 @@ pub(crate) async fn set_locked(vault: &Vault, access: &Access, is_locked: bool) 
 }
 
 async fn give_to_holders(vault: &Vault, signed: &SignedUndoTime) {
-    let journal = &vault.journal;
-    let answers = journal.holders.ask_present(&journal.index).await.answers;
+    let answers = ask_majority(vault).await;
     let requests: Vec<_> = answers.iter().map(|answer| answer.holder.give_undo_time(signed)).collect();
     join_all(requests).await;
 }
@@ -205,7 +213,7 @@ async fn sign(
     access: &Access,
     change: impl FnOnce(UndoTime) -> UndoTime,
 ) -> Result<SignedUndoTime> {
-    let survey = Survey::of_vault(vault).await;
+    let survey = Survey::of_majority(vault).await;
     require_majority(vault, survey.capable, "answer and are of 0.4.0 or later")?;
     let mut time = change(survey.time());
     if let Some(latest) = survey.latest.filter(|latest| latest.time == time) {
@@ -225,14 +233,25 @@ async fn publish(vault: &Vault, signed: &SignedUndoTime) -> Result<()> {
 
 /// Fails unless most holders have this record as their latest.
 async fn require_keepers(vault: &Vault, signed: &SignedUndoTime) -> Result<()> {
-    let survey = Survey::of_vault(vault).await;
+    let survey = Survey::of_majority(vault).await;
     let keepers = if survey.latest.as_ref() == Some(signed) { survey.keepers } else { 0 };
     require_majority(vault, keepers, "have taken it")
 }
 
-fn require_majority(vault: &Vault, count: usize, what_they_do: &str) -> Result<()> {
+/// Asks the holders for their state. It waits for slow ones while there is no majority without them.
+async fn ask_majority(vault: &Vault) -> Vec<Answer> {
+    let journal = &vault.journal;
+    journal.holders.ask_at_least(&journal.index, majority_of(vault)).await.answers
+}
+
+/// The number of holders that a change of the undo time needs.
+fn majority_of(vault: &Vault) -> usize {
     let all = vault.journal.holders.present_providers().len();
-    let needed = majority(all, vault.terms.descriptor().write_quorum());
+    majority(all, vault.terms.descriptor().write_quorum())
+}
+
+fn require_majority(vault: &Vault, count: usize, what_they_do: &str) -> Result<()> {
+    let needed = majority_of(vault);
     if count >= needed {
         return Ok(());
     }

@@ -11,6 +11,7 @@ use iono_storage_api::{Code, Dialer, Holder, Indexer, NoticeChange, Snapshots};
 use iono_testkit::Postgres;
 use iono_time::{DAY, HOUR, unix_now};
 use iono_vault::{Commit, Head, Piece, Receipt, Session, Signed, SigningKey, Snapshot, UndoTime, VaultKeys};
+use nix::sys::signal::Signal;
 use serde_json::Value;
 
 use crate::storage::accounts::{book_address, fund_of, sql, until, until_each_has_files};
@@ -193,8 +194,20 @@ impl Scene {
         self.on_server(&["storage", "recover"], 0).await;
     }
 
+    /// A lock needs all three holders, so it waits for one that reads would have given up on.
+    async fn lock_while_a_holder_is_slow(&self) {
+        let holder = self.storage.holders[0].daemon.as_ref().unwrap();
+        holder.signal(Signal::SIGSTOP).unwrap();
+        let resume = async {
+            tokio::time::sleep(Duration::from_secs(4)).await;
+            holder.signal(Signal::SIGCONT).unwrap();
+        };
+        let (locked, ()) = tokio::join!(self.storage.storage(&["lock"]), resume);
+        locked.unwrap();
+    }
+
     async fn a_lock_names_its_remedy(&self) {
-        self.storage.storage(&["lock"]).await.unwrap();
+        self.lock_while_a_holder_is_slow().await;
         let copy = format!("{}.copy", self.file);
         for words in [
             &["storage", "get", "backup/dump", &copy][..],
