@@ -44,9 +44,12 @@ const ICONS: Record<string, LucideIcon> = {
 /** The lowest price of each template, unless no provider has room for it. */
 type Prices = Record<string, TemplatePrice>;
 
+/** A provider that is slow or full at one moment has a price at the next. */
+const PRICES_REFRESH_MS = 15_000;
+
 export function Gallery() {
   const { data, failure } = useLoaded<SizedTemplate[]>("templates");
-  const prices = useLoaded<Prices>("templates/prices").data;
+  const prices = useLoaded<Prices>("templates/prices", PRICES_REFRESH_MS).data;
   const cardsOf = (kind: SizedTemplate["kind"]) =>
     data
       ?.filter((template) => template.kind === kind)
@@ -104,7 +107,7 @@ function WantedGpu() {
 /** The cards of a few templates, for a first visit. */
 export function FirstTemplates({ names }: { names: string[] }) {
   const { data } = useLoaded<SizedTemplate[]>("templates");
-  const prices = useLoaded<Prices>("templates/prices").data;
+  const prices = useLoaded<Prices>("templates/prices", PRICES_REFRESH_MS).data;
   return (
     <ul class="cards">
       {data
