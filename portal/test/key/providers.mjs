@@ -17,7 +17,8 @@ const CHECKS = [
 
 async function addGpus(route) {
   const market = await (await route.fetch()).json();
-  const [provider] = market.providers;
+  // A provider that answers late has no offer in this list.
+  const provider = market.providers.find(({ offer }) => offer);
   provider.offer.gpus = [{ model: MODEL, free: 3, total: 4 }];
   provider.offer.dollars_per_hour.gpus = { [MODEL]: 0.34 };
   const speed = {

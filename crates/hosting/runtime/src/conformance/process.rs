@@ -73,7 +73,9 @@ pub async fn a_hung_replica_is_restarted(harness: &dyn Harness) {
         eventually("the tenant is told", is_reported).await;
         let answers = async || router.get().await.ok().filter(|(status, _)| *status == 200);
         eventually("it answers again", answers).await;
-        assert_eq!(replicas(&*runtime, lease, "web").await[0].restarts, 1);
+        // The container can answer before the engine has reported its start.
+        let restarts = async || Some(replicas(&*runtime, lease, "web").await[0].restarts).filter(|count| *count > 0);
+        assert_eq!(eventually("the restart is counted", restarts).await, 1);
 
         service.live = None;
         service.command = web(harness, "a").command;
