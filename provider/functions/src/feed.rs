@@ -20,8 +20,8 @@ use tokio::sync::watch;
 const KEPT_TIME: Duration = Duration::from_secs(3_600);
 /// The fewest blocks that are kept, since a call may wait for almost as many confirmations.
 const MIN_KEPT_BLOCKS: u64 = 256;
-/// The block time that is assumed while it is unknown or shorter.
-const MIN_BLOCK_TIME: Duration = Duration::from_millis(250);
+/// The block time that is assumed while it is unknown.
+const ASSUMED_BLOCK_TIME: Duration = Duration::from_millis(250);
 /// After how many blocks old events are removed again.
 const PRUNE_INTERVAL_BLOCKS: u64 = 256;
 
@@ -117,7 +117,8 @@ impl Feed {
         let open = || Handle::current().block_on(iono_database::connect("sqlite::memory:", "functions"));
         let store = tokio::task::spawn_blocking(open).await??;
         let follower = Follower::new(rpc, store.clone(), &host.config().chain, start, vec![book]).await?;
-        let mut follower = follower.secondary();
+        // Audits are drawn from the hash of every block.
+        let mut follower = follower.secondary().with_all_hashes();
         let mut rollbacks = 0;
         let mut pruned_at = start;
         loop {
@@ -135,7 +136,7 @@ impl Feed {
                         let oldest_kept = to.number.saturating_sub(kept_blocks(rpc));
                         self.recent.lock().retain(oldest_kept..=u64::MAX);
                         // The follower needs the logs of all blocks that a re-org can still replace.
-                        let safely_final = to.number.saturating_sub(2 * host.config().chain.finality_depth);
+                        let safely_final = to.number.saturating_sub(2 * follower.finality_depth());
                         store.prune_logs(oldest_kept.min(safely_final)).await?;
                     }
                     if update.is_caught_up() || self.has_caught_up() {
@@ -153,7 +154,7 @@ fn kept_blocks(rpc: &Rpc) -> u64 {
 
 /// About how many blocks the chain has in this time.
 pub(crate) fn blocks_in(rpc: &Rpc, time: Duration) -> u64 {
-    let block_time = rpc.interval((MIN_BLOCK_TIME, 1));
+    let block_time = rpc.block_time().unwrap_or(ASSUMED_BLOCK_TIME);
     (time.as_millis() / block_time.as_millis()) as u64
 }
 

@@ -13,7 +13,8 @@ use url::Url;
 pub struct ChainConfig {
     /// HTTP endpoints, the preferred one first; the others are used while it fails.
     pub rpc: Vec<Url>,
-    /// Optional WebSocket endpoint that announces new blocks; while it does, the head is not polled.
+    /// Optional WebSocket endpoint that announces new blocks, so that the head is not polled. On a fast chain it announces
+    /// the contracts' logs instead.
     #[serde(default)]
     pub ws: Option<Url>,
     /// JSON file with the contracts' addresses, written by the deployment.
@@ -24,7 +25,8 @@ pub struct ChainConfig {
     /// Milliseconds after which an endpoint counts as failing.
     #[serde(default = "ChainConfig::default_timeout")]
     pub timeout_ms: u64,
-    /// Blocks after which no re-org is expected; after a deeper one the whole chain is read again.
+    /// Blocks after which no re-org is expected; after a deeper one the whole chain is read again. On a fast chain
+    /// [`crate::BlockScale`] multiplies them.
     #[serde(default = "ChainConfig::default_finality")]
     pub finality_depth: u64,
     /// Blocks per `eth_getLogs` at most; fewer when an endpoint refuses.

@@ -113,6 +113,20 @@ impl Fetcher {
         Ok((to_stored(logs)?, last))
     }
 
+    /// Logs of the blocks from `from` to the newest one, with a single request.
+    pub(crate) async fn logs_since(&self, from: u64) -> Result<Vec<StoredLog>, TransportError> {
+        let filter = Filter::new().address(self.contracts.to_vec());
+        let range = filter.from_block(from).to_block(BlockNumberOrTag::Latest);
+        to_stored(self.provider.raw_request("eth_getLogs".into(), (range,)).await?)
+    }
+
+    /// The block that has a transaction; `None` when it is not on the endpoint's chain.
+    pub(crate) async fn block_of(&self, transaction: B256) -> Result<Option<u64>, TransportError> {
+        let receipt: Option<RpcReceipt> =
+            self.provider.raw_request("eth_getTransactionReceipt".into(), [transaction]).await?;
+        Ok(receipt.and_then(|receipt| receipt.block_number).map(|number| number.to()))
+    }
+
     /// Blocks `from` to `to`, all of them final; to an earlier block when the endpoint refuses that many.
     pub(crate) async fn final_range(&self, from: u64, to: u64) -> Result<FetchedRange, FetchError> {
         let (logs, head) = tokio::join!(self.logs(from, to), self.existing_header(to));
@@ -210,6 +224,13 @@ impl Fetcher {
 
 fn to_stored(logs: Vec<RpcLog>) -> Result<Vec<StoredLog>, TransportError> {
     logs.into_iter().map(RpcLog::into_stored).collect()
+}
+
+/// The one field of a receipt that is needed. Rollups have types of transactions that alloy's own type refuses.
+#[derive(Debug, Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct RpcReceipt {
+    block_number: Option<U64>,
 }
 
 /// The fields of an RPC's log that are stored. alloy's own type flattens three structs, for which serde parses

@@ -2,6 +2,8 @@
 //! [`Follower::next`] returns an update and [`Follower::commit`] stores it together with the caller's own changes;
 //! a process that dies in between receives the update again.
 
+mod fast_chain;
+
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -10,7 +12,6 @@ use iono_database::{Batch, BlockRef, Change, LogQuery, SharedStore, StoredLog};
 use iono_telemetry::fail_point;
 use iono_time::{Backoff, Retries};
 
-use crate::ListedBlocks;
 use crate::backlog::{Backlog, BacklogTracker, EndpointLimits};
 use crate::coverage::{Coverage, Restart};
 use crate::error::{FetchError, FollowError};
@@ -18,10 +19,12 @@ use crate::fetch::{FetchedRange, Fetcher};
 use crate::final_ranges::FinalRanges;
 use crate::header::BlockHeader;
 use crate::heads::{Heads, SeenHead};
+use crate::log_socket::LogSocket;
+use crate::range_reader::RangeReader;
 use crate::recheck::{FIRST_RECHECK_DEPTH, Recheck};
 use crate::reorg::{is_on_chain, last_common_block};
 use crate::store_binding::bind_store;
-use crate::{ChainError, Rpc};
+use crate::{BlockScale, ChainError, ListedBlocks, Rpc};
 
 /// The waits between attempts during an outage.
 const RETRY: Backoff = Backoff::doubling(Duration::from_millis(50), Duration::from_secs(5));
@@ -69,9 +72,11 @@ impl Update {
 /// Reads one chain into one store. Followers over one [`Rpc`] share their requests for new blocks.
 pub struct Follower {
     fetcher: Fetcher,
+    socket: LogSocket,
     store: SharedStore,
     start: u64,
-    finality_depth: u64,
+    /// The configured finality depth, in standard blocks.
+    standard_finality: u64,
     heads: Arc<Heads>,
     /// The head of the last read.
     seen: Option<SeenHead>,
@@ -89,6 +94,10 @@ pub struct Follower {
     unbound_deployment: Option<String>,
     /// `None` unless earlier logs of added contracts are read.
     coverage: Option<Coverage>,
+    /// Whether each new block's header is read on a fast chain too.
+    needs_all_hashes: bool,
+    /// Until when the next update may wait for a log.
+    rest_ends: Option<Instant>,
 }
 
 impl Follower {
@@ -110,9 +119,10 @@ impl Follower {
         Ok(Self {
             final_ranges: FinalRanges::new(fetcher.clone()),
             fetcher,
+            socket: LogSocket::new(rpc, &contracts),
             store,
             start,
-            finality_depth: config.finality_depth,
+            standard_finality: config.finality_depth,
             heads: rpc.heads().clone(),
             seen: None,
             cursor,
@@ -124,6 +134,8 @@ impl Follower {
             is_shown: true,
             unbound_deployment: Some(format!("{}:{contract}", rpc.chain_id())),
             coverage: None,
+            needs_all_hashes: false,
+            rest_ends: None,
         })
     }
 
@@ -131,6 +143,12 @@ impl Follower {
     #[must_use]
     pub fn secondary(self) -> Self {
         Self { is_shown: false, ..self }
+    }
+
+    /// Reads the hash of each new block on a fast chain too, at a request for each.
+    #[must_use]
+    pub fn with_all_hashes(self) -> Self {
+        Self { needs_all_hashes: true, ..self }
     }
 
     /// Skips the final blocks that are not needed.
@@ -145,7 +163,7 @@ impl Follower {
     #[must_use]
     pub fn with_added_contracts(self) -> Self {
         let contracts = self.fetcher.contracts().to_vec();
-        let coverage = Coverage::new(self.store.clone(), contracts, self.start, self.finality_depth);
+        let coverage = Coverage::new(self.store.clone(), contracts, self.start, self.finality_depth());
         Self { coverage: Some(coverage), ..self }
     }
 
@@ -167,6 +185,18 @@ impl Follower {
         self.cursor
     }
 
+    /// As [`Rpc::block_scale`].
+    #[must_use]
+    pub fn block_scale(&self) -> BlockScale {
+        self.heads.scale()
+    }
+
+    /// The number of this chain's blocks after which no re-org is expected.
+    #[must_use]
+    pub fn finality_depth(&self) -> u64 {
+        self.block_scale().blocks(self.standard_finality)
+    }
+
     /// How far the last update was from the head, and why if the follower does not keep up.
     #[must_use]
     pub fn backlog(&self) -> Backlog {
@@ -183,6 +213,7 @@ impl Follower {
             match self.read_next().await {
                 Ok(Some(update)) => {
                     self.retries = RETRY.start();
+                    self.end_rest();
                     self.note_progress(&update);
                     return Ok(update);
                 }
@@ -226,7 +257,7 @@ impl Follower {
                     blocks,
                     logs,
                     changes,
-                    forget_below: to.number.saturating_sub(2 * self.finality_depth),
+                    forget_below: to.number.saturating_sub(2 * self.finality_depth()),
                 };
                 self.store.apply(&batch).await?;
                 fail_point("chain.after_apply");
@@ -250,6 +281,8 @@ impl Follower {
         self.cursor = self.store.cursor().await?;
         self.final_ranges.clear();
         self.heads.note_rollback();
+        self.recheck.note_rollback(to);
+        self.socket.note_rollback(to);
         if let Some(coverage) = &mut self.coverage {
             (coverage.restart, coverage.is_complete) = (None, true);
         }
@@ -286,13 +319,20 @@ impl Follower {
                 if let Some(to) = self.recheck_between_blocks(seen.header.block.number).await? {
                     return Ok(Some(Update::Rollback { to }));
                 }
-                self.heads.after(seen).await?
+                match self.rest(seen).await? {
+                    Some(read_by_another) => read_by_another,
+                    None => self.heads.after(seen).await?,
+                }
             }
             None => self.heads.request().await?,
         };
         self.seen = Some(seen);
         self.show("iono_chain_head", seen.header.block.number);
         self.note_distance(from, seen);
+        self.heads.check_block_time(seen.header).await;
+        if self.reads_as_range(from, seen.header) {
+            return self.read_as_range(from, seen.header).await.map(Some);
+        }
         self.read_up_to(from, seen.header).await
     }
 
@@ -321,7 +361,8 @@ impl Follower {
     /// A failed request is repeated after the next poll. New blocks wait for it only when [`RECHECK_SLACK`] is used up.
     async fn recheck_between_blocks(&mut self, head: u64) -> Result<Option<u64>, FollowError> {
         let cursor = self.cursor.map(|cursor| cursor.number);
-        match self.recheck.run(&self.fetcher, &self.store, cursor, head, 0).await {
+        let reader = RangeReader { fetcher: &self.fetcher, socket: &self.socket };
+        match self.recheck.run(reader, &self.store, cursor, head, 0).await {
             Err(FollowError::Fetch(error)) => {
                 tracing::debug!(?error, "recent blocks cannot be read again yet");
                 Ok(None)
@@ -344,10 +385,10 @@ impl Follower {
         if !has_new_blocks {
             return Ok(self.first_caught_up(head));
         }
-        let last_final = last.saturating_sub(self.finality_depth);
+        let last_final = last.saturating_sub(self.finality_depth());
         // A few final blocks are read together with the later ones. Otherwise, with a slow endpoint, as many would
         // become final during each read, and the head would never be reached.
-        if !is_near && from + self.finality_depth <= last_final {
+        if !is_near && from + self.finality_depth() <= last_final {
             self.recheck.reset();
             self.final_ranges.start(from, last_final);
             return self.next_final_range().await.map(Some);
@@ -361,8 +402,9 @@ impl Follower {
                 None => fetch_recent(fetcher, from, head).await,
             }
         };
+        let reader = RangeReader { fetcher, socket: &self.socket };
         let (missed, fetched) =
-            tokio::join!(self.recheck.run(fetcher, &self.store, cursor, last, RECHECK_SLACK), fetch);
+            tokio::join!(self.recheck.run(reader, &self.store, cursor, last, RECHECK_SLACK), fetch);
         if let Some(to) = missed? {
             return Ok(Some(Update::Rollback { to }));
         }
@@ -379,7 +421,7 @@ impl Follower {
 
     async fn next_final_range(&mut self) -> Result<Update, FollowError> {
         let fetched = self.final_ranges.next().await?;
-        to_update(fetched, self.final_ranges.last() + self.finality_depth)
+        to_update(fetched, self.final_ranges.last() + self.finality_depth())
     }
 
     /// Binds the store to the chain, once.

@@ -26,6 +26,7 @@
 
 mod announced_offer;
 mod backlog;
+mod block_scale;
 mod bloom;
 mod config;
 mod coverage;
@@ -38,17 +39,21 @@ mod heads;
 mod http;
 mod l1_fee;
 mod listed_blocks;
+mod log_socket;
 mod logs;
+mod range_reader;
 mod receipt;
 mod recent_blocks;
 mod recheck;
 mod reorg;
+mod rest;
 mod rpc;
 mod sender;
 mod store_binding;
 
 pub use announced_offer::announced_offer;
 pub use backlog::Backlog;
+pub use block_scale::BlockScale;
 pub use config::{ChainConfig, SenderConfig};
 pub use error::{ChainError, SendError};
 pub use final_ranges::PARALLEL_RANGES;
@@ -58,6 +63,7 @@ pub use l1_fee::l1_fee;
 pub use listed_blocks::ListedBlocks;
 pub use logs::LogReader;
 pub use receipt::SealedReceipt;
+pub use rest::MAX_REST;
 pub use rpc::{Rpc, check_clock, pinned_provider};
 pub use sender::gas::gas_limit;
 pub use sender::{GasSpent, MinedTransaction, Sender, refusal, transaction_with_nonce};

@@ -1,85 +1,153 @@
-//! Reads the logs of recent blocks a second and a third time. A load-balanced endpoint returns no logs for a block
+//! Reads the logs of recent blocks again, at growing depths. A load-balanced endpoint returns no logs for a block
 //! that the node behind it has not indexed yet, and a lease that starts with such a log must not be lost.
 
 use std::sync::Arc;
 
-use iono_database::{LogQuery, SharedStore};
+use iono_database::{LogQuery, SharedStore, StoredLog};
 
 use crate::ChainError;
 use crate::error::{FetchError, FollowError};
 use crate::fetch::Fetcher;
 use crate::heads::Heads;
+use crate::range_reader::RangeReader;
 
 /// Depth at which logs are first read again.
 pub(crate) const FIRST_RECHECK_DEPTH: u64 = 4;
 /// On a chain with regular blocks, a request covers more blocks than this.
 const MIN_REGULAR_BATCH: u64 = 8;
 
-/// Progress of both rechecks.
+/// Progress of all rechecks.
 pub(crate) struct Recheck {
-    /// Depth below the head, and the next block to read again at that depth; `None` before any was read near the
-    /// head.
-    passes: [(u64, Option<u64>); 2],
+    /// For each of [`Recheck::depths`], the next block to read again; `None` before any was read near the head.
+    next_blocks: [Option<u64>; 3],
+    finality: u64,
+    /// A rollback that was found and not committed yet. It is kept, since the follower may be cancelled in between.
+    rollback: Option<u64>,
     heads: Arc<Heads>,
 }
 
 impl Recheck {
-    /// Rechecks at a depth of a few blocks, and again when blocks are `finality` deep.
+    /// Rechecks at a depth of a few blocks, and again when blocks are `finality` standard blocks deep.
     pub(crate) fn new(finality: u64, heads: Arc<Heads>) -> Self {
-        Self { passes: [(FIRST_RECHECK_DEPTH, None), (finality, None)], heads }
+        Self { next_blocks: [None; 3], finality, rollback: None, heads }
+    }
+
+    /// The depths below the head at which blocks are read again. On a fast chain the first is reached within a second,
+    /// which may be too soon for the endpoint, so there is one more after some seconds.
+    fn depths(&self) -> [Option<u64>; 3] {
+        let scale = self.heads.scale();
+        let after_seconds = scale.is_fast().then(|| scale.blocks(FIRST_RECHECK_DEPTH));
+        [Some(FIRST_RECHECK_DEPTH), after_seconds, Some(scale.blocks(self.finality))]
+    }
+
+    /// The oldest block whose logs were read only once, when it was new.
+    pub(crate) fn first_unchecked(&self) -> Option<u64> {
+        self.next_blocks[0]
     }
 
     /// Schedules blocks `from` to `head`, which were just read; those that are deep enough already need no
     /// recheck.
     pub(crate) fn schedule(&mut self, from: u64, head: u64) {
-        for (depth, next) in &mut self.passes {
-            next.get_or_insert(from.max((head + 1).saturating_sub(*depth)));
+        for (depth, next) in self.depths().into_iter().zip(&mut self.next_blocks) {
+            let Some(depth) = depth else { continue };
+            next.get_or_insert(from.max((head + 1).saturating_sub(depth)));
         }
+    }
+
+    /// Records that a rollback was committed.
+    pub(crate) fn note_rollback(&mut self, to: u64) {
+        self.rollback.take_if(|needed| to <= *needed);
     }
 
     /// Cancels all rechecks: the blocks that are read now are final.
     pub(crate) fn reset(&mut self) {
-        for (_, next) in &mut self.passes {
-            *next = None;
-        }
+        self.next_blocks = [None; 3];
     }
 
-    /// Reads again the blocks up to `cursor` that are due. Returns the highest stored block before a log that the
-    /// store lacks. May run `slack` blocks late, so that new blocks do not wait for old ones.
+    /// Reads again the blocks up to `cursor` that are due. Returns the highest stored block before one whose logs
+    /// are wrong in the store. May run `slack` blocks late, so that new blocks do not wait for old ones.
     pub(crate) async fn run(
         &mut self,
-        fetcher: &Fetcher,
+        reader: RangeReader<'_>,
         store: &SharedStore,
         cursor: Option<u64>,
         head: u64,
         slack: u64,
     ) -> Result<Option<u64>, FollowError> {
-        let is_regular = self.heads.block_time().is_some();
-        for (depth, next) in &mut self.passes {
-            let (Some(from), Some(cursor)) = (*next, cursor) else { continue };
-            let due = head.saturating_sub(*depth).min(cursor);
-            // Several blocks with one request; few on other chains, where the next block may never come.
-            let batch = if is_regular { (*depth / 2).max(MIN_REGULAR_BATCH) } else { (*depth / 4).max(1) };
-            if due < from + batch + slack {
+        if self.rollback.is_some() {
+            return Ok(self.rollback);
+        }
+        let fetcher = reader.fetcher;
+        for (depth, next) in self.depths().into_iter().zip(&mut self.next_blocks) {
+            let (Some(depth), Some(from), Some(cursor)) = (depth, *next, cursor) else { continue };
+            let due = head.saturating_sub(depth).min(cursor);
+            if due < from + min_batch(&self.heads, depth, fetcher.longest_range()) + slack {
                 continue;
             }
-            let (logs, last) =
-                fetcher.logs(from, fetcher.range_end(from, due)).await.map_err(FetchError::from)?;
+            // After a rest, more blocks are due than one request may cover.
+            let read = if self.heads.is_fast() {
+                reader.logs(from, due).await
+            } else {
+                fetcher.logs(from, fetcher.range_end(from, due)).await
+            };
+            let (logs, last) = read.map_err(FetchError::from)?;
             let query = LogQuery::blocks(from..=last);
             let stored = store.logs(&query).await.map_err(ChainError::from)?;
-            // A stored log that is missing now is the endpoint's fault, or a re-org, which the headers show.
-            if let Some(missed) = logs.iter().find(|log| !stored.contains(log)) {
-                metrics::counter!("iono_chain_late_logs_total").increment(1);
-                tracing::warn!(block = missed.block, "the RPC had kept logs back; reading that block again");
+            let mut wrong_block = first_late_block(&logs, &stored);
+            if wrong_block.is_none() && self.heads.scale().is_fast() {
+                wrong_block = first_replaced_block(fetcher, &logs, &stored).await?;
+            }
+            if let Some(wrong_block) = wrong_block {
                 let blocks = store.blocks().await.map_err(ChainError::from)?;
+                let last_right = blocks.iter().find(|block| block.number < wrong_block);
+                self.rollback = Some(last_right.map_or(0, |block| block.number));
                 fetcher.note_late_logs();
-                *next = Some(last + 1);
-                return Ok(Some(
-                    blocks.iter().find(|block| block.number < missed.block).map_or(0, |block| block.number),
-                ));
             }
             *next = Some(last + 1);
+            if self.rollback.is_some() {
+                break;
+            }
         }
-        Ok(None)
+        Ok(self.rollback)
+    }
+}
+
+/// The first block with a log that the store lacks.
+fn first_late_block(logs: &[StoredLog], stored: &[StoredLog]) -> Option<u64> {
+    let block = logs.iter().find(|log| !stored.contains(log))?.block;
+    metrics::counter!("iono_chain_late_logs_total").increment(1);
+    tracing::warn!(block, "the RPC had kept logs back; reading that block again");
+    Some(block)
+}
+
+/// The first block whose stored logs are those of another fork. On other chains the headers show that, but a fast chain's
+/// ranges are not linked by their hashes, and the nodes behind an endpoint may be on different forks for a moment. A log
+/// may also be missing through the endpoint's fault, so its receipt decides.
+async fn first_replaced_block(
+    fetcher: &Fetcher,
+    logs: &[StoredLog],
+    stored: &[StoredLog],
+) -> Result<Option<u64>, FetchError> {
+    let mut missing: Vec<&StoredLog> = stored.iter().filter(|log| !logs.contains(log)).collect();
+    missing.dedup_by_key(|log| log.transaction);
+    for log in missing {
+        if fetcher.block_of(log.transaction).await? != Some(log.block) {
+            tracing::warn!(block = log.block, "a log is no longer on the chain; reading that block again");
+            return Ok(Some(log.block));
+        }
+    }
+    Ok(None)
+}
+
+/// The number of blocks that are collected for one recheck at this depth.
+fn min_batch(heads: &Heads, depth: u64, longest_range: u64) -> u64 {
+    if heads.is_fast() {
+        // New blocks would wait for a batch that takes many requests.
+        (depth / 2).min(longest_range).max(MIN_REGULAR_BATCH)
+    } else if heads.block_time().is_some() {
+        (depth / 2).max(MIN_REGULAR_BATCH)
+    } else {
+        // On a chain that mines on demand, the next block may never come.
+        (depth / 4).max(1)
     }
 }

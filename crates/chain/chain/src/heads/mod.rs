@@ -1,6 +1,8 @@
 //! The chain's newest block, read once for all followers and senders of a daemon: from a WebSocket while that announces
-//! blocks, otherwise by polling when the next block is due.
+//! blocks, otherwise by polling when the next block is due. A fast chain is always polled, since services charge for
+//! each header that they announce.
 
+mod fast_chain;
 mod pace;
 mod socket;
 
@@ -12,9 +14,10 @@ use alloy::providers::{DynProvider, Provider as _};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 
-use crate::ChainConfig;
 use crate::error::FetchError;
 use crate::header::BlockHeader;
+use crate::{BlockScale, ChainConfig, MAX_REST};
+use fast_chain::{FastChainDetector, History, STRETCH_BLOCKS};
 use pace::Pace;
 use socket::Socket;
 
@@ -35,6 +38,7 @@ pub(crate) struct Heads {
     provider: DynProvider,
     poll: Duration,
     pace: Mutex<Pace>,
+    fast_chain: Mutex<FastChainDetector>,
     latest: watch::Sender<Option<SeenHead>>,
     /// Locked by the follower that waits.
     socket: tokio::sync::Mutex<Socket>,
@@ -48,6 +52,7 @@ impl Heads {
             provider,
             poll: config.poll(),
             pace: Mutex::new(Pace::new(config.poll(), Instant::now())),
+            fast_chain: Mutex::new(FastChainDetector::new()),
             latest: watch::Sender::default(),
             socket: Socket::new(config.ws.clone()).into(),
             newer_block: Notify::new(),
@@ -55,9 +60,22 @@ impl Heads {
         }
     }
 
-    /// `None` unless the last blocks came at regular times.
+    /// `None` unless the last blocks came at regular times, whole seconds apart.
     pub(crate) fn block_time(&self) -> Option<Duration> {
         self.pace.lock().block_time()
+    }
+
+    /// `None` unless the chain makes several blocks a second at present.
+    pub(crate) fn fast_block_time(&self) -> Option<Duration> {
+        self.fast_chain.lock().block_time()
+    }
+
+    pub(crate) fn is_fast(&self) -> bool {
+        self.fast_block_time().is_some()
+    }
+
+    pub(crate) fn scale(&self) -> BlockScale {
+        self.fast_chain.lock().scale()
     }
 
     /// The usual time between two reads of the head.
@@ -69,6 +87,26 @@ impl Heads {
     pub(crate) fn recent(&self) -> Option<SeenHead> {
         let latest = *self.latest.borrow();
         latest.filter(|head| head.at.elapsed() < 2 * self.interval())
+    }
+
+    /// As [`Heads::recent`], but on a fast chain also the head at which the followers rest.
+    pub(crate) fn followed(&self) -> Option<SeenHead> {
+        let latest = *self.latest.borrow();
+        let resting_at = latest.filter(|head| self.is_fast() && head.at.elapsed() < 2 * MAX_REST);
+        resting_at.or_else(|| self.recent())
+    }
+
+    /// Waits until another follower has read a higher head than `seen`, without a request of its own.
+    pub(crate) async fn higher_than(&self, seen: SeenHead) -> SeenHead {
+        let mut latest = self.subscribe();
+        loop {
+            let head = *latest.borrow_and_update();
+            if let Some(head) = head.filter(|head| head.header.block.number > seen.header.block.number) {
+                return head;
+            }
+            // The sender is a field of `self`, so the channel stays open.
+            let _ = latest.changed().await;
+        }
     }
 
     /// Changes when a follower sees another head.
@@ -99,6 +137,35 @@ impl Heads {
         Ok(self.publish((&block.ok_or(FetchError::Inconsistent)?.header).into(), sent))
     }
 
+    /// Looks at the blocks before `head` if the chain seems to have become fast. After a failure, a later call does.
+    pub(crate) async fn check_block_time(&self, head: BlockHeader) {
+        let has_history = head.block.number > 2 * u64::from(STRETCH_BLOCKS);
+        if !has_history || !self.fast_chain.lock().begin_lookup(Instant::now()) {
+            return;
+        }
+        let was_fast = self.is_fast();
+        match self.history(head).await {
+            Ok(history) => self.fast_chain.lock().record_history(history),
+            Err(error) => tracing::debug!(?error, "the block time cannot be measured yet"),
+        }
+        if !was_fast && let Some(block_time) = self.fast_block_time() {
+            tracing::info!(?block_time, "the chain is fast; reading it in ranges");
+            self.socket.lock().await.close();
+        }
+    }
+
+    async fn history(&self, head: BlockHeader) -> Result<History, FetchError> {
+        let middle = head.block.number - u64::from(STRETCH_BLOCKS);
+        let oldest = middle - u64::from(STRETCH_BLOCKS);
+        let (oldest, middle) = tokio::try_join!(self.timestamp_of(oldest), self.timestamp_of(middle))?;
+        Ok([oldest, middle, head.timestamp])
+    }
+
+    async fn timestamp_of(&self, number: u64) -> Result<u64, FetchError> {
+        let block = self.provider.get_block_by_number(number.into()).await?;
+        Ok(block.ok_or(FetchError::Inconsistent)?.header.timestamp)
+    }
+
     /// Waits for a head that is read later than `seen`; it may be the same block. May be cancelled.
     pub(crate) async fn after(&self, seen: SeenHead) -> Result<SeenHead, FetchError> {
         let read_by_another = || self.recent().filter(|head| head.at > seen.at);
@@ -108,6 +175,9 @@ impl Heads {
         let mut socket = self.socket.lock().await;
         if let Some(head) = read_by_another() {
             return Ok(head);
+        }
+        if !self.is_fast() {
+            socket.open();
         }
         let latest = self.latest.borrow().unwrap_or(seen);
         match self.wait(&mut socket, latest).await {
@@ -141,6 +211,7 @@ impl Heads {
 
     fn publish(&self, header: BlockHeader, requested: Instant) -> SeenHead {
         self.pace.lock().record(requested, header.block.number, header.timestamp);
+        self.fast_chain.lock().record_head(header.block.number, requested);
         let head = SeenHead { header, round_trip: requested.elapsed(), at: Instant::now() };
         self.latest.send_if_modified(|latest| latest.replace(head).is_none_or(|old| old.header != header));
         head

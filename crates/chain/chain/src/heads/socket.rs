@@ -14,10 +14,9 @@ use crate::header::BlockHeader;
 /// The waits before the WebSocket is opened again.
 const RECONNECT: Backoff = Backoff::doubling(Duration::from_secs(3), Duration::from_secs(60));
 
-/// Opens at its first use. Without a URL it never announces anything.
+/// Without a URL it never announces anything.
 pub(super) struct Socket {
-    /// `None` once the task has started.
-    unopened: Option<(Url, watch::Sender<Option<BlockHeader>>)>,
+    url: Option<Url>,
     /// `None` while the socket is closed.
     announced: watch::Receiver<Option<BlockHeader>>,
     task: Option<JoinHandle<()>>,
@@ -25,8 +24,23 @@ pub(super) struct Socket {
 
 impl Socket {
     pub(super) fn new(url: Option<Url>) -> Self {
-        let (sender, announced) = watch::channel(None);
-        Self { unopened: url.map(|url| (url, sender)), announced, task: None }
+        Self { url, announced: watch::channel(None).1, task: None }
+    }
+
+    /// Keeps the socket open from now on.
+    pub(super) fn open(&mut self) {
+        if let (Some(url), None) = (&self.url, &self.task) {
+            let (sender, announced) = watch::channel(None);
+            self.task = Some(tokio::spawn(announce(url.clone(), sender)));
+            self.announced = announced;
+        }
+    }
+
+    pub(super) fn close(&mut self) {
+        if let Some(task) = self.task.take() {
+            task.abort();
+            self.announced = watch::channel(None).1;
+        }
     }
 
     /// The block that was announced last, while the socket is open.
@@ -36,9 +50,6 @@ impl Socket {
 
     /// Waits for a header; `None` when the socket has closed. May be cancelled.
     pub(super) async fn changed(&mut self) -> Option<BlockHeader> {
-        if let Some((url, sender)) = self.unopened.take() {
-            self.task = Some(tokio::spawn(announce(url, sender)));
-        }
         if self.announced.changed().await.is_err() {
             std::future::pending::<()>().await;
         }
@@ -48,9 +59,7 @@ impl Socket {
 
 impl Drop for Socket {
     fn drop(&mut self) {
-        if let Some(task) = &self.task {
-            task.abort();
-        }
+        self.close();
     }
 }
 

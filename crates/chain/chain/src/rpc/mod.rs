@@ -17,10 +17,11 @@ use alloy::transports::{TransportError, TransportErrorKind, TransportFut};
 use alloy_json_rpc::{RequestPacket, ResponsePacket};
 use iono_telemetry::Check;
 
+use crate::block_scale::STANDARD_BLOCK_TIME;
 use crate::heads::Heads;
 use crate::logs::LogReader;
 use crate::recent_blocks::RecentBlocks;
-use crate::{ChainConfig, ChainError};
+use crate::{BlockScale, ChainConfig, ChainError};
 use endpoint::Endpoint;
 use monotonic::MonotonicReads;
 pub use pinned::pinned_provider;
@@ -120,10 +121,25 @@ impl Rpc {
     }
 
     /// The wait of a task that reads the chain regularly: at least this time, and this number of blocks once a
-    /// follower knows the block time. So its requests per block are limited on slow chains too.
+    /// follower knows the block time. So its requests per block are limited on slow chains too. On a fast chain these
+    /// are standard blocks.
     #[must_use]
     pub fn interval(&self, (time, blocks): (Duration, u32)) -> Duration {
-        time.max(self.heads.block_time().unwrap_or_default() * blocks)
+        let is_fast = self.block_scale().is_fast();
+        let block_time = if is_fast { Some(STANDARD_BLOCK_TIME) } else { self.heads.block_time() };
+        time.max(block_time.unwrap_or_default() * blocks)
+    }
+
+    /// The time between two blocks; `None` until a follower has seen regular ones.
+    #[must_use]
+    pub fn block_time(&self) -> Option<Duration> {
+        self.heads.fast_block_time().or_else(|| self.heads.block_time())
+    }
+
+    /// How many blocks count as one, as far as followers have found out.
+    #[must_use]
+    pub fn block_scale(&self) -> BlockScale {
+        self.heads.scale()
     }
 
     /// Wei for a unit of gas in the newest block, without a tip; `None` unless a follower has read that block lately.

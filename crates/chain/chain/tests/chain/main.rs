@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used)]
 
 mod added_contracts;
+mod fast_blocks;
 mod follower;
 mod l1_fee;
 mod op_stack;

@@ -11,6 +11,7 @@ use alloy::rpc::types::anvil::ReorgOptions;
 use anyhow::{Context as _, Result, ensure};
 use iono_presets::BASE_FEE;
 use serde_json::{Value, json};
+use tokio::time::MissedTickBehavior;
 
 use super::base_fee::{BLOCKS_AT_ONCE, BaseFeeKeeper};
 use super::{Anvil, Process};
@@ -20,6 +21,8 @@ use crate::{TEST_TIMEOUT, eventually};
 const MAX_GAS: u64 = 1 << 24;
 /// Seconds between empty blocks in [`Anvil::with_fewer_blocks`].
 const IDLE_BLOCK_SECONDS: u32 = 5;
+/// The time between blocks in [`Anvil::with_fast_blocks`], which is that of Base.
+const FAST_BLOCK_TIME: Duration = Duration::from_millis(200);
 
 impl Anvil {
     /// From now on, mines a block every `seconds` and none for single transactions. With 0 no blocks are mined.
@@ -110,6 +113,31 @@ impl Anvil {
                     break;
                 }
             }
+            self.mine(1).await?;
+        }
+    }
+
+    /// Waits for `work` with five blocks a second, which share their timestamp. Afterwards no blocks are mined.
+    ///
+    /// # Errors
+    /// When Anvil does not answer.
+    pub async fn with_fast_blocks<T>(&self, work: impl Future<Output = T>) -> Result<T> {
+        self.mine_every(0).await?;
+        let done = tokio::select! {
+            done = work => done,
+            Err(error) = self.mine_fast() => return Err(error),
+        };
+        // Anvil mines one block at a time, so after this one no other is under way.
+        self.mine(1).await?;
+        Ok(done)
+    }
+
+    async fn mine_fast(&self) -> Result<Infallible> {
+        let mut blocks = tokio::time::interval(FAST_BLOCK_TIME);
+        // After a stall of a busy machine, a burst of blocks would use up the time for bids.
+        blocks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        loop {
+            blocks.tick().await;
             self.mine(1).await?;
         }
     }

@@ -8,10 +8,10 @@ use iono_database::{Intent, IntentState};
 use iono_telemetry::fail_point;
 
 use super::{MAX_WAIT, TickError, Worker};
-use crate::SealedReceipt;
 use crate::sender::job::Job;
+use crate::{BlockScale, SealedReceipt};
 
-/// Most blocks between two reads of a receipt.
+/// Most standard blocks between two reads of a receipt.
 const MAX_UNCHECKED_BLOCKS: u64 = 16;
 /// Polls between two requests of the head, while no follower reads it; at most [`MAX_WAIT`].
 const POLLS_PER_HEAD: u32 = 10;
@@ -39,8 +39,9 @@ impl FinalityChecks {
         }
     }
 
-    fn is_due(&self, key: &str, block: u64, head: u64) -> bool {
-        let next = |checked: &u64| checked + checked.saturating_sub(block).clamp(1, MAX_UNCHECKED_BLOCKS);
+    fn is_due(&self, key: &str, block: u64, head: u64, scale: BlockScale) -> bool {
+        let (shortest, longest) = (scale.blocks(1), scale.blocks(MAX_UNCHECKED_BLOCKS));
+        let next = |checked: &u64| checked + checked.saturating_sub(block).clamp(shortest, longest);
         self.heads.get(key).is_none_or(|checked| head >= next(checked))
     }
 
@@ -61,7 +62,7 @@ impl Worker {
         &self,
         mined: &'a [Intent],
     ) -> Result<Option<Receipts<'a>>, TickError> {
-        let head = match self.heads.recent() {
+        let head = match self.heads.followed() {
             _ if mined.is_empty() => return Ok(None),
             Some(head) => head.header.block.number,
             None if self.finality.has_waited((self.poll * POLLS_PER_HEAD).min(MAX_WAIT)) => {
@@ -73,7 +74,9 @@ impl Worker {
         for intent in mined {
             let job = Job::from_intent(intent)?;
             let block = job.mined.as_ref().map_or(0, |mined| mined.block);
-            if self.is_final(block, head) || self.finality.is_due(&intent.key, block, head) {
+            if self.is_final(block, head)
+                || self.finality.is_due(&intent.key, block, head, self.heads.scale())
+            {
                 reads.push(async move { Ok::<_, TickError>((intent, self.account.receipt(&job).await?)) });
             }
         }
@@ -107,6 +110,6 @@ impl Worker {
     }
 
     fn is_final(&self, block: u64, head: u64) -> bool {
-        head >= block.saturating_add(self.finality_depth)
+        head >= block.saturating_add(self.heads.scale().blocks(self.finality_depth))
     }
 }

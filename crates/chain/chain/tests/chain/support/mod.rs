@@ -1,5 +1,7 @@
 //! A chain, a store and an echo contract: every call with data emits it as a log, a call without data reverts.
 
+pub(crate) mod lossy_socket;
+
 use std::path::PathBuf;
 use std::time::Duration;
 

@@ -1,0 +1,88 @@
+//! Lets the follower of an idle daemon sleep on a fast chain until there is a new log. The WebSocket tells of that for
+//! free. Without one, a single request every two seconds asks for it.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use alloy::transports::TransportError;
+
+use crate::log_socket::Announcements;
+use crate::range_reader::RangeReader;
+
+/// An idle follower still reads the head this often, to learn the chain's time and to notice re-orgs and outages.
+pub const MAX_REST: Duration = Duration::from_secs(30);
+/// The time between two requests for new logs. With the reads of the head, it keeps a daemon below a request a second.
+const PROBE_INTERVAL: Duration = Duration::from_secs(2);
+/// A request for new logs covers all blocks of a rest, so it is not tried on an endpoint that allows fewer than this.
+const MIN_PROBE_RANGE: u64 = 500;
+
+/// The blocks in which a log would be news to a follower.
+pub(crate) struct UnreadBlocks {
+    /// This is before the follower's next block, since an endpoint may have kept back the logs of its newest ones.
+    pub(crate) from: u64,
+    /// The blocks from there on whose logs it has.
+    pub(crate) except: BTreeSet<u64>,
+}
+
+impl UnreadBlocks {
+    fn contains(&self, block: u64) -> bool {
+        block >= self.from && !self.except.contains(&block)
+    }
+
+    fn has_announced_log(&self, announced: &Announcements) -> bool {
+        announced.blocks.range(self.from..).any(|block| self.contains(*block))
+    }
+}
+
+/// Returns when one of these blocks has a log, or when that cannot be found out. The follower then reads as usual.
+pub(crate) async fn wait_for_log(reader: RangeReader<'_>, unread: &UnreadBlocks) {
+    if let Err(error) = watch_blocks(reader, unread).await {
+        tracing::debug!(%error, "new logs cannot be asked for; reading the chain");
+    }
+}
+
+async fn watch_blocks(reader: RangeReader<'_>, unread: &UnreadBlocks) -> Result<(), TransportError> {
+    let mut announcements = reader.socket.announcements();
+    loop {
+        let first_announced = announcements.borrow_and_update().as_ref().map(|known| known.first);
+        if let Some(first_announced) = first_announced {
+            if has_log_before(reader, unread, first_announced).await? {
+                return Ok(());
+            }
+            // A socket that has closed and opened again has a gap as well.
+            let ends_rest = |known: &Option<Announcements>| {
+                known
+                    .as_ref()
+                    .is_none_or(|known| known.first != first_announced || unread.has_announced_log(known))
+            };
+            let _ = announcements.wait_for(ends_rest).await;
+            return Ok(());
+        }
+        let has_socket_opened = tokio::time::timeout(PROBE_INTERVAL, announcements.changed()).await.is_ok();
+        if !has_socket_opened && may_have_log(reader, unread).await? {
+            return Ok(());
+        }
+    }
+}
+
+/// Reads the blocks that were made before the WebSocket opened.
+async fn has_log_before(
+    reader: RangeReader<'_>,
+    unread: &UnreadBlocks,
+    first_announced: u64,
+) -> Result<bool, TransportError> {
+    if first_announced <= unread.from {
+        return Ok(false);
+    }
+    let (logs, last) = reader.logs(unread.from, first_announced - 1).await?;
+    let is_incomplete = last + 1 < first_announced;
+    Ok(is_incomplete || logs.iter().any(|log| unread.contains(log.block)))
+}
+
+async fn may_have_log(reader: RangeReader<'_>, unread: &UnreadBlocks) -> Result<bool, TransportError> {
+    if reader.fetcher.longest_range() < MIN_PROBE_RANGE {
+        return Ok(true);
+    }
+    let logs = reader.fetcher.logs_since(unread.from).await?;
+    Ok(logs.iter().any(|log| unread.contains(log.block)))
+}
