@@ -73,7 +73,7 @@ async fn stored(node: &HostNode) -> Result<Option<Announced>> {
 async fn read(node: &HostNode, known: Option<Announced>) -> Result<Announced> {
     let (book, head) = (node.reader.address_book(), node.view().head.number);
     let Some(registry) = book.fizz_registry else { return Ok(Announced::default()) };
-    let depth = node.config().chain.finality_depth;
+    let depth = node.finality_depth();
     let from = known.map_or(book.start_block, |known| known.block.saturating_sub(depth));
     let light_node = node.host_id.light_node.0;
     let offer = announced_offer(node.reader.logs(), registry, light_node, from, head).await?;

@@ -22,7 +22,7 @@ use crate::owner_activity::OwnerActivity;
 const ORDER_SYNC_TIMEOUT: Duration = Duration::from_secs(3);
 /// How often the order is looked up meanwhile.
 const ORDER_POLL_INTERVAL: Duration = Duration::from_millis(50);
-/// Blocks after an order became ready in which others may resolve it; after that its winner is read from the
+/// Standard blocks after an order became ready in which others may resolve it; after that its winner is read from the
 /// chain.
 const RESOLVE_GRACE_BLOCKS: u64 = 10;
 
@@ -64,6 +64,7 @@ pub async fn answer(
 async fn decide(node: &HostNode, activity: &OwnerActivity, order: OrderId) -> Result<Answer, Reason> {
     let seen = async {
         while !node.market().orders().contains_key(&order) {
+            node.head_needed.notify_waiters();
             tokio::time::sleep(ORDER_POLL_INTERVAL).await;
         }
     };
@@ -136,9 +137,10 @@ pub async fn release(node: &HostNode, order: OrderId, why: &str) {
 /// nobody resolves.
 pub async fn release_stale(node: &HostNode) {
     let head = node.view().head.number;
+    let resolve_grace = node.reader.block_scale().blocks(RESOLVE_GRACE_BLOCKS);
     let (mut without_bid, mut unresolved) = (Vec::new(), Vec::new());
     for tracked in node.market().orders().values().filter(|tracked| tracked.outcome == Outcome::Open) {
-        match stale_order(tracked, head) {
+        match stale_order(tracked, head, resolve_grace) {
             Some(StaleOrder::NoBid) => without_bid.push(tracked.order.id),
             Some(StaleOrder::Unresolved) => unresolved.push(tracked.order.id),
             None => {}
@@ -160,11 +162,11 @@ enum StaleOrder {
     Unresolved,
 }
 
-fn stale_order(tracked: &TrackedOrder, head: u64) -> Option<StaleOrder> {
+fn stale_order(tracked: &TrackedOrder, head: u64, resolve_grace: u64) -> Option<StaleOrder> {
     let words = &tracked.order.words;
     match tracked.bid {
         BidStage::Reserved if head > words.ready_block() => Some(StaleOrder::NoBid),
-        BidStage::Placed if head > words.ready_block() + RESOLVE_GRACE_BLOCKS => Some(StaleOrder::Unresolved),
+        BidStage::Placed if head > words.ready_block() + resolve_grace => Some(StaleOrder::Unresolved),
         _ => None,
     }
 }

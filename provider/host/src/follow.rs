@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use iono_chain::{ChainError, Follower, Update};
+use iono_chain::{ChainError, Follower, MAX_REST, Update};
 use iono_primitives::TokenId;
 use iono_telemetry::Check;
 use iono_time::Backoff;
@@ -23,6 +23,9 @@ const RETRY: Backoff = Backoff::constant(Duration::from_secs(1));
 const PRUNE_INTERVAL_BLOCKS: u64 = 1_000;
 /// Time without a new block after which the RPC is probed.
 const BLOCK_TIMEOUT: Duration = Duration::from_secs(20);
+/// Nodes that are no archives keep the state of 128 blocks, which are 25 seconds on the fastest chains. After this part of
+/// a rest, state is read at the newest block.
+const MAX_STATE_AGE: Duration = Duration::from_secs(15);
 /// Seconds of the chain's time between two reads of the price feeds, whose answers change without a log of the market.
 const FEED_INTERVAL_SECONDS: u64 = 60;
 
@@ -72,6 +75,14 @@ async fn next_update(
     pending: &mut PendingRefresh,
     check: &Check,
 ) -> Result<Update, ChainError> {
+    let is_up_to_date = node.view().caught_up && !pending.profile && !pending.tokens;
+    if follower.can_rest()
+        && is_up_to_date
+        && node.waits_only_for_logs()
+        && let Some(next) = rest(node, follower).await
+    {
+        return next;
+    }
     let known = follower.cursor().map_or(0, |cursor| cursor.number);
     let mut next = std::pin::pin!(follower.next());
     loop {
@@ -90,6 +101,24 @@ async fn next_update(
             }
         }
     }
+}
+
+/// Waits for the next update while the follower rests. Returns `None` if a task needs the newest block first, or if the
+/// update is overdue.
+async fn rest(node: &HostNode, follower: &mut Follower) -> Option<Result<Update, ChainError>> {
+    let overdue = async {
+        tokio::time::sleep(MAX_STATE_AGE).await;
+        node.reader.follow(None);
+        tokio::time::sleep(MAX_REST).await;
+    };
+    follower.allow_rest(MAX_REST);
+    let next = tokio::select! {
+        next = follower.next() => Some(next),
+        () = node.head_needed.notified() => None,
+        () = overdue => None,
+    };
+    follower.end_rest();
+    next
 }
 
 /// Called when no block came for a while. There may be none after `known`, as on a chain that mines on demand;
@@ -159,7 +188,7 @@ async fn prune(node: &HostNode, pruned: &mut u64) {
     if head < *pruned + PRUNE_INTERVAL_BLOCKS {
         return;
     }
-    let keep = head.saturating_sub(2 * node.config().chain.finality_depth);
+    let keep = head.saturating_sub(2 * node.finality_depth());
     match node.store.prune_logs(keep).await {
         Ok(_) => *pruned = head,
         Err(error) => tracing::warn!(%error, "old logs cannot be dropped"),

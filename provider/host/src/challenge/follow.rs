@@ -91,12 +91,16 @@ impl ChainFollower {
     }
 
     /// The chain is read seldom while nothing in it matters: the next slot has not begun.
-    async fn pause(&self) {
+    async fn pause(&mut self) {
         let (slots, now) = (&self.deployment.slots, now());
         let slot = slots.at(now);
         if self.planned == Some(slot) {
             let pause = (slots.length() / 60).clamp(PAUSE.0, PAUSE.1);
-            sleep_until((now + pause).min(slots.start(slot + 1))).await;
+            let next_slot = slots.start(slot + 1);
+            let pause_end = (now + pause).min(next_slot);
+            sleep_until(pause_end).await;
+            // On a fast chain, the last head of the follower of leases is then new enough.
+            self.follower.allow_rest(Duration::from_secs(next_slot.saturating_sub(pause_end).min(pause)));
         }
     }
 

@@ -4,6 +4,7 @@ mod bids;
 mod capacity;
 mod gas;
 mod holds;
+mod idle;
 mod view;
 
 use std::sync::Arc;
@@ -68,6 +69,8 @@ pub struct HostNode {
     pub orders_changed: Notify,
     /// Notified when leases may have changed.
     pub leases_changed: Notify,
+    /// Its waiters are notified when a task needs the newest block. That ends a rest of the follower.
+    pub head_needed: Notify,
     /// What a challenge holds of the free capacity.
     pub challenge_room: Arc<ChallengeRoom>,
     /// The cards that a check of GPUs holds.
@@ -143,6 +146,7 @@ impl HostNode {
             public_addresses: PublicAddresses::default(),
             orders_changed: Notify::new(),
             leases_changed: Notify::new(),
+            head_needed: Notify::new(),
             holds: Holds::default(),
             gpu_room: GpuRoom::beside(Arc::clone(&challenge_room)),
             challenge_room,
@@ -226,6 +230,12 @@ impl HostNode {
     pub fn take_stale_light_nodes(&self) -> StaleLightNodes {
         let mut nodes = self.stale_light_nodes.lock();
         std::mem::replace(&mut nodes, StaleLightNodes::NONE)
+    }
+
+    /// The number of this chain's blocks after which no re-org is expected.
+    #[must_use]
+    pub fn finality_depth(&self) -> u64 {
+        self.reader.block_scale().blocks(self.config().chain.finality_depth)
     }
 
     /// Whether this is a light node, which is reached through its gateway.

@@ -30,7 +30,7 @@ use iono_host::pricing::PriceRequest;
 use iono_host::pricing::gas::AskedPrice;
 use iono_host::reason::Reason;
 
-/// Blocks after an order became ready in which a keeper can resolve it, before this provider does.
+/// Standard blocks after an order became ready in which a keeper can resolve it, before this provider does.
 const KEEPER_GRACE_BLOCKS: u64 = 5;
 /// Orders are checked at least this often.
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
@@ -239,6 +239,7 @@ impl BidEngine {
     /// Bids to send, and orders whose bidding has ended and whose outcome has to be read.
     fn open_bids(&self) -> (Vec<(OrderId, Rate)>, Vec<OrderId>) {
         let head = self.node.view().head.number;
+        let keeper_grace = self.node.reader.block_scale().blocks(KEEPER_GRACE_BLOCKS);
         let (mut send, mut follow) = (Vec::new(), Vec::new());
         for tracked in self.node.market().orders().values() {
             let id = tracked.order.id;
@@ -246,7 +247,7 @@ impl BidEngine {
                 // For an order that is over, the sender tells whether the bid was in time.
                 (_, BidStage::Reserved, Some(Decision::Bid { rate })) => send.push((id, *rate)),
                 (Outcome::Open, BidStage::Placed, _)
-                    if head > tracked.order.words.ready_block() + KEEPER_GRACE_BLOCKS =>
+                    if head > tracked.order.words.ready_block() + keeper_grace =>
                 {
                     follow.push(id);
                 }

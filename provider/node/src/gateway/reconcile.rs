@@ -155,6 +155,10 @@ impl Gateway {
             RequiredStep::RefuseVisitors { pause } => {
                 self.set_reachable(lease.id, lost_since.is_none()).await;
                 let Some(since) = pause.filter(|_| uptime_seconds >= pause_after) else { return };
+                if self.node.is_behind_after_rest(chain_now) {
+                    self.node.head_needed.notify_waiters();
+                    return;
+                }
                 let Some(backdating) = self.max_backdating().await else { return };
                 LeaseAction::Pause { since: absence::pause_start(&facts.words, since, chain_now, backdating) }
             }

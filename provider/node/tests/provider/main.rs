@@ -9,6 +9,7 @@ mod challenge;
 mod common;
 mod disks;
 mod engine_checks;
+mod fast_blocks;
 mod gas;
 mod hardware;
 mod hot_key;

@@ -163,6 +163,10 @@ impl Reconciler {
     pub(super) fn start_billing(self: &Arc<Self>, lease: &Lease, facts: &LeaseFacts, now: &LeaseSnapshot) {
         let Some(action) = billing::next_action(now, self.timeouts()) else { return };
         if matches!(action, LeaseAction::Pause { .. }) {
+            if self.node.is_behind_after_rest(now.chain_now) {
+                self.node.head_needed.notify_waiters();
+                return;
+            }
             if !self.can_date_pause(lease.id, now) {
                 return;
             }

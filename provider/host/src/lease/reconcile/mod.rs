@@ -103,6 +103,9 @@ impl Reconciler {
             } else {
                 self.keep_running().await;
             }
+            if !self.node.waits_only_for_logs() {
+                self.node.head_needed.notify_waiters();
+            }
             self.report_leases();
             self.save().await;
         }
@@ -258,6 +261,6 @@ impl Reconciler {
 
     /// Whether a block is final, so that no re-org can remove it.
     fn is_final(&self, block: u64) -> bool {
-        self.node.view().head.number >= block + self.node.config().chain.finality_depth
+        self.node.view().head.number >= block + self.node.finality_depth()
     }
 }

@@ -51,7 +51,7 @@ impl Reconciler {
                 Some(LeaseState::None) => {
                     let mut leases = self.progress();
                     let since = *leases.entry(lease).or_default().unknown_since.get_or_insert(head);
-                    head >= since + self.node.config().chain.finality_depth
+                    head >= since + self.node.finality_depth()
                 }
                 Some(_) => !ours,
                 None => false,

@@ -21,7 +21,7 @@ use alloy::primitives::{Address, U256};
 use alloy::providers::{DynProvider, Provider as _};
 use alloy::transports::TransportError;
 use iono_bindings::AddressBook;
-use iono_chain::{LogReader, Rpc};
+use iono_chain::{BlockScale, LogReader, Rpc};
 use iono_primitives::LeaseId;
 
 /// The chain could not be read, or its answer was invalid.
@@ -146,6 +146,12 @@ impl ChainReader {
     #[must_use]
     pub fn base_fee(&self) -> Option<u64> {
         self.rpc.base_fee()
+    }
+
+    /// As [`Rpc::block_scale`].
+    #[must_use]
+    pub fn block_scale(&self) -> BlockScale {
+        self.rpc.block_scale()
     }
 
     /// As [`Rpc::interval`].

@@ -1,0 +1,55 @@
+//! Decides whether a host needs every new block of a fast chain, or only those with logs.
+
+use std::time::Duration;
+
+use iono_chain::MAX_REST;
+use iono_primitives::LeaseState;
+
+use super::HostNode;
+use crate::market::lease::Lease;
+use crate::market::tracked_order::{BidStage, TrackedOrder};
+
+/// A lease is renewed or ended by the chain's time, which a rest lets fall behind. So no rest begins this close to its end.
+const ENDING_SECONDS: u64 = 2 * MAX_REST.as_secs();
+/// The age up to which the head of a fast chain counts as its present.
+const MAX_HEAD_AGE: Duration = Duration::from_secs(3);
+
+impl HostNode {
+    /// Whether a rest may have left this time of the chain behind. A pause that is dated from it would reach back too far,
+    /// and the host would give away time that it has served.
+    #[must_use]
+    pub fn is_behind_after_rest(&self, chain_now: u64) -> bool {
+        let view = self.view();
+        let is_head_old = view.last_contact.is_none_or(|at| at.elapsed() > MAX_HEAD_AGE);
+        let is_of_older_head = view.head.timestamp > chain_now + MAX_HEAD_AGE.as_secs();
+        self.reader.block_scale().is_fast() && (is_head_old || is_of_older_head)
+    }
+
+    /// Whether no order and no lease has a step ahead that depends on the newest block's number or time.
+    #[must_use]
+    pub fn waits_only_for_logs(&self) -> bool {
+        let head = self.view().head;
+        let market = self.market();
+        let has_urgent_order = market.orders().values().any(|tracked| is_order_urgent(tracked, head.number));
+        let has_urgent_lease = market.leases().values().any(|lease| is_lease_urgent(lease, head.timestamp));
+        !has_urgent_order && !has_urgent_lease
+    }
+}
+
+/// Bids are placed, and orders resolved, by block numbers.
+fn is_order_urgent(tracked: &TrackedOrder, head: u64) -> bool {
+    let has_bid = matches!(tracked.bid, BidStage::Reserved | BidStage::Placed);
+    let may_get_bid = tracked.decision.is_none() && head < tracked.order.words.close_block;
+    !tracked.is_over() && (has_bid || may_get_bid)
+}
+
+fn is_lease_urgent(lease: &Lease, chain_now: u64) -> bool {
+    let Some(facts) = &lease.facts else { return lease.stale };
+    let is_ending = facts.words.end <= chain_now + ENDING_SECONDS;
+    let is_changing = lease.sent_in.is_some();
+    match lease.state() {
+        LeaseState::Pending | LeaseState::None => true,
+        LeaseState::Active | LeaseState::Paused => is_ending || is_changing || lease.downtime.is_down,
+        LeaseState::Closed => is_changing,
+    }
+}
