@@ -11,6 +11,7 @@ use crate::state::MatchmakerState;
 
 impl ChainHandler for MatchmakerState {
     async fn apply(&mut self, follower: &mut Follower, update: &Update) -> Result<()> {
+        self.scale = follower.block_scale();
         let next = self.market.with_update(update, self.retention_blocks());
         let changes = self.market.changes_to(&next)?;
         fail_point("matchmaker.before_commit");
@@ -40,6 +41,12 @@ impl ChainHandler for MatchmakerState {
 
     async fn on_head(&mut self, _number: u64, timestamp: u64) {
         self.start_due(timestamp).await;
+    }
+
+    fn is_idle(&self) -> bool {
+        let has_open_order = self.market.orders.values().any(|order| order.done.is_none());
+        let has_match_to_check = !self.unchecked_logs.is_empty() || !self.wrong_matches.is_empty();
+        !has_open_order && !has_match_to_check && self.running.is_empty()
     }
 
     async fn handle_next_event(&mut self) {

@@ -26,7 +26,7 @@ use crate::peers::send_share;
 use crate::task::{Task, TaskId, TaskStatus};
 use crate::view::ChainView;
 
-/// Blocks after its closing block for which a task is kept, to show its status and to check late shares.
+/// Standard blocks after its closing block for which a task is kept, to show its status and to check late shares.
 const TASK_RETENTION_BLOCKS: u64 = 64;
 
 /// A share from another operator, with the channel for the reply.
@@ -144,7 +144,7 @@ impl Operator {
                 Err(error) => tracing::debug!(task = ?id, error = format!("{error:#}"), "not possible yet"),
             }
         }
-        self.drop_old_tasks(view.head).await;
+        self.drop_old_tasks(view.head, view.scale.blocks(TASK_RETENTION_BLOCKS)).await;
         let ejected = view.ejected();
         for task in self.tasks.values_mut() {
             ejected.iter().for_each(|operator| task.pool.eject(*operator));
@@ -200,7 +200,7 @@ impl Operator {
             pool.add_own(own_number, share.parse_signature().context("our own signature")?);
             metrics::counter!("iono_matchmaker_signed_total").increment(results.ranked.len() as u64);
         }
-        Ok(Some(Task::new(results, orders, pool, turns, seeded)))
+        Ok(Some(Task::new(results, orders, pool, turns, seeded, view.scale)))
     }
 
     /// Sends our share of each open task to its current aggregator.
@@ -317,8 +317,8 @@ impl Operator {
         });
     }
 
-    async fn drop_old_tasks(&mut self, head: u64) {
-        let is_old = |(close_block, _): &TaskId| close_block + TASK_RETENTION_BLOCKS < head;
+    async fn drop_old_tasks(&mut self, head: u64, retention_blocks: u64) {
+        let is_old = |(close_block, _): &TaskId| close_block + retention_blocks < head;
         let old: Vec<TaskId> = self.tasks.keys().copied().filter(is_old).collect();
         for id in old {
             self.tasks.remove(&id);

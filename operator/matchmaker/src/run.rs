@@ -74,6 +74,7 @@ pub(crate) async fn run(config: Config) -> Result<()> {
         operator,
         drand,
         head: 0,
+        scale: iono_chain::BlockScale::ONE,
         attempts: JoinSet::new(),
         running: BTreeSet::new(),
         retries: BTreeMap::new(),

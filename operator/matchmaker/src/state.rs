@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use alloy::primitives::keccak256;
+use iono_chain::BlockScale;
 use iono_daemon::drand::Drand;
 use iono_daemon::settings::Settings as _;
 use iono_database::{SharedStore, StoredLog};
@@ -21,8 +22,10 @@ use crate::reader::Reader;
 use crate::view::ChainView;
 use crate::watch::{WrongMatch, find_wrong_matches, is_match_log};
 
-/// The longest delay between attempts, in blocks.
+/// The longest delay between attempts, in standard blocks.
 const MAX_RETRY_DELAY: u64 = 64;
+/// Standard blocks within which the log of a successful attempt is expected.
+const LOG_DELAY: u64 = 4;
 
 /// Something that a keeper does with a transaction.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -39,7 +42,7 @@ pub(crate) enum KeeperTask {
 pub(crate) struct Retry {
     /// The first block at which it may be tried.
     block: u64,
-    /// Delay that led to `block`, in blocks.
+    /// Delay that led to `block`, in standard blocks.
     delay: u64,
 }
 
@@ -55,6 +58,7 @@ pub(crate) struct MatchmakerState {
     pub(crate) operator: Option<Operator>,
     pub(crate) drand: Option<Arc<Drand>>,
     pub(crate) head: u64,
+    pub(crate) scale: BlockScale,
     pub(crate) attempts: JoinSet<(KeeperTask, Outcome)>,
     pub(crate) running: BTreeSet<KeeperTask>,
     pub(crate) retries: BTreeMap<KeeperTask, Retry>,
@@ -67,7 +71,12 @@ pub(crate) struct MatchmakerState {
 impl MatchmakerState {
     /// Blocks after which ended orders and leases are dropped.
     pub(crate) fn retention_blocks(&self) -> u64 {
-        self.config.chain().finality_depth.max(self.config.keeper.quorum_blocks)
+        self.scale.blocks(self.config.chain().finality_depth).max(self.quorum_blocks())
+    }
+
+    /// Blocks after the seed during which orders are left to their quorum.
+    fn quorum_blocks(&self) -> u64 {
+        self.scale.blocks(self.config.keeper.quorum_blocks)
     }
 
     /// Starts all tasks that are due at the head, whose timestamp is `now`.
@@ -152,11 +161,12 @@ impl MatchmakerState {
     pub(crate) fn operator_and_view(&mut self) -> (Option<&mut Operator>, ChainView<'_>) {
         let view = ChainView {
             head: self.head,
+            scale: self.scale,
+            quorum_blocks: self.quorum_blocks(),
             market: &self.market,
             auctions: &self.auctions,
             roster: &self.roster,
             reader: &mut self.reader,
-            quorum_blocks: self.config.keeper.quorum_blocks,
         };
         (self.operator.as_mut(), view)
     }
@@ -164,7 +174,7 @@ impl MatchmakerState {
     /// Blocks after the seed during which the order is left to a quorum.
     fn quorum_wait(&self, order: &Order) -> u64 {
         let is_for_quorum = order.is_for_quorum() && self.roster.has_set(order.era);
-        if is_for_quorum { self.config.keeper.quorum_blocks } else { 0 }
+        if is_for_quorum { self.quorum_blocks() } else { 0 }
     }
 
     /// Handles the end of an attempt: schedules the next one if there is to be one.
@@ -182,7 +192,8 @@ impl MatchmakerState {
             // The event's log will end the task. It is tried again if the log does not come, for example after a
             // re-org.
             (_, Outcome::Done | Outcome::NotBefore(_)) => {
-                self.retries.insert(task, Retry { block: self.head + 4, delay: 1 });
+                self.retries
+                    .insert(task, Retry { block: self.head + self.scale.blocks(LOG_DELAY), delay: 1 });
             }
             // No backoff: the round may be published at any moment.
             (KeeperTask::SubmitSeed(_), Outcome::Retry) => {
@@ -190,7 +201,7 @@ impl MatchmakerState {
             }
             (_, Outcome::Retry) => {
                 let delay = self.retries.get(&task).map_or(1, |retry| (retry.delay * 2).min(MAX_RETRY_DELAY));
-                self.retries.insert(task, Retry { block: self.head + delay, delay });
+                self.retries.insert(task, Retry { block: self.head + self.scale.blocks(delay), delay });
             }
         }
         let (orders, leases) = (&self.market.orders, &self.market.leases);
@@ -211,6 +222,6 @@ impl MatchmakerState {
         }
         let mut bytes = self.keeper.sender.address().to_vec();
         bytes.extend(order.0.to_be_bytes());
-        u64::from(keccak256(bytes)[0]) % (max + 1)
+        self.scale.blocks(u64::from(keccak256(bytes)[0]) % (max + 1))
     }
 }

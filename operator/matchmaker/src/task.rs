@@ -3,14 +3,15 @@
 use std::time::{Duration, Instant};
 
 use iono_bindings::IMatchTaskManager::respondBatchCall;
-use iono_quorum::{ClosedOrder, Results, SharePool, turn_at};
+use iono_chain::BlockScale;
+use iono_quorum::{ClosedOrder, Results, SharePool, TURN_BLOCKS, turn_at};
 use serde::Serialize;
 
 use crate::market::Market;
 
-/// The first delay between submissions, in blocks.
+/// The first delay between submissions, in standard blocks.
 const MIN_RETRY_DELAY: u64 = 2;
-/// The longest delay between submissions, in blocks.
+/// The longest delay between submissions, in standard blocks.
 const MAX_RETRY_DELAY: u64 = 16;
 
 /// Closing block and era of the set.
@@ -26,11 +27,12 @@ pub(crate) struct Task {
     turns: Vec<u32>,
     /// The first block with a known seed, in which the first turn begins.
     pub(crate) seeded: u64,
+    scale: BlockScale,
     /// The last turn whose aggregator was sent our share.
     pub(crate) share_sent_in: Option<u64>,
     quorum_since: Option<Instant>,
     submitting: bool,
-    /// The first block at which it may be submitted again, and the next delay in blocks.
+    /// The first block at which it may be submitted again, and the next delay in standard blocks.
     retry: (u64, u64),
 }
 
@@ -60,6 +62,7 @@ impl Task {
         pool: SharePool,
         turns: Vec<u32>,
         seeded: u64,
+        scale: BlockScale,
     ) -> Self {
         let (share_sent_in, quorum_since) = (None, None);
         Self {
@@ -68,6 +71,7 @@ impl Task {
             pool,
             turns,
             seeded,
+            scale,
             share_sent_in,
             quorum_since,
             submitting: false,
@@ -81,7 +85,7 @@ impl Task {
 
     /// The aggregator at block `head`, and the number of its turn.
     pub(crate) fn turn(&self, head: u64) -> (u32, u64) {
-        let turn = turn_at(self.seeded, head);
+        let turn = turn_at(self.seeded, head, self.scale.blocks(TURN_BLOCKS));
         (self.turns[(turn % self.turns.len() as u64) as usize], turn)
     }
 
@@ -126,7 +130,8 @@ impl Task {
     pub(crate) fn end_submission(&mut self, head: u64, sent: bool) {
         self.submitting = false;
         let (_, delay) = self.retry;
-        self.retry = (head + delay, if sent { MIN_RETRY_DELAY } else { (delay * 2).min(MAX_RETRY_DELAY) });
+        let next_delay = if sent { MIN_RETRY_DELAY } else { (delay * 2).min(MAX_RETRY_DELAY) };
+        self.retry = (head + self.scale.blocks(delay), next_delay);
     }
 
     pub(crate) fn status(&self, head: u64, market: &Market) -> TaskStatus {

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use anyhow::{Context as _, Result};
+use iono_chain::BlockScale;
 use iono_quorum::{ClosedOrder, Roster};
 
 use crate::auctions::Auctions;
@@ -13,6 +14,7 @@ use crate::task::TaskId;
 /// References to the daemon's state at one head.
 pub(crate) struct ChainView<'a> {
     pub(crate) head: u64,
+    pub(crate) scale: BlockScale,
     pub(crate) market: &'a Market,
     pub(crate) auctions: &'a Auctions,
     pub(crate) roster: &'a Roster,

@@ -5,7 +5,8 @@ use alloy::primitives::{B256, keccak256};
 
 use crate::OperatorSet;
 
-/// Blocks after which the next operator's turn begins; all operators must use the same number.
+/// Blocks after which the next operator's turn begins; all operators must use the same number. On a chain with several
+/// blocks a second, each of them stands for two seconds.
 pub const TURN_BLOCKS: u64 = 2;
 
 /// The members of a set in the sequence in which they take turns as aggregator of a closing block.
@@ -23,8 +24,8 @@ pub fn aggregators(set: &OperatorSet, close_hash: B256) -> Vec<u32> {
 /// Number of the turn at block `head`, from 0. The first turn begins at block `seeded`, in which the seed becomes
 /// known: the one after the closing block where seeds are block hashes.
 #[must_use]
-pub fn turn_at(seeded: u64, head: u64) -> u64 {
-    head.saturating_sub(seeded) / TURN_BLOCKS
+pub fn turn_at(seeded: u64, head: u64, turn_blocks: u64) -> u64 {
+    head.saturating_sub(seeded) / turn_blocks
 }
 
 #[cfg(test)]
@@ -54,7 +55,7 @@ mod tests {
 
     #[test]
     fn a_turn_lasts_two_blocks() {
-        let turns = [9, 11, 12, 13, 14, 15].map(|head| turn_at(11, head));
+        let turns = [9, 11, 12, 13, 14, 15].map(|head| turn_at(11, head, TURN_BLOCKS));
         assert_eq!(turns, [0, 0, 0, 1, 1, 2]);
     }
 }

@@ -31,6 +31,24 @@ async fn a_delegation_adds_to_an_operators_weight() {
     .unwrap_or_else(|error| panic!("{error}\n{}", daemons[0].logs()));
 }
 
+/// Unless `quorum_blocks` are scaled, a keeper resolves the order after four seconds, before the grace period is over.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_quorum_matches_on_fast_blocks_after_it_has_waited_for_a_dead_operator() {
+    let quorum = Quorum::new(4, "grace_ms = 5000\n[keeper]\nquorum_blocks = 20\n").await;
+    quorum.net().set_bid_blocks(64).await.unwrap();
+    let match_order = async {
+        let mut daemons = quorum.run().await;
+        daemons[3].kill().await.unwrap();
+        for daemon in &daemons[..3] {
+            daemon.logged("the chain is fast", TEST_TIMEOUT).await.unwrap();
+        }
+        let order = quorum.market.order().await;
+        quorum.wait_for_match(order, &daemons).await;
+    };
+    quorum.net().anvil.with_fast_blocks(match_order).await.unwrap();
+    assert_eq!(quorum.matched_by_batches().await, 1);
+}
+
 #[tokio::test]
 async fn orders_are_matched_though_one_is_dead_and_one_lies() {
     let quorum = Quorum::new(7, LONG_QUORUM_WAIT).await;
@@ -39,6 +57,8 @@ async fn orders_are_matched_though_one_is_dead_and_one_lies() {
     daemons[0].kill().await.unwrap();
     daemons[6].kill().await.unwrap();
     for round in 0..10 {
+        // A hundred blocks in quick succession would make this a fast chain, whose turns are longer.
+        quorum.net().anvil.advance(10).await.unwrap();
         let order = quorum.order().await;
         quorum.mine_until_seed(order).await;
         if round == 0 {
