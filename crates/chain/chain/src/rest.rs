@@ -9,8 +9,6 @@ use alloy::transports::TransportError;
 use crate::log_socket::Announcements;
 use crate::range_reader::RangeReader;
 
-/// An idle follower still reads the head this often, to learn the chain's time and to notice re-orgs and outages.
-pub const MAX_REST: Duration = Duration::from_secs(30);
 /// The time between two requests for new logs. With the reads of the head, it keeps a daemon below a request a second.
 const PROBE_INTERVAL: Duration = Duration::from_secs(2);
 /// A request for new logs covers all blocks of a rest, so it is not tried on an endpoint that allows fewer than this.

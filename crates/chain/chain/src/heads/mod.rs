@@ -16,11 +16,13 @@ use tokio::sync::{Notify, watch};
 
 use crate::error::FetchError;
 use crate::header::BlockHeader;
-use crate::{BlockScale, ChainConfig, MAX_REST};
+use crate::{BlockScale, ChainConfig};
 use fast_chain::{FastChainDetector, History, STRETCH_BLOCKS};
 use pace::Pace;
 use socket::Socket;
 
+/// An idle follower still reads the head this often, to learn the chain's time and to notice re-orgs and outages.
+pub const MAX_REST: Duration = Duration::from_secs(30);
 /// A WebSocket may be silent for this long on a chain without a block time. Then the chain is polled once.
 const MAX_SILENCE: Duration = Duration::from_secs(5);
 
