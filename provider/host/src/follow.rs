@@ -152,9 +152,10 @@ fn apply(node: &HostNode, update: &Update) -> PendingRefresh {
                     None => {}
                 }
             }
+            // Whoever finds a lease stale has to read a block that includes its change.
+            node.reader.follow(caught_up.then_some(to.number));
             drop(market);
             let head = Head { number: to.number, timestamp: *timestamp };
-            node.reader.follow(caught_up.then_some(to.number));
             node.change_view(|view| {
                 view.head = head;
                 view.last_contact = Some(Instant::now());
@@ -166,8 +167,8 @@ fn apply(node: &HostNode, update: &Update) -> PendingRefresh {
         }
         Update::Rollback { to } => {
             tracing::warn!(to, "the chain was re-organised; taking back what came after");
-            pending = node.market().rollback(*to);
             node.reader.follow(None);
+            pending = node.market().rollback(*to);
             node.change_view(|view| {
                 view.head.number = view.head.number.min(*to);
                 view.caught_up = false;

@@ -67,6 +67,7 @@ impl LeaseApiService {
 
     /// Reads the lease's facts at the newest block.
     async fn read_facts(&self, lease: LeaseId) -> Result<LeaseFacts, ApiError> {
+        let read = self.node.market().begin_read(lease);
         let known = self.node.market().terms(lease);
         let unreachable = |error: ReadError| ApiError::unavailable("chain_unreachable", error.to_string(), 2);
         let newest = self.node.reader.at_newest().await.map_err(unreachable)?;
@@ -77,7 +78,7 @@ impl LeaseApiService {
         if !market.leases().contains_key(&lease) {
             market.adopt(lease, 0);
         }
-        market.change_lease(lease, |lease| {
+        market.finish_read(read, |lease| {
             lease.terms_stale = false;
             lease.facts = Some(facts.clone());
         });

@@ -33,7 +33,7 @@ impl Gateway {
         let block = done.as_ref().ok().copied().flatten();
         self.send(pin, &GatewayMessage::Done { call, error: done.err(), quote: None, block });
         // A transaction often reverts because the stored state is old.
-        self.node.market().change_lease(lease, |lease| lease.stale = true);
+        self.node.market().mark_stale(lease);
         self.node.leases_changed.notify_one();
     }
 

@@ -177,7 +177,7 @@ impl Gateway {
             Ok(_) => {}
             Err(error) => tracing::warn!(lease = %lease.id, ?act, %error, "not sent yet"),
         }
-        self.node.market().change_lease(lease.id, |lease| lease.stale = true);
+        self.node.market().mark_stale(lease.id);
         self.node.leases_changed.notify_one();
     }
 }

@@ -37,10 +37,8 @@ impl Reconciler {
         }
         facts.words = words;
         // A start that is under way ends when it sees these facts.
-        self.node.market().change_lease(id, |lease| {
-            lease.facts = Some(facts.clone());
-            lease.stale = true;
-        });
+        self.node.market().change_lease(id, |lease| lease.facts = Some(facts.clone()));
+        self.node.market().mark_stale(id);
         while self.progress().get(&id).is_some_and(|progress| progress.steps.busy) {
             tokio::time::sleep(POLL_INTERVAL).await;
         }

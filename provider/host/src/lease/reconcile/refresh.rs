@@ -19,14 +19,16 @@ impl Reconciler {
     }
 
     async fn refresh_one(&self, lease: Lease) {
-        let (known, head) = (self.node.market().terms(lease.id), self.node.view().head.number);
+        let read = self.node.market().begin_read(lease.id);
+        let known = self.node.market().terms(lease.id);
+        let head = self.node.view().head.number;
         match self.node.reader.facts(lease.id, known).await {
             Ok(facts) => {
                 // An event reported this lease, so it is expected until the event's block is final.
                 let awaited = facts.is_none() && !self.is_final(lease.created);
                 // The lease may have gone to another provider.
                 let facts = facts.filter(|facts| self.node.host_id.includes(facts.host()));
-                self.node.market().change_lease(lease.id, |lease| {
+                self.node.market().finish_read(read, |lease| {
                     lease.sent_in = lease.sent_in.filter(|block| head < *block);
                     lease.stale = awaited || lease.sent_in.is_some();
                     lease.terms_stale = facts.is_none();

@@ -213,7 +213,7 @@ impl Reconciler {
 
     /// Starts a pass with fresh facts. A refused transaction often means that the lease has changed on chain.
     pub(super) fn read_again(&self, lease: LeaseId) {
-        self.node.market().change_lease(lease, |lease| lease.stale = true);
+        self.node.market().mark_stale(lease);
         self.node.leases_changed.notify_one();
     }
 

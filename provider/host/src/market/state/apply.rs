@@ -52,19 +52,19 @@ impl MarketState {
                     let known = self.leases.entry(lease).or_insert_with(|| Lease::new(lease, block));
                     known.created = known.created.max(block);
                 }
-                pending.access = self.mark_stale(lease);
+                pending.access = self.lease_changed(lease);
             }
-            MarketEvent::LeaseChanged(lease) => pending.access = self.mark_stale(lease),
+            MarketEvent::LeaseChanged(lease) => pending.access = self.lease_changed(lease),
             MarketEvent::SpecChanged { lease, version, spec } => {
                 let manifest_hash = spec.manifest_hash;
                 self.terms_changed(block, lease, version, |facts| {
                     (facts.spec, facts.manifest_hash) = (*spec, manifest_hash);
                 });
-                pending.access = self.mark_stale(lease);
+                pending.access = self.lease_changed(lease);
             }
             MarketEvent::ManifestChanged { lease, version, hash } => {
                 self.terms_changed(block, lease, version, |facts| facts.manifest_hash = hash);
-                pending.access = self.mark_stale(lease);
+                pending.access = self.lease_changed(lease);
             }
             MarketEvent::ProviderChanged(provider) => pending.profile = provider == self.host_id.provider,
             MarketEvent::TokensChanged => pending.tokens = true,
@@ -152,8 +152,8 @@ impl MarketState {
     }
 
     /// Marks a lease to be read again; returns whether this host knows it.
-    fn mark_stale(&mut self, lease: LeaseId) -> bool {
-        self.change_lease(lease, |lease| lease.stale = true);
+    fn lease_changed(&mut self, lease: LeaseId) -> bool {
+        self.mark_stale(lease);
         self.leases.contains_key(&lease)
     }
 }

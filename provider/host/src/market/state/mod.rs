@@ -5,6 +5,7 @@
 pub mod apply;
 mod documents;
 mod rollback;
+pub mod staleness;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -28,6 +29,8 @@ pub struct MarketState {
     host_id: HostId,
     orders: BTreeMap<OrderId, TrackedOrder>,
     leases: BTreeMap<LeaseId, Lease>,
+    /// How often each lease was marked as stale since the daemon's start.
+    stale_marks: BTreeMap<LeaseId, u64>,
     /// Documents to write with the next batch.
     dirty: BTreeSet<Key>,
 }
@@ -36,7 +39,13 @@ impl MarketState {
     /// An empty state for `host_id`.
     #[must_use]
     pub fn new(host_id: HostId) -> Self {
-        Self { host_id, orders: BTreeMap::new(), leases: BTreeMap::new(), dirty: BTreeSet::new() }
+        Self {
+            host_id,
+            orders: BTreeMap::new(),
+            leases: BTreeMap::new(),
+            stale_marks: BTreeMap::new(),
+            dirty: BTreeSet::new(),
+        }
     }
 
     /// Orders by id.
@@ -96,6 +105,7 @@ impl MarketState {
     /// Removes a finished lease and its order; otherwise the order would hold capacity again.
     pub fn drop_lease(&mut self, lease: LeaseId) {
         self.leases.remove(&lease);
+        self.stale_marks.remove(&lease);
         self.dirty.insert(Key::Lease(lease));
         if self.orders.get(&lease.into()).is_some_and(TrackedOrder::is_over) {
             self.orders.remove(&lease.into());

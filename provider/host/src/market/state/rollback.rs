@@ -1,6 +1,6 @@
 //! Rolls back the market state after a re-org.
 
-use iono_primitives::OrderId;
+use iono_primitives::{LeaseId, OrderId};
 
 use super::MarketState;
 use super::apply::PendingRefresh;
@@ -30,10 +30,10 @@ impl MarketState {
                 self.dirty.insert(Key::Order(*id));
             }
         }
-        for (id, lease) in &mut self.leases {
-            lease.stale = true;
-            lease.terms_stale |= lease.terms_changed_in > block;
-            self.dirty.insert(Key::Lease(*id));
+        let leases: Vec<LeaseId> = self.leases.keys().copied().collect();
+        for lease in leases {
+            self.mark_stale(lease);
+            self.change_lease(lease, |lease| lease.terms_stale |= lease.terms_changed_in > block);
         }
         PendingRefresh { profile: true, tokens: true, access: true }
     }
