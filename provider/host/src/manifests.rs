@@ -71,8 +71,8 @@ impl ManifestStore {
             }
         }
         let manifest = sealed_anew.or(sealed).and_then(|sealed| self.open(lease, &sealed)).map(Arc::new);
-        self.cache().insert(lease, manifest.clone());
-        Ok(manifest)
+        // A manifest that was stored during this read is newer than its answer.
+        Ok(self.cache().entry(lease).or_insert(manifest).clone())
     }
 
     /// The manifest of a lease, if it is known without asking the engine.
