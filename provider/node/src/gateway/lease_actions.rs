@@ -32,9 +32,6 @@ impl Gateway {
         }
         let block = done.as_ref().ok().copied().flatten();
         self.send(pin, &GatewayMessage::Done { call, error: done.err(), quote: None, block });
-        // A transaction often reverts because the stored state is old.
-        self.node.market().mark_stale(lease);
-        self.node.leases_changed.notify_one();
     }
 
     async fn send_action(
@@ -64,7 +61,11 @@ impl Gateway {
         if !self.members().get_mut(&light_node).is_some_and(|member| member.action_limit.allow()) {
             return Err("too many changes within an hour".to_owned());
         }
-        let block = actions::send(&self.node, lease, &facts, act).await.map_err(|error| error.to_string())?;
+        let sent = actions::send(&self.node, lease, &facts, act).await;
+        // A transaction often reverts because the stored state is old.
+        self.node.market().mark_stale(lease);
+        self.node.leases_changed.notify_one();
+        let block = sent.map_err(|error| error.to_string())?;
         if act == LeaseAction::Confirm {
             self.update_member(light_node, |member| member.history.begun += 1);
         }
