@@ -152,10 +152,9 @@ fn apply(node: &HostNode, update: &Update) -> PendingRefresh {
                     None => {}
                 }
             }
-            // Whoever finds a lease stale has to read a block that includes its change.
-            node.reader.follow(caught_up.then_some(to.number));
             drop(market);
             let head = Head { number: to.number, timestamp: *timestamp };
+            node.reader.follow(caught_up.then_some(to.number));
             node.change_view(|view| {
                 view.head = head;
                 view.last_contact = Some(Instant::now());

@@ -71,6 +71,8 @@ impl LeaseApiService {
         let known = self.node.market().terms(lease);
         let unreachable = |error: ReadError| ApiError::unavailable("chain_unreachable", error.to_string(), 2);
         let newest = self.node.reader.at_newest().await.map_err(unreachable)?;
+        let newest = newest.at_or_after(read.oldest_block());
+        let block = newest.block_number().await.map_err(unreachable)?;
         let facts = newest.facts(lease, known).await.map_err(unreachable)?;
         let facts =
             facts.ok_or_else(|| ApiError::not_found(format!("the chain has no lease {lease}"), ""))?;
@@ -78,10 +80,9 @@ impl LeaseApiService {
         if !market.leases().contains_key(&lease) {
             market.adopt(lease, 0);
         }
-        market.finish_read(read, |lease| {
-            lease.terms_stale = false;
-            lease.facts = Some(facts.clone());
-        });
+        if market.finish_read_ahead(read, block, &facts) {
+            self.node.leases_changed.notify_one();
+        }
         Ok(facts)
     }
 

@@ -1,9 +1,12 @@
 //! Reads leases again that changed on chain.
 
 use futures::StreamExt as _;
+use iono_primitives::LeaseId;
 
 use super::Reconciler;
-use crate::market::lease::Lease;
+use crate::market::lease::{Lease, LeaseFacts};
+use crate::market::reader::ReadError;
+use crate::market::state::staleness::LeaseRead;
 
 /// Limit of leases that are read from the chain at the same time.
 const MAX_CONCURRENT_READS: usize = 8;
@@ -20,17 +23,18 @@ impl Reconciler {
 
     async fn refresh_one(&self, lease: Lease) {
         let read = self.node.market().begin_read(lease.id);
-        let known = self.node.market().terms(lease.id);
         let head = self.node.view().head.number;
-        match self.node.reader.facts(lease.id, known).await {
+        match self.read_facts(lease.id, read).await {
             Ok(facts) => {
                 // An event reported this lease, so it is expected until the event's block is final.
                 let awaited = facts.is_none() && !self.is_final(lease.created);
+                // A block that was not followed yet can be replaced without a rollback.
+                let is_ahead = head < read.oldest_block();
                 // The lease may have gone to another provider.
                 let facts = facts.filter(|facts| self.node.host_id.includes(facts.host()));
                 self.node.market().finish_read(read, |lease| {
                     lease.sent_in = lease.sent_in.filter(|block| head < *block);
-                    lease.stale = awaited || lease.sent_in.is_some();
+                    lease.stale = awaited || is_ahead || lease.sent_in.is_some();
                     lease.terms_stale = facts.is_none();
                     lease.facts = facts;
                 });
@@ -38,5 +42,11 @@ impl Reconciler {
             }
             Err(error) => tracing::warn!(lease = %lease.id, %error, "the lease cannot be read; trying again"),
         }
+    }
+
+    async fn read_facts(&self, lease: LeaseId, read: LeaseRead) -> Result<Option<LeaseFacts>, ReadError> {
+        let known = self.node.market().terms(lease);
+        let block = self.node.reader.block_number().await?.max(read.oldest_block());
+        self.node.reader.at_or_after(block).facts(lease, known).await
     }
 }

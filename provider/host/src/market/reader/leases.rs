@@ -1,7 +1,7 @@
 //! Reads of leases and of the rights to them.
 
 use alloy::primitives::{Address, B256, U256};
-use alloy::providers::{DynProvider, Provider as _};
+use alloy::providers::DynProvider;
 use iono_bindings::{ILeaseAccess, ILeaseBook, LeaseWords, view_range};
 use iono_primitives::{LeaseId, LeaseState, WalletId};
 
@@ -99,10 +99,7 @@ impl ChainReader {
         lease: LeaseId,
         known: Option<LeaseTerms>,
     ) -> Result<Option<LeaseFacts>, ReadError> {
-        let number = match self.followed() {
-            0 => self.provider.get_block_number().await?,
-            number => number,
-        };
+        let number = self.block_number().await?;
         let here = Self { block: StateBlock::Block(number), ..self.clone() };
         let words = here.lease_words(lease).await?;
         if words.lease_state() == Some(LeaseState::None) {

@@ -110,6 +110,17 @@ impl ChainReader {
         Self { block: StateBlock::Block(self.followed().max(block)), ..self.clone() }
     }
 
+    /// The number of the block that a read would use now.
+    ///
+    /// # Errors
+    /// [`ReadError`].
+    pub async fn block_number(&self) -> Result<u64, ReadError> {
+        match self.followed() {
+            0 => Ok(self.provider.get_block_number().await?),
+            number => Ok(number),
+        }
+    }
+
     fn followed(&self) -> u64 {
         match &self.block {
             StateBlock::Followed(followed) => followed.load(Ordering::Relaxed),

@@ -52,19 +52,19 @@ impl MarketState {
                     let known = self.leases.entry(lease).or_insert_with(|| Lease::new(lease, block));
                     known.created = known.created.max(block);
                 }
-                pending.access = self.lease_changed(lease);
+                pending.access = self.note_change(lease, block);
             }
-            MarketEvent::LeaseChanged(lease) => pending.access = self.lease_changed(lease),
+            MarketEvent::LeaseChanged(lease) => pending.access = self.note_change(lease, block),
             MarketEvent::SpecChanged { lease, version, spec } => {
                 let manifest_hash = spec.manifest_hash;
                 self.terms_changed(block, lease, version, |facts| {
                     (facts.spec, facts.manifest_hash) = (*spec, manifest_hash);
                 });
-                pending.access = self.lease_changed(lease);
+                pending.access = self.note_change(lease, block);
             }
             MarketEvent::ManifestChanged { lease, version, hash } => {
                 self.terms_changed(block, lease, version, |facts| facts.manifest_hash = hash);
-                pending.access = self.lease_changed(lease);
+                pending.access = self.note_change(lease, block);
             }
             MarketEvent::ProviderChanged(provider) => pending.profile = provider == self.host_id.provider,
             MarketEvent::TokensChanged => pending.tokens = true,
@@ -132,7 +132,8 @@ impl MarketState {
         });
     }
 
-    /// Applies new terms of a lease from an event, which saves reading the logs. Only the next version is applied.
+    /// Applies new terms of a lease from an event, which saves reading the logs. Only the next version is applied, and
+    /// the known one: it may have been read from a block that was replaced before it was followed.
     fn terms_changed(
         &mut self,
         block: u64,
@@ -143,18 +144,12 @@ impl MarketState {
         self.change_lease(lease, |lease| {
             lease.terms_changed_in = block;
             if let Some(facts) = lease.facts.as_mut().filter(|_| !lease.terms_stale)
-                && facts.words.manifest_version.wrapping_add(1) == version
+                && version.wrapping_sub(facts.words.manifest_version) <= 1
             {
                 change(facts);
                 facts.words.manifest_version = version;
             }
         });
-    }
-
-    /// Marks a lease to be read again; returns whether this host knows it.
-    fn lease_changed(&mut self, lease: LeaseId) -> bool {
-        self.mark_stale(lease);
-        self.leases.contains_key(&lease)
     }
 }
 

@@ -16,6 +16,7 @@ use super::lease::{Lease, LeaseFacts};
 use super::reader::terms::LeaseTerms;
 use super::tracked_order::{BidStage, TrackedOrder};
 use documents::Key;
+use staleness::KnownChanges;
 
 /// Limit of stored orders; decided ones are kept for `provider bids` and the lease API.
 const MAX_ORDERS: usize = 5_000;
@@ -29,8 +30,7 @@ pub struct MarketState {
     host_id: HostId,
     orders: BTreeMap<OrderId, TrackedOrder>,
     leases: BTreeMap<LeaseId, Lease>,
-    /// How often each lease was marked as stale since the daemon's start.
-    stale_marks: BTreeMap<LeaseId, u64>,
+    changes: BTreeMap<LeaseId, KnownChanges>,
     /// Documents to write with the next batch.
     dirty: BTreeSet<Key>,
 }
@@ -43,7 +43,7 @@ impl MarketState {
             host_id,
             orders: BTreeMap::new(),
             leases: BTreeMap::new(),
-            stale_marks: BTreeMap::new(),
+            changes: BTreeMap::new(),
             dirty: BTreeSet::new(),
         }
     }
@@ -105,7 +105,7 @@ impl MarketState {
     /// Removes a finished lease and its order; otherwise the order would hold capacity again.
     pub fn drop_lease(&mut self, lease: LeaseId) {
         self.leases.remove(&lease);
-        self.stale_marks.remove(&lease);
+        self.changes.remove(&lease);
         self.dirty.insert(Key::Lease(lease));
         if self.orders.get(&lease.into()).is_some_and(TrackedOrder::is_over) {
             self.orders.remove(&lease.into());

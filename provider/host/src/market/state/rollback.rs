@@ -32,8 +32,7 @@ impl MarketState {
         }
         let leases: Vec<LeaseId> = self.leases.keys().copied().collect();
         for lease in leases {
-            self.mark_stale(lease);
-            self.change_lease(lease, |lease| lease.terms_stale |= lease.terms_changed_in > block);
+            self.note_rollback(lease, block);
         }
         PendingRefresh { profile: true, tokens: true, access: true }
     }
