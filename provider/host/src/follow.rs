@@ -152,6 +152,7 @@ fn apply(node: &HostNode, update: &Update) -> PendingRefresh {
                     None => {}
                 }
             }
+            market.note_followed(to.number);
             drop(market);
             let head = Head { number: to.number, timestamp: *timestamp };
             node.reader.follow(caught_up.then_some(to.number));

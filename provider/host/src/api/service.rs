@@ -80,9 +80,7 @@ impl LeaseApiService {
         if !market.leases().contains_key(&lease) {
             market.adopt(lease, 0);
         }
-        if market.finish_read_ahead(read, block, &facts) {
-            self.node.leases_changed.notify_one();
-        }
+        market.finish_read_ahead(read, block, &facts);
         Ok(facts)
     }
 

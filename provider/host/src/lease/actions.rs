@@ -16,6 +16,7 @@ use super::holds::Turn;
 use super::used_ports::UsedPorts;
 use super::{ending, routes};
 use crate::market::lease::LeaseFacts;
+use crate::market::reader::ReadError;
 use crate::node::HostNode;
 use crate::runner_source::{FUNCTION_RUNNER_IMAGE, RunnerSource};
 use crate::transactor::{LeaseAction, LeaseActionError};
@@ -32,6 +33,12 @@ pub enum StepError {
     /// Hosts or ports could not be set.
     #[error("{0}")]
     Routes(String),
+    /// The chain did not say whether the lease was extended.
+    #[error(transparent)]
+    Unread(#[from] ReadError),
+    /// The step was chosen by an end that no longer holds.
+    #[error("the lease was extended since it was read")]
+    Extended,
     /// The market or the tenant does not let the provider close a lease whose workload has ended.
     #[error("the workload has ended, and the chain shows no allowance to close the lease")]
     CompletionNotAllowed,
@@ -97,6 +104,17 @@ pub async fn send(
         node.market().change_lease(lease, |lease| lease.note_sent(block));
     }
     Ok(block)
+}
+
+/// Asks the chain whether a lease still ends when `facts` say. They may be older than the followed block, and a workload
+/// that is paid for must not end.
+///
+/// # Errors
+/// [`StepError::Extended`] or [`StepError::Unread`].
+pub async fn require_same_end(node: &HostNode, lease: LeaseId, facts: &LeaseFacts) -> Result<(), StepError> {
+    let head = node.view().head.number;
+    let words = node.reader.not_before(head).await?.lease_words(lease).await?;
+    if words.end > facts.words.end { Err(StepError::Extended) } else { Ok(()) }
 }
 
 /// Closes a lease whose workload has ended. Any other reason would cost a penalty, or blame the tenant falsely.

@@ -28,13 +28,11 @@ impl Reconciler {
             Ok(facts) => {
                 // An event reported this lease, so it is expected until the event's block is final.
                 let awaited = facts.is_none() && !self.is_final(lease.created);
-                // A block that was not followed yet can be replaced without a rollback.
-                let is_ahead = head < read.oldest_block();
                 // The lease may have gone to another provider.
                 let facts = facts.filter(|facts| self.node.host_id.includes(facts.host()));
                 self.node.market().finish_read(read, |lease| {
                     lease.sent_in = lease.sent_in.filter(|block| head < *block);
-                    lease.stale = awaited || is_ahead || lease.sent_in.is_some();
+                    lease.stale = awaited || lease.sent_in.is_some();
                     lease.terms_stale = facts.is_none();
                     lease.facts = facts;
                 });
@@ -46,7 +44,7 @@ impl Reconciler {
 
     async fn read_facts(&self, lease: LeaseId, read: LeaseRead) -> Result<Option<LeaseFacts>, ReadError> {
         let known = self.node.market().terms(lease);
-        let block = self.node.reader.block_number().await?.max(read.oldest_block());
-        self.node.reader.at_or_after(block).facts(lease, known).await
+        let reader = self.node.reader.not_before(read.oldest_block()).await?;
+        reader.facts(lease, known).await
     }
 }

@@ -68,12 +68,6 @@ impl Reconciler {
         if step == Step::Idle || (sends && lease.sent_in.is_some()) {
             return;
         }
-        // The tenant may have extended the lease since its facts were read. The follower marks a lease before it advances
-        // the chain's time, so this check has to come after the snapshot.
-        let ends_workload = matches!(step, Step::Stop | Step::Expire { .. });
-        if ends_workload && !self.node.market().are_current(lease.id, &facts) {
-            return;
-        }
         if self.try_begin(lease.id) {
             let owes_downtime = billing::owes_pause(&now, self.timeouts());
             self.tasks.spawn(Arc::clone(self).run_step(lease.clone(), facts, manifest, step, owes_downtime));
@@ -137,6 +131,11 @@ impl Reconciler {
         owes_downtime: bool,
     ) {
         let (node, id) = (&self.node, lease.id);
+        let ends_workload = matches!(step, Step::Stop | Step::Expire { remove: true });
+        if ends_workload && let Err(error) = actions::require_same_end(node, id, &facts).await {
+            self.finish_step(id, &step, Err(error)).await;
+            return;
+        }
         let done = match step {
             Step::Idle => Ok(()),
             Step::Confirm => {

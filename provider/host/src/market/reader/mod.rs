@@ -110,6 +110,14 @@ impl ChainReader {
         Self { block: StateBlock::Block(self.followed().max(block)), ..self.clone() }
     }
 
+    /// A reader of the block that this one would use now, but of no older one than `oldest`, whichever node answers.
+    ///
+    /// # Errors
+    /// [`ReadError`].
+    pub async fn not_before(&self, oldest: u64) -> Result<Self, ReadError> {
+        Ok(self.at_or_after(self.block_number().await?.max(oldest)))
+    }
+
     /// The number of the block that a read would use now.
     ///
     /// # Errors

@@ -31,6 +31,8 @@ pub struct MarketState {
     orders: BTreeMap<OrderId, TrackedOrder>,
     leases: BTreeMap<LeaseId, Lease>,
     changes: BTreeMap<LeaseId, KnownChanges>,
+    /// The leases whose facts come from a block that may not have been followed yet, and that block.
+    read_ahead: BTreeMap<LeaseId, u64>,
     /// Documents to write with the next batch.
     dirty: BTreeSet<Key>,
 }
@@ -44,6 +46,7 @@ impl MarketState {
             orders: BTreeMap::new(),
             leases: BTreeMap::new(),
             changes: BTreeMap::new(),
+            read_ahead: BTreeMap::new(),
             dirty: BTreeSet::new(),
         }
     }

@@ -1,17 +1,17 @@
-//! Decides whether a lease's facts are current. Events are applied while a read of the chain is under way, so its answer may
-//! be outdated when it arrives. No event follows a close: if an outdated answer counted, the workload would run on unpaid.
+//! Decides when a lease has to be read from the chain again. Events are applied while a read is under way, so its answer may
+//! be outdated when it arrives. No event follows a close: if such an answer were the last, the workload would run on unpaid.
 
 use iono_primitives::LeaseId;
 
 use super::MarketState;
 use crate::market::lease::{Lease, LeaseFacts};
 
-/// The changes of a lease on chain that this daemon has learned of since its start.
-#[derive(Debug, Clone, Copy, Default)]
+/// What has happened to a lease on chain since this daemon's start.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) struct KnownChanges {
-    count: u64,
-    /// This block includes all of them.
-    block: u64,
+    /// The block of its last change; 0 for none.
+    last_block: u64,
+    rollbacks: u64,
 }
 
 /// A read of a lease from the chain that has begun.
@@ -25,7 +25,7 @@ impl LeaseRead {
     /// The oldest block that may be read. A node that lags behind it has not seen the last change.
     #[must_use]
     pub fn oldest_block(self) -> u64 {
-        self.changes_at_start.block
+        self.changes_at_start.last_block
     }
 }
 
@@ -35,48 +35,60 @@ impl MarketState {
         self.change_lease(lease, |lease| lease.stale = true);
     }
 
-    /// Whether `facts` are those of the lease, and nothing suggests that it has changed since they were read.
-    #[must_use]
-    pub fn are_current(&self, lease: LeaseId, facts: &LeaseFacts) -> bool {
-        self.leases.get(&lease).is_some_and(|lease| !lease.stale && lease.facts.as_ref() == Some(facts))
-    }
-
     /// Begins a read. Call it before the block to read is chosen.
     #[must_use]
     pub fn begin_read(&self, lease: LeaseId) -> LeaseRead {
-        LeaseRead { lease, changes_at_start: self.changes.get(&lease).copied().unwrap_or_default() }
+        LeaseRead { lease, changes_at_start: self.changes_of(lease) }
     }
 
-    /// Lets `record` store the answer of a read, unless the lease has changed since the read began.
+    /// Lets `record` store the answer of a read, unless a re-org may have removed its block. A lease that has changed
+    /// meanwhile gets the answer and stays stale. Otherwise a tenant could keep it from being confirmed, at the cost of the
+    /// provider's stake, by changing it in every block.
     pub fn finish_read(&mut self, read: LeaseRead, record: impl FnOnce(&mut Lease)) {
-        if !self.is_outdated(read) {
+        let changes = self.changes_of(read.lease);
+        if changes.rollbacks == read.changes_at_start.rollbacks {
             self.change_lease(read.lease, record);
         }
-    }
-
-    /// Stores facts of a block that the follower may not have reached. If they differ from the known ones, the lease is read
-    /// again: no re-org would be reported if that block were replaced before it is followed. Returns whether they differ.
-    pub fn finish_read_ahead(&mut self, read: LeaseRead, block: u64, facts: &LeaseFacts) -> bool {
-        let Some(known) = self.leases.get(&read.lease) else { return false };
-        let is_news = known.facts.as_ref() != Some(facts) && !self.is_outdated(read);
-        if is_news {
-            self.change_lease(read.lease, |lease| {
-                lease.terms_stale = false;
-                lease.facts = Some(facts.clone());
-            });
-            self.note_change(read.lease, block);
+        if changes != read.changes_at_start {
+            self.mark_stale(read.lease);
         }
-        is_news
     }
 
-    /// Notes that a lease has changed by `block`. Returns whether this host knows the lease.
+    /// Stores the facts of a block that the follower may not have reached. If the lease has changed meanwhile, newer facts
+    /// may be stored already, and these are dropped.
+    pub fn finish_read_ahead(&mut self, read: LeaseRead, block: u64, facts: &LeaseFacts) {
+        let Some(known) = self.leases.get(&read.lease) else { return };
+        if self.changes_of(read.lease) != read.changes_at_start {
+            return;
+        }
+        if known.facts.as_ref() != Some(facts) {
+            self.read_ahead.insert(read.lease, block);
+        }
+        self.change_lease(read.lease, |lease| {
+            lease.terms_stale = false;
+            lease.facts = Some(facts.clone());
+        });
+    }
+
+    /// Notes that the follower has reached `head`. What was read ahead of it is read again, since a block that is replaced
+    /// before it is followed causes no rollback.
+    pub fn note_followed(&mut self, head: u64) {
+        for (lease, block) in std::mem::take(&mut self.read_ahead) {
+            if block <= head {
+                self.note_change(lease, block);
+            } else {
+                self.read_ahead.insert(lease, block);
+            }
+        }
+    }
+
+    /// Notes that a lease has changed in `block`. Returns whether this host knows the lease.
     pub(super) fn note_change(&mut self, lease: LeaseId, block: u64) -> bool {
         if !self.leases.contains_key(&lease) {
             return false;
         }
         let changes = self.changes.entry(lease).or_default();
-        changes.count += 1;
-        changes.block = changes.block.max(block);
+        changes.last_block = changes.last_block.max(block);
         self.mark_stale(lease);
         true
     }
@@ -84,14 +96,14 @@ impl MarketState {
     /// Notes that a re-org may have removed the changes of a lease after `block`.
     pub(super) fn note_rollback(&mut self, lease: LeaseId, block: u64) {
         let changes = self.changes.entry(lease).or_default();
-        changes.count += 1;
-        changes.block = changes.block.min(block);
+        changes.rollbacks += 1;
+        changes.last_block = changes.last_block.min(block);
         self.mark_stale(lease);
         self.change_lease(lease, |lease| lease.terms_stale |= lease.terms_changed_in > block);
     }
 
-    fn is_outdated(&self, read: LeaseRead) -> bool {
-        self.changes.get(&read.lease).is_some_and(|changes| changes.count != read.changes_at_start.count)
+    fn changes_of(&self, lease: LeaseId) -> KnownChanges {
+        self.changes.get(&lease).copied().unwrap_or_default()
     }
 }
 
@@ -137,33 +149,36 @@ mod tests {
         market
     }
 
-    /// Whether the answer of a read counts as current if `meanwhile` happens during it.
-    fn answer_counts(meanwhile: impl FnOnce(&mut MarketState)) -> bool {
+    /// The end that is stored for `LEASE`, and whether it is stale.
+    fn stored(market: &MarketState) -> (u64, bool) {
+        let lease = &market.leases[&LEASE];
+        (lease.facts.as_ref().unwrap().words.end, lease.stale)
+    }
+
+    /// What is stored after a read that answers with an end at 200, and during which `meanwhile` happens.
+    fn after_read(meanwhile: impl FnOnce(&mut MarketState)) -> (u64, bool) {
         let mut market = market();
         let read = market.begin_read(LEASE);
         meanwhile(&mut market);
-        finish(&mut market, read, ending_at(100));
-        market.are_current(LEASE, &ending_at(100))
+        finish(&mut market, read, ending_at(200));
+        stored(&market)
     }
 
     #[test]
-    fn a_change_during_a_read_has_the_lease_read_again() {
-        assert!(!answer_counts(|market| _ = market.apply(6, MarketEvent::LeaseChanged(LEASE))));
-        assert!(!answer_counts(|market| _ = market.rollback(4)));
-        assert!(!answer_counts(|market| {
-            let later_read = market.begin_read(LEASE);
-            market.finish_read_ahead(later_read, 7, &ending_at(200));
-        }));
+    fn a_lease_that_changes_during_a_read_gets_the_answer_and_is_read_again() {
+        assert_eq!(after_read(|market| _ = market.apply(6, MarketEvent::LeaseChanged(LEASE))), (200, true));
+    }
+
+    #[test]
+    fn an_answer_from_before_a_reorg_is_dropped() {
+        assert_eq!(after_read(|market| _ = market.rollback(4)), (100, true));
     }
 
     #[test]
     fn nothing_but_a_change_of_its_own_keeps_a_lease_stale() {
-        assert!(answer_counts(|market| _ = market.apply(6, MarketEvent::LeaseChanged(OTHER_LEASE))));
-        assert!(answer_counts(|market| market.mark_stale(LEASE)));
-        assert!(answer_counts(|market| {
-            let later_read = market.begin_read(LEASE);
-            market.finish_read_ahead(later_read, 7, &ending_at(100));
-        }));
+        let other_change = MarketEvent::LeaseChanged(OTHER_LEASE);
+        assert_eq!(after_read(|market| _ = market.apply(6, other_change)), (200, false));
+        assert_eq!(after_read(|market| market.mark_stale(LEASE)), (200, false));
     }
 
     #[test]
@@ -176,13 +191,25 @@ mod tests {
     }
 
     #[test]
-    fn news_from_ahead_of_the_follower_are_stored_and_read_again() {
+    fn a_change_that_was_read_ahead_is_read_again_once_its_block_is_followed() {
         let mut market = market();
         let read = market.begin_read(LEASE);
-        assert!(market.finish_read_ahead(read, 7, &ending_at(200)));
-        assert_eq!(market.leases[&LEASE].facts, Some(ending_at(200)));
-        assert!(market.leases[&LEASE].stale);
-        assert_eq!(market.begin_read(LEASE).oldest_block(), 7);
+        market.finish_read_ahead(read, 7, &ending_at(200));
+        market.note_followed(6);
+        assert_eq!(stored(&market), (200, false));
+        // The block's number may be false, so no read waits for it.
+        assert_eq!(market.begin_read(LEASE).oldest_block(), 4);
+        market.note_followed(7);
+        assert_eq!(stored(&market), (200, true));
+    }
+
+    #[test]
+    fn a_read_ahead_without_news_causes_no_other_read() {
+        let mut market = market();
+        let read = market.begin_read(LEASE);
+        market.finish_read_ahead(read, 7, &ending_at(100));
+        market.note_followed(7);
+        assert_eq!(stored(&market), (100, false));
     }
 
     #[test]
@@ -192,9 +219,8 @@ mod tests {
         market.apply(6, MarketEvent::LeaseChanged(LEASE));
         let read = market.begin_read(LEASE);
         finish(&mut market, read, ending_at(200));
-        assert!(!market.finish_read_ahead(slow_read, 5, &ending_at(100)));
-        assert!(market.are_current(LEASE, &ending_at(200)));
-        assert!(!market.are_current(LEASE, &ending_at(100)));
+        market.finish_read_ahead(slow_read, 5, &ending_at(100));
+        assert_eq!(stored(&market), (200, false));
     }
 
     #[test]
