@@ -45,9 +45,7 @@ impl Anvil {
         }
         self.provider.anvil_set_next_block_base_fee_per_gas(self.held_base_fee()).await?;
         // Senders take their offer from the last block, so that one must not be much cheaper than the next.
-        let last = self.provider.get_block(alloy::eips::BlockId::latest()).await?;
-        let last_fee = last.and_then(|block| block.header.base_fee_per_gas).context("Anvil has no block")?;
-        if u128::from(last_fee) < self.held_base_fee() * 3 / 4 {
+        if self.last_base_fee().await? < self.held_base_fee() * 3 / 4 {
             self.provider.anvil_mine(Some(1), None).await?;
         }
         Ok(())
@@ -58,8 +56,25 @@ impl Anvil {
     /// # Errors
     /// When Anvil does not answer, or has never mined in intervals.
     pub async fn set_base_fee(&self, wei: u128) -> Result<()> {
-        self.base_fee_keeper.lock().as_ref().context("no base fee is held")?.fee.send_replace(wei);
-        self.mine(1).await
+        let turn = {
+            let keeper = self.base_fee_keeper.lock();
+            let keeper = keeper.as_ref().context("no base fee is held")?;
+            keeper.fee.send_replace(wei);
+            std::sync::Arc::clone(&keeper.turn)
+        };
+        drop(turn.lock().await);
+        // A block that is being mined meanwhile sets the next one's fee by its own.
+        loop {
+            self.mine(1).await?;
+            if (wei / 2..=wei * 2).contains(&self.last_base_fee().await?) {
+                return Ok(());
+            }
+        }
+    }
+
+    async fn last_base_fee(&self) -> Result<u128> {
+        let last = self.provider.get_block(alloy::eips::BlockId::latest()).await?;
+        Ok(last.and_then(|block| block.header.base_fee_per_gas).context("Anvil has no block")?.into())
     }
 
     fn held_base_fee(&self) -> u128 {
