@@ -24,7 +24,7 @@ use self::driver::Driver;
 use self::early::EarlyPackets;
 pub(crate) use self::ending::is_silent;
 use self::inbox::Inbox;
-pub(crate) use self::job::{Job, Origin, RevealSlots, SentBy};
+pub(crate) use self::job::{Job, Origin, RevealSlots, SentBy, TriggerDelivery};
 use self::saved::SavedReveals;
 use crate::accounts::Accounts;
 use crate::readiness::Readiness;

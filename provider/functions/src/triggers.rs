@@ -144,7 +144,7 @@ impl TriggerWatcher {
             Some("the node is not ready".to_owned())
         };
         if timing.takes_calls() {
-            self.queue.lock().obstacle = obstacle;
+            self.queue.lock().obstacle = self.running.delivery_obstacle().or(obstacle);
         }
     }
 }

@@ -85,22 +85,34 @@ impl Delivery {
 
     async fn send_report(&self, job: &Job, outcome: &Outcome) -> Result<Sent> {
         let call = &job.call;
-        if let Origin::Trigger { calls_ahead, .. } = &job.origin {
-            // The chain reserves nothing for a trigger, and gas may cost more now than when it was admitted.
-            let calls = calls_ahead.load(Ordering::Relaxed) + 1;
-            let needed = self.version.call_reserve().await? * U256::from(calls);
-            let budget = self.accounts.budgets.get(call).await?;
-            ensure!(
-                needed <= U256::from(budget.record.balance),
-                "the budget of triggers may not repay its gas"
-            );
+        let obstacle = self.obstacle_to_report(job, outcome).await?;
+        if let Origin::Trigger { delivery, .. } = &job.origin {
+            delivery.obstacle.lock().clone_from(&obstacle);
+        }
+        if let Some(obstacle) = obstacle {
+            bail!("{obstacle}");
         }
         let fulfil = IFunctionBook::fulfilCall {
             call: contract::to_call(call),
             report: contract::to_report(outcome),
             quorum: contract::to_signatures(&outcome.quorum),
         };
-        self.send_if_repaid(call, &format!("fulfil:{}", call.id()), fulfil, outcome.output.len()).await
+        self.send_end(&format!("fulfil:{}", call.id()), fulfil).await
+    }
+
+    /// Why the gas of a report might not be repaid now.
+    async fn obstacle_to_report(&self, job: &Job, outcome: &Outcome) -> Result<Option<String>> {
+        let call = &job.call;
+        if let Some(obstacle) = self.version.gas_obstacle(call, outcome.output.len()).await? {
+            return Ok(Some(obstacle.to_string()));
+        }
+        let Origin::Trigger { delivery, .. } = &job.origin else { return Ok(None) };
+        // The chain reserves nothing for a trigger, and gas may cost more now than when it was admitted.
+        let calls = delivery.calls_ahead.load(Ordering::Relaxed) + 1;
+        let needed = self.version.call_reserve().await? * U256::from(calls);
+        let budget = self.accounts.budgets.get(call).await?;
+        let is_covered = needed <= U256::from(budget.record.balance);
+        Ok((!is_covered).then(|| "the budget of triggers may not repay its gas".to_owned()))
     }
 
     async fn expire_when_overdue(&self, call: &Call, deadline: u64) {
@@ -121,22 +133,16 @@ impl Delivery {
         let budget = self.version.context.book.budgetOf(key).call().await?;
         // A budget that was withdrawn, or soon can be, repays no gas.
         ensure!(budget.epoch == call.account.epoch && budget.closesAt == 0, "its budget has its notice");
+        if let Some(obstacle) = self.version.gas_obstacle(call, 0).await? {
+            bail!("{obstacle}");
+        }
         let expire = IFunctionBook::expireCall { call: contract::to_call(call) };
-        self.send_if_repaid(call, &format!("expire:{}", call.id()), expire, 0).await?;
+        self.send_end(&format!("expire:{}", call.id()), expire).await?;
         Ok(())
     }
 
-    /// Fails without sending if the gas could cost more than the version repays.
-    async fn send_if_repaid(
-        &self,
-        call: &Call,
-        key: &str,
-        transaction: impl SolCall,
-        output_bytes: usize,
-    ) -> Result<Sent> {
-        if let Some(obstacle) = self.version.gas_obstacle(call, output_bytes).await? {
-            bail!("{obstacle}");
-        }
+    /// Sends a transaction that ends a call.
+    async fn send_end(&self, key: &str, transaction: impl SolCall) -> Result<Sent> {
         match self.version.context.send_to_book(key, transaction).await {
             Ok(()) => Ok(Sent::Mined),
             Err(error) if error.revert_code() == Some("FunctionBook_NotOpen") => Ok(Sent::NotOpen),

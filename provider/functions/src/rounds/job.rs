@@ -6,6 +6,7 @@ use std::sync::atomic::AtomicUsize;
 use alloy::primitives::{B256, Bytes};
 use iono_functions::wire::SignedCall;
 use iono_rounds::Call;
+use parking_lot::Mutex;
 use tokio::sync::OwnedSemaphorePermit;
 
 use crate::accounts::Admission;
@@ -37,6 +38,15 @@ impl Job {
     }
 }
 
+/// What the queue of triggers and the delivery of a trigger's report tell each other.
+#[derive(Default)]
+pub(crate) struct TriggerDelivery {
+    /// How many earlier triggers the budget still has to pay for.
+    pub(crate) calls_ahead: AtomicUsize,
+    /// Why the report was not sent at the last attempt. Anybody can read this.
+    pub(crate) obstacle: Mutex<Option<String>>,
+}
+
 /// Where a call comes from.
 pub(crate) enum Origin {
     /// A transaction in this block. The contract has reserved its price, so it needs no admission.
@@ -45,8 +55,7 @@ pub(crate) enum Origin {
     Trigger {
         /// The id that the trigger's call has, or would have had, without waiting.
         first_id: B256,
-        /// How many earlier triggers the budget still has to pay for.
-        calls_ahead: Arc<AtomicUsize>,
+        delivery: Arc<TriggerDelivery>,
         /// Its part of the limit of outbound requests, if there is a limit.
         share: Option<Share>,
     },
@@ -78,7 +87,7 @@ mod tests {
     fn code_with_hosts_sees_the_same_id_when_its_trigger_is_repeated() {
         let account = Account { payer: Address::ZERO, caller: Address::ZERO, kind: Kind::Trigger, epoch: 0 };
         let first = Call { version: B256::ZERO, account, time: 1_000, nonce: B256::ZERO, input: B256::ZERO };
-        let origin = Origin::Trigger { first_id: first.id(), calls_ahead: Arc::default(), share: None };
+        let origin = Origin::Trigger { first_id: first.id(), delivery: Arc::default(), share: None };
         let job = Job { call: Call { time: 1_222, ..first }, input: Bytes::new(), origin };
         assert_eq!(job.id_for_code(true), first.id());
         assert_eq!(job.id_for_code(false), job.call.id());

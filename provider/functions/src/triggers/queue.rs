@@ -31,7 +31,7 @@ pub(super) struct Queue {
     pub(super) entries: HashMap<B256, Entry>,
     /// The nonces of the entries that were changed or removed since the last save.
     pub(super) unsaved: HashSet<B256>,
-    /// Why the next trigger does not start. Anybody can read this.
+    /// Why a trigger is not delivered, or why the next one does not start. Anybody can read this.
     pub(super) obstacle: Option<String>,
 }
 

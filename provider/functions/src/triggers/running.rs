@@ -1,7 +1,7 @@
 //! Starts the calls of waiting triggers, and tells the queue how they end.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::Ordering;
 
 use alloy::primitives::{Address, keccak256};
 use anyhow::Result;
@@ -12,7 +12,7 @@ use super::firing::Firing;
 use super::queue::Due;
 use super::stored::StoredQueue;
 use crate::accounts::{Accounts, Admission, Refusal};
-use crate::rounds::{Job, Origin, OutcomeWatch, Rounds, is_silent};
+use crate::rounds::{Job, Origin, OutcomeWatch, Rounds, TriggerDelivery, is_silent};
 use crate::version::Version;
 use crate::workload::Workload;
 
@@ -30,8 +30,7 @@ struct Running {
     call: Call,
     /// `None` if the node has no round for the call. The trigger then waits for its peers, or for the deadline.
     outcome: Option<OutcomeWatch>,
-    /// Tells the call's delivery its place in the list.
-    calls_ahead: Arc<AtomicUsize>,
+    delivery: Arc<TriggerDelivery>,
     /// Keeps other calls from spending the money, until this one is counted or has ended on the chain.
     _admission: Admission,
 }
@@ -58,12 +57,17 @@ impl RunningCalls {
         self.calls.is_empty()
     }
 
+    /// Why a call that has its result is not delivered.
+    pub(super) fn delivery_obstacle(&self) -> Option<String> {
+        self.calls.iter().find_map(|running| running.delivery.obstacle.lock().clone())
+    }
+
     /// Takes out the calls that have ended or are overdue.
     pub(super) fn note_ends(&mut self) {
         for running in std::mem::take(&mut self.calls) {
             self.tell_queue(&running);
             if self.queue.lock().is_running(running.call.nonce, running.call.id()) {
-                running.calls_ahead.store(self.calls.len(), Ordering::Relaxed);
+                running.delivery.calls_ahead.store(self.calls.len(), Ordering::Relaxed);
                 self.calls.push(running);
             }
         }
@@ -131,11 +135,12 @@ impl RunningCalls {
             Err(refusal) => return Ok(Start::AllWait(explain(refusal, self.calls.len()))),
         };
         if self.queue.lock().start(call.nonce, call.id()) {
-            let calls_ahead = Arc::new(AtomicUsize::new(self.calls.len()));
+            let delivery = Arc::new(TriggerDelivery::default());
+            delivery.calls_ahead.store(self.calls.len(), Ordering::Relaxed);
             let origin =
-                Origin::Trigger { first_id: first_call.id(), calls_ahead: Arc::clone(&calls_ahead), share };
+                Origin::Trigger { first_id: first_call.id(), delivery: Arc::clone(&delivery), share };
             let outcome = self.rounds.start(Job { call, input: firing.input, origin });
-            self.calls.push(Running { call, outcome, calls_ahead, _admission: admission });
+            self.calls.push(Running { call, outcome, delivery, _admission: admission });
         }
         Ok(Start::Done)
     }
