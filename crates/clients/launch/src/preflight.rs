@@ -21,6 +21,10 @@ const MIN_SAMPLE_BLOCKS: u64 = 10;
 const MAX_SAMPLE_BLOCKS: u64 = 100;
 /// In this time a provider with a slow RPC sees an order and gets its bid into a block.
 const BID_TIME: Duration = Duration::from_secs(10);
+/// Little of that time is spent waiting for blocks where they are quick, so this many are enough.
+const ENOUGH_BID_BLOCKS: u64 = 20;
+/// A provider that polls an RPC 250 ms away has bid after 2.6 seconds, however quick the blocks are.
+const MIN_BID_TIME: Duration = Duration::from_secs(4);
 const MIN_BID_BLOCKS: u64 = 2;
 /// With blocks that take longer, the shortest bid window is enough, so their exact time is not worth waiting for.
 const SLOW_BLOCK: Duration = Duration::from_secs(BID_TIME.as_secs() / MIN_BID_BLOCKS);
@@ -104,7 +108,8 @@ pub(crate) async fn block_time(chain: &Chain) -> Result<Option<Duration>> {
 
 /// Blocks of bidding that providers need.
 pub(crate) fn bid_blocks(block_time: Duration) -> u64 {
-    let blocks = BID_TIME.as_millis().div_ceil(block_time.as_millis().max(1)) as u64;
+    let blocks_in = |time: Duration| time.as_millis().div_ceil(block_time.as_millis().max(1)) as u64;
+    let blocks = ENOUGH_BID_BLOCKS.clamp(blocks_in(MIN_BID_TIME), blocks_in(BID_TIME));
     blocks.clamp(MIN_BID_BLOCKS, MAX_BID_BLOCKS.into())
 }
 
@@ -124,8 +129,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn bidding_takes_ten_seconds_and_two_blocks_at_least() {
-        let blocks = [12_000, 2_000, 1_000, 250, 0].map(|ms| bid_blocks(Duration::from_millis(ms)));
-        assert_eq!(blocks, [2, 5, 10, 40, 64]);
+    fn bidding_takes_ten_seconds_or_as_little_as_four_on_quick_blocks() {
+        let blocks =
+            [12_000, 2_000, 1_000, 500, 250, 200, 100, 0].map(|ms| bid_blocks(Duration::from_millis(ms)));
+        assert_eq!(blocks, [2, 5, 10, 20, 20, 20, 40, 64]);
     }
 }
