@@ -2,8 +2,7 @@
 
 use std::time::Duration;
 
-/// On a fast chain, each block of a setting or a constant stands for this time. It is Base's block time before its blocks
-/// became fast, so a market there keeps its timing.
+/// A number of blocks that is scaled stands for this time per block on a fast chain.
 pub(crate) const STANDARD_BLOCK_TIME: Duration = Duration::from_secs(2);
 
 /// How many of a chain's blocks count as one: 1 on a chain with a block a second or fewer, and 10 with blocks of 200 ms.
@@ -14,7 +13,7 @@ impl BlockScale {
     /// The scale of an ordinary chain, and of any chain whose block time is not known yet.
     pub const ONE: Self = Self(1);
 
-    /// The scale of a fast chain. It is rounded, so that daemons whose measurements differ slightly agree on it.
+    /// The scale of a fast chain. Daemons measure it for themselves, and may differ by one despite the rounding.
     pub(crate) fn of_fast_chain(block_time: Duration) -> Self {
         Self(STANDARD_BLOCK_TIME.div_duration_f64(block_time).round() as u64).max(Self::ONE)
     }
@@ -25,9 +24,9 @@ impl BlockScale {
         standard_blocks.saturating_mul(self.0)
     }
 
-    /// Whether the chain was found to make several blocks a second.
+    /// Whether the chain has made several blocks a second at any time since this daemon's start.
     #[must_use]
-    pub fn is_fast(self) -> bool {
+    pub fn is_above_one(self) -> bool {
         self > Self::ONE
     }
 }

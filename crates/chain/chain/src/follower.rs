@@ -145,7 +145,8 @@ impl Follower {
         Self { is_shown: false, ..self }
     }
 
-    /// Reads the hash of each new block on a fast chain too, at a request for each.
+    /// Reads the hash of each new block on a fast chain too, at a request for each. A follower that falls behind still
+    /// catches up in ranges, which have no hashes.
     #[must_use]
     pub fn with_all_hashes(self) -> Self {
         Self { needs_all_hashes: true, ..self }

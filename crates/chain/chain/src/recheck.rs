@@ -36,7 +36,7 @@ impl Recheck {
     /// which may be too soon for the endpoint, so there is one more after some seconds.
     fn depths(&self) -> [Option<u64>; 3] {
         let scale = self.heads.scale();
-        let after_seconds = scale.is_fast().then(|| scale.blocks(FIRST_RECHECK_DEPTH));
+        let after_seconds = scale.is_above_one().then(|| scale.blocks(FIRST_RECHECK_DEPTH));
         [Some(FIRST_RECHECK_DEPTH), after_seconds, Some(scale.blocks(self.finality))]
     }
 
@@ -77,9 +77,11 @@ impl Recheck {
         if self.rollback.is_some() {
             return Ok(self.rollback);
         }
+        let Some(cursor) = cursor else { return Ok(None) };
         let fetcher = reader.fetcher;
         for (depth, next) in self.depths().into_iter().zip(&mut self.next_blocks) {
-            let (Some(depth), Some(from), Some(cursor)) = (depth, *next, cursor) else { continue };
+            let Some(depth) = depth else { continue };
+            let Some(from) = *next else { continue };
             let due = head.saturating_sub(depth).min(cursor);
             if due < from + min_batch(&self.heads, depth, fetcher.longest_range()) + slack {
                 continue;
@@ -94,7 +96,7 @@ impl Recheck {
             let query = LogQuery::blocks(from..=last);
             let stored = store.logs(&query).await.map_err(ChainError::from)?;
             let mut wrong_block = first_late_block(&logs, &stored);
-            if wrong_block.is_none() && self.heads.scale().is_fast() {
+            if wrong_block.is_none() && self.heads.scale().is_above_one() {
                 wrong_block = first_replaced_block(fetcher, &logs, &stored).await?;
             }
             if let Some(wrong_block) = wrong_block {

@@ -22,7 +22,7 @@ impl HostNode {
         let view = self.view();
         let is_head_old = view.last_contact.is_none_or(|at| at.elapsed() > MAX_HEAD_AGE);
         let is_of_older_head = view.head.timestamp > chain_now + MAX_HEAD_AGE.as_secs();
-        self.reader.block_scale().is_fast() && (is_head_old || is_of_older_head)
+        self.reader.block_scale().is_above_one() && (is_head_old || is_of_older_head)
     }
 
     /// Whether no order and no lease has a step ahead that depends on the newest block's number or time.
@@ -51,5 +51,49 @@ fn is_lease_urgent(lease: &Lease, chain_now: u64) -> bool {
         LeaseState::Pending | LeaseState::None => true,
         LeaseState::Active | LeaseState::Paused => is_ending || is_changing || lease.downtime.is_down,
         LeaseState::Closed => is_changing,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use alloy::primitives::B256;
+    use iono_bindings::LeaseWords;
+    use iono_primitives::{LeaseId, Resources};
+
+    use super::*;
+    use crate::market::lease::LeaseFacts;
+    use crate::order::LeaseSpec;
+
+    const NOW: u64 = 1_000;
+
+    fn lease(state: LeaseState, seconds_left: u64) -> Lease {
+        let words = LeaseWords { state: state as u8, end: NOW + seconds_left, ..LeaseWords::default() };
+        let spec = LeaseSpec {
+            resources: Resources::default(),
+            groups: Vec::new(),
+            manifest_hash: B256::ZERO,
+            providers: Vec::new(),
+        };
+        let facts = LeaseFacts { words, spec, manifest_hash: B256::ZERO };
+        Lease { facts: Some(facts), stale: false, ..Lease::new(LeaseId(1), 0) }
+    }
+
+    #[test]
+    fn a_lease_needs_every_block_while_it_starts_ends_changes_or_is_down() {
+        let running = lease(LeaseState::Active, 3_600);
+        let mut down = running.clone();
+        down.downtime.is_down = true;
+        let cases = [
+            ("unread", Lease::new(LeaseId(1), 0), true),
+            ("pending", lease(LeaseState::Pending, 3_600), true),
+            ("near its end", lease(LeaseState::Paused, ENDING_SECONDS), true),
+            ("changed by this host", Lease { sent_in: Some(7), ..running.clone() }, true),
+            ("down", down, true),
+            ("running", running, false),
+            ("closed", lease(LeaseState::Closed, 0), false),
+        ];
+        for (name, lease, is_urgent) in cases {
+            assert_eq!(is_lease_urgent(&lease, NOW), is_urgent, "{name}");
+        }
     }
 }

@@ -74,7 +74,8 @@ impl Follower {
     ) -> Result<Update, FollowError> {
         let last = head.block.number;
         let reader = RangeReader { fetcher: &self.fetcher, socket: &self.socket };
-        let (store, cursor) = (&self.store, self.cursor);
+        let store = &self.store;
+        let cursor = self.cursor;
         let find_removed_cursor = async {
             let Some(cursor) = cursor else { return Ok(None) };
             let is_canonical = is_on_chain(reader.fetcher, store, cursor, head.block).await?;

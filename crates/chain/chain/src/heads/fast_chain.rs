@@ -100,7 +100,8 @@ fn steady_block_time([oldest, middle, newest]: History) -> Option<Duration> {
 }
 
 fn agree(one: Duration, other: Duration) -> bool {
-    let (shorter, longer) = (one.min(other), one.max(other));
+    let shorter = one.min(other);
+    let longer = one.max(other);
     !shorter.is_zero() && longer.div_duration_f64(shorter) <= MAX_DISAGREEMENT
 }
 

@@ -29,7 +29,9 @@ impl Socket {
 
     /// Keeps the socket open from now on.
     pub(super) fn open(&mut self) {
-        if let (Some(url), None) = (&self.url, &self.task) {
+        if let Some(url) = &self.url
+            && self.task.is_none()
+        {
             let (sender, announced) = watch::channel(None);
             self.task = Some(tokio::spawn(announce(url.clone(), sender)));
             self.announced = announced;

@@ -125,8 +125,8 @@ impl Rpc {
     /// are standard blocks.
     #[must_use]
     pub fn interval(&self, (time, blocks): (Duration, u32)) -> Duration {
-        let is_fast = self.block_scale().is_fast();
-        let block_time = if is_fast { Some(STANDARD_BLOCK_TIME) } else { self.heads.block_time() };
+        let is_scaled = self.block_scale().is_above_one();
+        let block_time = if is_scaled { Some(STANDARD_BLOCK_TIME) } else { self.heads.block_time() };
         time.max(block_time.unwrap_or_default() * blocks)
     }
 

@@ -40,7 +40,8 @@ async fn rest(follower: &mut Follower, at_most: Duration) -> Update {
 /// Follows until a whole rest, with the read that ends it, has added no more than `allowed` to the count.
 async fn until_rest_costs(follower: &mut Follower, allowed: usize, count: impl Fn() -> usize) {
     loop {
-        let (started, before) = (Instant::now(), count());
+        let started = Instant::now();
+        let before = count();
         rest(follower, SHORT_REST).await;
         let has_rested = started.elapsed() >= SHORT_REST && follower.can_rest();
         if has_rested && count() - before <= allowed {

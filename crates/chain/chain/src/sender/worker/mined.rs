@@ -40,7 +40,8 @@ impl FinalityChecks {
     }
 
     fn is_due(&self, key: &str, block: u64, head: u64, scale: BlockScale) -> bool {
-        let (shortest, longest) = (scale.blocks(1), scale.blocks(MAX_UNCHECKED_BLOCKS));
+        let shortest = scale.blocks(1);
+        let longest = scale.blocks(MAX_UNCHECKED_BLOCKS);
         let next = |checked: &u64| checked + checked.saturating_sub(block).clamp(shortest, longest);
         self.heads.get(key).is_none_or(|checked| head >= next(checked))
     }
