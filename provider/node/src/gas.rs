@@ -4,10 +4,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use alloy::primitives::{Address, U256};
-use alloy::providers::Provider as _;
-use alloy::providers::utils::EIP1559_BASE_FEE_MULTIPLIER;
 use iono_bindings::IERC20;
-use iono_chain::{Sender, l1_fee};
+use iono_chain::{GasPrice, Sender, TRANSACTION_BYTES, l1_fee};
 use iono_host::market::reader::{ChainReader, ReadError};
 use iono_host::node::HostNode;
 use iono_host::pricing::gas::TransactionCost;
@@ -21,8 +19,6 @@ const SHORTAGE_INTERVAL: Duration = Duration::from_secs(10);
 const STARTUP_INTERVAL: Duration = Duration::from_millis(200);
 /// A lease's bid, confirmation, close, settlement and cash-out, with as much again as a margin, in plain transactions.
 const TRANSACTIONS_OF_LEASE: u64 = 11;
-/// The size of a lease's transactions.
-const TRANSACTION_BYTES: usize = 250;
 
 /// What a plain transaction costs an account now.
 async fn transaction_cost(reader: &ChainReader, account: Address) -> Result<TransactionCost, ReadError> {
@@ -30,12 +26,9 @@ async fn transaction_cost(reader: &ChainReader, account: Address) -> Result<Tran
     // Nobody has an allowance for their own tokens, so this fills a new slot. It is never sent.
     let token = IERC20::new(reader.address_book().spon, chain);
     let write = token.approve(account, U256::ONE).from(account);
-    let (gas, fees, l1_fee_wei) =
-        tokio::join!(write.estimate_gas(), chain.estimate_eip1559_fees(), l1_fee(chain, TRANSACTION_BYTES));
-    // The sender pays by the same estimate, whose limit is a multiple of the base fee, and the tip.
-    let fees = fees?;
-    let tip = fees.max_priority_fee_per_gas;
-    let base_fee = fees.max_fee_per_gas.saturating_sub(tip) / EIP1559_BASE_FEE_MULTIPLIER;
+    let (gas, price, l1_fee_wei) =
+        tokio::join!(write.estimate_gas(), GasPrice::read(chain), l1_fee(chain, TRANSACTION_BYTES));
+    let GasPrice { base_fee, tip } = price?;
     Ok(TransactionCost { gas: gas?, base_fee, tip, l1_fee_wei: l1_fee_wei? })
 }
 

@@ -3,6 +3,7 @@
 mod block_ranges;
 mod cache;
 mod events;
+mod gas;
 mod history;
 mod transactions;
 mod views;
@@ -21,13 +22,16 @@ use iono_bindings::{
     IOrderBook, IPaymentTokens, IProviderRegistry, IStakingManager, errors,
 };
 use iono_chain::{ChainConfig, LogReader, Rpc, pinned_provider};
+pub use iono_chain::{GasCosts, GasUse};
 use iono_primitives::with_causes;
 use iono_telemetry::Health;
+use parking_lot::Mutex;
 use url::Url;
 
 pub(crate) use self::block_ranges::BlockRanges;
 use self::cache::Cache;
 pub(crate) use self::events::{creation_blocks, filter};
+use self::gas::SlotMeasurement;
 pub(crate) use self::history::{History, Limit, LogQuery};
 pub(crate) use self::transactions::{Mention, SentHash};
 pub(crate) use self::views::Matches;
@@ -58,6 +62,7 @@ pub struct Chain {
     /// The number and the time of the block that a [snapshot](Chain::snapshot) reads.
     fixed_head: Option<(u64, u64)>,
     cache: Option<Arc<Cache>>,
+    slot_measurement: Arc<Mutex<Option<SlotMeasurement>>>,
     on_progress: Arc<dyn Fn(Progress) + Send + Sync>,
 }
 
@@ -101,6 +106,7 @@ impl Chain {
             endpoints: None,
             fixed_head: None,
             cache: None,
+            slot_measurement: Arc::default(),
             on_progress: Arc::new(drop),
         }
     }

@@ -20,6 +20,7 @@ use iono_primitives::Rate;
 pub use self::credential::Credential;
 pub use self::directory::check_key_name;
 pub(crate) use self::directory::{contract_of, wallets_open_to};
+pub use self::gas::LEASE_GAS;
 pub use self::groups::{Group, group_id, group_name};
 pub use self::limits::{KeyState, Limits};
 pub use self::money::{KeptFunds, WithdrawnAll};

@@ -4,11 +4,12 @@
 mod tests;
 
 use alloy::primitives::U256;
+use iono_chain::GasUse;
 use iono_client::Amount;
 use iono_client::token::Token;
 
-/// Gas that is counted for each transaction. The dearest ones, the registrations, take about half of it.
-const GAS_PER_TRANSACTION: u64 = 1_000_000;
+/// What is counted for each transaction. The dearest ones, the registrations, take about half of it.
+pub(crate) const TRANSACTION_GAS: GasUse = GasUse { transactions: 1, gas: 400_000, new_slots: 30 };
 /// A hot key is filled to this multiple of the balance below which its daemon warns.
 const HOT_KEY_MULTIPLE: u64 = 2;
 /// Amounts of ether are rounded up to 0.001, so that they are easy to type.
@@ -47,10 +48,9 @@ pub(crate) fn hot_key_top_up(balance_wei: U256, low_balance_wei: U256) -> U256 {
 }
 
 /// The wei that the owner has to hold for its transactions and for the hot key.
-pub(crate) fn owner_needs(transactions: u64, gas_price_wei: u128, top_up_wei: U256) -> U256 {
+pub(crate) fn owner_needs(transactions: u64, wei_per_transaction: U256, top_up_wei: U256) -> U256 {
     let transactions = transactions + u64::from(!top_up_wei.is_zero());
-    let gas = U256::from(transactions) * U256::from(GAS_PER_TRANSACTION);
-    gas * U256::from(gas_price_wei) + top_up_wei
+    wei_per_transaction.saturating_mul(U256::from(transactions)).saturating_add(top_up_wei)
 }
 
 pub(crate) fn round_up(wei: U256) -> U256 {

@@ -4,7 +4,6 @@ use std::net::Ipv4Addr;
 use std::path::Path;
 
 use alloy::primitives::{Address, U256};
-use alloy::providers::Provider as _;
 use anyhow::{Context as _, Result, ensure};
 use iono_bls::SecretKey;
 use iono_chain::ChainConfig;
@@ -182,15 +181,16 @@ impl Setup {
     /// the setup can go on. If it cannot, nothing was sent, and the report says what is needed.
     pub async fn fund(&mut self, hot_key: Address, costs: &Costs) -> Result<bool> {
         let top_up = self.owner.missing_gas(hot_key).await?;
-        let gas_price = self.client().chain().rpc.get_gas_price().await?;
+        let wei_per_transaction =
+            self.client().chain().gas_costs().await?.required_wei(funding::TRANSACTION_GAS);
         match self.owner() {
             // The gas of a Safe's transaction is paid by whoever executes it.
             Some(owner) if self.client().is_dry_run() => self.require_ether(owner, top_up, top_up).await?,
             Some(owner) => {
-                let needed = funding::owner_needs(costs.transactions, gas_price, top_up);
+                let needed = funding::owner_needs(costs.transactions, wei_per_transaction, top_up);
                 self.require_ether(owner, needed, top_up).await?;
             }
-            None => self.ask_without_owner(hot_key, top_up, costs.transactions, gas_price),
+            None => self.ask_without_owner(hot_key, top_up, costs.transactions, wei_per_transaction),
         }
         if let Some(payment) = &costs.payment {
             self.require_tokens(payment).await?;
@@ -215,12 +215,19 @@ impl Setup {
         Ok(())
     }
 
-    fn ask_without_owner(&mut self, hot_key: Address, top_up: U256, transactions: u64, gas_price: u128) {
+    fn ask_without_owner(
+        &mut self,
+        hot_key: Address,
+        top_up: U256,
+        transactions: u64,
+        wei_per_transaction: U256,
+    ) {
         if !top_up.is_zero() {
             self.report.add_shortfall(Some(hot_key), &funding::ether(top_up), "the hot key's gas");
         }
         if transactions > 0 {
-            let needed = funding::round_up(funding::owner_needs(transactions, gas_price, U256::ZERO));
+            let needed =
+                funding::round_up(funding::owner_needs(transactions, wei_per_transaction, U256::ZERO));
             self.report.add_shortfall(None, &funding::ether(needed), "gas");
             self.report.add_to_do(NAME_THE_OWNER);
         }

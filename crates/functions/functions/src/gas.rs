@@ -8,8 +8,7 @@ mod data_fee;
 use std::fmt;
 
 use alloy::primitives::{B256, U256};
-use alloy::providers::utils::EIP1559_BASE_FEE_MULTIPLIER;
-use alloy::providers::{DynProvider, Provider as _};
+use alloy::providers::DynProvider;
 use iono_bindings::IFunctionBook::IFunctionBookInstance;
 use iono_bindings::IGasMeter::{self, IGasMeterInstance};
 use iono_bindings::{FunctionTerms, FunctionVersion, GasQuote};
@@ -37,9 +36,9 @@ pub struct GasPrice {
 impl GasPrice {
     /// Reads the estimate by which senders pay.
     pub async fn read(rpc: &DynProvider) -> Result<Self> {
-        let fees = rpc.estimate_eip1559_fees().await.or_fail(ErrorKind::Rpc, "cannot read the gas price")?;
-        let tip = fees.max_priority_fee_per_gas;
-        Ok(Self { base_fee: fees.max_fee_per_gas.saturating_sub(tip) / EIP1559_BASE_FEE_MULTIPLIER, tip })
+        let price =
+            iono_chain::GasPrice::read(rpc).await.or_fail(ErrorKind::Rpc, "cannot read the gas price")?;
+        Ok(Self { base_fee: price.base_fee, tip: price.tip })
     }
 
     /// Both parts together.
@@ -197,6 +196,7 @@ impl fmt::Display for GasObstacle {
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct GasMarket {
     pub(crate) wei_per_gas: u128,
+    pub(crate) new_slot_gas: u64,
     /// What one native token is worth, by its feed or else as providers assume it by default.
     pub(crate) one_native_token: U256,
     pub(crate) has_native_feed: bool,

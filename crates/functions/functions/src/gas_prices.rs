@@ -20,6 +20,7 @@ impl Functions {
         let units_per_token = U256::from(10).pow(U256::from(token.decimals));
         Ok(GasMarket {
             wei_per_gas: self.gas_price().await?,
+            new_slot_gas: self.client.chain().new_slot_gas().await?,
             one_native_token: native_price * units_per_token / token_price,
             has_native_feed: feeds.native_price().is_some(),
             has_meter: Meter::find(&self.book).await?.exists(),

@@ -1,13 +1,13 @@
 //! How long a hosted controller's ether lasts. Nobody is beside it to add more, and without ether its replicas end.
 
-use alloy::providers::Provider as _;
+use iono_client::chain::GasUse;
 use iono_client::token::ether;
-use iono_client::{Client, ErrorContext as _, ErrorKind, Result, U256};
+use iono_client::{Client, Result, U256};
 use iono_controller::Replicas;
 use iono_time::DAY;
 
-/// About the gas of an extension through a spending key.
-const EXTENSION_GAS: u64 = 130_000;
+/// An extension through a spending key.
+const EXTENSION_GAS: GasUse = GasUse { transactions: 1, gas: 110_000, new_slots: 1 };
 /// The host's provider can take the ether, so it gets no more than for this many days.
 const USUAL_DAYS: u64 = 30;
 /// Unasked, a service takes at most one in so many parts of its owner's ether.
@@ -22,14 +22,15 @@ pub struct GasNeed {
 impl GasNeed {
     /// Reads the price of gas.
     pub async fn of(client: &Client, replicas: &Replicas) -> Result<Self> {
-        let price = client.chain().rpc.get_gas_price().await;
-        let wei_per_gas = price.or_fail(ErrorKind::Rpc, "cannot read the price of gas")?;
-        Ok(Self::at(wei_per_gas, replicas.min, replicas.times.lease_secs))
+        let wei_per_extension = client.chain().gas_costs().await?.expected_wei(EXTENSION_GAS);
+        Ok(Self::at(wei_per_extension, replicas.min, replicas.times.lease_secs))
     }
 
-    fn at(wei_per_gas: u128, replica_count: u32, lease_seconds: u64) -> Self {
-        let gas_per_day = EXTENSION_GAS * u64::from(replica_count.max(1)) * DAY / lease_seconds.max(1);
-        Self { wei_per_day: U256::from(wei_per_gas) * U256::from(gas_per_day) }
+    fn at(wei_per_extension: U256, replica_count: u32, lease_seconds: u64) -> Self {
+        let leased_seconds_per_day = U256::from(u64::from(replica_count.max(1)) * DAY);
+        let wei_per_day =
+            wei_per_extension.saturating_mul(leased_seconds_per_day) / U256::from(lease_seconds.max(1));
+        Self { wei_per_day }
     }
 
     /// The wei for a signer whose owner names no amount.
@@ -53,7 +54,7 @@ mod tests {
 
     #[test]
     fn more_replicas_shorter_leases_and_dearer_gas_use_the_ether_sooner() {
-        let gwei = 1_000_000_000;
+        let gwei = 1_000_000_000_u64;
         let wei = U256::from(24_000_000 * gwei);
         for (wei_per_gas, replicas, lease_hours, days) in [
             (gwei, 0, 6, Some(46)),
@@ -62,7 +63,8 @@ mod tests {
             (5 * gwei, 3, 6, Some(3)),
             (0, 3, 6, None),
         ] {
-            assert_eq!(GasNeed::at(wei_per_gas, replicas, lease_hours * HOUR).days(wei), days);
+            let wei_per_extension = U256::from(130_000 * wei_per_gas);
+            assert_eq!(GasNeed::at(wei_per_extension, replicas, lease_hours * HOUR).days(wei), days);
         }
     }
 }

@@ -92,7 +92,7 @@ pub(crate) fn market() -> Market {
         keys: vec![key],
         revoked_wallet: None,
         gas_payers: vec![signer],
-        gas_price: GWEI,
+        wei_per_lease: U256::from(500_000 * GWEI),
     }
 }
 

@@ -43,8 +43,8 @@ pub(crate) struct Market {
     /// The wallet of the spending key that the account is set up with, if it is no longer that key's signer.
     pub(crate) revoked_wallet: Option<u64>,
     pub(crate) gas_payers: Vec<GasPayer>,
-    /// The price of a unit of gas, in wei.
-    pub(crate) gas_price: u128,
+    /// The ether that an account needs for the transactions of one lease.
+    pub(crate) wei_per_lease: U256,
 }
 
 /// A lease that is active or paused.

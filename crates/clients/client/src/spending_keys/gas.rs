@@ -5,13 +5,18 @@ use alloy::primitives::{Address, Bytes, U256};
 use alloy::providers::Provider as _;
 use alloy::rpc::types::TransactionRequest;
 
+use crate::chain::GasUse;
 use crate::client::Client;
 use crate::error::{ErrorContext as _, ErrorKind, Result};
 use crate::token::ether;
 use crate::tx::{Step, StepReceipt};
 
-/// The gas to order and close about 25 leases through a spending key.
-const ALLOWANCE_GAS: u64 = 12_000_000;
+/// What a spending key needs to order, extend and close one lease, rounded up.
+pub const LEASE_GAS: GasUse = GasUse { transactions: 3, gas: 380_000, new_slots: 5 };
+/// A new signer gets the ether for this many leases.
+const ALLOWANCE_LEASES: u64 = 25;
+/// An allowance is rounded up to this many digits, since people read it.
+const ALLOWANCE_DIGITS: usize = 2;
 /// An account keeps this multiple of its last transfer's estimated cost, for the sender's margins and a rise of the fee.
 const TRANSFER_RESERVE_MULTIPLE: u64 = 3;
 /// The most bytes of a transfer, for the fee that a rollup takes for publishing it.
@@ -22,7 +27,8 @@ const MAX_ALLOWANCE_SHARE: u64 = 4;
 impl Client {
     /// The ether for about 25 leases at the present fee, in wei.
     pub async fn gas_allowance(&self) -> Result<U256> {
-        Ok(self.highest_fee_per_gas().await? * U256::from(ALLOWANCE_GAS))
+        let wei_per_lease = self.chain().gas_costs().await?.required_wei(LEASE_GAS);
+        Ok(round_up(wei_per_lease.saturating_mul(U256::from(ALLOWANCE_LEASES))))
     }
 
     /// What a new signer gets unless its owner names an amount: that, or at most a quarter of the account's ether.
@@ -65,5 +71,24 @@ impl Client {
     async fn highest_fee_per_gas(&self) -> Result<U256> {
         let fees = self.chain().rpc.estimate_eip1559_fees().await;
         Ok(U256::from(fees.or_fail(ErrorKind::Rpc, "cannot read the chain's fees")?.max_fee_per_gas))
+    }
+}
+
+fn round_up(wei: U256) -> U256 {
+    let dropped_digits = wei.to_string().len().saturating_sub(ALLOWANCE_DIGITS);
+    let step = U256::from(10).pow(U256::from(dropped_digits));
+    wei.div_ceil(step).saturating_mul(step)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_allowance_has_two_digits_at_any_price() {
+        for (wei, rounded) in [(0_u64, 0_u64), (7, 7), (23_978, 24_000), (24_000, 24_000), (99_001, 100_000)]
+        {
+            assert_eq!(round_up(U256::from(wei)), U256::from(rounded));
+        }
     }
 }

@@ -1,4 +1,3 @@
-use alloy::consensus::constants::GWEI_TO_WEI;
 use alloy::primitives::utils::parse_ether;
 
 use super::*;
@@ -16,10 +15,12 @@ fn a_hot_key_is_filled_only_when_it_is_below_the_limit() {
 
 #[test]
 fn the_owner_needs_gas_for_each_transaction_and_the_hot_keys_ether() {
-    for (transactions, gwei, top_up, needed) in
-        [(0, 1, "0", "0"), (0, 1, "0.02", "0.021"), (3, 1, "0", "0.003"), (3, 5, "0.02", "0.04")]
-    {
-        let gas_price = gwei * u128::from(GWEI_TO_WEI);
-        assert_eq!(owner_needs(transactions, gas_price, wei(top_up)), wei(needed), "{transactions} {top_up}");
+    for (transactions, each, top_up, needed) in [
+        (0, "0.001", "0", "0"),
+        (0, "0.001", "0.02", "0.021"),
+        (3, "0.001", "0", "0.003"),
+        (3, "0.005", "0.02", "0.04"),
+    ] {
+        assert_eq!(owner_needs(transactions, wei(each), wei(top_up)), wei(needed), "{transactions} {top_up}");
     }
 }

@@ -17,7 +17,11 @@ use crate::manifest::Secrets;
 use crate::settings::{PriceSettings, Settings, Text};
 use crate::split::Split;
 
-const DEFAULT_CALLBACK_GAS: u32 = 300_000;
+/// By default a callback has this much gas for its work, and more for new storage.
+const CALLBACK_WORK_GAS: u64 = 100_000;
+const CALLBACK_NEW_SLOTS: u64 = 10;
+/// The default is rounded to this. RPCs differ a little in their estimates, and other terms would make a new version.
+const CALLBACK_GAS_STEP: u64 = 100_000;
 const MAX_CALLBACK_GAS: u32 = 5_000_000;
 /// The worst trust tier, which admits every provider.
 const DEFAULT_TRUST_TIER: u8 = 7;
@@ -97,7 +101,7 @@ impl Project {
         let kept = gas_settings(settings, &definition, token).map_err(invalid)?.terms(&gas);
         let offer =
             GasTerms { rate: split.gross(kept.rate), rate_of_cap: split.gross(kept.rate_of_cap), ..kept };
-        let terms = terms(settings, &definition, nodes, &prices, offer, gas.wei_per_gas).map_err(invalid)?;
+        let terms = terms(settings, &definition, nodes, &prices, offer, &gas).map_err(invalid)?;
 
         let mut callers = Vec::new();
         for caller in settings.callers.iter().flatten() {
@@ -176,9 +180,9 @@ fn terms(
     nodes: usize,
     prices: &Prices,
     gas: GasTerms,
-    gas_price: u128,
+    market: &GasMarket,
 ) -> Result<FunctionTerms, String> {
-    let callback_gas = settings.callback_gas.unwrap_or(DEFAULT_CALLBACK_GAS);
+    let callback_gas = settings.callback_gas.unwrap_or_else(|| default_callback_gas(market.new_slot_gas));
     if callback_gas > MAX_CALLBACK_GAS {
         return Err(format!("`callback_gas`: at most {MAX_CALLBACK_GAS} is allowed"));
     }
@@ -205,8 +209,14 @@ fn terms(
             .receiver
             .as_ref()
             .map_or(Ok(Address::ZERO), |receiver| receiver.address("receiver"))?,
-        joinFee: join_fee(gas.rate, gas_price),
+        joinFee: join_fee(gas.rate, market.wei_per_gas),
     })
+}
+
+fn default_callback_gas(new_slot_gas: u64) -> u32 {
+    let storage_gas = new_slot_gas.min(MAX_CALLBACK_GAS.into()) * CALLBACK_NEW_SLOTS;
+    let steps = (CALLBACK_WORK_GAS + storage_gas + CALLBACK_GAS_STEP / 2) / CALLBACK_GAS_STEP;
+    (steps * CALLBACK_GAS_STEP).min(MAX_CALLBACK_GAS.into()) as u32
 }
 
 /// What a node gets for joining, in the function's token.
@@ -229,6 +239,15 @@ fn validation_shares(fee: u128, floor: u128, nodes: usize) -> (usize, u128) {
 
 #[cfg(test)]
 mod tests {
+    #[test]
+    fn the_default_gas_of_a_callback_fills_ten_slots_at_the_chains_price() {
+        for (new_slot_gas, callback_gas) in
+            [(19_912, 300_000), (20_300, 300_000), (110_020, 1_200_000), (u64::MAX, 5_000_000)]
+        {
+            assert_eq!(super::default_callback_gas(new_slot_gas), callback_gas);
+        }
+    }
+
     /// SS-6.
     #[test]
     fn validators_are_drawn_when_shares_would_be_below_the_floor() {

@@ -5,13 +5,12 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use alloy::primitives::{Address, B256, U256};
-use alloy::providers::Provider as _;
 use iono_bindings::IProviderRegistry::profileCall;
 use iono_bindings::{ProfileWord, profile_flags};
-use iono_client::chain::Chain;
+use iono_client::chain::{Chain, GasCosts, GasUse};
 use iono_client::spending_keys::KeyState;
 use iono_client::token::{Token, ether};
-use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_client::{Error, ErrorKind, Result};
 use iono_service_rules as rules;
 
 use super::connection::Connection;
@@ -20,8 +19,8 @@ use crate::orders::{self, Order};
 const READ_TIMEOUT: Duration = Duration::from_secs(30);
 /// A reorganisation of the chain may have replaced the last orders of a group, so this many are listed again.
 const RELISTED_ORDERS: u64 = 8;
-/// About the gas of an extension or a close through a spending key.
-const TRANSACTION_GAS: u64 = 200_000;
+/// An extension or a close through a spending key, with the sender's margin.
+const TRANSACTION_GAS: GasUse = GasUse { transactions: 1, gas: 180_000, new_slots: 1 };
 
 /// What a read has to look for.
 pub(super) struct Search {
@@ -42,7 +41,7 @@ pub(super) struct View {
     pub(super) token: Token,
     /// The signer's ether in wei.
     pub(super) wei: U256,
-    gas_price_wei: u128,
+    gas_costs: GasCosts,
     /// The number of all orders of the group.
     pub(super) order_count: u64,
     /// The orders that were searched for.
@@ -77,7 +76,7 @@ impl View {
 
     /// The number of transactions that the signer's ether pays for at the present price.
     pub(super) fn transactions_left(&self) -> u64 {
-        let wei_for_one = U256::from(self.gas_price_wei) * U256::from(TRANSACTION_GAS);
+        let wei_for_one = self.gas_costs.required_wei(TRANSACTION_GAS);
         self.wei.checked_div(wei_for_one).map_or(u64::MAX, |count| count.saturating_to())
     }
 }
@@ -100,10 +99,8 @@ async fn read_all(connection: &Connection, search: Search) -> Result<View> {
     let (block, block_time) = chain.head().await?;
     let read_at = Instant::now();
     newest_block.lock().require_progress(block, read_at)?;
-    let gas_price =
-        async { chain.rpc.get_gas_price().await.or_fail(ErrorKind::Rpc, "cannot read the price of gas") };
-    let (listed, state, wei, gas_price_wei) =
-        tokio::try_join!(key.group(*group), key.info(), ether(chain, search.signer), gas_price)?;
+    let (listed, state, wei, gas_costs) =
+        tokio::try_join!(key.group(*group), key.info(), ether(chain, search.signer), chain.gas_costs())?;
 
     let mut ids = BTreeSet::from_iter(search.ids.iter().copied());
     if listed.order_count != search.orders_read {
@@ -118,7 +115,7 @@ async fn read_all(connection: &Connection, search: Search) -> Result<View> {
         key: state,
         token: key.token().clone(),
         wei,
-        gas_price_wei,
+        gas_costs,
         order_count: listed.order_count,
         searched: search.ids,
         draining_providers: draining_providers(chain, &orders).await?,

@@ -17,8 +17,6 @@ const LOW_MONEY_SECONDS: u64 = 2 * DAY;
 const CRITICAL_MONEY_SECONDS: u64 = 6 * HOUR;
 /// A daily limit is reported once this much of it is used.
 const NEAR_LIMIT_PERCENT: u64 = 90;
-/// Gas with which a spending key orders, extends and closes one lease, rounded up.
-const GAS_PER_LEASE: u128 = 500_000;
 /// Ether is low when it pays the gas of fewer leases.
 const LOW_ETHER_LEASES: u128 = 5;
 const ETHER_DECIMALS: u8 = 18;
@@ -37,7 +35,7 @@ pub(super) fn of(market: &Market) -> Vec<Finding> {
         }
     }
     findings.extend(market.revoked_wallet.map(revoked));
-    findings.extend(market.gas_payers.iter().filter_map(|payer| low_ether(payer, market.gas_price)));
+    findings.extend(market.gas_payers.iter().filter_map(|payer| low_ether(payer, market.wei_per_lease)));
     findings
 }
 
@@ -128,9 +126,8 @@ fn revoked(wallet: u64) -> Finding {
     finding.with_severity(Severity::Critical)
 }
 
-fn low_ether(payer: &GasPayer, gas_price: u128) -> Option<Finding> {
-    let wei_per_lease = U256::from(gas_price) * U256::from(GAS_PER_LEASE);
-    let enough = wei_per_lease * U256::from(LOW_ETHER_LEASES);
+fn low_ether(payer: &GasPayer, wei_per_lease: U256) -> Option<Finding> {
+    let enough = wei_per_lease.saturating_mul(U256::from(LOW_ETHER_LEASES));
     if payer.wei >= enough {
         return None;
     }

@@ -131,7 +131,7 @@ fn funds() {
             "wallet:2:expiry Critical",
         ),
         (|market| market.revoked_wallet = Some(2), "wallet:2:revoked Critical"),
-        (|market| market.gas_price = GWEI + 1, ETHER_WARNING),
+        (|market| market.wei_per_lease = U256::from(500_001 * GWEI), ETHER_WARNING),
         (|market| market.gas_payers[0].wei = U256::ZERO, ETHER_CRITICAL),
     ]);
 }

@@ -2,11 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use alloy::providers::Provider as _;
 use iono_bindings::IEscrow::balanceOfCall;
-use iono_client::spending_keys::SpendingKey;
+use iono_client::spending_keys::{LEASE_GAS, SpendingKey};
 use iono_client::token::ether;
-use iono_client::{Client, ErrorContext as _, ErrorKind, Result, U256};
+use iono_client::{Client, Result, U256};
 
 use crate::observation::{EscrowAccount, GasPayer, Key, Market};
 
@@ -24,8 +23,7 @@ pub(super) async fn read(
         read_key(client, key, market).await?;
     }
     if !market.gas_payers.is_empty() {
-        let gas_price = client.chain().rpc.get_gas_price().await;
-        market.gas_price = gas_price.or_fail(ErrorKind::Rpc, "cannot read the price of gas")?;
+        market.wei_per_lease = client.chain().gas_costs().await?.required_wei(LEASE_GAS);
     }
     Ok(())
 }
