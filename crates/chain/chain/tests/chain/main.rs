@@ -5,6 +5,7 @@
 mod added_contracts;
 mod fast_blocks;
 mod follower;
+mod gas_costs;
 mod l1_fee;
 mod op_stack;
 mod public_rpc;
