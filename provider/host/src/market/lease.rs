@@ -21,6 +21,9 @@ pub struct Lease {
     pub created: u64,
     /// Whether it changed on chain since `facts` was read.
     pub stale: bool,
+    /// Whether it is stale only because it changed again during its last read.
+    #[serde(skip)]
+    pub changed_during_read: bool,
     /// Whether the terms in `facts` may come from a block that a re-org removed.
     #[serde(rename = "reread")]
     pub terms_stale: bool,
@@ -260,6 +263,7 @@ impl Lease {
             id,
             created,
             stale: true,
+            changed_during_read: false,
             terms_stale: true,
             terms_changed_in: 0,
             sent_in: None,
@@ -282,7 +286,20 @@ impl Lease {
     /// Notes a change that this host sent and that is in `block`.
     pub fn note_sent(&mut self, block: u64) {
         self.sent_in = Some(block);
+        self.mark_stale();
+    }
+
+    /// Has it read again before its facts count.
+    pub fn mark_stale(&mut self) {
         self.stale = true;
+        self.changed_during_read = false;
+    }
+
+    /// Whether its facts are as recent as reading can make them. Anybody can settle a lease every second, and must not be
+    /// able to keep it from being renewed or paused by that.
+    #[must_use]
+    pub fn has_recent_facts(&self) -> bool {
+        !self.stale || self.changed_during_read
     }
 
     /// Its state as last read.

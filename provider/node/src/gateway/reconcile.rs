@@ -91,7 +91,8 @@ impl Gateway {
             self.node.change_view(|view| view.light_node_features = features);
             let leases: Vec<Lease> = {
                 let book = self.node.market();
-                let theirs = |lease: &&Lease| !self.node.serves(lease) && !lease.removed && !lease.stale;
+                let theirs =
+                    |lease: &&Lease| !self.node.serves(lease) && !lease.removed && lease.has_recent_facts();
                 book.leases().values().filter(theirs).cloned().collect()
             };
             // Each pause is a transaction, and many leases may be lost with one light node.

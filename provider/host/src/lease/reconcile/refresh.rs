@@ -38,7 +38,10 @@ impl Reconciler {
                 });
                 self.node.access_changed.send_modify(|count| *count += 1);
             }
-            Err(error) => tracing::warn!(lease = %lease.id, %error, "the lease cannot be read; trying again"),
+            Err(error) => {
+                tracing::warn!(lease = %lease.id, %error, "the lease cannot be read; trying again");
+                self.node.market().mark_stale(lease.id);
+            }
         }
     }
 

@@ -32,7 +32,7 @@ impl LeaseRead {
 impl MarketState {
     /// Has a lease read again although no change of it is known, for example after a refused transaction.
     pub fn mark_stale(&mut self, lease: LeaseId) {
-        self.change_lease(lease, |lease| lease.stale = true);
+        self.change_lease(lease, Lease::mark_stale);
     }
 
     /// Begins a read. Call it before the block to read is chosen.
@@ -46,12 +46,16 @@ impl MarketState {
     /// provider's stake, by changing it in every block.
     pub fn finish_read(&mut self, read: LeaseRead, record: impl FnOnce(&mut Lease)) {
         let changes = self.changes_of(read.lease);
-        if changes.rollbacks == read.changes_at_start.rollbacks {
-            self.change_lease(read.lease, record);
-        }
-        if changes != read.changes_at_start {
+        if changes.rollbacks != read.changes_at_start.rollbacks {
             self.mark_stale(read.lease);
+            return;
         }
+        let has_changed = changes != read.changes_at_start;
+        self.change_lease(read.lease, |lease| {
+            record(lease);
+            lease.changed_during_read = has_changed && !lease.stale;
+            lease.stale |= has_changed;
+        });
     }
 
     /// Stores the facts of a block that the follower may not have reached. If the lease has changed meanwhile, newer facts
@@ -89,7 +93,7 @@ impl MarketState {
         }
         let changes = self.changes.entry(lease).or_default();
         changes.last_block = changes.last_block.max(block);
-        self.mark_stale(lease);
+        self.change_lease(lease, |lease| lease.stale = true);
         true
     }
 
@@ -167,6 +171,20 @@ mod tests {
     #[test]
     fn a_lease_that_changes_during_a_read_gets_the_answer_and_is_read_again() {
         assert_eq!(after_read(|market| _ = market.apply(6, MarketEvent::LeaseChanged(LEASE))), (200, true));
+    }
+
+    #[test]
+    fn a_lease_that_changes_all_the_time_has_recent_facts_until_this_host_changes_it() {
+        let mut market = market();
+        market.apply(5, MarketEvent::LeaseChanged(LEASE));
+        assert!(!market.leases[&LEASE].has_recent_facts());
+        let read = market.begin_read(LEASE);
+        market.apply(6, MarketEvent::LeaseChanged(LEASE));
+        finish(&mut market, read, ending_at(100));
+        market.apply(7, MarketEvent::LeaseChanged(LEASE));
+        assert!(market.leases[&LEASE].has_recent_facts());
+        market.change_lease(LEASE, |lease| lease.note_sent(8));
+        assert!(!market.leases[&LEASE].has_recent_facts());
     }
 
     #[test]
