@@ -13,8 +13,8 @@ use iono_host::pricing::conversion::{native_price, with_current_price};
 use iono_primitives::TokenId;
 use parking_lot::Mutex;
 
-/// How long a tip is used before it is read again.
-const TIP_LIFE: Duration = Duration::from_secs(12);
+/// How long a gas price is used before it is read again.
+const GAS_PRICE_LIFE: Duration = Duration::from_secs(12);
 const WEI_PER_NATIVE_TOKEN: u64 = 10_u64.pow(18);
 const ATTODOLLARS_PER_DOLLAR: u64 = 10_u64.pow(18);
 /// The market states a token's price in units of 1e-8 dollars.
@@ -39,7 +39,7 @@ impl Prices {
 
     /// What this much gas costs now.
     pub(crate) async fn gas_cost(&self, gas: u64, token: u16) -> Result<U256> {
-        let wei = U256::from(gas) * self.gas_price().await?.total();
+        let wei = U256::from(gas) * self.recent_gas_price().await?.total();
         Ok(wei.saturating_mul(self.one_native_token(token)?) / U256::from(WEI_PER_NATIVE_TOKEN))
     }
 
@@ -62,12 +62,21 @@ impl Prices {
     pub(crate) async fn gas_price(&self) -> Result<GasPrice> {
         // The base fee can double within a few blocks, so it comes from the newest header or from a new reading.
         let Some(base_fee) = self.rpc.base_fee() else { return self.read_gas_price().await };
-        let last = *self.last_gas_price.lock();
-        let tip = match last.filter(|last| last.read_at.elapsed() < TIP_LIFE) {
-            Some(last) => last.price.tip,
-            None => self.read_gas_price().await?.tip,
-        };
+        let tip = self.recent_gas_price().await?.tip;
         Ok(GasPrice { base_fee: base_fee.into(), tip })
+    }
+
+    /// As [`Prices::gas_price`], but it may be some seconds old. So callers cannot cause a request each.
+    async fn recent_gas_price(&self) -> Result<GasPrice> {
+        let last = *self.last_gas_price.lock();
+        let mut price = match last.filter(|last| last.read_at.elapsed() < GAS_PRICE_LIFE) {
+            Some(last) => last.price,
+            None => self.read_gas_price().await?,
+        };
+        if let Some(base_fee) = self.rpc.base_fee() {
+            price.base_fee = base_fee.into();
+        }
+        Ok(price)
     }
 
     async fn read_gas_price(&self) -> Result<GasPrice> {
