@@ -20,6 +20,9 @@ use crate::split::Split;
 /// By default a callback has this much gas for its work, and more for new storage.
 const CALLBACK_WORK_GAS: u64 = 100_000;
 const CALLBACK_NEW_SLOTS: u64 = 10;
+/// The RPC names the gas of a slot. It must neither starve callbacks, which are not repeated, nor inflate their reserve.
+const MIN_SLOT_GAS: u64 = 20_000;
+const MAX_SLOT_GAS: u64 = 200_000;
 /// The default is rounded to this. RPCs differ a little in their estimates, and other terms would make a new version.
 const CALLBACK_GAS_STEP: u64 = 100_000;
 const MAX_CALLBACK_GAS: u32 = 5_000_000;
@@ -214,9 +217,9 @@ fn terms(
 }
 
 fn default_callback_gas(new_slot_gas: u64) -> u32 {
-    let storage_gas = new_slot_gas.min(MAX_CALLBACK_GAS.into()) * CALLBACK_NEW_SLOTS;
+    let storage_gas = new_slot_gas.clamp(MIN_SLOT_GAS, MAX_SLOT_GAS) * CALLBACK_NEW_SLOTS;
     let steps = (CALLBACK_WORK_GAS + storage_gas + CALLBACK_GAS_STEP / 2) / CALLBACK_GAS_STEP;
-    (steps * CALLBACK_GAS_STEP).min(MAX_CALLBACK_GAS.into()) as u32
+    (steps * CALLBACK_GAS_STEP) as u32
 }
 
 /// What a node gets for joining, in the function's token.
@@ -242,7 +245,7 @@ mod tests {
     #[test]
     fn the_default_gas_of_a_callback_fills_ten_slots_at_the_chains_price() {
         for (new_slot_gas, callback_gas) in
-            [(19_912, 300_000), (20_300, 300_000), (110_020, 1_200_000), (u64::MAX, 5_000_000)]
+            [(0, 300_000), (20_300, 300_000), (110_020, 1_200_000), (u64::MAX, 2_100_000)]
         {
             assert_eq!(super::default_callback_gas(new_slot_gas), callback_gas);
         }
