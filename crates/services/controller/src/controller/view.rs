@@ -76,7 +76,10 @@ impl View {
 
     /// The number of transactions that the signer's ether pays for at the present price.
     pub(super) fn transactions_left(&self) -> u64 {
-        let wei_for_one = self.gas_costs.required_wei(TRANSACTION_GAS);
+        if self.wei < self.gas_costs.required_wei(TRANSACTION_GAS) {
+            return 0;
+        }
+        let wei_for_one = self.gas_costs.expected_wei(TRANSACTION_GAS);
         self.wei.checked_div(wei_for_one).map_or(u64::MAX, |count| count.saturating_to())
     }
 }
