@@ -40,6 +40,7 @@ struct LastCount {
     /// When the read of the fund began.
     read_at: Instant,
     presence: Presence,
+    is_being_removed: bool,
 }
 
 impl Ledger {
@@ -92,7 +93,12 @@ impl Ledger {
         let vault = Vault::load(&self.parts.database, id).await?;
         let mut account = vault.account;
         let presence = Presence::new(self.parts.settings.round_seconds.get());
-        let last = counted.entry(id).or_insert(LastCount { read_at, presence });
+        let last = counted.entry(id).or_insert(LastCount { read_at, presence, is_being_removed: false });
+        if last.is_being_removed {
+            let refusal =
+                Code::UnknownVault.because("the vault has been unpaid for too long, and is being deleted");
+            return if payment.is_some() { Err(refusal) } else { Ok(account) };
+        }
         // An older view may lack the raised limit of a voucher that has come since. The vault would then count as unpaid
         // until the next round.
         if read_at < last.read_at && payment.is_none() {
@@ -118,6 +124,27 @@ impl Ledger {
             .execute(&self.parts.database)
             .await?;
         Ok(account)
+    }
+
+    /// The vault's present account, if that is given up. No payment is then taken until [`Self::end_removal`], since it
+    /// would be accepted and deleted with the vault.
+    pub(crate) async fn begin_removal(&self, id: B256) -> Result<Option<Account>, Refusal> {
+        let mut counted = self.counted.lock().await;
+        let account = Vault::load(&self.parts.database, id).await?.account;
+        if !account.is_given_up() {
+            return Ok(None);
+        }
+        if let Some(last) = counted.get_mut(&id) {
+            last.is_being_removed = true;
+        }
+        Ok(Some(account))
+    }
+
+    /// Takes payments for the vault again.
+    pub(crate) async fn end_removal(&self, id: B256) {
+        if let Some(last) = self.counted.lock().await.get_mut(&id) {
+            last.is_being_removed = false;
+        }
     }
 
     /// Has the contract pay those of the account's vouchers that are due.

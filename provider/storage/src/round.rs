@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use alloy::primitives::B256;
 use anyhow::{Context as _, Result};
 use iono_storage_api::FundView;
+use iono_storage_rules::money::ledger::Account;
 use iono_telemetry::Check;
 use iono_time::Periodic;
 
@@ -68,8 +69,27 @@ async fn settle(node: &Node, id: B256) -> Result<FundView> {
     let has_due_voucher = false;
     node.parts.drain.note_stage(id, Stage::of(&view, node.parts.settings.provider, size, has_due_voucher));
     if account.is_given_up() {
-        tracing::warn!(vault = %id, "deleting a vault that does not pay");
-        expiry::remove_vault(&node.parts, id).await?;
+        remove_unless_paid(node, id).await?;
     }
     Ok(view)
+}
+
+/// Deletes a vault that was given up, unless a payment has saved it since it was counted.
+async fn remove_unless_paid(node: &Node, id: B256) -> Result<()> {
+    let Some(account) = node.ledger.begin_removal(id).await? else { return Ok(()) };
+    if let Err(error) = redeem_late_vouchers(node, id, &account).await {
+        node.ledger.end_removal(id).await;
+        return Err(error);
+    }
+    tracing::warn!(vault = %id, "deleting a vault that does not pay");
+    // If this fails, files may be gone already. Payments then stay refused, and the next round finishes it.
+    expiry::remove_vault(&node.parts, id).await?;
+    node.ledger.end_removal(id).await;
+    Ok(())
+}
+
+/// Redeems what has come since the count, and was too little to save the vault.
+async fn redeem_late_vouchers(node: &Node, id: B256, account: &Account) -> Result<()> {
+    let view = node.parts.market.fund(id).await?;
+    node.ledger.redeem(id, account, &view).await
 }
