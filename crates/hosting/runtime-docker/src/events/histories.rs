@@ -28,6 +28,8 @@ pub(crate) struct ContainerHistory {
     pub(crate) crashes: Option<Crashes>,
     /// Milliseconds since 1970.
     pub(crate) started_at: Option<u64>,
+    /// An exit is known since the last start.
+    pub(crate) has_exited: bool,
     /// A process of the current run was killed for lack of memory.
     pub(crate) out_of_memory: bool,
     /// The engine was asked to kill the current run.
@@ -123,6 +125,7 @@ impl Histories {
         state.hindrances.remove(id);
         let history = state.histories.entry(id.to_owned()).or_default();
         (history.out_of_memory, history.kill_requested, history.stop_requested) = (false, false, false);
+        history.has_exited = false;
         history.restarts += u32::from(history.started_at.is_some());
         history.started_at.replace(at).is_some()
     }
@@ -165,6 +168,7 @@ impl Histories {
         state.ready.remove(id);
         let history = state.histories.entry(id.to_owned()).or_default();
         history.exits += 1;
+        history.has_exited = true;
         history.crashes = if history.stop_requested {
             None
         } else {
@@ -186,6 +190,19 @@ impl Histories {
         }
         history.last_exit = Some(exit.clone());
         Ok(exit)
+    }
+
+    /// Takes an exit whose event has not come, unless an event has followed the `known_exits` meanwhile. It is not
+    /// counted, since its event may still come.
+    pub(crate) fn record_missed_exit(&self, id: &str, known_exits: u32, exit: Exit) {
+        let mut state = self.lock();
+        let Some(history) = state.histories.get_mut(id).filter(|history| history.exits == known_exits) else {
+            return;
+        };
+        history.has_exited = true;
+        history.last_exit = Some(exit);
+        state.passed_probe.remove(id);
+        state.ready.remove(id);
     }
 
     /// Waits for the reason of an exit.
@@ -261,6 +278,23 @@ mod tests {
         histories.mark_over_quota("filler");
         assert_eq!(reason(histories.record_exit("filler", SIGKILL_EXIT_CODE, 3)), ExitReason::DiskQuota);
         assert_eq!(reason(histories.record_exit("done", 0, 3)), ExitReason::Completed);
+    }
+
+    #[test]
+    fn a_missed_exit_is_taken_unless_its_event_has_come() {
+        let histories = Histories::default();
+        let missed = Exit { code: 1, reason: ExitReason::Failed, at: 2 };
+        histories.record_start("lost", 1);
+        histories.record_missed_exit("lost", 0, missed.clone());
+        let history = histories.get("lost").unwrap();
+        assert!(history.has_exited);
+        assert_eq!(history.last_exit.unwrap().reason, ExitReason::Failed);
+
+        histories.record_start("late", 1);
+        histories.mark_over_quota("late");
+        assert!(histories.record_exit("late", 1, 2).is_ok());
+        histories.record_missed_exit("late", 0, missed);
+        assert_eq!(histories.get("late").unwrap().last_exit.unwrap().reason, ExitReason::DiskQuota);
     }
 
     #[test]

@@ -47,6 +47,7 @@ pub(super) fn history(
         restarts,
         crashes: crashes.map(|count| Crashes { count, since: ended_at.unwrap_or_default() }),
         exits: restarts + u32::from(last_exit.is_some()),
+        has_exited: last_exit.is_some(),
         last_exit,
         started_at,
         oom_record,

@@ -8,7 +8,7 @@ mod oom;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bollard::models::EventMessage;
+use bollard::models::{ContainerSummaryStateEnum as State, EventMessage};
 use bollard::query_parameters::EventsOptionsBuilder;
 use futures::StreamExt;
 use iono_primitives::LeaseId;
@@ -20,8 +20,10 @@ use crate::guard::Guard;
 pub(crate) use histories::ContainerHistory;
 use histories::{Histories, PendingExit, SIGKILL_EXIT_CODE};
 
-/// Delay between two checks whether the reason of an exit is known.
-const PENDING_EXIT_POLL_INTERVAL: Duration = Duration::from_millis(10);
+/// Delay between two checks whether an exit, or its reason, is known.
+const EXIT_POLL_INTERVAL: Duration = Duration::from_millis(10);
+/// An exit whose event has not come after this time counts as missed.
+const EXIT_EVENT_TIMEOUT: Duration = Duration::from_secs(3);
 
 #[derive(Debug)]
 pub(crate) struct Events {
@@ -37,26 +39,53 @@ impl Events {
 
     /// The history of a container: from events, or from the engine if none were seen.
     pub(crate) async fn history_of(&self, container: &Container) -> Result<ContainerHistory, RuntimeError> {
+        if container.state == State::EXITED {
+            self.learn_exit(container).await?;
+        }
         while self.histories.has_pending_exit(&container.id) {
-            tokio::time::sleep(PENDING_EXIT_POLL_INTERVAL).await;
+            tokio::time::sleep(EXIT_POLL_INTERVAL).await;
         }
         if let Some(history) = self.histories.get(&container.id) {
             return Ok(history);
         }
-        match self.engine.inspect_container(&container.id).await {
-            Ok(inspected) => {
-                let code = inspected.state.as_ref().and_then(|state| state.exit_code);
-                // The engine's own flag is not set if it learnt the reason only after the exit.
-                let oom_record =
-                    if code == Some(SIGKILL_EXIT_CODE) { oom::newest_record(&container.id).await } else { 0 };
-                let history = inspected::history(&inspected, container, oom_record);
-                self.histories.add_if_missing(&container.id, history.clone());
-                Ok(history)
+        let Some(history) = self.inspect(container).await? else { return Ok(ContainerHistory::default()) };
+        self.histories.add_if_missing(&container.id, history.clone());
+        Ok(history)
+    }
+
+    /// Makes sure that the history has the exit which the engine lists. Its event may be late, or lost while the stream
+    /// was broken. Without the exit, a container that must run only once would be started again.
+    async fn learn_exit(&self, container: &Container) -> Result<(), RuntimeError> {
+        let id = &container.id;
+        let Some(known) = self.histories.get(id).filter(|history| !history.has_exited) else { return Ok(()) };
+        // The container may have been started again since it was listed.
+        let Some(exit) = self.inspect(container).await?.and_then(|history| history.last_exit) else {
+            return Ok(());
+        };
+        // The event is preferred, since it tells more about the reason.
+        let event = async {
+            while self.histories.get(id).is_some_and(|history| history.exits == known.exits) {
+                tokio::time::sleep(EXIT_POLL_INTERVAL).await;
             }
-            // Removed since it was listed.
-            Err(RuntimeError::NotFound(_)) => Ok(ContainerHistory::default()),
-            Err(error) => Err(error),
+        };
+        if tokio::time::timeout(EXIT_EVENT_TIMEOUT, event).await.is_err() {
+            self.histories.record_missed_exit(id, known.exits, exit);
         }
+        Ok(())
+    }
+
+    /// The history that the engine knows; `None` if the container was removed since it was listed.
+    async fn inspect(&self, container: &Container) -> Result<Option<ContainerHistory>, RuntimeError> {
+        let inspected = match self.engine.inspect_container(&container.id).await {
+            Ok(inspected) => inspected,
+            Err(RuntimeError::NotFound(_)) => return Ok(None),
+            Err(error) => return Err(error),
+        };
+        let code = inspected.state.as_ref().and_then(|state| state.exit_code);
+        // The engine's own flag is not set if it learnt the reason only after the exit.
+        let oom_record =
+            if code == Some(SIGKILL_EXIT_CODE) { oom::newest_record(&container.id).await } else { 0 };
+        Ok(Some(inspected::history(&inspected, container, oom_record)))
     }
 
     /// Records an event of the engine; returns an exit whose reason is pending.
