@@ -136,7 +136,8 @@ impl FetchedImages {
             if taken <= max_bytes {
                 break;
             }
-            if self.remove(&image.id).await? {
+            // A lease may take a hold while the images before this one are removed.
+            if !self.is_held(&image.id) && self.remove(&image.id).await? {
                 taken = taken.saturating_sub(image.bytes);
                 tracing::info!(image = image.id, mib = image.bytes >> 20, "an unused image was removed");
             }
