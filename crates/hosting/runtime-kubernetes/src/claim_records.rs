@@ -79,16 +79,21 @@ impl ClaimRecords {
 
     /// The lease's noted claims that are gone, or were made anew.
     pub(crate) async fn lost(&self, lease: LeaseId) -> Result<Vec<LostClaim>, RuntimeError> {
-        let mut lost = Vec::new();
         if !self.has_any(lease) {
-            return Ok(lost);
+            return Ok(Vec::new());
         }
+        let mut lost = Record::new();
         for (claim, noted) in self.read(lease).await? {
             if self.binding_of(lease, &claim).await?.as_ref() != Some(&noted) {
-                lost.push(LostClaim { lease, claim, volume: noted.volume });
+                lost.insert(claim, noted);
             }
         }
-        Ok(lost)
+        if !lost.is_empty() {
+            // An update may have forgotten and deleted a claim since the record was read.
+            let record = self.read(lease).await?;
+            lost.retain(|claim, noted| record.get(claim) == Some(&*noted));
+        }
+        Ok(lost.into_iter().map(|(claim, noted)| LostClaim { lease, claim, volume: noted.volume }).collect())
     }
 
     /// [`Self::note`] and [`Self::lost`] for a caller that asks every few seconds. The cluster keeps a claim while a
