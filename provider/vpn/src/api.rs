@@ -4,7 +4,7 @@ mod devices;
 
 use std::net::IpAddr;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use alloy::primitives::B256;
 use axum::extract::{Path, State};
@@ -187,6 +187,7 @@ impl Api {
         let book = self.exit.market.usage().await?;
         // The time is read first, so that the channel is at least as new.
         let (_, block_time) = client.chain().head().await?;
+        let read_at = Instant::now();
         let Some(channel) = book.channel(&terms.channel(id)).await? else {
             return Err(Code::UnknownPass.because("it does not see the pass on the chain"));
         };
@@ -202,7 +203,7 @@ impl Api {
                 self.add_pass(id, record).await?
             }
         };
-        pass.observe(&channel, block_time);
+        pass.observe(&channel, block_time, read_at);
         Ok(pass)
     }
 

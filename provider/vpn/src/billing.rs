@@ -1,6 +1,7 @@
 //! Reads the channels of passes, redeems what they owe, and closes those that have ended. [`claim`] has the rules.
 
 use std::sync::Arc;
+use std::time::Instant;
 
 use alloy::primitives::{Bytes, U256};
 use alloy::sol_types::SolCall as _;
@@ -116,11 +117,12 @@ async fn observe(exit: &Exit, passes: &[Arc<Pass>]) -> Result<Vec<Observed>> {
         passes.iter().map(|pass| IUsageBook::channelOfCall { key: pass.terms.channel(pass.id) }).collect();
     // The time is read first, so that the channels are at least as new.
     let (_, block_time) = chain.head().await?;
+    let read_at = Instant::now();
     let channels = chain.view_all(exit.market.usage_book_address(), calls).await?;
 
     let mut observed = Vec::new();
     for (pass, channel) in passes.iter().zip(channels) {
-        pass.observe(&channel, block_time);
+        pass.observe(&channel, block_time, read_at);
         let is_ended = pass.record().is_ended;
         observed.push(Observed { pass: Arc::clone(pass), channel, is_ended });
     }

@@ -6,6 +6,7 @@ mod tests;
 use std::num::NonZeroU32;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
+use std::time::Instant;
 
 use alloy::primitives::B256;
 use governor::{DefaultDirectRateLimiter, Quota, RateLimiter};
@@ -53,6 +54,8 @@ pub(crate) struct Pass {
     allowed_bytes: AtomicU64,
     allows_more: Notify,
     record: Mutex<Record>,
+    /// When the read of the channel began that the record has.
+    last_read_at: Mutex<Option<Instant>>,
 }
 
 impl Pass {
@@ -75,6 +78,7 @@ impl Pass {
             allowed_bytes: AtomicU64::new(record.allowed_bytes(unix_now())),
             allows_more: Notify::new(),
             record: Mutex::new(record),
+            last_read_at: Mutex::default(),
         }
     }
 
@@ -106,7 +110,14 @@ impl Pass {
     }
 
     /// Takes the channel as it is in a block of this time, or in a later one. A notice or a closing ends the pass.
-    pub(crate) fn observe(&self, channel: &Channel, block_time: u64) {
+    /// `read_at` is when the read of the channel began.
+    pub(crate) fn observe(&self, channel: &Channel, block_time: u64, read_at: Instant) {
+        let mut last_read_at = self.last_read_at.lock();
+        // A slow answer may lack a top-up that a later read has shown.
+        if last_read_at.is_some_and(|last| read_at < last) {
+            return;
+        }
+        *last_read_at = Some(read_at);
         let seen_at = block_time.min(unix_now());
         let fits = self.change(|record| record.observe(channel, seen_at));
         if fits && !is_lasting(channel) {
