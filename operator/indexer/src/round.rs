@@ -5,6 +5,7 @@
 //! holders and counts rent.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering::SeqCst;
 use std::time::{Duration, Instant};
 
 use iono_storage_api::{Code, FundView, Refusal};
@@ -96,6 +97,11 @@ impl Rounds {
             Ok(head) => head,
             Err(refusal) => return outcome.and(Err(refusal)),
         };
+        if vault.has_forgotten_terms.load(SeqCst) {
+            terms::forget(vault).await?;
+            vault.has_forgotten_terms.store(false, SeqCst);
+            self.schedule.make_audits_due();
+        }
         if let Some(view) = &view {
             let answering: Vec<u32> = states.keys().copied().collect();
             outcome = outcome.and(undo::spread(vault, &answering).await);

@@ -1,5 +1,7 @@
 //! Takes from the holders the commits that the index lacks.
 
+use std::sync::atomic::Ordering::SeqCst;
+
 use futures::future::join_all;
 use iono_storage_api::{Code, Holder, Refusal, Snapshots};
 use iono_storage_rules::journal::{CatchUp, reading_order, support, unproven};
@@ -54,6 +56,7 @@ pub(super) async fn catch_up(vault: &Vault) -> Result<(), Refusal> {
         tracing::warn!(vault = %vault.id, "the pieces of an unsent commit are gone; reading the journal anew");
         // The index also loses its repairs and releases, so the holders have to list their copies.
         crate::pay::terms::forget(vault).await?;
+        vault.has_forgotten_terms.store(true, SeqCst);
         vault.index.commits.clear().await?;
     }
 
