@@ -131,7 +131,7 @@ fn ended() -> ApiError {
 }
 
 fn busy() -> ApiError {
-    ApiError::unavailable("busy", "this provider takes no more calls now", 1)
+    ApiError::unavailable(wire::BUSY, "this provider takes no more calls now", 1)
 }
 
 #[cfg(test)]

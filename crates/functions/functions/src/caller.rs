@@ -14,6 +14,7 @@ use iono_client::{Error, ErrorKind, PrivateKeySigner, Result};
 use iono_lease_api::ClientError;
 use iono_rounds::{Outcome, recover, tolerated};
 use iono_runner_api::MAX_BYTES;
+use iono_time::Backoff;
 
 use self::session::Session;
 use self::spending::Granted;
@@ -29,6 +30,8 @@ const NEXT_NODE_AFTER: Duration = Duration::from_secs(3);
 const MAX_ATTEMPTS: u32 = 3;
 /// The second attempt follows at once. Each later one waits this much longer, for nodes that are behind the chain.
 const PAUSE_STEP: Duration = Duration::from_secs(1);
+/// How a call is sent again while all nodes are busy. A node takes only a few new keys a second from one address.
+const WHILE_BUSY: Backoff = Backoff::constant(Duration::from_secs(1)).attempts(4);
 
 /// Calls one function over HTTP, and signs the calls with one key. Several calls can run at once.
 pub struct Caller {
@@ -88,7 +91,8 @@ impl Caller {
     async fn call_in(&self, session: &Session, signed: &SignedCall) -> Result<CallResult, Vec<Refusal>> {
         let version = &session.version;
         let call = signed.call;
-        let outcome = self.send(session, signed).await?;
+        let send = || self.send(session, signed);
+        let outcome = WHILE_BUSY.retry(send, |refusals| are_all_busy(refusals)).await?;
 
         let report = outcome.report;
         let shares = shares(&version.record, call.id(), report.bill, report.paid);
@@ -153,6 +157,11 @@ impl Caller {
         *present = Some(Arc::clone(&session));
         Ok(session)
     }
+}
+
+/// Then no node has started the call, so sending it again cannot make it run twice.
+fn are_all_busy(refusals: &[Refusal]) -> bool {
+    refusals.iter().all(|refusal| refusal.error.code() == Some(wire::BUSY))
 }
 
 /// A lack of budget explains a failure best, then any other refusal, then a node that does not answer.

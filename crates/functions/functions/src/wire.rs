@@ -17,6 +17,8 @@ pub const PRIVATE: &str = "private";
 pub const OUTDATED: &str = "outdated";
 /// The error code for a budget that cannot pay.
 pub const NO_BUDGET: &str = "no_budget";
+/// The error code for a call that the node has not started, and may take in a second.
+pub const BUSY: &str = "busy";
 
 /// What a node says of itself.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]

@@ -6,9 +6,9 @@ use alloy::providers::ext::AnvilApi as _;
 use alloy::rpc::types::TransactionRequest;
 use alloy::signers::local::PrivateKeySigner;
 use iono_bindings::IFunctionBook::{CallsSettled, KeyFeePaid};
-use iono_e2e::Network;
 use iono_e2e::functions::{FunctionNetwork, hello_wasm, scenario};
 use iono_e2e::market::TEST_TIMEOUT;
+use iono_e2e::{Iono, Network};
 use iono_functions::gas::GasPrice;
 use iono_testkit::eventually;
 use iono_time::DAY;
@@ -62,12 +62,13 @@ async fn a_request_pays_the_present_gas_price_within_its_payers_limit_and_a_new_
 #[tokio::test(flavor = "multi_thread")]
 async fn keys_of_an_earlier_version_call_on_a_limited_credit() {
     let mut net = FunctionNetwork::start(Network::start().await.unwrap(), 1).await.unwrap();
-    // By the tip, a settlement costs 0.30 to 0.60 dollars. One call is too small for it, and nine are above three.
-    let settings = format!("{SETTINGS}prices: {{validation: 0.23}}\n");
+    // By the base fee and the tip of the moment, a settlement costs 0.20 to 0.60 dollars. One call is too small for it,
+    // and twelve are above three.
+    let settings = format!("{SETTINGS}prices: {{validation: 0.17}}\n");
     let code = hello_wasm().unwrap();
     let folder = net.project("hello", &settings, &[("hello.wasm", &code)]).unwrap();
     let function = net.deploy(&folder).await.unwrap().to_string();
-    let keys: Vec<PrivateKeySigner> = (0..10).map(|_| net.network.fresh_key()).collect();
+    let keys: Vec<PrivateKeySigner> = (0..13).map(|_| net.network.fresh_key()).collect();
     let fill = async |key: &PrivateKeySigner| {
         net.run(&["fn", "budget", "hello", "10", "--caller", &key.address().to_string()]).await
     };
@@ -81,25 +82,30 @@ async fn keys_of_an_earlier_version_call_on_a_limited_credit() {
 
     let payer = net.key.address().to_string();
     let call = ["fn", "call", &function, "Ada", "--payer", &payer];
-    for caller in &callers[..4] {
-        caller.json(&call).await.unwrap();
-    }
-    // The gas price of the moment decides which of these is the first to be refused.
-    for caller in &callers[4..9] {
-        caller.output(&call).await.unwrap();
-    }
-    let (_, refusal) = callers[9].expect_failure(&call).await.unwrap();
+    // The gas price of the moment decides which key is the first to be refused.
+    let (refused, refusal) = first_refused(&callers, &call).await;
+    assert!(refused >= 4, "four keys always get credit: {refusal}");
     assert!(refusal.contains("key fee"), "{refusal}");
-    let small_top_up = ["fn", "budget", "hello", "1", "--caller", &keys[9].address().to_string()];
+    let small_top_up = ["fn", "budget", "hello", "1", "--caller", &keys[refused].address().to_string()];
     let (_, refusal) = net.owner.expect_failure(&small_top_up).await.unwrap();
     assert!(refusal.contains("the key owes"), "{refusal}");
-    assert!(fill(&keys[9]).await.unwrap()["key_fee"].is_string());
-    let answer = || async { callers[9].json(&call).await.ok() };
+    assert!(fill(&keys[refused]).await.unwrap()["key_fee"].is_string());
+    let answer = || async { callers[refused].json(&call).await.ok() };
     eventually("the node to see the fee", TEST_TIMEOUT, answer).await.unwrap();
 
     net.network.anvil.advance(9 * DAY).await.unwrap();
     let refusal = format!("{:#}", fill(&keys[0]).await.unwrap_err());
     assert!(refusal.contains("have their lease"), "a stopped function gets no fee: {refusal}");
+}
+
+/// Lets one caller after another call. Returns the index of the first that is refused, and the message.
+async fn first_refused(callers: &[Iono], call: &[&str]) -> (usize, String) {
+    for (index, caller) in callers.iter().enumerate() {
+        if let Err(refusal) = caller.json(call).await {
+            return (index, format!("{refusal:#}"));
+        }
+    }
+    panic!("no caller was refused");
 }
 
 #[tokio::test(flavor = "multi_thread")]

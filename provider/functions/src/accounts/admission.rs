@@ -148,7 +148,7 @@ impl From<Refusal> for ApiError {
                 Self::conflict(wire::OUTDATED, format!("the cap has to be at least {needed}"), "")
             }
             Refusal::TooManyOpenCalls => {
-                Self::unavailable("busy", format!("this key has {MAX_OPEN_CALLS} open calls"), 1)
+                Self::unavailable(wire::BUSY, format!("this key has {MAX_OPEN_CALLS} open calls"), 1)
             }
         }
     }
