@@ -5,7 +5,7 @@ mod spending;
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use alloy::primitives::{Address, Bytes};
 use futures::StreamExt as _;
@@ -30,8 +30,11 @@ const NEXT_NODE_AFTER: Duration = Duration::from_secs(3);
 const MAX_ATTEMPTS: u32 = 3;
 /// The second attempt follows at once. Each later one waits this much longer, for nodes that are behind the chain.
 const PAUSE_STEP: Duration = Duration::from_secs(1);
-/// How a call is sent again while all nodes are busy. A node takes only a few new keys a second from one address.
+/// How a call is sent again while too many nodes are busy. A node takes only a few new keys a second from one address.
 const WHILE_BUSY: Backoff = Backoff::constant(Duration::from_secs(1)).attempts(4);
+/// Nodes remember a call for a minute. Later they would refuse it as outdated even if it has run, and a new call would
+/// be paid as well. A lying node could bring that about by holding its refusal back.
+const RESEND_WITHIN: Duration = Duration::from_secs(10);
 
 /// Calls one function over HTTP, and signs the calls with one key. Several calls can run at once.
 pub struct Caller {
@@ -91,8 +94,10 @@ impl Caller {
     async fn call_in(&self, session: &Session, signed: &SignedCall) -> Result<CallResult, Vec<Refusal>> {
         let version = &session.version;
         let call = signed.call;
+        let first_sent_at = Instant::now();
         let send = || self.send(session, signed);
-        let outcome = WHILE_BUSY.retry(send, |refusals| are_all_busy(refusals)).await?;
+        let outcome =
+            WHILE_BUSY.retry(send, |refusals| should_resend(refusals, first_sent_at.elapsed())).await?;
 
         let report = outcome.report;
         let shares = shares(&version.record, call.id(), report.bill, report.paid);
@@ -159,9 +164,10 @@ impl Caller {
     }
 }
 
-/// Then no node has started the call, so sending it again cannot make it run twice.
-fn are_all_busy(refusals: &[Refusal]) -> bool {
-    refusals.iter().all(|refusal| refusal.error.code() == Some(wire::BUSY))
+/// Whether the same call is sent again. `refusals` has one of each node.
+fn should_resend(refusals: &[Refusal], age: Duration) -> bool {
+    let busy = refusals.iter().filter(|refusal| refusal.error.code() == Some(wire::BUSY)).count();
+    busy > tolerated(refusals.len()) && age < RESEND_WITHIN
 }
 
 /// A lack of budget explains a failure best, then any other refusal, then a node that does not answer.
@@ -178,4 +184,26 @@ fn most_useful_error(refusals: Vec<Refusal>) -> Error {
     let kind = if body.code == wire::NO_BUDGET { ErrorKind::Funds } else { ErrorKind::Provider };
     let failure = Error::new(kind, format!("no node has a report; provider {provider}: {}", body.message));
     if body.hint.is_empty() { failure } else { failure.hint(&body.hint) }
+}
+
+#[cfg(test)]
+mod tests {
+    use iono_lease_api::ApiError;
+
+    use super::*;
+
+    fn refusal(code: &'static str) -> Refusal {
+        let answer = ApiError::unavailable(code, "the node takes no call", 1);
+        Refusal { provider: 1, error: ClientError::Refused { status: answer.status, body: answer.body } }
+    }
+
+    #[test]
+    fn a_call_is_sent_again_while_nodes_are_busy_and_would_still_remember_it() {
+        let one_is_not_ready = [wire::BUSY, wire::BUSY, wire::BUSY, "not_ready"].map(refusal);
+        assert!(should_resend(&one_is_not_ready, Duration::ZERO));
+        assert!(!should_resend(&one_is_not_ready, Duration::from_secs(63)));
+
+        let one_is_busy = [wire::BUSY, wire::NO_BUDGET, wire::NO_BUDGET, wire::NO_BUDGET].map(refusal);
+        assert!(!should_resend(&one_is_busy, Duration::ZERO));
+    }
 }
