@@ -16,7 +16,6 @@ use iono_lease_api::{
     RestartRequest, SaltedManifest, ShellRequest, ShellSession, SignedQuote, UploadState,
 };
 use iono_primitives::{LeaseId, LeaseState, OrderId};
-use iono_runtime::archive;
 use iono_telemetry::fail_point;
 use iono_time::machine_unix_now;
 use tokio::sync::Semaphore;
@@ -342,12 +341,7 @@ impl LeaseService for LeaseApiService {
         request: DownloadRequest,
     ) -> Result<ByteStream, ApiError> {
         self.require_unsealed(lease).await?;
-        let FilePath { service, replica, path } = source;
-        let archive = self.node.runtime.copy_out(lease, &service, replica, &path).await;
-        Ok(stream::outgoing(archive::without_known(
-            archive.map_err(|error| api_error(&error))?,
-            request.known,
-        )))
+        self.read_from_replica(lease, source, request).await
     }
 
     async fn download_kept(

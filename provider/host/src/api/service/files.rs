@@ -1,4 +1,4 @@
-//! Uploads that can be continued, and the volumes that are kept after a lease's end.
+//! Copies that can be continued, and the volumes that are kept after a lease's end.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -9,12 +9,13 @@ use iono_lease_api::{
 };
 use iono_primitives::{LeaseId, LeaseState};
 use iono_runtime::upload::Upload;
-use iono_runtime::{ReplicaShell, VolumeKind, Workload, archive};
+use iono_runtime::{ReplicaShell, RuntimeError, VolumeKind, Workload, archive};
 use iono_time::unix_now;
 
 use super::LeaseApiService;
 use crate::api::stream::{self, api_error};
 use crate::lease::ending;
+use crate::market::reader::ReadError;
 
 impl LeaseApiService {
     async fn open_upload(
@@ -51,6 +52,31 @@ impl LeaseApiService {
         let offset = file.offset;
         let (upload, shell) = self.open_upload(lease, file).await?;
         upload.write(&*shell, offset, stream::incoming(bytes)).await.map_err(|error| api_error(&error))
+    }
+
+    pub(super) async fn read_from_replica(
+        &self,
+        lease: LeaseId,
+        source: FilePath,
+        request: DownloadRequest,
+    ) -> Result<ByteStream, ApiError> {
+        let FilePath { service, replica, path } = source;
+        let error = match self.node.runtime.copy_out(lease, &service, replica, &path).await {
+            Ok(archive) => return Ok(stream::outgoing(archive::without_known(archive, request.known))),
+            Err(error) => error,
+        };
+        // The tenant may know of the close before this provider has read it. Its files are then about to be kept.
+        let is_missing = matches!(error, RuntimeError::NotFound(_));
+        if is_missing && self.is_closed_on_chain(lease).await.unwrap_or(false) {
+            return Err(being_stopped(lease));
+        }
+        Err(api_error(&error))
+    }
+
+    async fn is_closed_on_chain(&self, lease: LeaseId) -> Result<bool, ReadError> {
+        let newest = self.node.reader.at_newest().await?;
+        let words = newest.lease_words(lease).await?;
+        Ok(words.lease_state() == Some(LeaseState::Closed))
     }
 
     pub(super) async fn read_kept(
@@ -92,11 +118,7 @@ impl LeaseApiService {
         let is_kept = known.as_ref().is_some_and(|known| ending::is_kept(known, unix_now()));
         let (true, Some(manifest)) = (is_kept, &manifest) else {
             if manifest.is_some() && known.is_some_and(|known| !known.removed && known.kept.is_none()) {
-                return Err(ApiError::unavailable(
-                    "stopping",
-                    format!("lease {lease} has ended and is being stopped"),
-                    2,
-                ));
+                return Err(being_stopped(lease));
             }
             let hint = "only persistent volumes of a lease that you did not close are kept, for the time that the offer states";
             return Err(ApiError::lease_closed(
@@ -143,4 +165,8 @@ impl LeaseApiService {
         self.reconciler.retry_now(lease);
         Ok(())
     }
+}
+
+fn being_stopped(lease: LeaseId) -> ApiError {
+    ApiError::unavailable("stopping", format!("lease {lease} has ended and is being stopped"), 2)
 }
