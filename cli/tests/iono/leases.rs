@@ -1,6 +1,7 @@
 //! Leases from the tenant's side, over real connections to a test provider.
 
 use alloy::primitives::B256;
+use alloy::providers::Provider as _;
 use iono_bindings::{IProviderRegistry, ProviderRecord};
 use serde_json::Value;
 
@@ -175,8 +176,6 @@ fn workload(ann: &Person, provider: &FakeProvider) {
 async fn changes(ann: &Person, provider: &FakeProvider, file: &str) {
     let extended = ann.json(&["extend", "1", "30h"]);
     assert!(extended["seconds_left"].as_u64().unwrap() > 31 * 3_600, "{extended}");
-    let message = ann.fails(6, &["extend", "1", "300d"]);
-    assert!(message.contains("escrow account 1 lacks"), "{message}");
 
     assert_eq!(ann.json(&["update", "1", file])["changed"], false);
     let other = ann.write("other.yaml", &HELLO.replace("NONCE=hello-ionosphere", "NONCE=other"));
@@ -329,6 +328,29 @@ async fn nothing_is_deposited_for_the_lease_of_somebody_else() {
         assert_eq!(ann.json(&["wallets"])[0]["balances"][0]["free"], before, "{command:?}");
         assert!(message.contains("does not own escrow account 1"), "{message}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn nothing_is_deposited_for_an_extension_that_must_fail() {
+    let devnet = quick_market().await;
+    let _provider = FakeProvider::start(&devnet, 1, Behaviour::default()).await;
+    let ann = Person::unfunded(&devnet);
+    ann.json(&["faucet", "--amount", "20"]);
+    ann.json(&["deploy", ann.write("hello.yaml", HELLO).to_str().unwrap()]);
+    let transactions = async || devnet.anvil.provider().get_transaction_count(ann.address()).await.unwrap();
+    let assert_refused = async |length: &str, exit_code, reason: &str| {
+        let sent_before = transactions().await;
+        let message = ann.fails(exit_code, &["extend", "1", length]);
+        assert!(message.contains(reason), "{message}");
+        assert_eq!(transactions().await, sent_before, "{message}");
+    };
+
+    assert_refused("100d", 6, "escrow account 1 lacks").await;
+    assert_refused("300d", 5, "LeaseBook_TooLong").await;
+
+    ann.json(&["close", "1"]);
+    ann.json(&["withdraw", "all"]);
+    assert_refused("24h", 5, "lease 1 is closed").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

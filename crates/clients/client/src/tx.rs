@@ -118,7 +118,8 @@ impl Sender {
             .with_input(step.input.clone())
     }
 
-    async fn simulate(&self, step: &Step) -> Result<()> {
+    /// Asks the chain whether a step would succeed now, and sends nothing.
+    pub(crate) async fn simulate(&self, step: &Step) -> Result<()> {
         match self.chain.rpc.call(self.request(step)).await {
             Ok(_) => Ok(()),
             Err(error) => Err(self.explain(step, &error).await),

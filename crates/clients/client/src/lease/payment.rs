@@ -15,7 +15,7 @@ use crate::funds::holdings::lock_of;
 use crate::leases::{self, existing_lease, order_words};
 use crate::remote::{Permission, RemoteContext as _};
 use crate::spending_keys::route;
-use crate::tx::{Step, StepReceipt};
+use crate::tx::{Sender, Step, StepReceipt};
 
 /// By rounding, an extension may cost this many units more than the lock for the added seconds.
 const MAX_ROUNDING: U256 = U256::from_limbs([3, 0, 0, 0]);
@@ -113,12 +113,13 @@ impl Lease {
             key.check_spending(words.rate(), price).await?;
         }
         let free = free_balance(chain, words.wallet, token).await?;
-        let mut sent = Vec::new();
-        if free < price {
-            self.client.top_up(&sender, token, words.wallet, most - free, &mut sent).await?;
-        }
         let call = ILeaseBook::extendCall { lease: U256::from(self.id), secs: seconds };
         let step = Step::new("extend", format!("extend lease {}", self.id), chain.book.lease_book, &call);
+        let mut sent = Vec::new();
+        if free < price {
+            check_extendable(&sender, &step).await?;
+            self.client.top_up(&sender, token, words.wallet, most - free, &mut sent).await?;
+        }
         let extended = sender.send_last(route(key.as_ref(), step)).await?;
         let event = extended
             .event::<ILeaseBook::LeaseExtended>()
@@ -251,4 +252,20 @@ impl Lease {
             transactions,
         })
     }
+}
+
+/// Fails if the lease book would refuse an extension even after a deposit, whose gas would then be lost.
+async fn check_extendable(sender: &Sender, extension: &Step) -> Result<()> {
+    // The lease book looks at the lease before it asks the escrow, so a lack of money hides none of its refusals.
+    match sender.simulate(extension).await {
+        Err(error) if is_refused_for_the_lease(&error) => Err(error),
+        _ => Ok(()),
+    }
+}
+
+/// Whether the lease does not run, its provider drains, or it would become too long.
+fn is_refused_for_the_lease(error: &Error) -> bool {
+    error.is_revert::<ILeaseBook::LeaseBook_WrongState>()
+        || error.is_revert::<ILeaseBook::LeaseBook_Draining>()
+        || error.is_revert::<ILeaseBook::LeaseBook_TooLong>()
 }
