@@ -58,7 +58,7 @@ pub(crate) enum DevnetCommand {
     #[command(after_help = "Examples:\n  iono devnet gas 5\n  iono devnet gas 0.005")]
     Gas {
         /// The base fee in gwei
-        #[arg(value_name = "GWEI")]
+        #[arg(value_name = "GWEI", allow_negative_numbers = true)]
         base_fee: BaseFee,
     },
     /// Show what the devnet's daemons have logged
