@@ -74,6 +74,14 @@ impl Anvil {
         Self::new_chain(&[]).await
     }
 
+    /// As [`Anvil::start`], but it keeps the states of only 128 blocks, as nodes that are no archives do.
+    ///
+    /// # Errors
+    /// As [`Anvil::start`].
+    pub async fn without_archive() -> Result<Self> {
+        Self::new_chain(&["--prune-history", "128"]).await
+    }
+
     /// As [`Anvil::start`], with a genesis block at `timestamp` in unix seconds.
     ///
     /// # Errors
