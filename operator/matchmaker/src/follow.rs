@@ -1,5 +1,7 @@
 //! Changes the matchmaker's state with the chain's updates and with the results of its tasks.
 
+use std::time::Duration;
+
 use anyhow::Result;
 use iono_chain::{Follower, Update};
 use iono_daemon::ChainHandler;
@@ -43,10 +45,11 @@ impl ChainHandler for MatchmakerState {
         self.start_due(timestamp).await;
     }
 
-    fn is_idle(&self) -> bool {
+    fn idle_time(&self) -> Duration {
         let has_open_order = self.market.orders.values().any(|order| order.done.is_none());
         let has_match_to_check = !self.unchecked_logs.is_empty() || !self.wrong_matches.is_empty();
-        !has_open_order && !has_match_to_check && self.running.is_empty()
+        let is_idle = !has_open_order && !has_match_to_check && self.running.is_empty();
+        if is_idle { Duration::MAX } else { Duration::ZERO }
     }
 
     async fn handle_next_event(&mut self) {

@@ -4,7 +4,7 @@ use std::pin::pin;
 use std::time::Duration;
 
 use anyhow::Result;
-use iono_chain::{ChainError, Follower, MAX_REST, Update};
+use iono_chain::{ChainError, Follower, Update};
 use iono_telemetry::{Check, Shutdown};
 use iono_time::Backoff;
 
@@ -23,9 +23,10 @@ pub trait ChainHandler: Send + 'static {
     /// Starts what is due, after an update that reached the chain's newest block.
     fn on_head(&mut self, number: u64, timestamp: u64) -> impl Future<Output = ()> + Send;
 
-    /// Whether nothing but a log can give it work soon. On a fast chain it then gets other blocks only now and then.
-    fn is_idle(&self) -> bool {
-        false
+    /// The time for which nothing but a log can give it work. On a fast chain it gets other blocks only after that time,
+    /// or after [`iono_chain::MAX_REST`] if that is shorter.
+    fn idle_time(&self) -> Duration {
+        Duration::ZERO
     }
 
     /// Waits for an event that is no update, and handles it. It is cancelled when an update comes first.
@@ -55,9 +56,7 @@ pub(crate) async fn follow(
             Ok(update @ Update::Blocks { to, timestamp, .. }) if update.is_caught_up() => {
                 check.ok();
                 handler.on_head(to.number, *timestamp).await;
-                if handler.is_idle() {
-                    follower.allow_rest(MAX_REST);
-                }
+                follower.allow_rest(handler.idle_time());
             }
             Ok(Update::Blocks { .. }) => check.fail(follower.backlog().to_string()),
             Ok(Update::Rollback { .. }) => {}
