@@ -13,6 +13,7 @@ use iono_host::config::{Config, Gateway};
 use iono_host::data_folder::{self, DataFolder};
 use iono_host::lease::reconcile::Reconciler;
 use iono_host::manifests::ManifestStore;
+use iono_host::market::followed_logs::followed_logs;
 use iono_host::market::host_id::HostId;
 use iono_host::market::reader::ChainReader;
 use iono_host::node::{HostNode, NodeParts};
@@ -87,8 +88,7 @@ pub async fn run(config: Config, source: reload::ConfigSource) -> Result<()> {
     let first =
         start_block::find(&store, &parts.reader, parts.host_id, &mut parts.market, &shutdown.token()).await?;
     let Some(first) = first else { return Ok(shutdown.outcome()?) };
-    let mut followed = startup::followed_contracts(&book);
-    followed.extend(book.fizz_registry);
+    let followed = followed_logs(&book, gateway.provider, book.fizz_registry);
     let follower = Follower::new(&rpc, store, &parts.config.chain, first, followed).await?;
     let node = Arc::new(HostNode::new(parts));
     data_folder::watch(&node, was_folder_used, &shutdown).await?;

@@ -14,7 +14,9 @@ use crate::market::reader::{ChainReader, ReadError};
 use crate::market::state::MarketState;
 use crate::startup::DAEMON_NAMESPACE;
 
-/// Blocks within which an order is usually resolved after bidding closed; until then it may still be won.
+/// Blocks within which an order is usually resolved after bidding closed; until then it may still be won. They
+/// are not scaled on a fast chain, since every ten of them may cost a request before the first bid. If an older order is
+/// won, the host learns of that from the lease's event.
 const RESOLVE_BLOCKS: u64 = 64;
 /// Wait before the chain is read again.
 const RETRY: Backoff = Backoff::constant(Duration::from_secs(2));

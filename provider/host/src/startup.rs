@@ -4,9 +4,7 @@ use std::io::Write as _;
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::Path;
 
-use alloy::primitives::Address;
 use anyhow::{Context as _, Result};
-use iono_bindings::AddressBook;
 use iono_database::{Change, SharedStore};
 use iono_time::unix_now;
 
@@ -33,19 +31,6 @@ pub async fn records_since(store: &SharedStore) -> Result<u64> {
     let now = unix_now();
     store.change(&[Change::put(DAEMON_NAMESPACE, "records_since", &now)?]).await?;
     Ok(now)
-}
-
-/// The contracts whose logs a host follows.
-#[must_use]
-pub fn followed_contracts(address_book: &AddressBook) -> Vec<Address> {
-    vec![
-        address_book.order_book,
-        address_book.lease_book,
-        address_book.provider_registry,
-        address_book.payment_tokens,
-        address_book.escrow,
-        address_book.lease_access,
-    ]
 }
 
 /// Writes a commented configuration file; replaces an existing one only with `force`.

@@ -13,6 +13,7 @@ use iono_host::data_folder::{self, DataFolder};
 use iono_host::gpu_check::GpuChecks;
 use iono_host::lease::reconcile::Reconciler;
 use iono_host::manifests::ManifestStore;
+use iono_host::market::followed_logs::followed_logs;
 use iono_host::market::host_id::HostId;
 use iono_host::market::reader::ChainReader;
 use iono_host::node::{HostNode, NodeParts};
@@ -87,9 +88,9 @@ pub async fn run(config: Config, source: reload::ConfigSource) -> Result<()> {
         return Ok(shutdown.outcome()?);
     };
 
-    let mut followed = startup::followed_contracts(&book);
     // Only a gateway needs events of light nodes.
-    followed.extend(book.fizz_registry.filter(|_| config.subnet.is_some()));
+    let light_nodes = book.fizz_registry.filter(|_| config.subnet.is_some());
+    let followed = followed_logs(&book, me, light_nodes);
     let engine: Arc<dyn ChallengeEngine> =
         Arc::new(BackendForChallenges::new(config.clone(), &hot_key, &book, me));
     let mut parts = parts(config, me, &keys, reader, sender.clone(), store.clone()).await?;

@@ -2,8 +2,13 @@
 
 use std::time::Duration;
 
+use iono_database::{Change, Document, SharedStore, StoreError};
+
 /// A number of blocks that is scaled stands for this time per block on a fast chain.
 pub(crate) const STANDARD_BLOCK_TIME: Duration = Duration::from_secs(2);
+
+const NAMESPACE: &str = "follower";
+const KEY: &str = "block_scale";
 
 /// How many of a chain's blocks count as one: 1 on a chain with a block a second or fewer, and 10 with blocks of 200 ms.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -18,13 +23,29 @@ impl BlockScale {
         Self(STANDARD_BLOCK_TIME.div_duration_f64(block_time).round() as u64).max(Self::ONE)
     }
 
+    /// The scale that the store's follower has last seen. Measuring takes some seconds after a start, in which a
+    /// transaction would count as final too early, and a keeper would not wait for the quorum.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub async fn stored_in(store: &SharedStore) -> Result<Self, StoreError> {
+        let document = store.document(NAMESPACE, KEY).await?;
+        let stored = document.as_ref().map(Document::parse).transpose()?;
+        Ok(stored.map_or(Self::ONE, Self).max(Self::ONE))
+    }
+
+    /// The change that stores this scale.
+    pub(crate) fn to_change(self) -> Result<Change, StoreError> {
+        Change::put(NAMESPACE, KEY, &self.0)
+    }
+
     /// The number of this chain's blocks that `standard_blocks` stand for.
     #[must_use]
     pub fn blocks(self, standard_blocks: u64) -> u64 {
         standard_blocks.saturating_mul(self.0)
     }
 
-    /// Whether the chain has made several blocks a second at any time since this daemon's start.
+    /// Whether the chain makes several blocks a second, or did so until lately.
     #[must_use]
     pub fn is_above_one(self) -> bool {
         self > Self::ONE

@@ -4,10 +4,11 @@
 use std::sync::Arc;
 
 use alloy::eips::BlockNumberOrTag;
-use alloy::primitives::{Address, B256, Bytes, LogData, U64};
+use alloy::primitives::{Address, B256, U64};
 use alloy::providers::{DynProvider, Provider};
 use alloy::rpc::types::Filter;
-use alloy::transports::{TransportError, TransportErrorKind};
+use alloy::transports::TransportError;
+use futures::future::try_join_all;
 use futures::{StreamExt, TryStreamExt, stream};
 use iono_database::StoredLog;
 use serde::Deserialize;
@@ -16,10 +17,13 @@ use crate::error::FetchError;
 use crate::header::BlockHeader;
 use crate::logs::LogReader;
 use crate::recent_blocks::RecentBlocks;
-use crate::{ListedBlocks, Rpc, bloom};
+use crate::rpc_log::RpcLog;
+use crate::{ListedBlocks, LogSelection, Rpc, bloom};
 
 /// Parallel requests near the head.
 const PARALLEL_REQUESTS: usize = 16;
+/// Up to this many blocks have few logs that are not selected. Dropping them costs less than a second request would.
+const MAX_UNFILTERED_BLOCKS: u64 = 10;
 
 /// Blocks and logs of a range.
 #[derive(Debug, Clone)]
@@ -52,7 +56,7 @@ impl FetchedRange {
 #[derive(Clone)]
 pub(crate) struct Fetcher {
     provider: DynProvider,
-    contracts: Arc<[Address]>,
+    selection: Arc<LogSelection>,
     reader: LogReader,
     recent: Arc<RecentBlocks>,
     /// Which final blocks are read; by default all.
@@ -60,12 +64,11 @@ pub(crate) struct Fetcher {
 }
 
 impl Fetcher {
-    pub(crate) fn new(rpc: &Rpc, contracts: &[Address]) -> Self {
-        let (provider, reader) = (rpc.provider().clone(), rpc.logs().clone());
+    pub(crate) fn new(rpc: &Rpc, selection: LogSelection) -> Self {
         Self {
-            provider,
-            contracts: contracts.into(),
-            reader,
+            provider: rpc.provider().clone(),
+            selection: Arc::new(selection),
+            reader: rpc.logs().clone(),
             recent: rpc.recent_blocks().clone(),
             listed: Arc::default(),
         }
@@ -73,12 +76,16 @@ impl Fetcher {
 
     /// Reads some of its contracts.
     pub(crate) fn of(&self, contracts: Vec<Address>) -> Self {
-        Self { contracts: contracts.into(), ..self.clone() }
+        Self { selection: Arc::new(LogSelection::all_of(contracts)), ..self.clone() }
     }
 
     /// The contracts that it reads.
     pub(crate) fn contracts(&self) -> &[Address] {
-        &self.contracts
+        self.selection.contracts()
+    }
+
+    pub(crate) fn selection(&self) -> &LogSelection {
+        &self.selection
     }
 
     /// A block's header; `None` when the chain is not that long, or when the endpoint is behind.
@@ -108,16 +115,25 @@ impl Fetcher {
     /// Logs of blocks `from` to `to`, or to an earlier block when the endpoint refuses that many; with the last
     /// block.
     pub(crate) async fn logs(&self, from: u64, to: u64) -> Result<(Vec<StoredLog>, u64), TransportError> {
-        let filter = Filter::new().address(self.contracts.to_vec());
-        let (logs, last) = self.reader.read_up_to::<RpcLog>(&filter, from, to).await?;
-        Ok((to_stored(logs)?, last))
+        let filters = if to - from < MAX_UNFILTERED_BLOCKS {
+            vec![self.selection.contract_filter()]
+        } else {
+            self.selection.filters()
+        };
+        let reads = filters.iter().map(|filter| self.reader.read_up_to::<RpcLog>(filter, from, to));
+        let answers = try_join_all(reads).await?;
+        let last = answers.iter().map(|(_, last)| *last).min().unwrap_or(to);
+        let mut logs = to_stored(answers.into_iter().flat_map(|(logs, _)| logs))?;
+        logs.retain(|stored| stored.block <= last && self.selection.contains(&stored.log));
+        logs.sort_by_key(|stored| (stored.block, stored.index));
+        Ok((logs, last))
     }
 
-    /// Logs of the blocks from `from` to the newest one, with a single request.
+    /// Logs of the blocks from `from` to the newest one, with a single request. That leaves out the daemon's own events.
     pub(crate) async fn logs_since(&self, from: u64) -> Result<Vec<StoredLog>, TransportError> {
-        let filter = Filter::new().address(self.contracts.to_vec());
-        let range = filter.from_block(from).to_block(BlockNumberOrTag::Latest);
-        to_stored(self.provider.raw_request("eth_getLogs".into(), (range,)).await?)
+        let range = self.selection.common_filter().from_block(from).to_block(BlockNumberOrTag::Latest);
+        let logs: Vec<RpcLog> = self.provider.raw_request("eth_getLogs".into(), (range,)).await?;
+        to_stored(logs)
     }
 
     /// The block that has a transaction; `None` when it is not on the endpoint's chain.
@@ -168,7 +184,7 @@ impl Fetcher {
     pub(crate) fn already_read(&self, from: u64, head: BlockHeader) -> Option<FetchedRange> {
         let (mut read, mut hash) = (Vec::new(), head.block.hash);
         for number in (from..=head.block.number).rev() {
-            let found = self.recent.get(hash, &self.contracts);
+            let found = self.recent.get(hash, &self.selection);
             let (header, logs) = found.filter(|(header, _)| header.block.number == number)?;
             hash = header.parent;
             read.push((header, logs));
@@ -184,13 +200,13 @@ impl Fetcher {
 
     /// Logs of one block. Those of the other followers are read with them.
     async fn block_logs(&self, header: BlockHeader) -> Result<Vec<StoredLog>, TransportError> {
-        if let Some((_, logs)) = self.recent.get(header.block.hash, &self.contracts) {
+        if let Some((_, logs)) = self.recent.get(header.block.hash, &self.selection) {
             return Ok(logs);
         }
         let contracts = self.recent.contracts();
         let mut logs = self.request_logs(&header, &contracts).await?;
         self.recent.insert(header, contracts, logs.clone());
-        logs.retain(|stored| self.contracts.contains(&stored.log.address));
+        logs.retain(|stored| self.selection.contains(&stored.log));
         Ok(logs)
     }
 
@@ -222,7 +238,7 @@ impl Fetcher {
     }
 }
 
-fn to_stored(logs: Vec<RpcLog>) -> Result<Vec<StoredLog>, TransportError> {
+fn to_stored(logs: impl IntoIterator<Item = RpcLog>) -> Result<Vec<StoredLog>, TransportError> {
     logs.into_iter().map(RpcLog::into_stored).collect()
 }
 
@@ -231,34 +247,6 @@ fn to_stored(logs: Vec<RpcLog>) -> Result<Vec<StoredLog>, TransportError> {
 #[serde(rename_all = "camelCase")]
 struct RpcReceipt {
     block_number: Option<U64>,
-}
-
-/// The fields of an RPC's log that are stored. alloy's own type flattens three structs, for which serde parses
-/// each log twice.
-#[derive(Debug, Deserialize)]
-#[serde(rename_all = "camelCase")]
-struct RpcLog {
-    address: Address,
-    topics: Vec<B256>,
-    data: Bytes,
-    block_number: Option<U64>,
-    transaction_hash: Option<B256>,
-    log_index: Option<U64>,
-}
-
-impl RpcLog {
-    fn into_stored(self) -> Result<StoredLog, TransportError> {
-        let missing =
-            || TransportErrorKind::custom_str("the RPC sent a log without its block, index or transaction");
-        let too_many = || TransportErrorKind::custom_str("the RPC sent a log with more than four topics");
-        let data = LogData::new(self.topics, self.data).ok_or_else(too_many)?;
-        Ok(StoredLog {
-            block: self.block_number.ok_or_else(missing)?.to(),
-            index: self.log_index.ok_or_else(missing)?.to(),
-            transaction: self.transaction_hash.ok_or_else(missing)?,
-            log: alloy::primitives::Log { address: self.address, data },
-        })
-    }
 }
 
 #[cfg(test)]

@@ -7,7 +7,6 @@ mod fast_chain;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use alloy::primitives::Address;
 use iono_database::{Batch, BlockRef, Change, LogQuery, SharedStore, StoredLog};
 use iono_telemetry::fail_point;
 use iono_time::{Backoff, Retries};
@@ -24,7 +23,7 @@ use crate::range_reader::RangeReader;
 use crate::recheck::{FIRST_RECHECK_DEPTH, Recheck};
 use crate::reorg::{is_on_chain, last_common_block};
 use crate::store_binding::bind_store;
-use crate::{BlockScale, ChainError, ListedBlocks, Rpc};
+use crate::{BlockScale, ChainError, ListedBlocks, LogSelection, Rpc};
 
 /// The waits between attempts during an outage.
 const RETRY: Backoff = Backoff::doubling(Duration::from_millis(50), Duration::from_secs(5));
@@ -38,7 +37,7 @@ const RECHECK_SLACK: u64 = 16;
 /// A change of the chain.
 #[derive(Debug, Clone)]
 pub enum Update {
-    /// Blocks `from` to `to` with all logs of the followed contracts; no blocks at all (`from` above `to`) when a
+    /// Blocks `from` to `to` with all their selected logs; no blocks at all (`from` above `to`) when a
     /// follower starts at the head.
     Blocks {
         /// First block.
@@ -77,6 +76,7 @@ pub struct Follower {
     start: u64,
     /// The configured finality depth, in standard blocks.
     standard_finality: u64,
+    stored_scale: BlockScale,
     heads: Arc<Heads>,
     /// The head of the last read.
     seen: Option<SeenHead>,
@@ -110,19 +110,24 @@ impl Follower {
         store: SharedStore,
         config: &crate::ChainConfig,
         start: u64,
-        contracts: Vec<Address>,
+        selection: impl Into<LogSelection>,
     ) -> Result<Self, ChainError> {
-        let contract = contracts.first().copied().unwrap_or_default();
+        let selection = selection.into();
+        let contract = selection.contracts().first().copied().unwrap_or_default();
         let cursor = store.cursor().await?;
-        rpc.recent_blocks().add_contracts(&contracts);
-        let fetcher = Fetcher::new(rpc, &contracts);
+        let stored_scale = BlockScale::stored_in(&store).await?;
+        rpc.heads().restore_scale(stored_scale);
+        rpc.recent_blocks().add_contracts(selection.contracts());
+        let socket = LogSocket::new(rpc, selection.filters());
+        let fetcher = Fetcher::new(rpc, selection);
         Ok(Self {
             final_ranges: FinalRanges::new(fetcher.clone()),
             fetcher,
-            socket: LogSocket::new(rpc, &contracts),
+            socket,
             store,
             start,
             standard_finality: config.finality_depth,
+            stored_scale,
             heads: rpc.heads().clone(),
             seen: None,
             cursor,
@@ -170,7 +175,7 @@ impl Follower {
 
     /// From now on, reads old blocks with only a small part of an endpoint's rate limit.
     pub fn backfill_in_background(&mut self, rpc: &Rpc) {
-        let mut fetcher = Fetcher::new(&rpc.in_background(), self.fetcher.contracts());
+        let mut fetcher = Fetcher::new(&rpc.in_background(), self.fetcher.selection().clone());
         fetcher.listed = Arc::clone(&self.fetcher.listed);
         self.final_ranges = FinalRanges::new(fetcher);
     }
@@ -244,7 +249,9 @@ impl Follower {
             update;
         let record =
             self.coverage.as_ref().map(|coverage| coverage.record(*last, &self.fetcher)).transpose()?;
-        let changes = &[changes, record.as_slice()].concat();
+        let scale = self.block_scale();
+        let new_scale = (scale != self.stored_scale).then(|| scale.to_change()).transpose()?;
+        let changes = &[changes, record.as_slice(), new_scale.as_slice()].concat();
         match update {
             Update::Rollback { to } => self.roll_back(*to, changes).await?,
             Update::Blocks { from, to, logs, blocks, .. } => {
@@ -266,6 +273,7 @@ impl Follower {
                 self.show("iono_chain_cursor", to.number);
             }
         }
+        self.stored_scale = scale;
         Ok(())
     }
 

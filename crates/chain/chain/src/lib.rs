@@ -25,6 +25,7 @@
 //! ```
 
 mod announced_offer;
+mod announcements;
 mod backlog;
 mod block_scale;
 mod bloom;
@@ -49,6 +50,8 @@ mod recheck;
 mod reorg;
 mod rest;
 mod rpc;
+mod rpc_log;
+mod selection;
 mod sender;
 mod store_binding;
 
@@ -67,6 +70,7 @@ pub use listed_blocks::ListedBlocks;
 pub use logs::LogReader;
 pub use receipt::SealedReceipt;
 pub use rpc::{Rpc, check_clock, pinned_provider};
+pub use selection::LogSelection;
 pub use sender::gas::gas_limit;
 pub use sender::{GasSpent, MinedTransaction, Sender, refusal, transaction_with_nonce};
 

@@ -3,6 +3,7 @@
 use alloy::transports::TransportError;
 use iono_database::StoredLog;
 
+use crate::ListedBlocks;
 use crate::error::FetchError;
 use crate::fetch::{FetchedRange, Fetcher};
 use crate::header::BlockHeader;
@@ -22,7 +23,32 @@ impl RangeReader<'_> {
     /// Logs of blocks `from` to `last`, or to an earlier block if those take too many requests; with the last block.
     /// Blocks that the WebSocket knows to be empty take none.
     pub(crate) async fn logs(self, from: u64, last: u64) -> Result<(Vec<StoredLog>, u64), TransportError> {
-        let needed = self.socket.needed_blocks(from, last).await;
+        let needed = self.socket.needed_blocks(from, last, &[]).await;
+        self.logs_of(&needed, from, last).await
+    }
+
+    /// As [`RangeReader::logs`], for blocks of which the store has `stored`. Where the WebSocket has told of no others,
+    /// those that it has told of are returned without a request. The logs are in no order, and may be repeated.
+    pub(crate) async fn logs_again(
+        self,
+        from: u64,
+        last: u64,
+        stored: &[StoredLog],
+    ) -> Result<(Vec<StoredLog>, u64), TransportError> {
+        let needed = self.socket.needed_blocks(from, last, stored).await;
+        let (mut logs, end) = self.logs_of(&needed, from, last).await?;
+        let is_skipped = |log: &StoredLog| needed.next_needed(log.block) != log.block;
+        let announced = stored.iter().filter(|log| is_skipped(log) && self.socket.has_announced(log));
+        logs.extend(announced.cloned());
+        Ok((logs, end))
+    }
+
+    async fn logs_of(
+        self,
+        needed: &ListedBlocks,
+        from: u64,
+        last: u64,
+    ) -> Result<(Vec<StoredLog>, u64), TransportError> {
         let mut logs = Vec::new();
         let mut next = from;
         for _ in 0..MAX_REQUESTS {

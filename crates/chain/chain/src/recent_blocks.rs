@@ -9,6 +9,7 @@ use alloy::primitives::{Address, B256};
 use iono_database::StoredLog;
 use parking_lot::Mutex;
 
+use crate::LogSelection;
 use crate::header::BlockHeader;
 
 /// A follower that is further behind reads ranges.
@@ -57,12 +58,12 @@ impl RecentBlocks {
         blocks.push_back(Block { header, contracts, logs });
     }
 
-    /// A block with its logs of `contracts`, if they were read.
-    pub(crate) fn get(&self, hash: B256, contracts: &[Address]) -> Option<(BlockHeader, Vec<StoredLog>)> {
+    /// A block with its selected logs, if they were read.
+    pub(crate) fn get(&self, hash: B256, selection: &LogSelection) -> Option<(BlockHeader, Vec<StoredLog>)> {
         let state = self.0.lock();
         let block = state.blocks.iter().rfind(|block| block.header.block.hash == hash)?;
-        let logs = block.logs.iter().filter(|stored| contracts.contains(&stored.log.address));
-        let is_complete = contracts.iter().all(|contract| block.contracts.contains(contract));
+        let logs = block.logs.iter().filter(|stored| selection.contains(&stored.log));
+        let is_complete = selection.contracts().iter().all(|contract| block.contracts.contains(contract));
         is_complete.then(|| (block.header, logs.cloned().collect()))
     }
 

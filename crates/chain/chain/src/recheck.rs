@@ -86,15 +86,16 @@ impl Recheck {
             if due < from + min_batch(&self.heads, depth, fetcher.longest_range()) + slack {
                 continue;
             }
+            let mut stored = store.logs(&LogQuery::blocks(from..=due)).await.map_err(ChainError::from)?;
             // After a rest, more blocks are due than one request may cover.
             let read = if self.heads.is_fast() {
-                reader.logs(from, due).await
+                reader.logs_again(from, due, &stored).await
             } else {
                 fetcher.logs(from, fetcher.range_end(from, due)).await
             };
-            let (logs, last) = read.map_err(FetchError::from)?;
-            let query = LogQuery::blocks(from..=last);
-            let stored = store.logs(&query).await.map_err(ChainError::from)?;
+            let (mut logs, last) = read.map_err(FetchError::from)?;
+            logs.retain(|log| log.block <= last);
+            stored.retain(|log| log.block <= last);
             let mut wrong_block = first_late_block(&logs, &stored);
             if wrong_block.is_none() && self.heads.scale().is_above_one() {
                 wrong_block = first_replaced_block(fetcher, &logs, &stored).await?;
@@ -116,7 +117,7 @@ impl Recheck {
 
 /// The first block with a log that the store lacks.
 fn first_late_block(logs: &[StoredLog], stored: &[StoredLog]) -> Option<u64> {
-    let block = logs.iter().find(|log| !stored.contains(log))?.block;
+    let block = logs.iter().filter(|log| !stored.contains(log)).map(|log| log.block).min()?;
     metrics::counter!("iono_chain_late_logs_total").increment(1);
     tracing::warn!(block, "the RPC had kept logs back; reading that block again");
     Some(block)

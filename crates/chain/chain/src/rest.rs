@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use alloy::transports::TransportError;
 
-use crate::log_socket::Announcements;
+use crate::announcements::Announcements;
 use crate::range_reader::RangeReader;
 
 /// The time between two requests for new logs. With the reads of the head, it keeps a daemon below a request a second.
@@ -28,7 +28,7 @@ impl UnreadBlocks {
     }
 
     fn has_announced_log(&self, announced: &Announcements) -> bool {
-        announced.blocks.range(self.from..).any(|block| self.contains(*block))
+        announced.blocks_from(self.from).any(|block| self.contains(block))
     }
 }
 

@@ -1,6 +1,7 @@
 //! The market as this host knows it from the chain: orders, its leases, payment tokens and its provider's profile.
 
 pub mod events;
+pub mod followed_logs;
 pub mod host_id;
 pub mod lease;
 pub mod reader;

@@ -16,6 +16,8 @@ const LOOKUP_INTERVAL: Duration = Duration::from_secs(10);
 pub(super) const STRETCH_BLOCKS: u32 = 50;
 /// Two measurements agree if neither is longer than the other by more than this factor.
 const MAX_DISAGREEMENT: f64 = 1.4;
+/// After this many slow blocks the chain counts as an ordinary one again. Its fast blocks are long final by then.
+const SLOW_BLOCKS_TO_FORGET: u32 = 256;
 
 /// The timestamps of the block two stretches before a head, of the block one stretch before it, and of that head.
 pub(super) type History = [u64; 3];
@@ -29,6 +31,8 @@ pub(super) struct FastChainDetector {
     looked_up_at: Option<Instant>,
     confirmed: Option<Duration>,
     scale: BlockScale,
+    /// The blocks that have come slowly since the last fast ones.
+    slow_blocks: u32,
 }
 
 impl FastChainDetector {
@@ -39,6 +43,7 @@ impl FastChainDetector {
             looked_up_at: None,
             confirmed: None,
             scale: BlockScale::ONE,
+            slow_blocks: 0,
         }
     }
 
@@ -47,9 +52,13 @@ impl FastChainDetector {
         self.confirmed
     }
 
-    /// The largest scale so far. It stays during an outage of the chain, which must not make recent blocks final.
+    /// The largest scale since the chain became fast. It stays during an outage of the chain, which must not make recent blocks final.
     pub(super) fn scale(&self) -> BlockScale {
         self.scale
+    }
+
+    pub(super) fn restore_scale(&mut self, stored: BlockScale) {
+        self.scale = self.scale.max(stored);
     }
 
     /// Records the number of the head that was requested at `now`.
@@ -62,13 +71,19 @@ impl FastChainDetector {
         self.counted_from = Some((number, now));
         let new_blocks = u32::try_from(number.saturating_sub(first)).unwrap_or(u32::MAX);
         let observed = elapsed.checked_div(new_blocks).filter(|time| *time <= MAX_FAST_BLOCK_TIME);
-        let Some(observed) = observed else {
-            self.confirmed = None;
-            self.suspected = None;
-            return;
-        };
+        let Some(observed) = observed else { return self.record_slow_blocks(new_blocks) };
+        self.slow_blocks = 0;
         let is_known = self.confirmed.is_some_and(|confirmed| agree(confirmed, observed));
         self.suspected = (!is_known).then_some(observed);
+    }
+
+    fn record_slow_blocks(&mut self, blocks: u32) {
+        self.confirmed = None;
+        self.suspected = None;
+        self.slow_blocks = self.slow_blocks.saturating_add(blocks);
+        if self.slow_blocks >= SLOW_BLOCKS_TO_FORGET {
+            self.scale = BlockScale::ONE;
+        }
     }
 
     /// Whether the history is to be looked up now, and given to [`FastChainDetector::record_history`].
@@ -181,8 +196,18 @@ mod tests {
     fn the_scale_outlasts_an_outage_of_the_chain() {
         let mut observer = Observer::new();
         observer.watch(3, 5.0, FAST_HISTORY);
-        observer.watch(5, 0.0, FAST_HISTORY);
+        observer.watch(3_600, 0.0, FAST_HISTORY);
         assert_eq!(observer.detector.block_time(), None);
         assert_eq!(observer.detector.scale().blocks(1), 10);
+    }
+
+    #[test]
+    fn a_chain_that_becomes_slow_loses_its_scale_once_the_fast_blocks_are_final() {
+        let mut observer = Observer::new();
+        observer.watch(3, 5.0, FAST_HISTORY);
+        observer.watch(2 * 64, 0.5, [1_000, 1_100, 1_200]);
+        assert_eq!(observer.detector.scale().blocks(1), 10);
+        observer.watch(400, 0.5, [1_000, 1_100, 1_200]);
+        assert_eq!(observer.detector.scale(), BlockScale::ONE);
     }
 }

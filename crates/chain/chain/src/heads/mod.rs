@@ -80,6 +80,11 @@ impl Heads {
         self.fast_chain.lock().scale()
     }
 
+    /// Takes over the scale of the daemon's last run.
+    pub(crate) fn restore_scale(&self, stored: BlockScale) {
+        self.fast_chain.lock().restore_scale(stored);
+    }
+
     /// The usual time between two reads of the head.
     pub(crate) fn interval(&self) -> Duration {
         self.block_time().unwrap_or_default().max(self.poll)

@@ -85,6 +85,7 @@ impl Sender {
     ) -> Result<Self, SendError> {
         let address = signer.address();
         let lock = KeyLock::acquire(&config.lock_dir, address)?;
+        rpc.heads().restore_scale(crate::BlockScale::stored_in(&store).await?);
         let open = store
             .open_intents(address)
             .await?
