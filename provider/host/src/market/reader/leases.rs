@@ -5,7 +5,7 @@ use alloy::providers::DynProvider;
 use iono_bindings::{ILeaseAccess, ILeaseBook, LeaseWords, view_range};
 use iono_primitives::{LeaseId, LeaseState, WalletId};
 
-use super::terms::{self, LeaseTerms};
+use super::terms::{self, LeaseTerms, TermsChanges};
 use super::{ChainReader, ReadError, StateBlock, contract_wallet};
 use crate::market::lease::LeaseFacts;
 
@@ -109,11 +109,26 @@ impl ChainReader {
             Some(known) => known,
             None => {
                 let order = here.order_words(lease.into()).await?;
-                terms::find(&self.logs, &self.address_book, lease, &order, words.manifest_version, number)
-                    .await?
+                let version = words.manifest_version;
+                let changes =
+                    if version == 0 { TermsChanges::NONE } else { here.terms_changes(lease, number).await? };
+                terms::find(&self.logs, &self.address_book, lease, &order, version, changes).await?
             }
         };
         Ok(Some(LeaseFacts { words, spec: terms.spec, manifest_hash: terms.manifest_hash }))
+    }
+
+    async fn terms_changes(&self, lease: LeaseId, head: u64) -> Result<TermsChanges, ReadError> {
+        match self.leases().changesOf(lease.into()).block(self.block_id()).call().await {
+            Ok(changes) => Ok(TermsChanges::Latest {
+                spec: changes.updatedIn.saturating_to(),
+                manifest: changes.manifestChangedIn.saturating_to(),
+            }),
+            Err(error) if iono_bindings::revert_from_call(&error).is_some() => {
+                Ok(TermsChanges::AnyUntil(head))
+            }
+            Err(error) => Err(error.into()),
+        }
     }
 
     /// The rights of an account to a wallet's leases: read, write, and the wallet's nonce.

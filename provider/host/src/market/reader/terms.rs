@@ -1,8 +1,10 @@
 //! The terms of a lease: the spec of its order or of the last update. The chain stores only their hash; the
 //! content is in the events.
 
+use std::ops::RangeInclusive;
+
 use alloy::primitives::{B256, Log, U256};
-use alloy::rpc::types::Filter;
+use alloy::rpc::types::{Filter, Log as RpcLog};
 use alloy::sol_types::SolEventInterface as _;
 use iono_bindings::ILeaseBook::ILeaseBookEvents;
 use iono_bindings::IOrderBook::IOrderBookEvents;
@@ -41,38 +43,76 @@ enum TermsEvent {
     Manifest(B256),
 }
 
-/// Finds version `version` of a lease's terms in the logs up to block `head`, searching backwards.
+/// What the chain's state says about the blocks in which a lease's terms changed.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum TermsChanges {
+    /// The blocks of the latest change of each kind; 0 if there was none.
+    Latest { spec: u64, manifest: u64 },
+    /// Markets of early releases do not record them, so any block up to this one may have a change.
+    AnyUntil(u64),
+}
+
+impl TermsChanges {
+    pub(super) const NONE: Self = Self::Latest { spec: 0, manifest: 0 };
+
+    /// The blocks that have the events of the present terms, the newest first. `ordered` are those in which the order
+    /// may have been created.
+    fn blocks(self, ordered: RangeInclusive<u64>) -> Vec<RangeInclusive<u64>> {
+        match self {
+            Self::AnyUntil(head) => vec![*ordered.start()..=head],
+            Self::Latest { spec, manifest } => {
+                let of_manifest = (manifest > spec).then_some(manifest..=manifest);
+                let of_spec = if spec == 0 { ordered } else { spec..=spec };
+                of_manifest.into_iter().chain([of_spec]).collect()
+            }
+        }
+    }
+}
+
+/// Finds a lease's present terms, which have this version, in the logs.
 pub(super) async fn find(
     logs: &LogReader,
     address_book: &AddressBook,
     lease: LeaseId,
     order: &OrderWords,
     version: u16,
-    head: u64,
+    changes: TermsChanges,
 ) -> Result<LeaseTerms, ReadError> {
     let first = order.close_block.saturating_sub(MAX_BID_BLOCKS).max(address_book.start_block);
-    // Unchanged terms are in the order's own event.
-    let last = if version == 0 { order.close_block.min(head) } else { head };
     let filter = Filter::new()
         .address(vec![address_book.order_book, address_book.lease_book])
         .topic1(B256::from(U256::from(lease.0)));
-    let (mut spec, mut manifest_hash) = (None, None);
-    logs.search_back(&filter, first, last, |logs| {
-        for log in logs.iter().rev() {
-            match read(&log.inner, address_book) {
-                Some(TermsEvent::Manifest(hash)) => _ = manifest_hash.get_or_insert(hash),
-                Some(TermsEvent::Spec(found)) => {
-                    spec = Some(*found);
+    let mut newest = NewestEvents::default();
+    for blocks in changes.blocks(first..=order.close_block) {
+        let has_spec = |logs: &[RpcLog]| newest.add_older(logs, address_book);
+        logs.search_back(&filter, *blocks.start(), *blocks.end(), has_spec).await?;
+    }
+    let spec = newest.spec.ok_or(ReadError::NoOrder(lease))?;
+    Ok(LeaseTerms { version, manifest_hash: newest.manifest_hash.unwrap_or(spec.manifest_hash), spec })
+}
+
+/// What a search backwards has found so far.
+#[derive(Default)]
+struct NewestEvents {
+    spec: Option<LeaseSpec>,
+    /// A change of the manifest that is newer than the spec.
+    manifest_hash: Option<B256>,
+}
+
+impl NewestEvents {
+    /// Adds logs that are older than all before. Returns whether the spec is found, which ends the search.
+    fn add_older(&mut self, logs: &[RpcLog], address_book: &AddressBook) -> bool {
+        for event in logs.iter().rev().filter_map(|log| read(&log.inner, address_book)) {
+            match event {
+                TermsEvent::Manifest(hash) => _ = self.manifest_hash.get_or_insert(hash),
+                TermsEvent::Spec(spec) => {
+                    self.spec = Some(*spec);
                     return true;
                 }
-                None => {}
             }
         }
         false
-    })
-    .await?;
-    let spec = spec.ok_or(ReadError::NoOrder(lease))?;
-    Ok(LeaseTerms { version, manifest_hash: manifest_hash.unwrap_or(spec.manifest_hash), spec })
+    }
 }
 
 fn read(log: &Log, address_book: &AddressBook) -> Option<TermsEvent> {
@@ -91,4 +131,26 @@ fn read(log: &Log, address_book: &AddressBook) -> Option<TermsEvent> {
         }
     };
     LeaseSpec::read(&spec).ok().map(|spec| TermsEvent::Spec(Box::new(spec)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    #[expect(clippy::single_range_in_vec_init, reason = "these are lists of ranges")]
+    fn only_the_blocks_of_the_latest_changes_are_searched() {
+        let latest = |spec, manifest| TermsChanges::Latest { spec, manifest };
+        let cases = [
+            ("unchanged", TermsChanges::NONE, vec![10..=30]),
+            ("a new manifest", latest(0, 900), vec![900..=900, 10..=30]),
+            ("a new spec, then a new manifest", latest(500, 900), vec![900..=900, 500..=500]),
+            ("a new manifest, then a new spec", latest(900, 500), vec![900..=900]),
+            ("both in one block", latest(900, 900), vec![900..=900]),
+            ("an early market", TermsChanges::AnyUntil(1_000), vec![10..=1_000]),
+        ];
+        for (name, changes, blocks) in cases {
+            assert_eq!(changes.blocks(10..=30), blocks, "{name}");
+        }
+    }
 }
