@@ -11,6 +11,7 @@ mod machine;
 mod measurements;
 mod requests;
 mod rounds;
+mod seeds;
 mod slots;
 mod support;
 mod upkeep;

@@ -9,8 +9,10 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use alloy::primitives::{B256, U256};
+use alloy::eips::eip2935::HISTORY_STORAGE_ADDRESS;
+use alloy::primitives::{B256, Bytes, U256};
 use alloy::providers::Provider as _;
+use alloy::providers::ext::AnvilApi as _;
 use alloy::rpc::types::Filter;
 use alloy::signers::local::PrivateKeySigner;
 use iono_bindings::IChallengeManager::SlotReported;
@@ -72,6 +74,13 @@ impl Market {
     /// Begins the next era and returns its first slot.
     pub(crate) async fn next_era(&self) -> u64 {
         self.clock.next_era(&self.net.anvil).await.unwrap()
+    }
+
+    /// Makes the hashes of all present blocks unknown to contracts. Without the history of EIP-2935 that takes 256 blocks.
+    pub(crate) async fn forget_block_hashes(&self) {
+        let anvil = &self.net.anvil;
+        anvil.provider().anvil_set_code(HISTORY_STORAGE_ADDRESS, Bytes::new()).await.unwrap();
+        anvil.mine(257).await.unwrap();
     }
 
     /// Mines blocks until `check` returns a value; a failure shows the daemons' logs.
