@@ -38,7 +38,8 @@ pub(crate) struct ChainState {
     pub(crate) incomplete: BTreeMap<u64, u64>,
     /// Whether the last block that was applied was the chain's newest.
     pub(crate) is_current: bool,
-    /// Unix seconds of the last block that was followed; 0 in states that were derived from the store.
+    /// Unix seconds of the last block that was followed; 0 in states that were derived from the store. A rest on a fast
+    /// chain lets it fall behind by up to [`iono_chain::MAX_REST`], but never at the start of a slot.
     pub(crate) time: u64,
     next: u64,
 }

@@ -1,11 +1,12 @@
 //! Follows the contracts, and starts the work of each slot as soon as the seed of its first block is known.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use anyhow::Result;
 use iono_chain::{Follower, Update};
 use iono_daemon::ChainHandler;
-use iono_slots::{first_block_since, now};
+use iono_slots::{FirstBlocks, RestTimer, now};
 use iono_telemetry::{Shutdown, fail_point};
 use tokio::sync::watch;
 
@@ -21,7 +22,9 @@ pub(crate) struct ChainFollower {
     pub(crate) node: Arc<Node>,
     pub(crate) history: History,
     pub(crate) state: watch::Sender<ChainState>,
+    pub(crate) first_blocks: FirstBlocks,
     pub(crate) seeds: Seeds,
+    pub(crate) rest_timer: RestTimer,
     pub(crate) rounds: Rounds,
     pub(crate) shutdown: Shutdown,
 }
@@ -51,6 +54,7 @@ impl ChainHandler for ChainFollower {
                 Ok(applied?)
             }
             Update::Rollback { to } => {
+                self.first_blocks.clear();
                 self.node.slots.retain(|slot| slot.first_block <= *to);
                 self.state.send_modify(|state| state.is_current = false);
                 Ok(())
@@ -64,30 +68,36 @@ impl ChainHandler for ChainFollower {
         }
     }
 
+    /// Eras end with slots, so the chain's time that the keepers use is right whenever an era is due.
+    fn idle_time(&self) -> Duration {
+        self.rest_timer.idle_time(|present| !self.slots_to_start(present).is_empty())
+    }
+
     async fn stop(&mut self) {
         self.node.slots.retain(|_| false);
     }
 }
 
 impl ChainFollower {
-    /// Starts the present slot, and the one before it while its report is missing.
+    /// The present slot and the one before it, unless they have begun here or are reported.
+    fn slots_to_start(&self, present: u64) -> Vec<u64> {
+        let state = self.state.borrow();
+        let is_open = |slot: &u64| !state.reports.contains_key(slot) && !self.history.has_begun(*slot);
+        (present.saturating_sub(1)..=present).filter(is_open).collect()
+    }
+
     async fn start_slots(&mut self, head: u64) -> Result<()> {
         let present = self.node.deployment.slots.at(now());
-        for slot in [present.saturating_sub(1), present] {
-            let is_reported = self.state.borrow().reports.contains_key(&slot);
-            if !is_reported && !self.history.has_begun(slot) {
-                self.start(slot, head).await?;
-                self.history.save(slot).await;
-            }
+        for slot in self.slots_to_start(present) {
+            self.start(slot, head).await?;
+            self.history.save(slot).await;
         }
         Ok(())
     }
 
     async fn start(&mut self, slot: u64, head: u64) -> Result<()> {
-        let Node { deployment, provider, store, .. } = &*self.node;
-        let (slots, lowest) = (&deployment.slots, deployment.book.start_block);
-        let first = first_block_since(provider, slots.start(slot), lowest, head).await?;
-        let Some(first) = first else { return Ok(()) };
+        let Node { deployment, store, .. } = &*self.node;
+        let Some(first) = self.first_blocks.find(slot, head).await? else { return Ok(()) };
         let Some(seed) = self.seeds.of(first).await else { return Ok(()) };
         let (plan, state) = self.history.plan(slot, first, seed).await?;
         observation::forget_observations(store, slot.saturating_sub(1)).await?;
@@ -98,7 +108,7 @@ impl ChainFollower {
         self.node.slots.retain(|active| active.plan.slot + 1 >= slot);
         metrics::gauge!("iono_slark_slot").set(slot as f64);
         let token = self.shutdown.token().child_token();
-        let Some(active) = ActiveSlot::new(slots, first, plan, network, token) else {
+        let Some(active) = ActiveSlot::new(&deployment.slots, first, plan, network, token) else {
             tracing::info!(slot, "no operator or no provider: nobody is challenged");
             return Ok(());
         };

@@ -11,7 +11,7 @@ use iono_daemon::own_endpoint::{self, Announced};
 use iono_daemon::peers::Peers;
 use iono_daemon::settings::Settings as _;
 use iono_rewards::Ledger;
-use iono_slots::Deployment;
+use iono_slots::{Deployment, FirstBlocks, RestTimer};
 use iono_telemetry::fail_point;
 use iono_time::Backoff;
 use tokio::sync::watch;
@@ -92,8 +92,16 @@ pub(crate) async fn run(config: Config) -> Result<()> {
     tracing::info!(account = %node.sender.address(), operator = node.number(), allows_private, "slark running");
     fail_point("slark.started");
 
-    let seeds = Seeds { node: node.clone(), drand, submission: JoinSet::new() };
-    let follower = ChainFollower { node, history, state, seeds, rounds, shutdown: shutdown.clone() };
+    let follower = ChainFollower {
+        first_blocks: FirstBlocks::new(node.provider.clone(), &node.deployment),
+        seeds: Seeds { node: node.clone(), drand, submission: JoinSet::new() },
+        rest_timer: RestTimer::new(node.deployment.slots),
+        node,
+        history,
+        state,
+        rounds,
+        shutdown: shutdown.clone(),
+    };
     daemon.run(contracts, follower).await
 }
 

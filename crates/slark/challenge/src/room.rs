@@ -48,7 +48,7 @@ impl RoomHistory {
     }
 
     /// Returns about how many sixtieths were leased when the reported slot began. Logs have no times, but the report of the
-    /// slot before comes in the first twelfth of it.
+    /// slot before comes in the first twelfth of it. A share of the blocks between two reports suits any block time.
     pub(crate) fn note_report(&mut self, block: u64, leased: u32) -> u32 {
         (self.least_leased, self.has_shrunk) = ([self.least_leased[1], leased], [self.has_shrunk[1], false]);
         let start = block - block.saturating_sub(self.reported.0) / 12;

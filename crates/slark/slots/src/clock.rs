@@ -14,7 +14,7 @@ const LONGEST_TEST_SLEEP: Duration = Duration::from_millis(200);
 
 static CLOCK_FILE: LazyLock<Option<OsString>> = LazyLock::new(|| std::env::var_os("IONO_CLOCK_FILE"));
 
-fn since_epoch() -> Duration {
+pub(crate) fn since_epoch() -> Duration {
     let Some(file) = &*CLOCK_FILE else {
         return iono_time::since_unix_epoch();
     };

@@ -1,7 +1,55 @@
-//! Finds the first block of a slot, whose seed determines the slot's challenges.
+//! Finds the first block of a slot, whose seed determines the slot's challenges. Where several blocks share a
+//! timestamp, it is the one with the lowest number.
+
+use std::collections::BTreeMap;
 
 use alloy::providers::{DynProvider, Provider as _};
 use anyhow::{Context as _, Result};
+use iono_challenge::Slots;
+
+use crate::Deployment;
+
+/// Slots whose first blocks are remembered: the present one, and the one whose report is due.
+const KEPT_SLOTS: usize = 2;
+
+/// Remembers the first blocks of the last slots. A search takes up to 30 requests, and a daemon needs its result again
+/// each time that it asks for a seed.
+pub struct FirstBlocks {
+    provider: DynProvider,
+    slots: Slots,
+    start_block: u64,
+    by_slot: BTreeMap<u64, u64>,
+}
+
+impl FirstBlocks {
+    /// Knows no block yet.
+    #[must_use]
+    pub fn new(provider: DynProvider, deployment: &Deployment) -> Self {
+        let (slots, start_block) = (deployment.slots, deployment.book.start_block);
+        Self { provider, slots, start_block, by_slot: BTreeMap::new() }
+    }
+
+    /// The first block of a slot; `None` when `head` is before the slot.
+    ///
+    /// # Errors
+    /// When the chain cannot be read.
+    pub async fn find(&mut self, slot: u64, head: u64) -> Result<Option<u64>> {
+        if let Some(block) = self.by_slot.get(&slot) {
+            return Ok(Some(*block));
+        }
+        let found = first_block_since(&self.provider, self.slots.start(slot), self.start_block, head).await?;
+        self.by_slot.extend(found.map(|block| (slot, block)));
+        if self.by_slot.len() > KEPT_SLOTS {
+            self.by_slot.pop_first();
+        }
+        Ok(found)
+    }
+
+    /// Forgets all blocks, since a re-org may have replaced them.
+    pub fn clear(&mut self) {
+        self.by_slot.clear();
+    }
+}
 
 /// The first block from `lowest` to `head` with at least this timestamp; `None` when the chain is not that far.
 ///
@@ -55,6 +103,15 @@ mod tests {
 
     fn run<T>(future: impl Future<Output = T>) -> T {
         tokio::runtime::Builder::new_current_thread().build().unwrap().block_on(future)
+    }
+
+    #[test]
+    fn of_five_blocks_with_one_timestamp_the_lowest_begins_the_slot() {
+        let timestamp_of = |number: u64| std::future::ready(Ok(number / 5));
+        for head in [18_000, 18_003, 18_005, 27_000] {
+            assert_eq!(run(find_first(3_600, 0, head, timestamp_of)).unwrap(), Some(18_000), "head {head}");
+        }
+        assert_eq!(run(find_first(3_600, 0, 17_999, timestamp_of)).unwrap(), None);
     }
 
     proptest! {

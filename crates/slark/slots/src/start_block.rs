@@ -12,7 +12,8 @@ use iono_challenge::SLOTS_PER_ERA;
 
 use crate::first_block_since;
 
-/// Blocks that are searched in each direction: at first, and at most.
+/// Blocks that are searched in each direction: at first, and at most. The limit bounds the requests, so it is no time. It
+/// reaches beyond a slot of an hour even with blocks of 200 ms.
 const DISTANCE: (u64, u64) = (64, 1 << 16);
 
 /// Seconds between the planning of a launch and its first transaction, at most.

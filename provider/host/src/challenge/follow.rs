@@ -4,6 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use alloy::primitives::B256;
 use alloy::providers::DynProvider;
 use alloy::sol_types::SolEvent as _;
 use anyhow::Result;
@@ -11,7 +12,7 @@ use iono_bindings::IChallengeManager::SlotReported;
 use iono_chain::{Follower, Update};
 use iono_challenge::{Network, ProviderResult};
 use iono_database::{Change, StoreError, StoredLog};
-use iono_slots::{Deployment, Snapshots, first_block_since, now, read_seed, sleep_until};
+use iono_slots::{Deployment, FirstBlocks, RestTimer, Snapshots, now, read_seed, sleep_until};
 use iono_time::Backoff;
 
 use super::Challenges;
@@ -39,10 +40,10 @@ pub(super) struct ChainFollower {
     follower: Follower,
     priority: BackfillPriority,
     snapshots: Snapshots,
-    /// State before the first block of the last slot that was planned.
+    /// State before the first block of the last slot that was planned, or that waits for its seed.
     before: Option<NetworkBefore>,
-    /// The last slot whose first block was found, and that block.
-    first_block: Option<(u64, u64)>,
+    first_blocks: FirstBlocks,
+    rest_timer: RestTimer,
     /// The last slot that was planned.
     planned: Option<u64>,
 }
@@ -57,13 +58,14 @@ impl ChainFollower {
     ) -> Self {
         Self {
             snapshots: Snapshots::new(challenges.store.clone(), &deployment.book),
+            first_blocks: FirstBlocks::new(provider.clone(), &deployment),
+            rest_timer: RestTimer::new(deployment.slots),
             challenges,
             deployment,
             provider,
             follower: follower.with_added_contracts(),
             priority,
             before: None,
-            first_block: None,
             planned: None,
         }
     }
@@ -74,11 +76,12 @@ impl ChainFollower {
         loop {
             self.priority.update(&mut self.follower).await;
             let applied = match self.follower.next().await {
-                Ok(update) => self.apply(&update).await,
+                Ok(update) => self.apply(&update).await.map(|()| update),
                 Err(error) => Err(error.into()),
             };
             match applied {
-                Ok(()) => self.pause().await,
+                Ok(update) if update.is_caught_up() => self.pause().await,
+                Ok(_) => {}
                 Err(error) => {
                     tracing::warn!(
                         error = format!("{error:#}"),
@@ -96,12 +99,11 @@ impl ChainFollower {
         let slot = slots.at(now);
         if self.planned == Some(slot) {
             let pause = (slots.length() / 60).clamp(PAUSE.0, PAUSE.1);
-            let next_slot = slots.start(slot + 1);
-            let pause_end = (now + pause).min(next_slot);
-            sleep_until(pause_end).await;
-            // On a fast chain, the last head of the follower of leases is then new enough.
-            self.follower.allow_rest(Duration::from_secs(next_slot.saturating_sub(pause_end).min(pause)));
+            sleep_until((now + pause).min(slots.start(slot + 1))).await;
         }
+        // On a fast chain, the last head of the follower of leases is new enough while this one may rest.
+        let idle_time = self.rest_timer.idle_time(|present| self.planned != Some(present));
+        self.follower.allow_rest(idle_time);
     }
 
     async fn apply(&mut self, update: &Update) -> Result<()> {
@@ -117,7 +119,7 @@ impl ChainFollower {
                 let mut changes = drop_results(&self.challenges.store, *to).await?;
                 changes.extend(self.snapshots.roll_back(*to).await?);
                 self.follower.commit(update, &changes).await?;
-                self.first_block = None;
+                self.first_blocks.clear();
                 if self.before.take_if(|before| before.next > *to).is_some() {
                     self.planned = None;
                 }
@@ -147,35 +149,35 @@ impl ChainFollower {
     /// Begins the present slot once the seed of its first block is known.
     async fn begin_slot(&mut self, head: u64) -> Result<()> {
         let deployment = Arc::clone(&self.deployment);
-        let slot = deployment.slots.at(now());
+        let slots = &deployment.slots;
+        let slot = slots.at(now());
         if self.planned == Some(slot) {
             return Ok(());
         }
-        let Some(first) = self.first_block_of(slot, head).await? else { return Ok(()) };
-        let seed = match read_seed(&self.provider, deployment.randomness, first).await {
-            Ok(seed) => seed,
-            Err(error) => {
-                tracing::debug!(slot, %error, "the slot has no seed yet");
-                return Ok(());
-            }
-        };
+        let Some(first) = self.first_blocks.find(slot, head).await? else { return Ok(()) };
         let before = self.state_before(first).await?;
-        let (network, me) = (&before.network, self.challenges.node.host_id.provider);
-        let plan = network.plan(&deployment.slots, slot, seed, deployment.repeat_bp);
-        let assignment = Assignment::new(&deployment.slots, network, plan, me);
+        let network = &before.network;
+        // Without operators nobody is checked, and nobody would submit a seed of drand.
+        let mut assignment = None;
+        if network.operators.set_at(slots.era(slot)).is_some() {
+            let Some(seed) = self.seed_of(first).await else {
+                self.before = Some(before);
+                return Ok(());
+            };
+            let plan = network.plan(slots, slot, seed, deployment.repeat_bp);
+            assignment = Assignment::new(slots, network, plan, self.challenges.node.host_id.provider);
+        }
         self.begin(assignment).await?;
         self.snapshots.save(network.clone(), before.next).await;
-        (self.planned, self.before) = (Some(slot), Some(before));
+        self.planned = Some(slot);
+        self.before = Some(before);
         Ok(())
     }
 
-    async fn first_block_of(&mut self, slot: u64, head: u64) -> Result<Option<u64>> {
-        if self.first_block.is_none_or(|(known, _)| known != slot) {
-            let Deployment { slots, book, .. } = &*self.deployment;
-            let found = first_block_since(&self.provider, slots.start(slot), book.start_block, head).await?;
-            self.first_block = found.map(|block| (slot, block));
-        }
-        Ok(self.first_block.map(|(_, block)| block))
+    /// The seed of a block; `None` while it is not known.
+    async fn seed_of(&self, block: u64) -> Option<B256> {
+        let seed = read_seed(&self.provider, self.deployment.randomness, block).await;
+        seed.inspect_err(|error| tracing::debug!(block, %error, "the slot has no seed yet")).ok()
     }
 
     /// Continues the last state, or else a snapshot, with the stored logs of all blocks before `block`.

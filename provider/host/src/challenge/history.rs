@@ -22,7 +22,8 @@ pub(super) async fn needed_blocks(
     let call = [firstBlockOfCall { provider: provider.into() }];
     let proposed = view_many(chain, book.provider_registry, &call, BlockId::latest()).await?.pop().flatten();
     let Some(proposed) = proposed.as_ref().map(U256::saturating_to::<u64>) else { return Ok(None) };
-    // A re-org can move the proposal.
+    // A re-org can move the proposal. These blocks are not scaled on a fast chain: the limit has to be the same at each
+    // start, since a lower one makes the follower read the whole chain again.
     let until = proposed.saturating_sub(finality_depth);
     let era = ISlarkRegistry::new(*registry, chain).currentEra().call().await?.saturating_to::<u16>();
     let Some(mut reports) = event_blocks(chain, domain.manager, (0..=era.into()).collect()).await? else {
