@@ -85,7 +85,8 @@ abstract contract Parameters is CommonBase {
         return uint40(_number("CONFIRM_WINDOW", 60));
     }
 
-    /// @notice The usual time of a block, by which LeaseBook tells an outage. A devnet's time can leap, so it has none.
+    /// @notice The time of a block by which LeaseBook tells an outage, until it has measured its own. A devnet's time
+    ///         can leap, so it has none.
     function blockMilliseconds() internal view returns (uint256) {
         return _number("BLOCK_MILLISECONDS", isDevnet() ? 0 : 12_000);
     }

@@ -18,27 +18,22 @@ import {
 import {IGasMeter} from "../interfaces/IGasMeter.sol";
 import {BP} from "../lib/Bill.sol";
 import {Budgets} from "./Budgets.sol";
+import {CalldataFloor} from "./CalldataFloor.sol";
 import {FunctionSignatures} from "./FunctionSignatures.sol";
 import {Nodes} from "./Nodes.sol";
 
 /// @title  Calls: the calls of FunctionBook that end in a transaction
 /// @dev Calls and reports are decoded into memory, which needs less code; the book is near the limit of 24,576 bytes.
-abstract contract Calls is Budgets, Nodes {
+abstract contract Calls is Budgets, Nodes, CalldataFloor {
     using SafeCast for uint256;
 
     bytes32 private constant REPORT_TYPE = keccak256(
         "Report(bytes32 call,uint8 status,bytes32 output,uint128 bill,uint16 revealed,uint16 paid,bytes32 transcript)"
     );
-    /// @dev Gas of a transaction that is not measured: the base, its data of fixed size, the repayment and the event.
-    uint256 private constant UNMEASURED_GAS = 37_500;
     /// @dev For a byte of the output in the event.
     uint256 private constant EVENT_BYTE_GAS = 9;
-    /// @dev A transaction's data counts in units: one for a zero, and four for any other byte. It pays the least price
-    ///      instead of its execution if that is more, as the longest outputs do (EIP-7623).
+    /// @dev A transaction's data counts in units: one for a zero, and four for any other byte.
     uint256 private constant DATA_UNIT_GAS = 4;
-    uint256 private constant LEAST_DATA_UNIT_GAS = 10;
-    /// @dev A signature has 260 units, and about three quarters of the nodes sign.
-    uint256 private constant SIGNATURE_UNITS_PER_NODE = 200;
     /// @dev Enough to start the callback, and to end the call after one that has burnt all its gas.
     uint256 private constant FINISH_GAS = 120_000;
 
@@ -103,8 +98,11 @@ abstract contract Calls is Budgets, Nodes {
         uint256 gasBefore = gasleft();
         (bytes32 callId, VersionRecord storage v) = (_idOf(call), _versions[call.version]);
         if (call.kind != CallKind.Request) revert FunctionBook_NotOpen(callId);
-        uint256 deadline = uint256(call.time) + v.terms.timeout;
-        if (block.timestamp <= deadline) revert FunctionBook_TooEarly(deadline + 1);
+        // The time has 64 bits, and the timeout has 16.
+        unchecked {
+            uint256 expiresAt = uint256(call.time) + v.terms.timeout + 1;
+            if (block.timestamp < expiresAt) revert FunctionBook_TooEarly(expiresAt);
+        }
         _finish(call, callId, v, CallReport(CallStatus.Expired, 0, 0, 0, 0, ""), gasBefore);
     }
 
@@ -249,19 +247,19 @@ abstract contract Calls is Budgets, Nodes {
             b.balance -= held;
             uint256 outputUnits = report.output.length + 3 * _countNonZeros(report.output);
             gasBefore += outputUnits * DATA_UNIT_GAS + report.output.length * EVENT_BYTE_GAS;
-            uint256 leastGas = (outputUnits + v.size * SIGNATURE_UNITS_PER_NODE) * LEAST_DATA_UNIT_GAS;
+            uint256 floorGas = _floorGas(report.output.length, outputUnits, v.size);
             // A feed may need any gas, so it is read before that of the callback is checked.
             uint256 priceOfGas =
                 v.isMetered ? _ask(IGasMeter.priceOfGas.selector, call.version) : tx.gasprice * v.terms.gasRate;
             bool delivered = _callBack(call, callId, v, report);
-            uint96 repaid = _repaySender(v, gasBefore, leastGas, priceOfGas, held);
+            uint96 repaid = _repaySender(v, gasBefore, floorGas, priceOfGas, held);
             _give(b, held - repaid);
             emit CallEnded(v.id, callId, call.version, report, uint256(price) + repaid, delivered);
         }
     }
 
     /// @param priceOfGas for 1e18 gas
-    function _repaySender(VersionRecord storage v, uint256 gasBefore, uint256 leastGas, uint256 priceOfGas, uint96 held)
+    function _repaySender(VersionRecord storage v, uint256 gasBefore, uint256 floorGas, uint256 priceOfGas, uint96 held)
         private
         returns (uint96 repaid)
     {
@@ -269,7 +267,7 @@ abstract contract Calls is Budgets, Nodes {
             if (v.nodes[i].key != msg.sender) continue;
             // The result is limited, so even an overflow would do no harm.
             unchecked {
-                uint256 used = Math.max(gasBefore - gasleft(), leastGas) + UNMEASURED_GAS;
+                uint256 used = Math.max(gasBefore - gasleft(), floorGas) + UNMEASURED_GAS;
                 repaid = _least(used * priceOfGas / 1e18, held);
             }
             _earn(v.nodes[i], repaid);

@@ -168,6 +168,9 @@ interface ILeaseBook {
     function refundedUntil(uint256 lease) external view returns (uint256);
     /// @notice Whether the market has a feed of the chain's sequencer, and that shows an outage after this unix time.
     function wasSequencerDown(uint256 since) external view returns (bool);
+    /// @notice The usual time of a block, by which missing blocks are counted; 0 if they are not. A match measures it
+    ///         anew if the last measurement is an hour old. It then falls at once, but rises by at most a half.
+    function blockMilliseconds() external view returns (uint256);
     function wasDown(uint256 provider, uint256 hour) external view returns (bool);
     /// @return seconds of an hour of downtime: the 24th part of an era, 3,600 by default
     function downtimePeriod() external view returns (uint256);

@@ -12,14 +12,11 @@ abstract contract ChainOutages is ILeaseBook {
     /// A feed that is abandoned while it says "down" must not excuse providers for ever.
     uint256 private constant LONGEST_OUTAGE = 7 days;
 
-    uint256 private immutable BLOCK_MILLISECONDS;
     /// Chainlink's uptime feed. It answers 0 while the sequencer is up and 1 while it is down.
     address private immutable SEQUENCER_FEED;
 
-    /// @param blockMilliseconds the usual time of a block; 0 for a chain that makes blocks only for transactions
     /// @param sequencerFeed zero for none
-    constructor(uint256 blockMilliseconds, address sequencerFeed) {
-        BLOCK_MILLISECONDS = blockMilliseconds;
+    constructor(address sequencerFeed) {
         SEQUENCER_FEED = sequencerFeed;
         if (sequencerFeed == address(0)) return;
         // The address cannot be corrected later. A price feed has the same function, and answers a price.
@@ -36,10 +33,11 @@ abstract contract ChainOutages is ILeaseBook {
 
     /// @dev Whether the chain had an outage after the block with this time and number. Missing blocks count while they
     ///      are more than half of all, so an outage is followed by a grace of about its own length.
-    function _hadOutage(uint256 since, uint256 sinceBlock) internal view returns (bool) {
-        uint256 coveredMilliseconds = (block.number - sinceBlock) * BLOCK_MILLISECONDS;
+    /// @param usualMilliseconds the usual time of a block; 0 if missing blocks say nothing
+    function _hadOutage(uint256 since, uint256 sinceBlock, uint256 usualMilliseconds) internal view returns (bool) {
+        uint256 coveredMilliseconds = (block.number - sinceBlock) * usualMilliseconds;
         uint256 passedMilliseconds = (block.timestamp - since) * 1000;
-        if (BLOCK_MILLISECONDS != 0 && 2 * coveredMilliseconds < passedMilliseconds) return true;
+        if (usualMilliseconds != 0 && 2 * coveredMilliseconds < passedMilliseconds) return true;
         // A broken feed must not keep a tenant from its money.
         bytes memory call = abi.encodeCall(ILeaseBook.wasSequencerDown, (since));
         (bool ok, uint256 answer) = Guarded.tryView(address(this), Guarded.INNER_GAS, call);

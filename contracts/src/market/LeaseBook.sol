@@ -11,6 +11,7 @@ import {Order0, Order1} from "../lib/OrderWord.sol";
 import {ProfileWord} from "../lib/ProfileWord.sol";
 import {TermsWord} from "../lib/TermsWord.sol";
 import {Bid, CloseReason, LeaseState, MAX_DURATION, Profile, ProfileFlags, Spec} from "../lib/Types.sol";
+import {BlockTime} from "./BlockTime.sol";
 import {ChainOutages} from "./ChainOutages.sol";
 import {LeaseDowntime} from "./LeaseDowntime.sol";
 import {LeaseQuotes} from "./LeaseQuotes.sol";
@@ -22,6 +23,7 @@ import {LeaseWiring} from "./LeaseWiring.sol";
 ///         constructor. A lease can end even when registry or staking fail.
 contract LeaseBook is ChainOutages, LeaseDowntime, LeaseQuotes {
     using BidWord for Bid;
+    using BlockTime for BlockTime.Measurement;
     using ProfileWord for Profile;
 
     uint256 private constant TIER_1 = 1;
@@ -41,27 +43,29 @@ contract LeaseBook is ChainOutages, LeaseDowntime, LeaseQuotes {
     }
 
     mapping(uint256 lease => Lease) private _leases;
+    BlockTime.Measurement private _blockTime;
 
     /// @param faultDelay_ seconds after the start during which the provider cannot blame the tenant
     /// @param downtimePeriod_ seconds of an hour of proven downtime: the 24th part of an era
+    /// @param blockMilliseconds_ the usual time of a block until it is measured; 0 for a chain that makes blocks only
+    ///        for transactions
     constructor(
         Wiring memory wiring,
         uint40 faultDelay_,
         uint256 downtimePeriod_,
-        uint256 blockMilliseconds,
+        uint256 blockMilliseconds_,
         address sequencerFeed
-    )
-        ChainOutages(blockMilliseconds, sequencerFeed)
-        LeaseWiring(wiring, faultDelay_)
-        LeaseDowntime(downtimePeriod_)
-        LeaseQuotes(wiring)
-    {}
+    ) ChainOutages(sequencerFeed) LeaseWiring(wiring, faultDelay_) LeaseDowntime(downtimePeriod_) LeaseQuotes(wiring) {
+        _blockTime.set(blockMilliseconds_);
+    }
 
     // ---------------------------------------------------------------- a lease's start
 
     /// @inheritdoc ILeaseBook
     function open(uint256 lease, Order0 orderWord0, Order1 orderWord1, Bid bid) external returns (uint256 locked) {
         if (msg.sender != ORDER_BOOK) revert LeaseBook_NotBook(msg.sender);
+        // Only pending leases need the block time, so it is measured when one begins.
+        _blockTime.update();
         (Lease0 w0, Lease1 w1) = _createLease(lease, orderWord0, orderWord1, bid);
         emit LeaseCreated(lease, w0.wallet(), w0.provider(), w0, w1);
         _takeCapacity(w0, w1);
@@ -352,6 +356,11 @@ contract LeaseBook is ChainOutages, LeaseDowntime, LeaseQuotes {
         return _leases[lease].payee;
     }
 
+    /// @inheritdoc ILeaseBook
+    function blockMilliseconds() external view returns (uint256) {
+        return _blockTime.milliseconds;
+    }
+
     // ---------------------------------------------------------------- internals
 
     function _createLease(uint256 lease, Order0 orderWord0, Order1 orderWord1, Bid bid)
@@ -409,7 +418,8 @@ contract LeaseBook is ChainOutages, LeaseDowntime, LeaseQuotes {
     /// @dev Why a lease closes that was not confirmed in time. After an outage of the chain that is nobody's fault.
     function _reasonOfMiss(Lease1 w1) private view returns (CloseReason) {
         uint256 matchedAt = w1.end() - CONFIRM_WINDOW;
-        return _hadOutage(matchedAt, w1.matchBlock()) ? CloseReason.Expired : CloseReason.NotConfirmed;
+        bool hadOutage = _hadOutage(matchedAt, w1.matchBlock(), _blockTime.milliseconds);
+        return hadOutage ? CloseReason.Expired : CloseReason.NotConfirmed;
     }
 
     /// @dev Uses the penalty that was valid when the lease began, or when it was matched if it never began.

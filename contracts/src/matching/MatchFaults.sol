@@ -154,7 +154,10 @@ abstract contract MatchFaults is MatchPenalties, MatchLimit, EIP712 {
 
     // ---------------------------------------------------------------- for the manager
 
-    /// @dev Hash and seed for orders with this closing block, which must be among the last 8,191 blocks.
+    /// @dev Hash and seed for orders with this closing block, which must be among the last 8,191 blocks. The
+    ///      chain's history sets that limit (EIP-2935), so it is no duration: with blocks of 200 ms it is 27 minutes.
+    ///      Of the proofs, only `proveLie` is bound by it. A lie that has become a match has its seed in the order's
+    ///      digest, so `challenge` and `punishSigners` need no block hash.
     function _closeHashAndSeed(uint256 closeBlock) internal view returns (bytes32 closeHash, bytes32 seed) {
         closeHash = Blockhash.blockHash(closeBlock);
         if (closeHash == 0) revert MatchTasks_BlockGone(closeBlock);

@@ -17,7 +17,9 @@ abstract contract MarketTerms {
 
     uint256 internal constant MAX_COMMISSION = 5000; // bp
     uint256 internal constant MAX_SIDE_FEE = 1000; // bp
-    uint256 internal constant MAX_BID_BLOCKS = 64; // much less than the history of block hashes
+    /// Bidding is counted in blocks, since an order has to name the block of its seed before anybody knows the hash.
+    /// With blocks of 200 ms this limit is 13 seconds, three times what providers need.
+    uint256 internal constant MAX_BID_BLOCKS = 64;
     uint256 internal constant MAX_MATCH_FEE = 10_000; // cents; enough for the gas of a match on expensive chains
     uint256 internal constant MAX_CENTS = 1_000_000; // 10,000 dollars
 

@@ -153,6 +153,36 @@ contract FunctionGas is FunctionBase {
         }
     }
 
+    function test_longOutputsAreRepaidUnderAmsterdam() public {
+        _adoptAmsterdam();
+        uint256[3] memory lengths = [uint256(2049), 4096, 8192];
+        for (uint256 size = 1; size <= 10; size += 3) {
+            _warmUp(size);
+            for (uint256 i; i < lengths.length; ++i) {
+                report.output = new bytes(lengths[i]);
+                FunctionCall memory call = _request(client);
+                uint256 before = _earned(0) + 600;
+                _send(call);
+                _assertNear(_earned(0) - before, _amsterdamFloor(call), SURPLUS);
+            }
+        }
+    }
+
+    function test_amsterdamsFloorAddsNothingToAShortOutputOrAnExpiry() public {
+        _adoptAmsterdam();
+        _warmUp(1);
+        report.output = new bytes(128);
+        FunctionCall memory call = _request(client);
+        uint256 floor = _amsterdamFloor(call);
+        uint256 before = _earned(0) + 600;
+        _send(call);
+        uint256 cost = vm.lastCallGas().gasTotalUsed;
+        _assertNear(_earned(0) - before, cost > floor ? cost : floor, SURPLUS);
+
+        _warmUp(16);
+        test_expireIsRepaid();
+    }
+
     function test_expireIsRepaid() public {
         FunctionCall memory call = _request(client);
         skip(TIMEOUT + 1);
@@ -181,6 +211,18 @@ contract FunctionGas is FunctionBase {
         report = _ok();
         (report.revealed, report.paid) = (uint16((1 << size) - 1), uint16((1 << size) - 1));
         _send(_request(client));
+    }
+
+    /// @dev The book's third contract is the probe. With STOP for its code it succeeds, as it does under Amsterdam.
+    function _adoptAmsterdam() private {
+        address probe = vm.computeCreateAddress(address(book), 3);
+        assertEq(probe.code, hex"4b00");
+        vm.etch(probe, hex"00");
+    }
+
+    /// @dev Forge has Osaka's rules, so the tests compute what Amsterdam would charge (EIP-7976).
+    function _amsterdamFloor(FunctionCall memory call) private view returns (uint256) {
+        return 21_000 + 64 * abi.encodeCall(book.fulfil, (call, report, _signReport(call, report, signers))).length;
     }
 
     function _meterByAFeed(uint256 size) private {

@@ -400,7 +400,9 @@ contract Handler is CommonBase, StdCheats, StdUtils {
         bool halts = seed % 8 != 7;
         if (halts) halt();
         lateSeconds = bound(lateSeconds, leases.confirmWindow() + 1, 1 days - 1);
-        vm.roll(vm.getBlockNumber() + lateSeconds);
+        // Time leaps between the actions, so the market's own measurement says which pace is usual.
+        uint256 usualBlocks = lateSeconds * 1000 / leases.blockMilliseconds();
+        vm.roll(vm.getBlockNumber() + (halts ? usualBlocks : usualBlocks + 1));
         skip(lateSeconds);
 
         IStakingManager staking = IStakingManager(leases.wiring().staking);

@@ -77,6 +77,129 @@ contract ChainOutageTest is OutageBase {
     }
 }
 
+/// @title  LeaseBook: an upgrade of the chain changes its block time
+contract BlockTimeChangeTest is OutageBase {
+    uint256 private constant SLOW = 2000;
+    uint256 private constant FAST = 200;
+
+    function setUp() public override {
+        blockMilliseconds = SLOW;
+        super.setUp();
+        _run(1 hours, SLOW);
+        _match();
+    }
+
+    function test_aMatchMeasuresTheBlockTimeOnceAnHour() public {
+        _run(50 minutes, FAST);
+        _match();
+        assertApproxEqRel(leases.blockMilliseconds(), SLOW, 0.02e18);
+        _run(10 minutes, FAST);
+        _match();
+        assertApproxEqRel(leases.blockMilliseconds(), FAST, 0.02e18);
+    }
+
+    function test_anOutageIsSeenAfterBlocksHaveBecomeFast() public {
+        _run(1 hours, FAST);
+        uint256 lease = _pending();
+        skip(2 minutes);
+        _run(30, FAST);
+        _expire(lease);
+        _assertPunished(false);
+    }
+
+    function test_silenceIsPunishedAfterBlocksHaveBecomeFast() public {
+        _run(1 hours, FAST);
+        _missConfirmation(FAST);
+        _assertPunished(true);
+    }
+
+    function test_silenceIsPunishedAgainFourHoursAfterBlocksHaveBecomeSlow() public {
+        _run(1 hours, FAST);
+        _match();
+        for (uint256 hour = 1; hour <= 4; ++hour) {
+            _assertPunished(false);
+            _run(1 hours, SLOW);
+            _missConfirmation(SLOW);
+        }
+        _assertPunished(true);
+    }
+
+    function test_aSilenceThatSpansTheChangeIsPunished() public {
+        uint256 lease = _pending();
+        _run(CONFIRM_WINDOW / 2, SLOW);
+        _run(1 hours, FAST);
+        _match();
+        _expire(lease);
+        _assertPunished(true);
+    }
+
+    function test_aChainThatHaltsForItsUpgradeCostsNoStake() public {
+        uint256 lease = _pending();
+        skip(2 minutes);
+        _run(2, FAST);
+        _expire(lease);
+        _assertPunished(false);
+    }
+
+    function test_anOutageDoesNotHideTheNextOne() public {
+        skip(1 days);
+        uint256 lease = _pending();
+        assertApproxEqRel(leases.blockMilliseconds(), SLOW * 3 / 2, 0.02e18);
+        skip(2 minutes);
+        _run(30, SLOW);
+        _expire(lease);
+        _assertPunished(false);
+
+        _run(1 hours, SLOW);
+        _match();
+        assertApproxEqRel(leases.blockMilliseconds(), SLOW, 0.05e18);
+    }
+
+    function test_aRunningLeaseCostsTheSameWhetherOrNotBlocksChange() public {
+        uint256 snapshot = vm.snapshotState();
+        uint256 withoutChange = _costOfLease(SLOW);
+        vm.revertToState(snapshot);
+        assertEq(_costOfLease(FAST), withoutChange);
+        assertGt(withoutChange, 0);
+        _assertPunished(false);
+    }
+
+    /// @dev The lease runs for ten minutes on slow blocks, and for as long on blocks of `laterMilliseconds`.
+    function _costOfLease(uint256 laterMilliseconds) private returns (uint256) {
+        uint256 lease = _pending();
+        uint256 before = _free() + leases.lockedOf(lease);
+        vm.prank(_hotKey(1));
+        leases.confirm(lease);
+        _run(10 minutes, SLOW);
+        _run(10 minutes, laterMilliseconds);
+        vm.prank(tenant);
+        leases.close(lease);
+        _run(HOLDBACK, laterMilliseconds);
+        leases.settle(lease);
+        assertEq(leases.paidSeconds(lease), 20 minutes);
+        assertEq(leases.lockedOf(lease), 0);
+        return before - _free();
+    }
+
+    function _missConfirmation(uint256 milliseconds) private {
+        uint256 lease = _pending();
+        _run(CONFIRM_WINDOW + 2, milliseconds);
+        _expire(lease);
+    }
+
+    /// @dev A lease that its tenant closes at once.
+    function _match() private {
+        uint256 lease = _pending();
+        vm.prank(tenant);
+        leases.close(lease);
+    }
+
+    function _run(uint256 secs, uint256 milliseconds) private {
+        vm.roll(vm.getBlockNumber() + secs * 1000 / milliseconds);
+        skip(secs);
+    }
+}
+
 /// @title  LeaseBook: a chain whose blocks say nothing about outages, with a feed of its sequencer
 contract SequencerOutageTest is OutageBase {
     int256 private constant UP = 0;
@@ -103,7 +226,9 @@ contract SequencerOutageTest is OutageBase {
     }
 
     function test_missingBlocksAreNoExcuseWithoutABlockTime() public {
+        _mine(1 days);
         uint256 lease = _pending();
+        assertEq(leases.blockMilliseconds(), 0, "it is not measured either");
         skip(1 days);
         _expire(lease);
         _assertPunished(true);

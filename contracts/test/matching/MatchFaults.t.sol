@@ -167,6 +167,26 @@ contract MatchFaultsTest is TaskBase {
         tasks.punishSigners(order, digest, era, "", one);
     }
 
+    /// With blocks of 200 ms, the chain forgets a block's hash after 27 minutes.
+    function test_punishSigners_AfterTheChainHasForgottenTheSeed() public {
+        (bytes32 digest, bytes32 response) = _matchWrongly(0);
+        uint256 era = _eraOf(order);
+        Match[] memory lie = _matchesOf(order, wrong);
+        Share memory share = _shareOf(4, lie);
+        vm.prank(_hotKey(2));
+        leases.confirm(order);
+        vm.roll(vm.getBlockNumber() + 9000);
+        skip(30 minutes);
+        vm.expectRevert(abi.encodeWithSelector(IMatchTaskManager.MatchTasks_BlockGone.selector, share.closeBlock));
+        tasks.proveLie(share, lie[0]);
+
+        tasks.challenge(order, wrong, seed, response);
+        uint256[] memory signers = new uint256[](1);
+        signers[0] = 4;
+        tasks.punishSigners(order, digest, era, "", signers);
+        assertEq(_staked(4), STAKE / 2);
+    }
+
     function test_punishSigners_RevertIf_NothingIsProven() public {
         (bytes32 digest,) = _matchWrongly(0);
         uint256 era = _eraOf(order);

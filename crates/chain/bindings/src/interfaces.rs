@@ -1302,6 +1302,7 @@ alloy::sol! {
         event LeaseUpdated(uint256 indexed lease, uint256 rate, uint256 version, Spec spec);
         event ManifestChanged(uint256 indexed lease, bytes32 manifestHash, uint256 version);
         function allowCompletion(uint256 lease) external;
+        function blockMilliseconds() external view returns (uint256);
         function changesOf(uint256 lease) external view returns (uint256 updatedIn, uint256 manifestChangedIn, uint256 paidBefore);
         function close(uint256 lease) external;
         function closeByProvider(uint256 lease, uint8 reason) external;
