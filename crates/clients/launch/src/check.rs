@@ -3,12 +3,14 @@
 mod challenges;
 mod rights;
 
+use std::time::Duration;
+
 use iono_bindings::create3::address_of;
-use iono_bindings::{IERC20, IGuardian, IMintLimit, TermsWord};
-use iono_client::Result;
+use iono_bindings::{IERC20, IGuardian, ILeaseBook, IMintLimit, TermsWord};
 use iono_client::chain::{CallContext as _, Chain};
 use iono_client::spon::Spon;
 use iono_client::token::Tokens;
+use iono_client::{ErrorKind, Result};
 use serde::Serialize;
 
 use self::challenges::{judges, licenses, speeds};
@@ -61,7 +63,8 @@ pub async fn check(chain: &Chain) -> Result<MarketCheck> {
     let mut roles = Vec::new();
     if has_contracts {
         roles = roles::read(chain).await?;
-        findings.extend([supply(chain).await?, tokens(chain).await?, bid_window(chain).await?]);
+        let block_time = preflight::block_time(chain).await?;
+        findings.extend([supply(chain).await?, tokens(chain).await?, bid_window(chain, block_time).await?]);
         // The first release has none of the rest.
         if chain.book.guardian.is_some() {
             findings.extend([
@@ -75,6 +78,7 @@ pub async fn check(chain: &Chain) -> Result<MarketCheck> {
         }
         findings.extend(speeds(chain).await?);
         findings.extend(feeds(chain).await?);
+        findings.extend(wrong_block_time(chain, block_time).await?);
     }
     let ok = findings.iter().all(|finding| finding.state != State::Lacks);
     Ok(MarketCheck { ok, findings, roles })
@@ -170,10 +174,10 @@ async fn feeds(chain: &Chain) -> Result<Option<Finding>> {
     Ok(Some(finding("feeds", State::Lacks, detail)))
 }
 
-async fn bid_window(chain: &Chain) -> Result<Finding> {
+async fn bid_window(chain: &Chain, block_time: Option<Duration>) -> Result<Finding> {
     let terms = chain.tokens().termsWord().call().await.or_call(UNREAD)?;
     let blocks = TermsWord::read([terms]).bid_blocks;
-    let Some(time) = preflight::block_time(chain).await? else {
+    let Some(time) = block_time else {
         let detail = format!("{blocks} blocks; the chain has too few to show their time");
         return Ok(finding("bid window", State::Later, detail));
     };
@@ -186,6 +190,22 @@ async fn bid_window(chain: &Chain) -> Result<Finding> {
         return Ok(finding("bid window", State::Lacks, detail));
     }
     Ok(finding("bid window", State::Ok, present))
+}
+
+/// `None` unless the market tells outages by a block time that is far from the chain's.
+async fn wrong_block_time(chain: &Chain, measured: Option<Duration>) -> Result<Option<Finding>> {
+    let Some(measured) = measured else { return Ok(None) };
+    let leases = ILeaseBook::new(chain.book.lease_book, &chain.rpc);
+    let assumed = match leases.blockMilliseconds().call().await.or_call(UNREAD) {
+        Ok(milliseconds) => Duration::from_millis(milliseconds.saturating_to()),
+        // Markets up to 0.4.0 do not tell theirs.
+        Err(error) if error.kind == ErrorKind::Refused => return Ok(None),
+        Err(error) => return Err(error),
+    };
+    let Some(harm) = preflight::harm_of_block_time(assumed, measured) else { return Ok(None) };
+    let difference = format!("the market expects a block every {assumed:?}, but one takes {measured:?}");
+    let detail = format!("{difference}: {harm} until matches have corrected that, a step each hour");
+    Ok(Some(finding("block time", State::Later, detail)))
 }
 
 async fn entry(chain: &Chain) -> Result<Finding> {

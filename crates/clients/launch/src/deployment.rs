@@ -12,6 +12,7 @@ use alloy::providers::Provider as _;
 use alloy::sol_types::SolCall as _;
 use iono_bindings::AddressBook;
 use iono_bindings::create3::{FACTORY, address_of};
+use iono_chain::{GasCosts, GasPrice, GasUse};
 use iono_client::chain::Chain;
 use iono_client::token::ether;
 use iono_client::tx::Step;
@@ -310,18 +311,12 @@ fn follow_block_time(parameters: &mut Parameters, block_time: Option<Duration>) 
     Ok(format!("a block takes {time:?}; orders take bids for {blocks} blocks"))
 }
 
-/// The market sees an outage when half of the expected blocks are missing, so a wrong block time misleads it.
+/// The plan's block time counts until the market has measured its own.
 fn doubt_about_block_time(parameters: &Parameters, measured: Duration) -> Option<String> {
     let given = Duration::from_millis(parameters.get("BLOCK_MILLISECONDS")?.parse().ok()?);
-    let consequence = if !given.is_zero() && given <= measured / 2 {
-        "no missed confirmation would be penalised"
-    } else if given >= measured * 2 {
-        "providers could be penalised for an outage of the chain"
-    } else {
-        return None;
-    };
+    let harm = preflight::harm_of_block_time(given, measured)?;
     Some(format!(
-        "`parameters.block_milliseconds` is {given:?}, but a block takes {measured:?}: {consequence}"
+        "`parameters.block_milliseconds` is {given:?}, but a block takes {measured:?}: {harm} in the first hours"
     ))
 }
 
@@ -357,14 +352,16 @@ async fn cost_of(chain: &Chain, deployer: Address, transactions: &[Transaction])
     let percent = preflight::storage_price_percent(chain, deployer).await?;
     let gas = expected.saturating_mul(percent) / 100;
     let unread = "cannot read the chain's fees";
-    let price = chain.rpc.get_gas_price().await.or_fail(ErrorKind::Rpc, unread)?;
+    let price = GasPrice::read(&chain.rpc).await.or_fail(ErrorKind::Rpc, unread)?;
     let bytes = transactions.iter().map(|transaction| transaction.input.len()).sum();
     let data = if bytes == 0 {
         U256::ZERO
     } else {
         iono_chain::l1_fee(&chain.rpc, bytes).await.or_fail(ErrorKind::Rpc, unread)?
     };
-    let wei = (U256::from(gas) * U256::from(price)).saturating_add(data);
+    // The gas already includes all new storage, and the fee is that for all the data.
+    let costs = GasCosts { price, new_slot_gas: 0, l1_fee_wei: data };
+    let wei = costs.expected_wei(GasUse { transactions: 1, gas, new_slots: 0 });
     Ok(Cost { transactions: transactions.len(), gas, wei, balance: ether(chain, deployer).await? })
 }
 

@@ -106,6 +106,20 @@ pub(crate) async fn block_time(chain: &Chain) -> Result<Option<Duration>> {
     Ok(Some(Duration::from_millis(seconds.saturating_mul(1_000) / blocks)))
 }
 
+/// What goes wrong while a market assumes another block time than the chain has. It sees an outage when half of the
+/// expected blocks are missing, so only a factor of two matters. An assumed time of zero turns that rule off.
+pub(crate) fn harm_of_block_time(assumed: Duration, measured: Duration) -> Option<&'static str> {
+    if assumed.is_zero() {
+        None
+    } else if assumed <= measured / 2 {
+        Some("no missed confirmation is penalised")
+    } else if assumed >= measured * 2 {
+        Some("providers can be penalised for an outage of the chain")
+    } else {
+        None
+    }
+}
+
 /// Blocks of bidding that providers need.
 pub(crate) fn bid_blocks(block_time: Duration) -> u64 {
     let blocks_in = |time: Duration| time.as_millis().div_ceil(block_time.as_millis().max(1)) as u64;
