@@ -28,7 +28,8 @@ pub(crate) use self::ledger::{Ledger, first_open_period};
 use self::ledgers::Ledgers;
 use crate::version::Version;
 
-/// The gas of a settlement's transaction.
+/// The gas of a settlement's transaction, and what the contract's key fee pays for. Where new storage is dear, a key's
+/// first settlement needs about twice as much. The fee covers the difference, so this need not follow the chain.
 pub(crate) const SETTLEMENT_GAS: u64 = 150_000;
 /// The number of ended calls that a node's status lists.
 const RECENT_CALLS: usize = 50;

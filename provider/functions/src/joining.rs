@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use alloy::primitives::U256;
 use iono_bindings::{FunctionTerms, IFunctionBook};
-use iono_functions::contract::{JOIN_GAS, is_current, report_gas};
+use iono_functions::contract::is_current;
 use iono_functions::definition::Definition;
 use iono_functions::manifest::{replaceable_code, secrets_if_equal, shares_its_core};
 use iono_functions::standing::Standing;
@@ -242,11 +242,12 @@ impl Joiner {
     async fn gas_costs(&self, state: &State) -> anyhow::Result<GasCosts> {
         let version = &self.version;
         let one_native_token = version.context.prices.one_native_token(state.info.token)?;
-        let report_gas = report_gas(state.record.terms.callbackGas, state.node_count(), 0);
+        let node_gas = version.context.prices.node_gas().await?;
+        let report_gas = node_gas.report(state.record.terms.callbackGas, state.node_count(), 0);
         Ok(GasCosts {
             one_native_token: version.split.gross(one_native_token),
             report: version.earnings_to_cover_gas(report_gas).await?,
-            joining: version.earnings_to_cover_gas(JOIN_GAS).await?,
+            joining: version.earnings_to_cover_gas(node_gas.joining()).await?,
         })
     }
 

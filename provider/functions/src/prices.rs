@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 use alloy::primitives::U256;
 use anyhow::{Context as _, Result};
 use iono_bindings::TokenWord;
-use iono_chain::Rpc;
-use iono_functions::gas::GasPrice;
+use iono_chain::{Rpc, measure_new_slot_gas};
+use iono_functions::gas::{GasPrice, NodeGas};
 use iono_host::node::HostNode;
 use iono_host::pricing::conversion::{native_price, with_current_price};
 use iono_primitives::TokenId;
@@ -15,6 +15,8 @@ use parking_lot::Mutex;
 
 /// How long a gas price is used before it is read again.
 const GAS_PRICE_LIFE: Duration = Duration::from_secs(12);
+/// Only an upgrade of the chain changes the gas of a slot, but a node runs for months.
+const NODE_GAS_LIFE: Duration = Duration::from_secs(iono_time::HOUR);
 const WEI_PER_NATIVE_TOKEN: u64 = 10_u64.pow(18);
 const ATTODOLLARS_PER_DOLLAR: u64 = 10_u64.pow(18);
 /// The market states a token's price in units of 1e-8 dollars.
@@ -24,6 +26,7 @@ pub(crate) struct Prices {
     host: Arc<HostNode>,
     rpc: Rpc,
     last_gas_price: Mutex<Option<Reading>>,
+    last_node_gas: Mutex<Option<Measurement>>,
 }
 
 #[derive(Clone, Copy)]
@@ -32,9 +35,27 @@ struct Reading {
     read_at: Instant,
 }
 
+#[derive(Clone, Copy)]
+struct Measurement {
+    gas: NodeGas,
+    measured_at: Instant,
+}
+
 impl Prices {
     pub(crate) fn new(host: Arc<HostNode>, rpc: Rpc) -> Self {
-        Self { host, rpc, last_gas_price: Mutex::default() }
+        Self { host, rpc, last_gas_price: Mutex::default(), last_node_gas: Mutex::default() }
+    }
+
+    /// How much gas a node's transactions need on this chain.
+    pub(crate) async fn node_gas(&self) -> Result<NodeGas> {
+        let last = *self.last_node_gas.lock();
+        if let Some(last) = last.filter(|last| last.measured_at.elapsed() < NODE_GAS_LIFE) {
+            return Ok(last.gas);
+        }
+        let spon = self.host.reader.address_book().spon;
+        let gas = NodeGas::new(measure_new_slot_gas(self.rpc.provider(), spon).await?);
+        *self.last_node_gas.lock() = Some(Measurement { gas, measured_at: Instant::now() });
+        Ok(gas)
     }
 
     /// What this much gas costs now.

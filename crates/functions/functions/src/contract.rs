@@ -17,10 +17,11 @@ pub(crate) const WEI_PER_NATIVE_TOKEN: u64 = 10_u64.pow(18);
 const REPORT_BASE_GAS: u64 = 100_000;
 const REPORT_GAS_PER_NODE: u64 = 10_000;
 const REPORT_GAS_PER_OUTPUT_BYTE: u64 = 45;
-/// The gas that a node needs to join a version, and later to claim its earnings.
+/// The gas that a node needs to join a version, and later to claim its earnings, under Osaka's rules.
+/// [`NodeGas`](crate::gas::NodeGas) has it for any chain.
 pub const JOIN_GAS: u64 = 250_000;
 
-/// The most gas of a report's transaction.
+/// The most gas of a report's transaction under Osaka's rules. [`NodeGas`](crate::gas::NodeGas) has it for any chain.
 #[must_use]
 pub fn report_gas(callback_gas: u32, nodes: usize, output_bytes: usize) -> u64 {
     u64::from(callback_gas)

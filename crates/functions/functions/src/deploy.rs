@@ -171,7 +171,8 @@ async fn plan_of_repair(function: &Function, version: Version) -> Result<Plan> {
             *amount = new_split.gross(kept_by_node).saturating_to();
         }
     }
-    terms.joinFee = join_fee(terms.gasRate.to(), functions.gas_price().await?);
+    let market = functions.gas_market(&function.token).await?;
+    terms.joinFee = join_fee(terms.gasRate.to(), &market);
     Ok(Plan {
         definition: version.definition,
         terms,

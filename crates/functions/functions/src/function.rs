@@ -1,13 +1,13 @@
 //! Finds functions and reads their versions.
 
 use alloy::primitives::{Address, B256, keccak256};
-use alloy::providers::{DynProvider, Provider as _};
+use alloy::providers::DynProvider;
 use alloy::sol_types::{SolCall, SolEvent, SolValue as _};
 use iono_bindings::{FunctionInfo, FunctionVersion, IFunctionBook};
 use iono_client::chain::CallContext as _;
 use iono_client::token::Token;
 use iono_client::tx::Step;
-use iono_client::{Client, Error, ErrorContext as _, ErrorKind, Result};
+use iono_client::{Client, Error, ErrorKind, Result};
 use iono_rounds::Domain;
 
 use crate::contract;
@@ -112,11 +112,6 @@ impl Functions {
     pub(crate) async fn split_of_new_version(&self, token: u16) -> Result<Split> {
         let next_block = self.client.chain().block_number().await? + 1;
         self.split_at(next_block, token).await
-    }
-
-    /// The present gas price in wei.
-    pub(crate) async fn gas_price(&self) -> Result<u128> {
-        self.client.chain().rpc.get_gas_price().await.or_fail(ErrorKind::Rpc, "cannot read the gas price")
     }
 
     pub(crate) fn domain(&self) -> Domain {

@@ -4,6 +4,7 @@
 //! Amounts are in the smallest unit of the function's token.
 
 mod data_fee;
+mod node_gas;
 
 use std::fmt;
 
@@ -15,6 +16,7 @@ use iono_bindings::{FunctionTerms, FunctionVersion, GasQuote};
 use iono_client::chain::CallContext as _;
 use iono_client::{ErrorContext as _, ErrorKind, Result};
 
+pub use self::node_gas::NodeGas;
 use crate::contract::{WEI_PER_NATIVE_TOKEN, report_gas};
 use crate::split::Split;
 
@@ -196,7 +198,7 @@ impl fmt::Display for GasObstacle {
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct GasMarket {
     pub(crate) wei_per_gas: u128,
-    pub(crate) new_slot_gas: u64,
+    pub(crate) node_gas: NodeGas,
     /// What one native token is worth, by its feed or else as providers assume it by default.
     pub(crate) one_native_token: U256,
     pub(crate) has_native_feed: bool,

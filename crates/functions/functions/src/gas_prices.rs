@@ -5,9 +5,8 @@ use iono_bindings::{FunctionVersion, GasQuote};
 use iono_client::Result;
 use iono_client::token::Token;
 
-use crate::contract::report_gas;
 use crate::function::{Function, Functions, Version};
-use crate::gas::{GasMarket, GasObstacle, GasPrice, Meter, ReportCost, price_without_gas};
+use crate::gas::{GasMarket, GasObstacle, GasPrice, Meter, NodeGas, ReportCost, price_without_gas};
 
 /// The default of the providers' `functions.native_price`, in 1e-8 dollars.
 const ASSUMED_NATIVE_PRICE: u128 = 2_000 * 100_000_000;
@@ -18,9 +17,10 @@ impl Functions {
         let native_price = U256::from(feeds.native_price().unwrap_or(ASSUMED_NATIVE_PRICE));
         let token_price = U256::from(feeds.price_of(token.id).unwrap_or(token.price).max(1));
         let units_per_token = U256::from(10).pow(U256::from(token.decimals));
+        let gas_price = GasPrice::read(&self.client.chain().rpc).await?;
         Ok(GasMarket {
-            wei_per_gas: self.gas_price().await?,
-            new_slot_gas: self.client.chain().new_slot_gas().await?,
+            wei_per_gas: gas_price.total().saturating_to(),
+            node_gas: NodeGas::new(self.client.chain().new_slot_gas().await?),
             one_native_token: native_price * units_per_token / token_price,
             has_native_feed: feeds.native_price().is_some(),
             has_meter: Meter::find(&self.book).await?.exists(),
@@ -66,7 +66,7 @@ impl Function {
         let gas_price = GasPrice::read(&self.client().chain().rpc).await?;
         let quote = meter.quote(version.id, record, gas_price).await?;
         let report = ReportCost {
-            gas: report_gas(record.terms.callbackGas, record.nodes.len(), 0),
+            gas: market.node_gas.report(record.terms.callbackGas, record.nodes.len(), 0),
             gas_price,
             data_price: meter.data_price(&quote, record.nodes.len(), 0).await?,
             one_native_token,

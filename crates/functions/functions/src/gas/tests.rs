@@ -18,7 +18,7 @@ fn a_forecast_has_the_rate_and_the_reserve_of_the_contract() {
     };
     let market = GasMarket {
         wei_per_gas: GWEI,
-        new_slot_gas: 20_000,
+        node_gas: NodeGas::new(20_000),
         one_native_token: dollars(2_000),
         has_native_feed: true,
         has_meter: true,

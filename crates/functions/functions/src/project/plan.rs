@@ -10,21 +10,13 @@ use iono_client::token::Token;
 
 use super::gas_terms::{GasSettings, GasTerms};
 use super::{Project, invalid};
-use crate::contract::{JOIN_GAS, WEI_PER_NATIVE_TOKEN, report_gas};
+use crate::contract::WEI_PER_NATIVE_TOKEN;
 use crate::definition::{Code, Definition, FullDefinition};
 use crate::gas::{GasMarket, GasPrice};
 use crate::manifest::Secrets;
 use crate::settings::{PriceSettings, Settings, Text};
 use crate::split::Split;
 
-/// By default a callback has this much gas for its work, and more for new storage.
-const CALLBACK_WORK_GAS: u64 = 100_000;
-const CALLBACK_NEW_SLOTS: u64 = 10;
-/// The RPC names the gas of a slot. It must neither starve callbacks, which are not repeated, nor inflate their reserve.
-const MIN_SLOT_GAS: u64 = 20_000;
-const MAX_SLOT_GAS: u64 = 200_000;
-/// The default is rounded to this. RPCs differ a little in their estimates, and other terms would make a new version.
-const CALLBACK_GAS_STEP: u64 = 100_000;
 const MAX_CALLBACK_GAS: u32 = 5_000_000;
 /// The worst trust tier, which admits every provider.
 const DEFAULT_TRUST_TIER: u8 = 7;
@@ -32,7 +24,8 @@ const GWEI_DECIMALS: u8 = 9;
 
 /// The time that a call's deadline allows for the report's transaction.
 const DELIVERY_SECS: u64 = 210;
-/// The time that it allows for each confirmation of a request.
+/// The time that it allows for each confirmation of a request. It is a block of Ethereum, the slowest chain, so that a
+/// version outlasts any change of the block time.
 const SECS_PER_CONFIRMATION: u64 = 12;
 /// The longest timeout that the contract takes.
 const MAX_TIMEOUT_SECS: u64 = 3_599;
@@ -185,11 +178,12 @@ fn terms(
     gas: GasTerms,
     market: &GasMarket,
 ) -> Result<FunctionTerms, String> {
-    let callback_gas = settings.callback_gas.unwrap_or_else(|| default_callback_gas(market.new_slot_gas));
+    let callback_gas = settings.callback_gas.unwrap_or_else(|| market.node_gas.default_callback());
     if callback_gas > MAX_CALLBACK_GAS {
         return Err(format!("`callback_gas`: at most {MAX_CALLBACK_GAS} is allowed"));
     }
-    let gas_cap = gas_cost(report_gas(callback_gas, nodes, 0), gas.max_wei_per_gas, gas.rate_of_cap);
+    let report_gas = market.node_gas.report(callback_gas, nodes, 0);
+    let gas_cap = gas_cost(report_gas, gas.max_wei_per_gas, gas.rate_of_cap);
     let (validators, validation_share) = validation_shares(prices.validation, prices.validation_floor, nodes);
     let confirming = SECS_PER_CONFIRMATION * u64::from(definition.confirmations);
     let timeout = confirming + definition.round_time().as_secs() + DELIVERY_SECS;
@@ -212,19 +206,13 @@ fn terms(
             .receiver
             .as_ref()
             .map_or(Ok(Address::ZERO), |receiver| receiver.address("receiver"))?,
-        joinFee: join_fee(gas.rate, market.wei_per_gas),
+        joinFee: join_fee(gas.rate, market),
     })
 }
 
-fn default_callback_gas(new_slot_gas: u64) -> u32 {
-    let storage_gas = new_slot_gas.clamp(MIN_SLOT_GAS, MAX_SLOT_GAS) * CALLBACK_NEW_SLOTS;
-    let steps = (CALLBACK_WORK_GAS + storage_gas + CALLBACK_GAS_STEP / 2) / CALLBACK_GAS_STEP;
-    (steps * CALLBACK_GAS_STEP) as u32
-}
-
 /// What a node gets for joining, in the function's token.
-pub(crate) fn join_fee(native_token_price: U256, wei_per_gas: u128) -> U96 {
-    U96::saturating_from(gas_cost(JOIN_GAS, wei_per_gas, native_token_price))
+pub(crate) fn join_fee(native_token_price: U256, market: &GasMarket) -> U96 {
+    U96::saturating_from(gas_cost(market.node_gas.joining(), market.wei_per_gas, native_token_price))
 }
 
 /// What gas costs in the function's token, rounded up.
@@ -242,15 +230,6 @@ fn validation_shares(fee: u128, floor: u128, nodes: usize) -> (usize, u128) {
 
 #[cfg(test)]
 mod tests {
-    #[test]
-    fn the_default_gas_of_a_callback_fills_ten_slots_at_the_chains_price() {
-        for (new_slot_gas, callback_gas) in
-            [(0, 300_000), (20_300, 300_000), (110_020, 1_200_000), (u64::MAX, 2_100_000)]
-        {
-            assert_eq!(super::default_callback_gas(new_slot_gas), callback_gas);
-        }
-    }
-
     /// SS-6.
     #[test]
     fn validators_are_drawn_when_shares_would_be_below_the_floor() {

@@ -1,10 +1,11 @@
 use super::*;
+use crate::gas::NodeGas;
 
 #[test]
 fn the_defaults_follow_the_feed_and_only_a_metered_cap_is_generous() {
     let unfed = GasMarket {
         wei_per_gas: 1,
-        new_slot_gas: 20_000,
+        node_gas: NodeGas::new(20_000),
         one_native_token: U256::from(2_000),
         has_native_feed: false,
         has_meter: true,
