@@ -8,7 +8,7 @@ use std::time::Duration;
 use alloy::signers::local::PrivateKeySigner;
 use anyhow::{Context, Result, ensure};
 use iono_testkit::deviations::{BLOCK_SECONDS, CLUSTER_BID_BLOCKS};
-use iono_testkit::{Daemon, Devnet, Instance, Program, Settings, Setup, write_secret};
+use iono_testkit::{Anvil, Daemon, Devnet, Instance, Program, Settings, Setup, write_secret};
 
 use crate::Iono;
 use crate::engine::Engine;
@@ -71,6 +71,16 @@ impl Network {
             devnet.set_bid_blocks(CLUSTER_BID_BLOCKS).await?;
         }
         Ok(Self { engine, ..Self::from_devnet(devnet)? })
+    }
+
+    /// As [`Network::start`], on the chain of [`Anvil::chosen`].
+    ///
+    /// # Errors
+    /// When the chain does not start.
+    pub async fn on_chosen_chain() -> Result<Self> {
+        let devnet = Devnet::start_on(Anvil::chosen(iono_time::unix_now()).await?).await?;
+        devnet.start_mining().await?;
+        Self::from_devnet(devnet)
     }
 
     /// As [`Network::start`], with the short time for bids of a default deployment. For what is shown or measured.

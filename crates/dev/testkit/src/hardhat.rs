@@ -21,6 +21,10 @@ pub(crate) fn chosen_fork() -> Option<String> {
     std::env::var("IONO_TEST_HARDHAT").ok()
 }
 
+pub(crate) fn is_amsterdam_chosen() -> bool {
+    chosen_fork().is_some_and(|fork| fork == "amsterdam")
+}
+
 /// Starts the node; returns its process, port and funded keys.
 pub(crate) async fn start(
     fork: &str,

@@ -5,12 +5,12 @@ use alloy::providers::Provider as _;
 use alloy::providers::ext::AnvilApi as _;
 use alloy::rpc::types::TransactionRequest;
 use alloy::signers::local::PrivateKeySigner;
-use iono_bindings::IFunctionBook::{CallsSettled, KeyFeePaid};
+use iono_bindings::IFunctionBook::{CallEnded, CallsSettled, KeyFeePaid};
 use iono_e2e::functions::{FunctionNetwork, hello_wasm, scenario};
 use iono_e2e::market::TEST_TIMEOUT;
 use iono_e2e::{Iono, Network};
 use iono_functions::gas::GasPrice;
-use iono_testkit::eventually;
+use iono_testkit::{events, eventually};
 use iono_time::DAY;
 
 const GWEI: u128 = 1_000_000_000;
@@ -57,6 +57,31 @@ async fn a_request_pays_the_present_gas_price_within_its_payers_limit_and_a_new_
     assert_eq!(scenario::unaccounted(&net, function).await.unwrap(), 0);
     net.run(&["fn", "close", "hello"]).await.unwrap();
     iono_e2e::costs::balanced(&net.owner, "1000", &["hello"]).await.unwrap();
+}
+
+/// `make soak PARTS=starters` also runs it under Amsterdam's rules, where such a report needs half as much gas again.
+#[tokio::test(flavor = "multi_thread")]
+#[expect(clippy::print_stderr, reason = "`make soak` shows the figures")]
+async fn a_long_output_is_repaid_by_the_chains_own_floor_for_data() {
+    let network = Network::on_chosen_chain().await.unwrap();
+    let mut net = FunctionNetwork::start(network, 0).await.unwrap();
+    net.set_native_feed(NATIVE_DOLLARS).await.unwrap();
+    net.add_provider().await.unwrap();
+    let folder = net.project("hello", SETTINGS, &[("hello.wasm", &hello_wasm().unwrap())]).unwrap();
+    net.deploy(&folder).await.unwrap();
+    net.run(&["fn", "budget", "hello", "50", "--chain"]).await.unwrap();
+    net.run(&["fn", "call", "hello", &"a".repeat(8_000), "--chain"]).await.unwrap();
+
+    let chain = net.network.anvil.provider();
+    let book = net.network.book.function_book.unwrap();
+    let ended = events::last::<CallEnded>(chain, book, |_| true).await.unwrap();
+    let receipt = chain.get_transaction_receipt(ended.transaction).await.unwrap().unwrap();
+    let wei = u128::from(receipt.gas_used) * receipt.effective_gas_price;
+    // The test dollar has six decimals. The call's work costs next to nothing beside this gas.
+    let cost = wei * u128::from(NATIVE_DOLLARS) / 10_u128.pow(12);
+    let percent = ended.event.price.to::<u128>() * 100 / cost;
+    eprintln!("a report of {} gas was billed at {percent}% of its cost", receipt.gas_used);
+    assert!((101..=125).contains(&percent), "{percent}%");
 }
 
 #[tokio::test(flavor = "multi_thread")]

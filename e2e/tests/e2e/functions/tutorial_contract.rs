@@ -38,7 +38,7 @@ fn open(net: &FunctionNetwork) -> Guide {
 #[ignore = "needs packages from npm; `make soak PARTS=starters` runs it"]
 #[expect(clippy::print_stderr, reason = "`make soak` shows what the tutorial prints")]
 async fn a_new_foundry_project_gets_a_price_from_viem() {
-    let net = FunctionNetwork::start(Network::start().await.unwrap(), 4).await.unwrap();
+    let net = FunctionNetwork::start(Network::on_chosen_chain().await.unwrap(), 4).await.unwrap();
     let mut guide = open(&net);
 
     let sections = [

@@ -15,10 +15,12 @@ use tokio::time::MissedTickBehavior;
 
 use super::base_fee::{BLOCKS_AT_ONCE, BaseFeeKeeper};
 use super::{Anvil, Process};
-use crate::{TEST_TIMEOUT, eventually};
+use crate::{TEST_TIMEOUT, eventually, hardhat};
 
 /// The most gas that a transaction may have (EIP-7825).
 const MAX_GAS: u64 = 1 << 24;
+/// Under Amsterdam's rules new state does not count against that limit, and a large contract needs 40 million for it.
+const MAX_AMSTERDAM_GAS: u64 = 100_000_000;
 /// Seconds between empty blocks in [`Anvil::with_fewer_blocks`].
 const IDLE_BLOCK_SECONDS: u32 = 5;
 /// The time between blocks in [`Anvil::with_fast_blocks`], which is that of Base.
@@ -234,7 +236,9 @@ impl Anvil {
     /// # Errors
     /// When the transaction fails.
     pub async fn send_unsigned(&self, from: Address, to: Address, data: impl Into<Bytes>) -> Result<()> {
-        let request = [json!({ "from": from, "to": to, "data": data.into(), "gas": U64::from(MAX_GAS) })];
+        let is_amsterdam = matches!(self.process, Process::Hardhat(_)) && hardhat::is_amsterdam_chosen();
+        let gas = if is_amsterdam { MAX_AMSTERDAM_GAS } else { MAX_GAS };
+        let request = [json!({ "from": from, "to": to, "data": data.into(), "gas": U64::from(gas) })];
         let receipt: Value = match self.process {
             Process::Anvil(..) => {
                 self.provider.raw_request("eth_sendTransactionSync".into(), request).await?
