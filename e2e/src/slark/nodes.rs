@@ -1,5 +1,7 @@
 //! Slark nodes: their owners buy licenses and register with `iono`, their daemons are real processes.
 
+use std::path::PathBuf;
+
 use alloy::signers::local::PrivateKeySigner;
 use anyhow::{Context, Result};
 use iono_bls::SecretKey;
@@ -84,6 +86,23 @@ impl SlarkNode {
     pub async fn configure_spot_checks(&self, key: &PrivateKeySigner, settings: &str) -> Result<()> {
         let keystore = Keystore::write(&self.instance.dir, "spot", key).await?;
         self.instance.configure(&(keystore.settings("spot_checks") + settings))
+    }
+
+    /// Whether its daemon's `/readyz` passes now.
+    pub async fn is_ready(&self) -> bool {
+        self.instance.is_ready().await
+    }
+
+    /// The result of a command of `slark`.
+    ///
+    /// # Errors
+    /// When the command fails.
+    pub async fn json(&self, args: &[&str]) -> Result<serde_json::Value> {
+        self.instance.json(args).await
+    }
+
+    pub(crate) fn config(&self) -> PathBuf {
+        self.instance.config.clone()
     }
 
     /// Its BLS key.

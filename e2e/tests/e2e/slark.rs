@@ -2,4 +2,5 @@
 
 mod challenges;
 mod eras;
+mod fast_chain;
 mod spot_checks;

@@ -25,18 +25,23 @@ async fn until<T>(what: &str, logs: impl Fn() -> String, check: impl AsyncFn() -
 }
 
 /// The provider's newest challenge, if it is that of this slot.
-async fn challenge_of(provider: &TestProvider, slot: u64) -> Option<serde_json::Value> {
+pub(super) async fn challenge_of(provider: &TestProvider, slot: u64) -> Option<serde_json::Value> {
     Some(provider.json(&["status"]).await.ok()?["challenges"][0].clone())
         .filter(|challenge| challenge["slot"] == slot)
 }
 
-/// Lets both parts of a challenge run before the containers of other tests. A proof counts the work of real seconds, and a
+/// Lets a provider's challenge run before the containers of other tests. A proof counts the work of real seconds, and a
 /// provider gives it only the time that no other container wants.
-async fn prefer_solvers(network: &Network, gateway: &TestProvider, light: &LightNode) {
-    let owner = container::owner(&network.book, ProviderId(gateway.id));
+pub(super) async fn prefer_solver(network: &Network, provider: &TestProvider) {
+    let owner = container::owner(&network.book, ProviderId(provider.id));
     let filter = format!("label=network.ionosphere.owner={owner}");
-    let of_gateway = docker::run(&["ps", "--quiet", "--filter", &filter]).await.unwrap();
-    docker::run(&["update", "--cpu-shares", SOLVER_CPU_SHARES, &of_gateway]).await.unwrap();
+    let solver = docker::run(&["ps", "--quiet", "--filter", &filter]).await.unwrap();
+    docker::run(&["update", "--cpu-shares", SOLVER_CPU_SHARES, &solver]).await.unwrap();
+}
+
+/// As [`prefer_solver`], for both parts of a gateway's challenge.
+async fn prefer_solvers(network: &Network, gateway: &TestProvider, light: &LightNode) {
+    prefer_solver(network, gateway).await;
     let of_light_node = light.docker(&["ps", "--quiet"]).await.unwrap();
     light.docker(&["update", "--cpu-shares", SOLVER_CPU_SHARES, &of_light_node]).await.unwrap();
 }
