@@ -1,6 +1,7 @@
 //! Functions on whose results several nodes agree.
 
 mod databases;
+mod fast_chain;
 mod faults;
 mod formats;
 mod gas;

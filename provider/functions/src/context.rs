@@ -3,6 +3,7 @@
 use std::net::IpAddr;
 use std::num::NonZeroU32;
 use std::sync::Arc;
+use std::time::Duration;
 
 use alloy::eips::BlockId;
 use alloy::primitives::Address;
@@ -17,7 +18,7 @@ use iono_rounds::Domain;
 use iono_telemetry::Shutdown;
 use tokio::sync::Semaphore;
 
-use crate::feed::Feed;
+use crate::feed::{Feed, Head};
 use crate::prices::Prices;
 use crate::workload::Workloads;
 
@@ -25,6 +26,12 @@ use crate::workload::Workloads;
 pub(crate) const MAX_REVEALS: usize = 1_024;
 /// How many unknown budgets one IP address may make the provider read from the chain in a second.
 const BUDGET_READS_PER_SECOND: NonZeroU32 = NonZeroU32::new(5).expect("it is not zero");
+/// Nodes that are no archives keep the state of 128 blocks, which are 25 seconds on the fastest chains.
+const MAX_STATE_AGE: Duration = Duration::from_secs(15);
+/// How long a read of state waits for a newer head. During an outage it then fails as any other request does.
+const NEW_HEAD_TIMEOUT: Duration = Duration::from_secs(5);
+/// The pause before a block is asked for again. A follower that is between two rests does not hear the request.
+const WAKE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// What the nodes of functions need from the provider's daemon.
 pub struct Parts {
@@ -92,9 +99,52 @@ impl Context {
         iono_time::unix_now().max(self.feed.head().timestamp)
     }
 
-    /// The newest block whose events the feed has. State that is read at this block fits those events.
-    pub(crate) fn head_block(&self) -> BlockId {
-        self.feed.head().number.into()
+    /// The feed's head, after a wait for a newer one if the RPC may no longer have its state.
+    pub(crate) async fn recent_head(&self) -> Head {
+        let is_fast_chain = self.rpc.block_scale().is_above_one();
+        if is_fast_chain && self.feed.head_age() > MAX_STATE_AGE {
+            let newer_head = self.wait_for_block_at(self.feed.head().timestamp + 1);
+            let _ = tokio::time::timeout(NEW_HEAD_TIMEOUT, newer_head).await;
+        }
+        self.feed.head()
+    }
+
+    /// A recent block whose events the feed has. State that is read at this block fits those events.
+    pub(crate) async fn head_block(&self) -> BlockId {
+        self.recent_head().await.number.into()
+    }
+
+    /// Waits until the feed has a block with this unix time or a later one. It ends a rest when that block is due.
+    pub(crate) async fn wait_for_block_at(&self, time: u64) {
+        let after_head = Duration::from_secs(time.saturating_sub(self.feed.head().timestamp));
+        let until_due = after_head.saturating_sub(self.feed.head_age());
+        let wake_when_due = async {
+            tokio::time::sleep(until_due).await;
+            loop {
+                self.end_rest();
+                tokio::time::sleep(WAKE_INTERVAL).await;
+            }
+        };
+        tokio::select! {
+            biased;
+            () = self.feed.wait_until(|head| head.timestamp >= time) => {}
+            () = wake_when_due => {}
+        }
+    }
+
+    /// Waits until the feed has another head than `seen`. If a block is `needed_at` a unix time, a rest ends then.
+    pub(crate) async fn wait_for_next_head(&self, seen: Head, needed_at: Option<u64>) {
+        let next_head = self.feed.wait_until(|head| *head != seen);
+        let Some(needed_at) = needed_at else { return next_head.await };
+        tokio::select! {
+            () = next_head => {}
+            () = self.wait_for_block_at(needed_at.max(seen.timestamp + 1)) => {}
+        }
+    }
+
+    /// Makes a resting provider read the newest block. Its followers share their heads, so the feed gets it too.
+    pub(crate) fn end_rest(&self) {
+        self.host.head_needed.notify_waiters();
     }
 
     /// Runs a task until it ends or the daemon does.

@@ -73,7 +73,7 @@ impl WriteFollower {
     async fn follow(&self, workload: &Workload, confirmations: u32) -> Result<()> {
         let feed = &self.version.context.feed;
         let mut heads = feed.subscribe();
-        let first_head = *heads.borrow_and_update();
+        let first_head = self.version.context.recent_head().await;
         let mut cursor = Cursor::default();
         let past_blocks = cursor.advance(first_head, confirmations);
         let mut position = self.catch_up(workload, *past_blocks.end()).await?;

@@ -52,12 +52,27 @@ impl EventFollower {
 
     /// Never returns.
     pub(crate) async fn run(mut self) {
-        let mut heads = self.version.context.feed.subscribe();
+        let context = Arc::clone(&self.version.context);
         loop {
-            let head = *heads.borrow_and_update();
+            let head = context.feed.head();
             self.handle(head).await;
-            heads.changed().await.expect("the context has the sender");
+            context.wait_for_next_head(head, self.block_needed_at(head)).await;
         }
+    }
+
+    /// The unix time at which a block is needed even if it has no event.
+    fn block_needed_at(&self, head: Head) -> Option<u64> {
+        if self.is_stale || self.has_unconfirmed_request(head) {
+            return Some(head.timestamp);
+        }
+        self.next_version_starts_at
+    }
+
+    fn has_unconfirmed_request(&self, head: Head) -> bool {
+        let Ok(definition) = &self.version.definition else { return false };
+        let unconfirmed = head.confirmed_block(definition.confirmations) + 1..=head.number;
+        let events = self.version.context.feed.events(self.version.function, unconfirmed);
+        events.iter().any(|logged| matches!(*logged.event, Event::Requested(_)))
     }
 
     async fn handle(&mut self, head: Head) {
@@ -141,7 +156,8 @@ impl EventFollower {
     async fn read_start_of_next_version(&self) -> Result<Option<u64>> {
         let Some(next) = self.version.state().next_version() else { return Ok(None) };
         let context = &self.version.context;
-        let record = context.book.versionOf(next).block(context.head_block()).call().await?;
+        let block = context.head_block().await;
+        let record = context.book.versionOf(next).block(block).call().await?;
         Ok(Some(record.startsAt).filter(|time| *time != 0))
     }
 

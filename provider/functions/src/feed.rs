@@ -1,15 +1,18 @@
 //! The recent events of `FunctionBook`. Every call ends within an hour, so a restart reads only that hour again.
+//!
+//! On a fast chain the feed rests until the contract has a new log, so its head can be half a minute old. A task that
+//! needs a block without a log asks for it with [`Context::wait_for_block_at`](crate::context::Context::wait_for_block_at).
 
 use std::collections::{BTreeMap, HashMap};
 use std::ops::RangeInclusive;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use alloy::primitives::{Address, B256};
 use alloy::sol_types::SolEventInterface as _;
 use anyhow::Result;
 use iono_bindings::IFunctionBook::IFunctionBookEvents as Event;
-use iono_chain::{Follower, Rpc, Update};
+use iono_chain::{Follower, MAX_REST, Rpc, Update};
 use iono_database::{BlockRef, StoredLog};
 use iono_host::node::HostNode;
 use parking_lot::Mutex;
@@ -20,9 +23,9 @@ use tokio::sync::watch;
 const KEPT_TIME: Duration = Duration::from_secs(3_600);
 /// The fewest blocks that are kept, since a call may wait for almost as many confirmations.
 const MIN_KEPT_BLOCKS: u64 = 256;
-/// The block time that is assumed while it is unknown.
-const ASSUMED_BLOCK_TIME: Duration = Duration::from_millis(250);
-/// After how many blocks old events are removed again.
+/// The block time that is assumed while it is unknown. It is that of Base, so that slower chains keep too much.
+const ASSUMED_BLOCK_TIME: Duration = Duration::from_millis(200);
+/// After how many blocks old events are removed again. This only bounds the memory, so it stands for no time.
 const PRUNE_INTERVAL_BLOCKS: u64 = 256;
 
 /// The newest block.
@@ -53,6 +56,8 @@ pub(crate) struct Logged {
 #[derive(Default)]
 pub(crate) struct Feed {
     head: watch::Sender<Head>,
+    /// When the head was read. `None` until the feed has caught up.
+    head_read_at: Mutex<Option<Instant>>,
     recent: Mutex<Recent>,
 }
 
@@ -70,6 +75,11 @@ impl Feed {
         *self.head.borrow()
     }
 
+    /// How long ago the head was read.
+    pub(crate) fn head_age(&self) -> Duration {
+        self.head_read_at.lock().map_or(Duration::ZERO, |read_at| read_at.elapsed())
+    }
+
     pub(crate) fn has_caught_up(&self) -> bool {
         self.head().number != 0
     }
@@ -78,7 +88,7 @@ impl Feed {
         self.head.subscribe()
     }
 
-    /// Waits until the condition holds for the newest block.
+    /// Waits until the condition holds for the newest block. This does not end a rest.
     pub(crate) async fn wait_until(&self, condition: impl FnMut(&Head) -> bool) {
         drop(self.subscribe().wait_for(condition).await.expect("the feed has the sender"));
     }
@@ -99,6 +109,7 @@ impl Feed {
         self.recent.lock().ended_in.contains_key(&call)
     }
 
+    /// `None` if the block was read as part of a range, as most blocks of a fast chain are.
     pub(crate) fn block_hash(&self, block: u64) -> Option<B256> {
         self.recent.lock().block_hashes.get(&block).copied()
     }
@@ -106,6 +117,7 @@ impl Feed {
     /// Forgets everything. The feed must have stopped, and have no readers.
     pub(crate) fn clear(&self) {
         *self.recent.lock() = Recent::default();
+        *self.head_read_at.lock() = None;
         self.head.send_replace(Head::default());
     }
 
@@ -117,11 +129,11 @@ impl Feed {
         let open = || Handle::current().block_on(iono_database::connect("sqlite::memory:", "functions"));
         let store = tokio::task::spawn_blocking(open).await??;
         let follower = Follower::new(rpc, store.clone(), &host.config().chain, start, vec![book]).await?;
-        // Audits are drawn from the hash of every block.
-        let mut follower = follower.secondary().with_all_hashes();
+        let mut follower = follower.secondary();
         let mut rollbacks = 0;
         let mut pruned_at = start;
         loop {
+            follower.allow_rest(MAX_REST);
             let update = follower.next().await?;
             follower.commit(&update, &[]).await?;
             match &update {
@@ -140,6 +152,7 @@ impl Feed {
                         store.prune_logs(oldest_kept.min(safely_final)).await?;
                     }
                     if update.is_caught_up() || self.has_caught_up() {
+                        *self.head_read_at.lock() = Some(Instant::now());
                         self.head.send_replace(Head { number: to.number, timestamp: *timestamp, rollbacks });
                     }
                 }

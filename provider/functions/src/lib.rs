@@ -25,6 +25,7 @@
 //! | Where do calls come from? | `signed_calls.rs` (HTTP), `events.rs` (requests), `triggers.rs` |
 //! | How long does a trigger wait? | **`triggers/queue.rs`**, **`triggers/timing.rs`**, `outbound.rs` |
 //! | How does a new provider get the waiting ones? | `triggers/takeover.rs` |
+//! | When does a node rest on a fast chain? | `feed.rs`, `context.rs` |
 //! | Which calls are admitted? | **`accounts/admission.rs`** |
 //! | How does a call run? | `rounds.rs`, `rounds/driver.rs` |
 //! | Is it counted, or delivered to the chain? | **`rounds/ending.rs`**, `rounds/delivery.rs` |

@@ -8,7 +8,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use iono_functions::wire::{self, Item, Private, Request, SignedCall};
 use iono_lease_api::{ApiError, FunctionService};
-use iono_rounds::Signature;
+use iono_rounds::{Packet, Signature};
 use iono_runner_api::{File, RunnerError};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -98,7 +98,7 @@ async fn take_items(member: &Member, from: IpAddr, peer: &Peer, items: Vec<Item>
     peer.note_heard();
     for item in items.into_iter().take(MAX_ITEMS) {
         match item {
-            Item::Packet(call, packet) => member.rounds.receive(peer.node, call, packet),
+            Item::Packet(call, packet) => take_packet(member, peer, call, packet),
             Item::Call(signed) => {
                 if let Err(error) = member.signed_calls.accept(signed, from, SentBy::Peer).await {
                     let why = error.body.message;
@@ -108,6 +108,17 @@ async fn take_items(member: &Member, from: IpAddr, peer: &Peer, items: Vec<Item>
         }
     }
     readiness
+}
+
+fn take_packet(member: &Member, peer: &Peer, call: B256, packet: Packet) {
+    let has_triggers =
+        member.version.definition.as_ref().is_ok_and(|definition| !definition.triggers.is_empty());
+    let is_unknown = member.rounds.watch(call).is_none() && !member.rounds.has_started(call);
+    // Nodes end their rests at different times. A peer that has found a trigger first would else run it alone.
+    if has_triggers && is_unknown {
+        member.version.context.end_rest();
+    }
+    member.rounds.receive(peer.node, call, packet);
 }
 
 fn is_in_definition(member: &Member, file: &File) -> bool {

@@ -99,7 +99,8 @@ impl FunctionNodes {
         let events = context.feed.events(lease.function, cursor.advance(head, 1));
         let has_publication = events.iter().any(|logged| matches!(*logged.event, Event::Published(_)));
         if searched.is_none() || has_publication {
-            let info = context.book.functionOf(lease.function).block(head.number.into()).call().await?;
+            let block = context.head_block().await;
+            let info = context.book.functionOf(lease.function).block(block).call().await?;
             for version in [info.current, info.next] {
                 if !version.is_zero() {
                     self.start_member(version, lease.id).await?;

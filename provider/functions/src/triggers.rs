@@ -4,7 +4,9 @@
 //! trigger gets, and [`running`] starts as many calls as the budget covers. This file has the loop around them.
 //! [`takeover`] fills the queue of a provider that has replaced another.
 
+mod block_hashes;
 mod firing;
+mod margins;
 mod queue;
 mod running;
 mod search;
@@ -19,6 +21,7 @@ use iono_functions::backlog::{MAX_ASKED, StatusRequest, StatusWithQueue};
 use iono_functions::definition::Definition;
 use iono_functions::wire;
 
+use self::margins::Margins;
 use self::running::RunningCalls;
 use self::search::{Search, Source};
 pub(crate) use self::stored::StoredQueue;
@@ -72,10 +75,9 @@ impl TriggerWatcher {
     async fn follow_chain(&mut self, definition: &Definition, sources: &[Source]) {
         let version = Arc::clone(&self.version);
         let mut search = Search::new(Arc::clone(&version), Arc::clone(&self.queue), definition.confirmations);
-        let mut heads = version.context.feed.subscribe();
         let mut searched_at = Head::default();
         loop {
-            let head = *heads.borrow_and_update();
+            let head = version.context.feed.head();
             if head != searched_at && !sources.is_empty() && search.can_find_more(head) {
                 Box::pin(search.advance(sources, head)).await;
                 searched_at = head;
@@ -86,15 +88,20 @@ impl TriggerWatcher {
                 let timing = self.timing(definition, sources);
                 Box::pin(self.start_due(&timing, search.is_behind_reorg(head))).await;
             }
-            self.queue.lock().forget_ended(head.number);
+            self.queue.lock().forget_ended(head.number, self.margins());
             if let Err(error) = self.queue.save(&version.context.host.store).await {
                 tracing::warn!(version = %version.id, %error, "the queue of triggers cannot be stored");
             }
+            let block_needed_at = search.block_needed_at(sources, head);
             tokio::select! {
-                changed = heads.changed() => changed.expect("the context has the sender"),
+                () = version.context.wait_for_next_head(head, block_needed_at) => {}
                 () = tokio::time::sleep(LOOK_INTERVAL), if !self.running.is_empty() => {}
             }
         }
+    }
+
+    fn margins(&self) -> Margins {
+        Margins::on_chain_with(self.version.context.rpc.block_scale())
     }
 
     fn timing(&self, definition: &Definition, sources: &[Source]) -> Timing {
@@ -117,14 +124,16 @@ impl TriggerWatcher {
             return;
         }
         let confirmed_block = self.version.context.feed.head().confirmed_block(definition.confirmations);
-        let request = StatusRequest { triggers: self.queue.lock().to_compare(confirmed_block, MAX_ASKED) };
+        let margins = self.margins();
+        let triggers = self.queue.lock().to_compare(confirmed_block, MAX_ASKED, margins);
+        let request = StatusRequest { triggers };
         if request.triggers.is_empty() {
             return;
         }
         let state = self.version.state();
         let answers = state.peers.ask_all::<StatusWithQueue>(wire::STATUS, &request).await;
         let reports: Vec<_> = answers.into_iter().map(|(_, status)| status.queue).collect();
-        self.queue.lock().compare(&request.triggers, &reports, state.node_count(), &timing);
+        self.queue.lock().compare(&request.triggers, &reports, state.node_count(), &timing, margins);
         self.compared_at = Some(Instant::now());
     }
 

@@ -101,7 +101,7 @@ impl State {
 impl Version {
     /// `None` unless the version names this lease. It has no peers and no rounds before its first refresh.
     pub(crate) async fn load(context: Arc<Context>, id: B256, lease: LeaseId) -> Result<Option<Self>> {
-        let block = context.head_block();
+        let block = context.head_block().await;
         let record = context.book.versionOf(id).block(block).call().await?;
         let Some(me) = record.nodes.iter().position(|node| node.lease == lease.0) else { return Ok(None) };
         let published = contract::published(context.rpc.logs(), *context.book.address(), id, &record).await?;
@@ -131,7 +131,7 @@ impl Version {
     pub(crate) async fn refresh(&self, read_peers: ReadPeers) -> Result<()> {
         let context = &self.context;
         let old = self.state();
-        let block = context.head_block();
+        let block = context.head_block().await;
         let mut record = context.book.versionOf(self.id).block(block).call().await?;
         let info = context.book.functionOf(self.function).block(block).call().await?;
         if record.id.is_zero() {
@@ -213,8 +213,9 @@ impl Version {
         let gas_price = prices.gas_price().await?;
         let request = (call.account.kind == Kind::Request).then(|| call.id());
         let quote = self.quotes.at(&state.record, gas_price).await?;
+        let node_gas = prices.node_gas().await?;
         let report = ReportCost {
-            gas: contract::report_gas(state.record.terms.callbackGas, state.node_count(), output_bytes),
+            gas: node_gas.report(state.record.terms.callbackGas, state.node_count(), output_bytes),
             gas_price,
             data_price: self.quotes.meter.data_price(&quote, state.node_count(), output_bytes).await?,
             one_native_token: self.split.gross(prices.one_native_token(state.info.token)?),

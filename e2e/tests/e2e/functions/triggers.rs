@@ -16,6 +16,8 @@ use iono_e2e::market::TEST_TIMEOUT;
 use iono_testkit::eventually;
 use serde_json::{Value, json};
 
+use super::fast_chain::FarProviders;
+
 const GWEI: u128 = 1_000_000_000;
 /// It stays above every cap, even if a busy machine lets the base fee sink for some blocks.
 const PROHIBITIVE_FEE: u128 = 500 * GWEI;
@@ -38,10 +40,14 @@ const EMITTER_CODE: &str = concat!(
 
 async fn start(providers: usize) -> FunctionNetwork {
     let net = FunctionNetwork::start(Network::start().await.unwrap(), providers).await.unwrap();
+    add_feed_and_emitter(&net).await;
+    net
+}
+
+async fn add_feed_and_emitter(net: &FunctionNetwork) {
     net.set_native_feed(NATIVE_DOLLARS).await.unwrap();
     let chain = net.network.anvil.provider();
     chain.raw_request::<_, Value>("anvil_setCode".into(), json!([EMITTER, EMITTER_CODE])).await.unwrap();
-    net
 }
 
 fn project(net: &FunctionNetwork, settings: &str, code: &[u8]) -> PathBuf {
@@ -256,4 +262,21 @@ async fn waiting_logs_outlast_the_replacement_of_their_quorum() {
 async fn bursts_of_logs_are_delivered_once_while_the_gas_price_moves() {
     // On a busy machine two nodes may send the same report, and only many calls make up for that gas.
     Box::pin(deliver_bursts(1, &[GWEI / 10, 20 * GWEI], 10)).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn logs_of_many_fast_blocks_are_delivered_once() {
+    const LOGS: u64 = 20;
+    let far = FarProviders::start(1).await;
+    let net = &far.net;
+    add_feed_and_emitter(net).await;
+    far.on_fast_blocks(async {
+        deploy(net, "nodes: 1\n").await;
+        net.run(&["fn", "budget", "hello", "500", "--triggers"]).await.unwrap();
+        for number in 0..LOGS {
+            emit(net, WANTED, number..number + 1).await;
+        }
+        expect_each_once(net, LOGS).await;
+    })
+    .await;
 }

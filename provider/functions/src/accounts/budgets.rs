@@ -79,7 +79,7 @@ impl Budgets {
     async fn read(&self, call: &Call) -> Result<Budget> {
         let function = self.version.function;
         let book = &self.version.context.book;
-        let block = self.version.context.head_block();
+        let block = self.version.context.head_block().await;
         let state = self.version.state();
         let account = call.account;
 

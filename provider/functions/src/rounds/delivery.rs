@@ -15,12 +15,11 @@ use parking_lot::Mutex;
 
 use super::job::{Job, Origin};
 use crate::accounts::Accounts;
-use crate::feed::Head;
 use crate::version::Version;
 
 /// The nodes take turns to send a transaction, so that only one pays its gas. A turn lasts at least this long.
 const MIN_TURN_TIME: Duration = Duration::from_secs(5);
-/// A turn also lasts at least this many blocks.
+/// A turn also lasts at least this many blocks, which a transaction may need. On a fast chain each stands for two seconds.
 const MIN_TURN_BLOCKS: u32 = 3;
 /// Nobody repays the gas of posted messages, so a version gets only this many posts in an hour.
 const MAX_POSTS_PER_HOUR: usize = 12;
@@ -118,7 +117,10 @@ impl Delivery {
     async fn expire_when_overdue(&self, call: &Call, deadline: u64) {
         let feed = &self.version.context.feed;
         let id = call.id();
-        feed.wait_until(|head: &Head| head.timestamp > deadline || feed.has_ended(id)).await;
+        tokio::select! {
+            () = self.version.context.wait_for_block_at(deadline + 1) => {}
+            () = feed.wait_until(|_| feed.has_ended(id)) => {}
+        }
         self.wait_for_turn(id, ALL_NODES).await;
         if feed.has_ended(id) {
             return;
@@ -216,7 +218,7 @@ impl Delivery {
         let all_but_liar = NodeSet(!(1 << liar));
         self.wait_for_turn(id, all_but_liar).await;
         // A signed call's time can be ahead of the newest block.
-        context.feed.wait_until(|head: &Head| head.timestamp >= call.time).await;
+        context.wait_for_block_at(call.time).await;
         let arbiter = IArbiter::new(arbiter, context.rpc.provider());
         for _ in 0..PROOF_ATTEMPTS {
             let slashable = arbiter.slashableNow(U256::from(provider)).call().await;

@@ -9,6 +9,7 @@ use iono_rounds::tolerated;
 use serde::{Deserialize, Serialize};
 
 use super::firing::{Cause, Firing};
+use super::margins::Margins;
 use super::timing::{Timing, Verdict};
 
 /// The most triggers that wait or run.
@@ -17,12 +18,6 @@ const MAX_OPEN: usize = 10_000;
 const MAX_OPEN_BYTES: usize = 16 << 20;
 /// Nobody pays for a result that is not delivered, so a trigger gets only this many.
 const MAX_LOST_RESULTS: u32 = 5;
-/// How many blocks each search reads again, since an RPC may be late with their logs.
-pub(super) const OVERLAP_BLOCKS: u64 = 6;
-/// How many blocks are searched again after a re-org or a restart.
-pub(super) const REORG_BLOCKS: u64 = 64;
-/// How long an ended trigger is kept. A re-org can shorten the chain before the search goes back.
-const KEPT_BLOCKS: u64 = 2 * REORG_BLOCKS;
 
 #[derive(Default)]
 pub(super) struct Queue {
@@ -145,14 +140,15 @@ impl Queue {
     }
 
     /// Forgets the ended triggers that no search finds again.
-    pub(super) fn forget_ended(&mut self, head_block: u64) {
+    pub(super) fn forget_ended(&mut self, head_block: u64, margins: Margins) {
+        let kept_blocks = margins.kept_blocks();
         let searched = self.progress.searched.clone();
         // A takeover that is repeated finds the logs of versions that this provider has not served.
         let are_takeovers_done = searched.keys().all(|version| self.progress.taken_over.contains(version));
         self.remove_where(|Entry { firing, end, .. }| {
-            let is_final = end.is_some_and(|end| end.block + KEPT_BLOCKS < head_block);
+            let is_final = end.is_some_and(|end| end.block + kept_blocks < head_block);
             let search = searched.get(&firing.version);
-            is_final && search.map_or(are_takeovers_done, |search| firing.block + KEPT_BLOCKS < search.block)
+            is_final && search.map_or(are_takeovers_done, |search| firing.block + kept_blocks < search.block)
         });
     }
 
@@ -226,9 +222,10 @@ impl Queue {
     }
 
     /// The oldest open triggers that every peer should have found by this block.
-    pub(super) fn to_compare(&self, confirmed_block: u64, limit: usize) -> Vec<B256> {
+    pub(super) fn to_compare(&self, confirmed_block: u64, limit: usize, margins: Margins) -> Vec<B256> {
         let open = self.open().map(|entry| &entry.firing);
-        let mut old: Vec<&Firing> = open.filter(|firing| is_surely_found(firing, confirmed_block)).collect();
+        let mut old: Vec<&Firing> =
+            open.filter(|firing| margins.is_surely_found(firing.block, confirmed_block)).collect();
         old.sort_by_key(|firing| firing.place());
         old.iter().take(limit).map(|firing| firing.nonce).collect()
     }
@@ -243,6 +240,7 @@ impl Queue {
         reports: &[Option<QueueReport>],
         node_count: usize,
         timing: &Timing,
+        margins: Margins,
     ) {
         let without_queue = reports.iter().filter(|report| report.is_none()).count();
         for nonce in asked {
@@ -253,7 +251,7 @@ impl Queue {
                 let may_reopen_it = report.delivered_of_asked.contains(nonce);
                 !may_still_get_it
                     && !may_reopen_it
-                    && is_surely_found(firing, report.searched_block)
+                    && margins.is_surely_found(firing.block, report.searched_block)
                     && !report.open_of_asked.contains(nonce)
             };
             let done = reports.iter().flatten().filter(is_done).count();
@@ -309,11 +307,6 @@ impl Queue {
         let removed = self.entries.extract_if(|_, entry| is_to_remove(entry));
         self.unsaved.extend(removed.map(|(nonce, _)| nonce));
     }
-}
-
-/// Whether a node that has searched up to this block has found the firing, even if its RPC was late.
-fn is_surely_found(firing: &Firing, searched_block: u64) -> bool {
-    firing.block + OVERLAP_BLOCKS <= searched_block
 }
 
 #[cfg(test)]

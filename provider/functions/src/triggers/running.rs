@@ -122,7 +122,8 @@ impl RunningCalls {
         // It may have been delivered while this node was away, or by a call with another time. It then
         // must not wait for gas or money.
         let context = &self.version.context;
-        if !context.book.isOpen(contract::to_call(&call)).block(context.head_block()).call().await? {
+        let block = context.head_block().await;
+        if !context.book.isOpen(contract::to_call(&call)).block(block).call().await? {
             self.queue.lock().finish(call.nonce);
             return Ok(Start::Done);
         }

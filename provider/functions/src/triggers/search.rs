@@ -1,23 +1,27 @@
 //! Finds the ticks, logs and draws of a version, and adds them to the queue. All nodes find the same.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
 
 use alloy::primitives::{B256, keccak256};
-use alloy::providers::Provider as _;
-use alloy::rpc::types::Filter;
+use alloy::rpc::types::{Filter, Log};
 use alloy::sol_types::SolValue as _;
 use anyhow::{Context as _, Result};
+use futures::future::try_join_all;
+use iono_bindings::IFunctionBook::IFunctionBookEvents as Event;
+use iono_chain::{LogReader, MAX_REST};
 use iono_functions::contract::is_current;
 use iono_functions::database::Query;
 use iono_functions::definition::{FullDefinition, Topics};
 use iono_functions::trigger::{Schedule, Trigger, draw};
 use iono_rounds::Call;
 
+use super::block_hashes::{BlockHashes, read_headers};
 use super::firing::{Cause, Firing};
-use super::queue::{OVERLAP_BLOCKS, REORG_BLOCKS, Searched};
+use super::margins::Margins;
+use super::queue::Searched;
 use super::stored::StoredQueue;
 use super::timing::MAX_WAIT_SECS;
 use crate::feed::{Head, blocks_in};
@@ -25,8 +29,13 @@ use crate::version::Version;
 
 /// How much of a schedule a node makes up for after an outage.
 const MAX_LATE_SECS: u64 = 60;
-/// The most new blocks of one search. It limits the memory of a node that catches up.
+/// The most new blocks of one search. It stands for no time: it limits the memory and the requests of a node that
+/// catches up, and such a node searches again at the next head.
 pub(super) const MAX_NEW_BLOCKS: u64 = 256;
+/// The longest rest of a node with a trigger on logs. Their contracts are not followed, so they end no rest.
+const LOG_SEARCH_INTERVAL: Duration = Duration::from_secs(2);
+/// How far ahead ticks are looked for. A later one is seen from a later head.
+const TICK_HORIZON: Duration = MAX_REST.saturating_mul(2);
 
 /// A trigger of the version with its filter.
 pub(super) struct Source {
@@ -50,6 +59,23 @@ impl Source {
     fn is_covered_by(&self, all: &[Self]) -> bool {
         let finds_all = |other: &Self| other.trigger == self.trigger && other.topics.allows_all();
         !self.topics.allows_all() && all.iter().any(finds_all)
+    }
+
+    /// Its logs in these blocks. It has none if it is no trigger on logs, or if another of `all` finds them.
+    async fn read_logs(
+        &self,
+        all: &[Self],
+        blocks: &RangeInclusive<u64>,
+        reader: &LogReader,
+    ) -> Result<Vec<Log>> {
+        let Trigger::Log { address, event } = self.trigger else { return Ok(Vec::new()) };
+        if self.is_covered_by(all) {
+            return Ok(Vec::new());
+        }
+        let [first, second, third] = self.topics.0.clone();
+        let of_event = Filter::new().address(address).event_signature(event);
+        let filter = of_event.topic1(first).topic2(second).topic3(third);
+        Ok(reader.read(&filter, *blocks.start(), *blocks.end()).await?)
     }
 
     fn new(trigger: Trigger, topics: Topics) -> Self {
@@ -87,6 +113,7 @@ pub(super) struct Search {
     confirmations: u32,
     /// The unix times of the blocks that are being searched, by their numbers.
     block_times: HashMap<u64, u64>,
+    block_hashes: BlockHashes,
     /// The head at the last search of blocks that has succeeded. `None` after a start.
     last_head: Option<Head>,
     /// The head's unix time when the search last reached the confirmed block, or 0.
@@ -95,7 +122,15 @@ pub(super) struct Search {
 
 impl Search {
     pub(super) fn new(version: Arc<Version>, queue: Arc<StoredQueue>, confirmations: u32) -> Self {
-        Self { version, queue, confirmations, block_times: HashMap::new(), last_head: None, caught_up_at: 0 }
+        Self {
+            version,
+            queue,
+            confirmations,
+            block_times: HashMap::new(),
+            block_hashes: BlockHashes::default(),
+            last_head: None,
+            caught_up_at: 0,
+        }
     }
 
     pub(super) fn can_find_more(&self, head: Head) -> bool {
@@ -104,6 +139,16 @@ impl Search {
             Some(ends_at) => goes_on_after_end(state.deadline(ends_at), self.caught_up_at, head.timestamp),
             None => self.version.has_active_lease(),
         }
+    }
+
+    /// The unix time at which the search needs another block than `head`, even if the feed has no event by then.
+    pub(super) fn block_needed_at(&self, sources: &[Source], head: Head) -> Option<u64> {
+        if sources.is_empty() || !self.can_find_more(head) {
+            return None;
+        }
+        let has_unsearched_blocks = self.caught_up_at < head.timestamp || self.is_behind_reorg(head);
+        let is_behind = self.version.state().has_started() && has_unsearched_blocks;
+        if is_behind { Some(head.timestamp) } else { next_search_time(sources, head.timestamp) }
     }
 
     /// Adds what has fired up to this block. After a failure, the next search has the same blocks again.
@@ -159,16 +204,23 @@ impl Search {
         head: Head,
     ) -> Result<()> {
         let is_after_reorg = self.is_behind_reorg(head);
-        let repeated = if is_after_reorg { REORG_BLOCKS } else { OVERLAP_BLOCKS };
+        let margins = Margins::on_chain_with(self.version.context.rpc.block_scale());
+        let confirmed_block = head.confirmed_block(self.confirmations);
         let max_late = blocks_in(&self.version.context.rpc, Duration::from_secs(MAX_WAIT_SECS));
-        let blocks = window(searched.block, head.confirmed_block(self.confirmations), repeated, max_late);
+        let blocks = window(searched.block, confirmed_block, margins, is_after_reorg, max_late);
         let blocks = blocks.context("the RPC is far behind")?;
-        self.block_times.retain(|block, _| !is_after_reorg && blocks.contains(block));
+        if is_after_reorg {
+            self.block_times.clear();
+            self.block_hashes = BlockHashes::default();
+        }
+        self.block_times.retain(|block, _| blocks.contains(block));
+        // Earlier draws would be too late for an audit.
+        let oldest_draw = confirmed_block.saturating_sub(margins.reorg_blocks).max(*blocks.start());
 
         let mut found = self.logs_in(sources, &blocks).await?;
         for source in sources {
             if let Trigger::Random(mean_blocks) = source.trigger {
-                found.extend(self.draws(source, mean_blocks, &blocks).await?);
+                found.extend(self.draws(source, mean_blocks, oldest_draw..=*blocks.end()).await?);
             }
         }
         let state = self.version.state();
@@ -184,7 +236,7 @@ impl Search {
         }
         queue.add(found, head.timestamp);
         searched.block = *blocks.end();
-        if searched.block == head.confirmed_block(self.confirmations) {
+        if searched.block == confirmed_block {
             self.caught_up_at = head.timestamp;
         }
         self.last_head = Some(head);
@@ -197,27 +249,23 @@ impl Search {
         sources: &[Source],
         blocks: &RangeInclusive<u64>,
     ) -> Result<Vec<Firing>> {
+        let version = Arc::clone(&self.version);
+        // One request after the other would not keep up with a fast chain.
+        let reads =
+            sources.iter().map(|source| source.read_logs(sources, blocks, version.context.rpc.logs()));
+        let logs_by_source = try_join_all(reads).await?;
+        let without_time = logs_by_source.iter().flatten().filter(|log| log.block_timestamp.is_none());
+        let blocks_without_time = without_time.filter_map(|log| log.block_number).collect();
+        self.read_times(blocks_without_time).await?;
+
         let mut found = Vec::new();
-        for source in sources {
-            if let Trigger::Log { address, event } = source.trigger
-                && !source.is_covered_by(sources)
-            {
-                let filter = Filter::new().address(address).event_signature(event);
-                found.extend(self.logs(source, filter, blocks).await?);
-            }
+        for (source, logs) in sources.iter().zip(logs_by_source) {
+            found.extend(self.firings_of_logs(source, logs)?);
         }
         Ok(found)
     }
 
-    async fn logs(
-        &mut self,
-        source: &Source,
-        of_event: Filter,
-        blocks: &RangeInclusive<u64>,
-    ) -> Result<Vec<Firing>> {
-        let [first, second, third] = source.topics.0.clone();
-        let filter = of_event.topic1(first).topic2(second).topic3(third);
-        let logs = self.version.context.rpc.logs().read(&filter, *blocks.start(), *blocks.end()).await?;
+    fn firings_of_logs(&self, source: &Source, logs: Vec<Log>) -> Result<Vec<Firing>> {
         let mut nonces = LogNonces::default();
         let mut firings = Vec::new();
         for log in logs {
@@ -225,7 +273,7 @@ impl Search {
             let block = log.block_number.context("a log without a block")?;
             let time = match log.block_timestamp {
                 Some(time) => time,
-                None => self.time_of(block).await?,
+                None => self.time_of(block)?,
             };
             firings.push(Firing {
                 nonce: nonces.next(source, transaction, log.topics()),
@@ -247,21 +295,22 @@ impl Search {
         &mut self,
         source: &Source,
         mean_blocks: u64,
-        blocks: &RangeInclusive<u64>,
+        blocks: RangeInclusive<u64>,
     ) -> Result<Vec<Firing>> {
         let version = Arc::clone(&self.version);
-        // Earlier audits would be too late, and an RPC may not have the state of their blocks.
-        let oldest =
-            version.context.feed.head().confirmed_block(self.confirmations).saturating_sub(REORG_BLOCKS);
+        let context = &version.context;
+        let hashes = self.block_hashes.of(blocks, &context.feed, context.rpc.provider()).await?;
+        let seeds: BTreeMap<u64, B256> = hashes
+            .iter()
+            .filter_map(|(block, hash)| Some((*block, draw(version.function, *hash, mean_blocks)?)))
+            .collect();
+        self.read_times(seeds.keys().copied().collect()).await?;
+
         let mut firings = Vec::new();
-        for block in oldest.max(*blocks.start())..=*blocks.end() {
-            let Some(block_hash) = version.context.feed.block_hash(block) else { continue };
-            let Some(seed) = draw(version.function, block_hash, mean_blocks) else { continue };
+        for (block, seed) in seeds {
             let input = if version.is_database() {
                 // All nodes audit the database as it was at this block.
-                let info =
-                    version.context.book.functionOf(version.function).block(block.into()).call().await?;
-                Query::Audit(seed).input(Call::count_of(info.log))
+                Query::Audit(seed).input(self.writes_up_to(block).await?)
             } else {
                 seed.to_vec()
             };
@@ -271,7 +320,7 @@ impl Search {
                 trigger: source.id,
                 version_number: version.state().record.number,
                 cause: Cause::Draw,
-                time: self.time_of(block).await?,
+                time: self.time_of(block)?,
                 block,
                 input: input.into(),
             });
@@ -279,16 +328,45 @@ impl Search {
         Ok(firings)
     }
 
-    /// A block's time in unix seconds.
-    async fn time_of(&mut self, block: u64) -> Result<u64> {
-        if let Some(time) = self.block_times.get(&block) {
-            return Ok(*time);
+    /// How many writes a database had at the end of this block. After a rest, the RPC may lack that block's state.
+    async fn writes_up_to(&self, block: u64) -> Result<u64> {
+        let Version { context, function, .. } = &*self.version;
+        let head = context.recent_head().await;
+        for logged in context.feed.events(*function, block + 1..=head.number) {
+            if let Event::Requested(next_write) = &*logged.event {
+                return Ok(Call::count_of(next_write.details.nonce).saturating_sub(1));
+            }
         }
-        let found = self.version.context.rpc.provider().get_block_by_number(block.into()).await?;
-        let time = found.context("the RPC lacks a block")?.header.timestamp;
-        self.block_times.insert(block, time);
-        Ok(time)
+        let info = context.book.functionOf(*function).block(head.number.into()).call().await?;
+        Ok(Call::count_of(info.log))
     }
+
+    /// Reads the times of those of these blocks that are not known yet.
+    async fn read_times(&mut self, blocks: BTreeSet<u64>) -> Result<()> {
+        let unknown = blocks.into_iter().filter(|block| !self.block_times.contains_key(block)).collect();
+        let headers = read_headers(unknown, self.version.context.rpc.provider()).await?;
+        self.block_times.extend(headers.iter().map(|header| (header.number, header.timestamp)));
+        Ok(())
+    }
+
+    /// A block's time in unix seconds, which must have been read.
+    fn time_of(&self, block: u64) -> Result<u64> {
+        self.block_times.get(&block).copied().context("the RPC has answered with another block")
+    }
+}
+
+/// The unix time of the next block in which these sources have to be looked for, if it comes before a rest would end.
+/// Draws are in no hurry: nobody knows of them before the search, and the first node to find one wakes its peers.
+fn next_search_time(sources: &[Source], head_time: u64) -> Option<u64> {
+    let due_at = |source: &Source| match &source.trigger {
+        Trigger::Log { .. } => Some(head_time + LOG_SEARCH_INTERVAL.as_secs()),
+        Trigger::Cron { schedule, .. } => {
+            let schedule = Schedule::parse(schedule).ok()?;
+            (head_time + 1..=head_time + TICK_HORIZON.as_secs()).find(|time| schedule.has(*time))
+        }
+        Trigger::Random(_) => None,
+    };
+    sources.iter().filter_map(due_at).min()
 }
 
 /// A version's last logs get their confirmations by its last deadline, and a node that was away finds them later
@@ -302,13 +380,15 @@ fn goes_on_after_end(last_deadline: u64, caught_up_at: u64, now: u64) -> bool {
 fn window(
     searched_block: u64,
     confirmed_block: u64,
-    repeated_blocks: u64,
+    margins: Margins,
+    is_after_reorg: bool,
     max_late_blocks: u64,
 ) -> Option<RangeInclusive<u64>> {
-    if confirmed_block + REORG_BLOCKS < searched_block {
+    if confirmed_block + margins.reorg_blocks < searched_block {
         return None;
     }
     let last_known = searched_block.clamp(confirmed_block.saturating_sub(max_late_blocks), confirmed_block);
+    let repeated_blocks = if is_after_reorg { margins.reorg_blocks } else { margins.overlap_blocks };
     let first = (last_known + 1).saturating_sub(repeated_blocks);
     Some(first..=confirmed_block.min(last_known + MAX_NEW_BLOCKS))
 }

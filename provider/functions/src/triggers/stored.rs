@@ -6,10 +6,12 @@ use iono_database::{Change, SharedStore};
 use iono_functions::backlog::QueueReport;
 use parking_lot::{Mutex, MutexGuard};
 
-use super::queue::{Entry, Progress, Queue, REORG_BLOCKS};
+use super::queue::{Entry, Progress, Queue};
 
 /// The kind of the documents that have the progress of each function's queue.
 const PROGRESS: &str = "function_queue";
+/// How far a search may be ahead of the store. It stands for no time: it bounds the blocks that a restart reads again.
+const MAX_UNSAVED_BLOCKS: u64 = 64;
 
 pub(crate) struct StoredQueue {
     function: B256,
@@ -95,7 +97,7 @@ fn entries_of(function: B256) -> String {
 /// A search that finds nothing is not worth a write for each block.
 fn is_far_ahead(progress: &Progress, saved: &Progress) -> bool {
     progress.searched.iter().any(|(version, searched)| {
-        saved.searched.get(version).is_none_or(|saved| searched.block >= saved.block + REORG_BLOCKS)
+        saved.searched.get(version).is_none_or(|saved| searched.block >= saved.block + MAX_UNSAVED_BLOCKS)
     })
 }
 

@@ -86,7 +86,7 @@ impl Takeover<'_> {
         let Some(last) = earlier.first() else { return Ok(()) };
         // Until then, a log that is open may still get its result from that version.
         let last_deadline = last.record.endsAt + u64::from(last.record.terms.timeout);
-        context.feed.wait_until(|head: &Head| head.timestamp > last_deadline).await;
+        context.wait_for_block_at(last_deadline + 1).await;
         if last.record.nodes.iter().any(|node| node.provider == context.host.host_id.provider.0) {
             return Ok(());
         }
@@ -124,9 +124,10 @@ impl Takeover<'_> {
         let context = &self.version.context;
         let oldest_time = context.feed.head().timestamp.saturating_sub(MAX_WAIT_SECS);
         let mut id = self.version.state().record.previous;
+        let block = context.head_block().await;
         let mut earlier = Vec::new();
         for _ in 0..MAX_EARLIER_VERSIONS {
-            let record = context.book.versionOf(id).block(context.head_block()).call().await?;
+            let record = context.book.versionOf(id).block(block).call().await?;
             let previous = record.previous;
             let has_taken_calls = is_current(&record, record.startsAt);
             let is_oldest = previous.is_zero() || (has_taken_calls && record.startsAt <= oldest_time);

@@ -50,7 +50,7 @@ fn the_first_node_to_see_a_delivery_undone_keeps_its_trigger() {
     queue.note_delivered(nonce(0), 109);
     let before_reorg = vec![Some(queue.report(VERSION, &[nonce(0)])); 3];
     queue.reopen_undelivered(|_| false);
-    queue.compare(&[nonce(0)], &before_reorg, 4, &Timing::example(2_000));
+    queue.compare(&[nonce(0)], &before_reorg, 4, &Timing::example(2_000), Margins::STANDARD);
     assert_eq!(due(&mut queue), logs(1));
 }
 
@@ -139,11 +139,14 @@ fn a_reorg_removes_a_log_moves_another_and_undoes_a_delivery() {
 
 #[test]
 fn an_ended_trigger_is_kept_while_a_search_can_find_it() {
-    let mut queue = queue_of(logs(2));
-    queue.finish(nonce(0));
-    for (block, kept) in [(228, 2), (229, 1)] {
+    let standard = Margins::STANDARD;
+    let fast = Margins { overlap_blocks: 60, reorg_blocks: 640 };
+    for (margins, block, kept) in [(standard, 228, 2), (standard, 229, 1), (fast, 1_380, 2), (fast, 1_381, 1)]
+    {
+        let mut queue = queue_of(logs(2));
+        queue.finish(nonce(0));
         queue.progress.searched.insert(VERSION, Searched { since: 0, time: NOW, block });
-        queue.forget_ended(5_000);
+        queue.forget_ended(5_000, margins);
         assert_eq!(queue.entries.len(), kept, "at block {block}");
     }
 }
@@ -173,8 +176,8 @@ fn one_of_four_nodes_cannot_make_another_forget_a_trigger() {
     ];
     for (case, reports, timing, open_count, dropped_count) in cases {
         let mut queue = queue_of(logs(1));
-        let asked = queue.to_compare(106, 10);
-        queue.compare(&asked, &reports, 4, timing);
+        let asked = queue.to_compare(106, 10, Margins::STANDARD);
+        queue.compare(&asked, &reports, 4, timing, Margins::STANDARD);
         assert_eq!(queue.open().count(), open_count, "{case}");
         assert_eq!(dropped(&queue, DropReason::TooFewNodes), dropped_count, "{case}");
     }

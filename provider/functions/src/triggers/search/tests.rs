@@ -49,7 +49,38 @@ fn a_search_catches_up_on_a_day_in_parts() {
         ("the RPC is far behind", 900, None),
     ];
     for (case, confirmed_block, blocks) in cases {
-        assert_eq!(window(1_000, confirmed_block, OVERLAP_BLOCKS, 7_200), blocks, "{case}");
+        assert_eq!(window(1_000, confirmed_block, Margins::STANDARD, false, 7_200), blocks, "{case}");
+    }
+}
+
+#[test]
+fn a_search_repeats_the_margins_of_a_fast_chain() {
+    let margins = Margins { overlap_blocks: 60, reorg_blocks: 640 };
+    let cases = [
+        ("after a rest", 1_150, false, Some(941..=1_150)),
+        ("after a re-org of a minute", 700, true, Some(61..=700)),
+        ("the RPC is far behind", 300, false, None),
+    ];
+    for (case, confirmed_block, is_after_reorg, blocks) in cases {
+        assert_eq!(window(1_000, confirmed_block, margins, is_after_reorg, 432_000), blocks, "{case}");
+    }
+}
+
+#[test]
+fn only_logs_and_near_ticks_cut_a_rest_short() {
+    let hourly = || Trigger::Cron { schedule: "0 * * * *".to_owned(), input: String::new() };
+    let cases = [
+        ("draws", vec![Trigger::Random(5)], 3_590, None),
+        ("a far tick", vec![hourly()], 1_000, None),
+        ("a near tick", vec![hourly()], 3_570, Some(3_600)),
+        ("a tick that has fired", vec![hourly()], 3_600, None),
+        ("logs before a tick", vec![hourly(), TRIGGER], 3_570, Some(3_572)),
+        ("a tick before logs", vec![hourly(), TRIGGER], 3_599, Some(3_600)),
+    ];
+    for (case, triggers, head_time, next_time) in cases {
+        let sources: Vec<_> =
+            triggers.into_iter().map(|trigger| Source::new(trigger, Topics::default())).collect();
+        assert_eq!(next_search_time(&sources, head_time), next_time, "{case}");
     }
 }
 
