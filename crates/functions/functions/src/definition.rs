@@ -77,7 +77,8 @@ pub struct Definition {
     pub secrets: Vec<String>,
     /// How far outputs may differ.
     pub deviation: Option<Deviation>,
-    /// Blocks that a request or a log needs, its own included.
+    /// Blocks that a request or a log needs, its own included. They are the chain's own blocks, however fast it is, since
+    /// nodes of all releases and the readers of a database have to count alike.
     pub confirmations: u32,
     /// What a node gets for a second.
     #[serde(with = "iono_rounds::amount")]

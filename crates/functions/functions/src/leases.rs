@@ -14,7 +14,7 @@ use crate::manifest::{self, Secrets};
 
 /// How long an ended version keeps its leases beyond the longest run of a call.
 const DRAIN_MARGIN_SECS: u64 = 5;
-/// How long it keeps them for each further confirmation that a request needs.
+/// How long it keeps them for each further confirmation that a request needs: a block of Ethereum, the slowest chain.
 const SECS_PER_CONFIRMATION: u64 = 12;
 /// The longest wait for open calls. If they need longer, their leases stay open until the next repair.
 const MAX_DRAIN_WAIT_SECS: u64 = 60;

@@ -16,8 +16,10 @@ use crate::function::Functions;
 
 /// How many blocks are read at once, beginning with the newest.
 const BLOCKS_PER_READ: u64 = 2_000;
-/// The most blocks that are read in all.
+/// The most blocks that are read in all. It stands for no time: it bounds the work of the RPC, which goes by blocks.
 const MAX_BLOCKS: u64 = 20_000;
+/// The most reads. An RPC that allows only ten blocks in each would else keep a deployment waiting for minutes.
+const MAX_READS: usize = 50;
 /// No older blocks are read once there are this many reports.
 const ENOUGH_REPORTS: usize = 5_000;
 /// A provider's shares count as if it also had so many owners without a fault.
@@ -108,8 +110,12 @@ impl Functions {
         let mut unread_before = chain.block_number().await? + 1;
         let oldest = unread_before.saturating_sub(MAX_BLOCKS).max(chain.book.start_block);
         let mut reports = Vec::new();
-        while unread_before > oldest && reports.len() < ENOUGH_REPORTS {
-            let from = unread_before.saturating_sub(BLOCKS_PER_READ).max(oldest);
+        for _ in 0..MAX_READS {
+            if unread_before <= oldest || reports.len() >= ENOUGH_REPORTS {
+                break;
+            }
+            let blocks = chain.logs.next_range().min(BLOCKS_PER_READ);
+            let from = unread_before.saturating_sub(blocks).max(oldest);
             let logs = chain.logs.read(&filter, from, unread_before - 1).await;
             for log in logs.or_fail(ErrorKind::Rpc, "cannot read the latest calls")? {
                 if let Ok(ended) = CallEnded::decode_log(&log.inner)

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use alloy::primitives::{Address, B256, Bytes, U256};
 use iono_bindings::IFunctionBook::{self, CallEnded, FunctionBook_NotOpen, Requested};
+use iono_client::chain::CallContext as _;
 use iono_client::{Error, ErrorKind, Result};
 use iono_rounds::{NodeSet, Status};
 use iono_time::Backoff;
@@ -14,8 +15,6 @@ use crate::gas::price_without_gas;
 use crate::result::CallResult;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(300);
-/// How many blocks are read again, since an RPC may be late with their logs.
-const OVERLAP_BLOCKS: u64 = 12;
 /// How long a node's transaction may take to reach a block: two minutes, which are ten blocks of Ethereum.
 const WAIT_FOR_NODE: Backoff = Backoff::constant(Duration::from_secs(1)).attempts(120);
 
@@ -80,11 +79,14 @@ async fn wait_for_end(
     deadline: u64,
 ) -> Result<CallEnded> {
     let client = function.client();
-    let mut from_block = requested_in;
     let mut waits_for_node = WAIT_FOR_NODE.start();
     loop {
-        let (head, now) = client.chain().head().await?;
-        if let Some(ended) = find_end(function, request.call, from_block).await? {
+        let (_, now) = client.chain().head().await?;
+        // The state takes one request however many blocks have passed, and shows an end whose log is late.
+        let is_open = function.functions.book.isOpen(request.details.clone()).call().await;
+        if !is_open.or_call("cannot read whether the call is open")?
+            && let Some(ended) = find_end(function, request.call, requested_in).await?
+        {
             return Ok(ended);
         }
         if now > deadline {
@@ -95,14 +97,13 @@ async fn wait_for_end(
                 return Ok(ended);
             }
             if let Err(error) = expiry {
-                // The estimate of gas sees a node's pending transaction, whose event comes only with the next block.
+                // On some chains an estimate of gas sees a node's pending transaction, whose event comes with the next block.
                 let node_was_first = error.is_revert::<FunctionBook_NotOpen>();
                 if !(node_was_first && waits_for_node.wait().await) {
                     return Err(error);
                 }
             }
         }
-        from_block = from_block.max(head.saturating_sub(OVERLAP_BLOCKS));
         tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
