@@ -4,12 +4,13 @@ use std::time::Duration;
 
 use alloy::primitives::U256;
 use alloy::providers::Provider as _;
-use alloy::rpc::types::Filter;
+use alloy::rpc::types::{Filter, Log};
 use alloy::sol_types::SolEvent as _;
 use anyhow::{Context as _, Result, ensure};
 use axum::routing::get;
 use axum::{Json, Router};
 use iono_bindings::IOperatorSets::EndpointChanged;
+use iono_bindings::event_blocks;
 use iono_chain::Rpc;
 use iono_daemon::own_endpoint::Announced;
 use iono_daemon::peers::Peers;
@@ -49,12 +50,39 @@ pub(crate) async fn check(
 /// The latest endpoint that the operator has announced; empty for none.
 async fn registered(rpc: &Rpc, deployment: &Deployment, number: u32) -> Result<String> {
     let filter = Filter::new().address(deployment.registry).event_signature(EndpointChanged::SIGNATURE_HASH);
-    let (filter, head) = (filter.topic1(U256::from(number)), rpc.provider().get_block_number().await?);
-    let mut latest = None;
-    let search = rpc.logs().search_back(&filter, deployment.book.start_block, head, |logs| {
-        latest = logs.last().and_then(|log| EndpointChanged::decode_log(&log.inner).ok());
-        latest.is_some()
+    let filter = filter.topic1(U256::from(number));
+    let latest = newest_log(rpc, deployment, &filter).await.context("cannot read the operator's endpoint")?;
+    let event = latest.and_then(|log| EndpointChanged::decode_log(&log.inner).ok());
+    Ok(event.map(|event| event.data.url).unwrap_or_default())
+}
+
+/// The registry's newest log that matches. Only the blocks that the registry lists are searched: with ten blocks for each
+/// request, a single day of a fast chain would take 43,200 requests.
+async fn newest_log(rpc: &Rpc, deployment: &Deployment, filter: &Filter) -> Result<Option<Log>> {
+    let Some(lists) = event_blocks(rpc.provider(), deployment.registry, vec![0]).await? else {
+        return search_all_blocks(rpc, deployment, filter).await;
+    };
+    let mut unread = lists.concat();
+    while let Some(last) = unread.pop() {
+        // One request covers as many of the listed blocks as the endpoint allows.
+        let lowest = (last + 1).saturating_sub(rpc.logs().next_range());
+        let covered = unread.split_off(unread.partition_point(|block| *block < lowest));
+        let first = covered.first().copied().unwrap_or(last);
+        if let Some(log) = rpc.logs().read(filter, first, last).await?.pop() {
+            return Ok(Some(log));
+        }
+    }
+    Ok(None)
+}
+
+/// As [`newest_log`], for a registry of a release that lists no blocks.
+async fn search_all_blocks(rpc: &Rpc, deployment: &Deployment, filter: &Filter) -> Result<Option<Log>> {
+    let head = rpc.provider().get_block_number().await?;
+    let mut newest = None;
+    let search = rpc.logs().search_back(filter, deployment.book.start_block, head, |logs| {
+        newest = logs.last().cloned();
+        newest.is_some()
     });
-    search.await.context("cannot read the operator's endpoint")?;
-    Ok(latest.map(|event| event.data.url).unwrap_or_default())
+    search.await?;
+    Ok(newest)
 }
