@@ -80,6 +80,7 @@ impl Network {
     pub async fn on_chosen_chain() -> Result<Self> {
         let devnet = Devnet::start_on(Anvil::chosen(iono_time::unix_now()).await?).await?;
         devnet.start_mining().await?;
+        devnet.anvil.hold_base_fee().await?;
         Self::from_devnet(devnet)
     }
 

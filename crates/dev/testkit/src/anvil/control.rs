@@ -38,17 +38,25 @@ impl Anvil {
             return if seconds == 0 { Ok(()) } else { self.hold_base_fee().await };
         }
         self.request("evm_setAutomine", json!([false])).await?;
-        self.request("evm_setIntervalMining", json!([seconds * 1_000])).await
+        self.request("evm_setIntervalMining", json!([seconds * 1_000])).await?;
+        if seconds != 0 && self.holds_base_fee() {
+            self.hold_base_fee().await?;
+        }
+        Ok(())
     }
 
-    async fn hold_base_fee(&self) -> Result<()> {
+    /// Keeps the base fee at [`BASE_FEE`] from now on. Only Hardhat's node needs to be told.
+    ///
+    /// # Errors
+    /// When the node does not answer.
+    pub async fn hold_base_fee(&self) -> Result<()> {
         if !self.holds_base_fee() {
             *self.base_fee_keeper.lock() = Some(BaseFeeKeeper::start(self.url.clone())?);
         }
         self.provider.anvil_set_next_block_base_fee_per_gas(self.held_base_fee()).await?;
         // Senders take their offer from the last block, so that one must not be much cheaper than the next.
         if self.last_base_fee().await? < self.held_base_fee() * 3 / 4 {
-            self.provider.anvil_mine(Some(1), None).await?;
+            self.mine(1).await?;
         }
         Ok(())
     }
