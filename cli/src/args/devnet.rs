@@ -54,7 +54,7 @@ pub(crate) enum DevnetCommand {
         #[arg(value_name = "TIME", value_parser = super::seconds, allow_hyphen_values = true)]
         seconds: u32,
     },
-    /// Set the base fee of all further blocks; a new devnet has 1 gwei
+    /// Set the base fee of all further blocks; a new devnet has 0.01 gwei
     #[command(after_help = "Examples:\n  iono devnet gas 5\n  iono devnet gas 0.005")]
     Gas {
         /// The base fee in gwei

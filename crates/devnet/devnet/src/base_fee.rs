@@ -5,7 +5,6 @@ use std::str::FromStr;
 
 use alloy::primitives::utils::{ParseUnits, parse_units};
 use iono_client::{ErrorContext as _, ErrorKind, Result};
-use iono_presets::BASE_FEE;
 use serde::{Serialize, Serializer};
 
 use crate::folder::Folder;
@@ -25,15 +24,17 @@ pub struct BaseFee {
 
 impl BaseFee {
     pub(crate) const MAX: Self = Self { wei: MAX_GWEI * WEI_PER_GWEI };
+    /// About what gas costs on Base. At 1 gwei, a short lease would cost many times the price that its provider lists.
+    const DEFAULT: Self = Self { wei: WEI_PER_GWEI / 100 };
 
     pub(crate) fn wei(self) -> u128 {
         self.wei
     }
 
-    /// A devnet whose fee was never set has that of all local chains.
+    /// A devnet whose fee was never set has no file.
     pub(crate) fn read(folder: &Folder) -> Self {
         let text = std::fs::read_to_string(folder.base_fee()).unwrap_or_default();
-        text.trim().parse().unwrap_or(Self { wei: BASE_FEE })
+        text.trim().parse().unwrap_or(Self::DEFAULT)
     }
 
     pub(crate) fn write(self, folder: &Folder) -> Result<()> {

@@ -93,6 +93,11 @@ pub fn all() -> Vec<Deviation> {
             "Anvil keeps every block in memory, and each save writes them all",
         ),
         other(
+            "base fee in tests and the demo",
+            &"1 gwei",
+            "a hundred times the devnet's, so that gas which nobody repays shows in the sums",
+        ),
+        other(
             "base fee of a chain that mines a block for each transaction",
             &"falls from 1 gwei",
             "Anvil lowers it with each block, faster than it can be set again; such a chain serves tests of single rules",

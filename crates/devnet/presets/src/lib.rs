@@ -9,5 +9,5 @@ mod settings;
 pub use program::{Program, Setup};
 pub use settings::Settings;
 
-/// The base fee of local chains, in wei.
+/// The base fee of the chains of tests and the demo, in wei. `iono devnet` has a lower one.
 pub const BASE_FEE: u128 = 1_000_000_000;

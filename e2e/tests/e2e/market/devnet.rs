@@ -155,7 +155,7 @@ async fn a_fresh_devnet_keeps_only_the_port_and_the_users_own_files() {
 
     assert_eq!(fresh["rpc"], former["rpc"]);
     assert_ne!(fresh["account"], former["account"]);
-    assert_eq!(fresh["base_fee_gwei"], "1");
+    assert_eq!(fresh["base_fee_gwei"], "0.01");
     assert_eq!(fresh["clock_offset_seconds"], 0);
     assert_eq!(containers(&mut shell, &former, "--all").await, Vec::<String>::new());
     assert_eq!(json(&mut shell, "iono wallet show").await["address"], own_key["address"]);
@@ -180,7 +180,8 @@ mod smoke {
 
         shell.check("iono devnet gas 5; iono devnet advance 1h").await.unwrap();
         assert_gas_and_clock_are_changed(&mut shell).await;
-        assert_eq!(number(&mut neighbour, "cast base-fee").await, 1_000_000_000);
+        assert_eq!(number(&mut neighbour, "cast base-fee").await, 10_000_000);
+        assert!(number(&mut neighbour, "cast gas-price").await <= 10_000_000);
 
         // From here on the user has a key and a configuration, which the devnet must leave alone.
         let own_key = json(&mut shell, "iono wallet new").await;

@@ -40,6 +40,8 @@ impl Anvil {
             .args(["--prune-history", &BLOCKS_WITH_STATE.to_string()])
             // The saved chain is loaded by one large request.
             .arg("--no-request-size-limit")
+            // `eth_gasPrice` would add a tip of 1 gwei, which no sender pays. Functions take their fees from that price.
+            .arg("--disable-min-priority-fee")
             // It would log every request of every daemon.
             .arg("--quiet")
             .stdout(logs::append_to(folder, NAME)?)
