@@ -25,7 +25,7 @@ pub(crate) struct Market {
     /// Only providers of this region
     #[arg(long)]
     pub(crate) region: Option<Region>,
-    /// How many blocks back bids count as recent
+    /// How many blocks back bids count as recent; on a fast chain each stands for two seconds
     #[arg(long, default_value_t = 50_000, value_name = "N")]
     pub(crate) blocks: u64,
     /// How long to wait for providers to say their prices
@@ -48,7 +48,7 @@ pub(crate) struct Quote {
     pub(crate) file: PathBuf,
     #[command(flatten)]
     pub(crate) price: Price,
-    /// How many blocks back bids count as recent
+    /// How many blocks back bids count as recent; on a fast chain each stands for two seconds
     #[arg(long, default_value_t = 50_000, value_name = "N")]
     pub(crate) blocks: u64,
     /// How long to wait for providers to say their prices

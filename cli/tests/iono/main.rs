@@ -37,6 +37,7 @@ mod platforms;
 mod portal;
 mod public_rpc;
 mod recovery;
+mod requests;
 mod reverted_orders;
 mod rewards;
 mod screening;

@@ -74,11 +74,9 @@ async fn missing_logs_do_not_end_a_deployment() {
     let client = client.signer(PrivateKeySigner::random()).connect().await.unwrap();
     client.faucet("100", None).await.unwrap();
     let options = OrderOptions::default();
-    let pending = client.place_order(&hello(), &options).await.unwrap();
+    drop(client.place_order(&hello(), &options).await.unwrap());
 
     endpoint.misbehave(&[Fault::NoLogs]);
-    let failure = pending.wait().await.unwrap_err();
-    assert_eq!(failure.kind, ErrorKind::Rpc, "{failure}");
     // Neither `resume` nor a new order takes an old record for that of an order that was never mined.
     let mut record = client.unfinished().await.unwrap().remove(0);
     record.created = 0;

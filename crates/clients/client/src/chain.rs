@@ -5,7 +5,9 @@ mod cache;
 mod events;
 mod gas;
 mod history;
+mod rpc_cost;
 mod transactions;
+mod transport;
 mod views;
 
 use std::path::{Path, PathBuf};
@@ -33,7 +35,9 @@ use self::cache::Cache;
 pub(crate) use self::events::{creation_blocks, filter};
 use self::gas::SlotMeasurement;
 pub(crate) use self::history::{History, Limit, LogQuery};
+pub use self::rpc_cost::RpcCost;
 pub(crate) use self::transactions::{Mention, SentHash};
+use self::transport::{with_cached_calls, with_counted_requests};
 pub(crate) use self::views::Matches;
 use crate::error::{Error, ErrorContext, ErrorKind, Result};
 
@@ -92,12 +96,14 @@ impl Chain {
         if rpc.provider().get_chain_id().await.is_err() {
             return Err(connection_failure(urls, &book).await);
         }
-        rpc.provider().client().set_poll_interval(POLL_INTERVAL);
-        let chain = Self::new(rpc.provider().clone(), url, rpc.logs().clone(), book);
+        let chain = Self::new(rpc.provider(), url, book);
         Ok(Self { endpoints: Some(Arc::new(rpc)), ..chain })
     }
 
-    fn new(rpc: DynProvider, url: Url, logs: LogReader, book: AddressBook) -> Self {
+    fn new(connection: &DynProvider, url: Url, book: AddressBook) -> Self {
+        let rpc = with_counted_requests(connection);
+        rpc.client().set_poll_interval(POLL_INTERVAL);
+        let logs = LogReader::new(rpc.clone(), LOG_RANGE);
         Self {
             rpc,
             url,
@@ -112,16 +118,18 @@ impl Chain {
     }
 
     /// The chain as it is in its newest block, which stays the head of the result. Amounts that are added or compared
-    /// are read from one snapshot, or a payment between two reads would count twice or not at all.
+    /// are read from one snapshot, or a payment between two reads would count twice or not at all. A call that is
+    /// repeated on a snapshot takes no further request.
     ///
-    /// Nodes keep the state of a block only for minutes, so a snapshot is for one answer, and not for sending.
+    /// Nodes keep the state of about 128 blocks, which are 25 seconds on Base. So a snapshot is for one answer, and not for
+    /// sending.
     pub async fn snapshot(&self) -> Result<Arc<Self>> {
         if self.fixed_head.is_some() {
             return Ok(Arc::new(self.clone()));
         }
         let (head, time) = self.head().await?;
-        let block = self.endpoints.as_ref().map_or(head, |endpoints| endpoints.record_head(head));
-        let rpc = pinned_provider(self.rpc.clone(), block);
+        let block = self.record_head(head);
+        let rpc = with_cached_calls(&pinned_provider(self.rpc.clone(), block));
         Ok(Arc::new(Self { rpc, fixed_head: Some((block, time)), ..self.clone() }))
     }
 
@@ -140,8 +148,7 @@ impl Chain {
             if let Ok((rpc, id)) = connect(url).await
                 && id == book.chain_id
             {
-                let logs = LogReader::new(rpc.clone(), LOG_RANGE);
-                return Ok(Self::new(rpc, url.clone(), logs, book));
+                return Ok(Self::new(&rpc, url.clone(), book));
             }
         }
         Err(connection_failure(urls, &book).await)
@@ -232,20 +239,31 @@ impl Chain {
         iono_slots::verify_start_block(&self.rpc, &self.logs, &mut self.book).await
     }
 
-    /// The newest block's number.
+    /// The newest block's number. Later reads show at least the state of that block.
     pub async fn block_number(&self) -> Result<u64> {
         if let Some((number, _)) = self.fixed_head {
             return Ok(number);
         }
-        self.rpc.get_block_number().await.or_fail(ErrorKind::Rpc, "cannot read the block number")
+        let number =
+            self.rpc.get_block_number().await.or_fail(ErrorKind::Rpc, "cannot read the block number")?;
+        self.record_head(number);
+        Ok(number)
     }
 
-    /// The newest block's number and its time in unix seconds. Leases end by this clock.
+    /// The newest block's number and its time in unix seconds. Leases end by this clock. Later reads show at least the state
+    /// of that block.
     pub async fn head(&self) -> Result<(u64, u64)> {
-        match self.fixed_head {
-            Some(head) => Ok(head),
-            None => self.block(BlockId::latest()).await,
+        if let Some(head) = self.fixed_head {
+            return Ok(head);
         }
+        let (number, time) = self.block(BlockId::latest()).await?;
+        self.record_head(number);
+        Ok((number, time))
+    }
+
+    /// Saves the next reads a request for the head. Returns the newest block that any node has reported.
+    fn record_head(&self, head: u64) -> u64 {
+        self.endpoints.as_ref().map_or(head, |endpoints| endpoints.record_head(head))
     }
 
     /// A block's time in unix seconds.
@@ -278,7 +296,6 @@ pub fn topic(id: u64) -> Option<B256> {
 async fn connect(url: &Url) -> std::result::Result<(DynProvider, u64), String> {
     let connected = async {
         let provider = ProviderBuilder::new().connect(url.as_str()).await?;
-        provider.client().set_poll_interval(POLL_INTERVAL);
         let id = provider.get_chain_id().await?;
         Ok::<_, alloy::transports::TransportError>((provider.erased(), id))
     };

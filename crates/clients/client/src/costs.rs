@@ -20,7 +20,6 @@ pub use self::ledger::{Gap, Service};
 use self::ledger::{Ledger, Subject};
 pub use self::rent::LeaseBill;
 pub use self::report::{CostReport, CostRow, CostTotal, Grouping};
-use self::window::Window;
 use crate::client::Client;
 use crate::error::{Error, ErrorKind, Result};
 use crate::token::Tokens;
@@ -48,7 +47,8 @@ impl Client {
     /// The account's costs up to and including a day, or until now.
     pub async fn costs(&self, since: Since, until: Option<Day>) -> Result<Costs> {
         let account = self.address().await?;
-        let mut window = Window::whole(self.chain()).await?;
+        // All state is read before any logs, since nodes keep that of the head only for 128 blocks.
+        let (rentals, mut window) = rent::Rentals::read(self).await?;
         let until = until.unwrap_or(Day::of(window.now));
         let since = match since {
             Since::Launch => None,
@@ -59,12 +59,13 @@ impl Client {
             let message = format!("the period begins on {since}, after its end on {until}");
             return Err(Error::new(ErrorKind::Usage, message).hint("name an earlier day with --since"));
         }
+        let funds = funds::of(self.chain(), account).await?;
         window.narrow(since, until).await?;
         let sent = self.key_folder(account).map(|folder| folder.sent()).unwrap_or_default();
         let mut ledger = Ledger::new(since, until);
-        rent::add(self, &window, &mut ledger).await?;
-        let funds = funds::of(self.chain(), account).await?;
-        funds::add(&funds, &window, &mut ledger).await?;
+        let paid_by_funds = funds::paid_in_period(&funds, &window).await;
+        rent::add(self, rentals, &window, &mut ledger).await?;
+        funds::add(&funds, paid_by_funds, &window, &mut ledger).await?;
         calls::add(account, &sent, &window, &mut ledger).await?;
         gas::add(account, &sent, &funds, &window, &mut ledger).await?;
         Ok(Costs { ledger, tokens: self.tokens().await? })

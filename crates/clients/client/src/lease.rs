@@ -161,7 +161,17 @@ impl Lease {
     }
 
     pub(crate) async fn connect(&self, permission: Permission) -> Result<RemoteLease> {
-        let remote = RemoteLease::open(&self.client, self.id, permission).await?;
+        let words = existing_lease(self.client.chain(), self.id).await?;
+        self.connect_with(words, permission).await
+    }
+
+    /// [`Lease::connect`] for a caller that has just read the lease's words.
+    pub(crate) async fn connect_with(
+        &self,
+        words: LeaseWords,
+        permission: Permission,
+    ) -> Result<RemoteLease> {
+        let remote = RemoteLease::open_with(&self.client, self.id, words, permission).await?;
         let LeaseWords { fizz, provider, .. } = remote.words;
         if fizz != 0 && permission == Permission::Write && !self.has_warned.swap(true, Ordering::Relaxed) {
             self.client.emit(Event::OnLightNode { fizz, provider });

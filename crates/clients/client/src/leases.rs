@@ -81,6 +81,12 @@ pub fn state_name(lease: &LeaseWords) -> &'static str {
     }
 }
 
+/// The time in unix seconds after which a lease has been neither matched nor confirmed.
+pub(crate) fn latest_start(lease: &LeaseWords) -> u64 {
+    let is_pending = lease.lease_state() == Some(LeaseState::Pending);
+    if is_pending { lease.end } else { lease.end.saturating_sub(lease.duration.into()) }
+}
+
 /// Remaining paid seconds; `None` unless the lease is active or paused.
 pub fn seconds_left(lease: &LeaseWords, now: u64) -> Option<u64> {
     matches!(lease.lease_state(), Some(LeaseState::Active | LeaseState::Paused))

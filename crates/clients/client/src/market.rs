@@ -25,10 +25,11 @@ use crate::event::Event;
 use crate::measurements::{GpuCheck, Measurements};
 use crate::offers::{self, OfferSummary, Offers, ProviderOffer};
 use crate::prices::{BidPrices, gpu_label};
-pub use crate::prices::{PricePeriod, PriceRange, format_dollars};
+pub use crate::prices::{PastBid, PastBids, PricePeriod, PriceRange, format_dollars};
 use crate::providers::{Provider, ProviderSummary};
 
-/// Number of past blocks whose bids count as recent, unless an option sets it.
+/// Number of past blocks whose bids count as recent, unless an option sets it. On a fast chain each stands for two seconds,
+/// so they are at least eight hours everywhere, and 28 hours on Base.
 const RECENT_BLOCKS: u64 = 50_000;
 /// For the speeds of GPUs, which have a log in each hour of a week.
 const MEASUREMENTS_LIMIT: Limit = Limit::Newest(6);
@@ -40,7 +41,7 @@ pub struct MarketQuery {
     pub gpu: Option<GpuModel>,
     /// Only providers of this region.
     pub region: Option<Region>,
-    /// Number of past blocks whose bids count as recent.
+    /// Number of past blocks whose bids count as recent. On a fast chain each stands for two seconds.
     pub blocks: u64,
     /// How long providers have to give their prices.
     pub timeout: Duration,
@@ -115,6 +116,11 @@ pub struct FreeGpus {
 }
 
 impl Client {
+    /// A provider's stored bids on the orders that count as recent.
+    pub async fn recent_bids_of(&self, provider: u32) -> Result<PastBids> {
+        PastBids::of_provider(self.chain(), provider, RECENT_BLOCKS).await
+    }
+
     /// Reads the market. Needs no account.
     pub async fn market(&self, query: &MarketQuery) -> Result<Market> {
         let chain = self.chain();

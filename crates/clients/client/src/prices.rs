@@ -4,6 +4,7 @@
 mod recent_orders;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
 
 use iono_primitives::{GpuModel, Rate, Resources, SIXTIETHS};
 use schemars::JsonSchema;
@@ -66,6 +67,8 @@ pub(crate) struct BidPrices {
     gpus: Vec<(GpuModel, f64)>,
     /// The first and the last block that was read.
     blocks: (u64, u64),
+    /// The time of the last block in unix seconds.
+    now: u64,
     /// The block of each price in `units`.
     unit_blocks: Vec<u64>,
 }
@@ -79,6 +82,42 @@ pub struct PricePeriod {
     pub until: u64,
     /// `None` without bids.
     pub dollars_per_hour: Option<PriceRange>,
+}
+
+/// The bids of one provider.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct PastBids {
+    /// The blocks whose orders were read.
+    pub blocks: RangeInclusive<u64>,
+    /// The newest is first. On an RPC with short ranges of logs, older ones are left out.
+    pub bids: Vec<PastBid>,
+}
+
+/// A bid with the terms of its order.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct PastBid {
+    /// The block of the order.
+    pub block: u64,
+    /// What was ordered.
+    pub size: Resources,
+    /// The number of the payment token.
+    pub token: u16,
+    /// The price that was bid.
+    pub rate: Rate,
+}
+
+impl PastBids {
+    pub(crate) async fn of_provider(chain: &Chain, provider: u32, blocks: u64) -> Result<Self> {
+        let recent = RecentOrders::read(chain, blocks).await?;
+        let bids = recent.orders.iter().filter_map(|order| {
+            let bid = order.bids.iter().find(|bid| bid.provider == provider)?;
+            Some(PastBid { block: order.block, size: order.size, token: order.token, rate: bid.rate() })
+        });
+        let (first, last) = recent.blocks;
+        Ok(Self { blocks: first..=last, bids: bids.collect() })
+    }
 }
 
 /// The model's name for tables and `--json`; `gpu` for any model.
@@ -108,11 +147,11 @@ impl BidPrices {
         if !recent.has_all_sizes {
             client.emit(Event::OlderLogsSkipped { what: "bids" });
         }
-        let mut prices = Self { blocks: recent.blocks, ..Self::default() };
+        let mut prices = Self { blocks: recent.blocks, now: recent.now, ..Self::default() };
         for order in &recent.orders {
             let Ok(token) = tokens.by_id(order.token) else { continue };
-            for rate in &order.rates {
-                let rent = dollars(*rate, token.price) - per_hour(gas_dollars, order.seconds);
+            for bid in &order.bids {
+                let rent = dollars(bid.rate(), token.price) - per_hour(gas_dollars, order.seconds);
                 prices.add(&order.size, rent.max(0.0), order.block);
             }
         }
@@ -146,9 +185,9 @@ impl BidPrices {
 
     /// Prices of one unit over time, in equal periods.
     pub(crate) async fn history(&self, chain: &Chain) -> Result<Vec<PricePeriod>> {
-        let (first, last) = self.blocks;
-        let (since, until) = tokio::try_join!(chain.time_of(first), chain.time_of(last))?;
-        Ok(self.periods(since, until))
+        let (first, _) = self.blocks;
+        let since = chain.time_of(first).await?;
+        Ok(self.periods(since, self.now))
     }
 
     /// `since` and `until` are the times of the first and the last block.

@@ -41,10 +41,21 @@ pub(crate) struct RemoteLease {
 impl RemoteLease {
     /// Finds the lease's provider and makes or reuses the client certificate.
     pub(crate) async fn open(client: &Client, lease: u64, permission: Permission) -> Result<Self> {
-        let chain = client.chain();
-        let words = existing_lease(chain, lease).await?;
-        let provider = Provider::load(chain, words.provider).await?;
-        let identity = client_identity(client, words.wallet, permission).await?;
+        let words = existing_lease(client.chain(), lease).await?;
+        Self::open_with(client, lease, words, permission).await
+    }
+
+    /// The same for a caller that has just read the lease's words.
+    pub(crate) async fn open_with(
+        client: &Client,
+        lease: u64,
+        words: LeaseWords,
+        permission: Permission,
+    ) -> Result<Self> {
+        let (provider, identity) = tokio::try_join!(
+            Provider::load(client.chain(), words.provider),
+            client_identity(client, words.wallet, permission)
+        )?;
         Self::new(client, lease, words, provider, &identity).await
     }
 

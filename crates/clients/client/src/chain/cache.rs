@@ -18,9 +18,12 @@ use crate::files;
 /// Part of each file's name, so that programs with another format use other files.
 const FORMAT: u32 = 1;
 /// Number of the newest blocks that are not cached: they are replaced most often, and late nodes give no logs of them.
+///
+/// This is no duration, because searches read the state at the anchor, and nodes keep that of 128 blocks however fast they
+/// come. A deeper re-org changes the anchor's hash, and so only costs a new read.
 const DEPTH: u64 = 64;
-/// Time for which the newest anchor is used again.
-const ANCHOR_LIFETIME: Duration = Duration::from_secs(10);
+/// Time for which the newest anchor is used again. With blocks of 200 ms, its state is gone after 12 seconds.
+const ANCHOR_LIFETIME: Duration = Duration::from_secs(5);
 /// Largest file that is read.
 const MAX_FILE: u64 = 1 << 30;
 /// Files that were not written for this long are deleted.

@@ -7,13 +7,16 @@ use alloy::rpc::types::{Filter, Log};
 use alloy::sol_types::SolEvent;
 use iono_bindings::{OrderWords, event_blocks};
 
-use super::{BlockRanges, CallContext as _, Chain, History, LogQuery};
-use crate::error::{ErrorContext as _, ErrorKind, Result};
+use super::{BlockRanges, CallContext as _, Chain, History, Limit, LogQuery};
+use crate::error::{Error, ErrorContext as _, ErrorKind, Result};
 
-/// Largest number of blocks in which an order takes bids.
+/// Largest number of blocks in which an order takes bids. The contracts count this limit in blocks on every chain.
 const MAX_BID_BLOCKS: u64 = 64;
-/// Blocks that a search for the first event reads at first; each further read has four times as many.
-const FIRST_SEARCH: u64 = 16;
+/// Blocks that a search for the first event reads at first, as many as a free plan gives at once. Each further read has four
+/// times as many.
+const FIRST_SEARCH: u64 = 10;
+/// Ranges of logs that [`Chain::events_if_affordable`] may take. They cost a twenty-fifth of a free plan's month.
+const MAX_AFFORDABLE_RANGES: u64 = 20_000;
 
 /// The filter for events `E` of a contract with up to three indexed values.
 pub(crate) fn filter<E: SolEvent>(contract: Address, topics: [Option<B256>; 3]) -> Filter {
@@ -53,6 +56,27 @@ impl Chain {
         self.history(&LogQuery::new(filter::<E>(contract, topics), blocks)).await?.events()
     }
 
+    /// [`Chain::events`] for reads that nobody has asked for one by one. It fails early on an RPC whose ranges are so short
+    /// that the read would take hours.
+    pub async fn events_if_affordable<E: SolEvent>(
+        &self,
+        contract: Address,
+        topics: [Option<B256>; 3],
+        from: u64,
+    ) -> Result<Vec<(E, Log)>> {
+        let query = LogQuery::new(filter::<E>(contract, topics), from..=self.block_number().await?);
+        let history =
+            self.history(&LogQuery { limit: Limit::IfWithin(MAX_AFFORDABLE_RANGES), ..query }).await?;
+        if !history.is_complete {
+            let why =
+                format!("the logs since block {from} would take more than {MAX_AFFORDABLE_RANGES} requests");
+            return Err(
+                Error::new(ErrorKind::Rpc, why).hint("name an --rpc that gives more blocks of logs at once")
+            );
+        }
+        history.events()
+    }
+
     /// All matching events. An order or lease is searched from its order's block on, everything else since the
     /// contracts were deployed.
     pub async fn all_events<E: SolEvent>(
@@ -77,17 +101,19 @@ impl Chain {
         Ok(self.history(&query).await?.logs)
     }
 
-    /// The first matching event from block `from` on. It takes few requests if that is soon after.
+    /// The first matching event from block `from` on, which is known not to be later than `latest_time` in unix seconds.
+    /// It takes few requests if these are close, however many blocks have come since.
     pub(crate) async fn first_event<E: SolEvent>(
         &self,
         filter: Filter,
         from: u64,
+        latest_time: u64,
     ) -> Result<Option<(E, Log)>> {
         let (head, mut first, mut length) = (self.block_number().await?, from, FIRST_SEARCH);
         while first <= head {
             let last = head.min(first.saturating_add(length - 1));
             let found = self.history(&LogQuery::new(filter.clone(), first..=last)).await?.events()?;
-            if !found.is_empty() {
+            if !found.is_empty() || last == head || self.time_of(last).await? > latest_time {
                 return Ok(found.into_iter().next());
             }
             (first, length) = (last.saturating_add(1), length.saturating_mul(4));

@@ -48,12 +48,18 @@ pub(super) async fn of(chain: &Chain, owner: Address) -> Result<Funds> {
         .collect())
 }
 
-pub(super) async fn add(funds: &Funds, window: &Window<'_>, ledger: &mut Ledger) -> Result<()> {
+/// `paid` is the result of [`paid_in_period`].
+pub(super) async fn add(
+    funds: &Funds,
+    paid: Result<BTreeMap<Subject, U256>>,
+    window: &Window<'_>,
+    ledger: &mut Ledger,
+) -> Result<()> {
     for fund in funds.values() {
         ledger.open(Subject::Fund(fund.id), fund.label());
     }
     let charges = read_charges(funds, window).await?;
-    match paid_in_period(funds, window).await {
+    match paid {
         Ok(paid) => add_unlogged(paid, &charges.payments, ledger),
         // Many RPCs have no old state, and then the logs cannot be checked.
         Err(error) => {
@@ -81,7 +87,7 @@ fn add_unlogged(mut paid: BTreeMap<Subject, U256>, logged: &[Payment], ledger: &
 }
 
 /// What each fund has paid according to the state before the period and at its end.
-async fn paid_in_period(funds: &Funds, window: &Window<'_>) -> Result<BTreeMap<Subject, U256>> {
+pub(super) async fn paid_in_period(funds: &Funds, window: &Window<'_>) -> Result<BTreeMap<Subject, U256>> {
     let funds: Vec<&OwnFund> = funds.values().collect();
     let mut paid = BTreeMap::new();
     for batch in funds.chunks(CONCURRENT_READS) {

@@ -140,11 +140,33 @@ impl Client {
     }
 }
 
-/// Adds the leases of the escrow accounts that the client's account and its spending keys own.
-pub(super) async fn add(client: &Client, window: &Window<'_>, ledger: &mut Ledger) -> Result<()> {
-    let wallets = client.paying_wallets().await?;
-    let orders = orders_of(window.chain, &wallets).await?;
-    let mut rentals = read_rentals(window, &orders).await?;
+/// The orders and leases of the escrow accounts that the client's account and its spending keys own.
+pub(super) struct Rentals {
+    wallets: Vec<u64>,
+    orders: Vec<(u64, OrderWords)>,
+    by_lease: BTreeMap<u64, Rental>,
+}
+
+impl Rentals {
+    /// Reads only the contracts' state. The window is that of the block in which the leases were read. It is chosen after
+    /// the search for the orders, which can take longer than a node keeps the state of a block.
+    pub(super) async fn read(client: &Client) -> Result<(Self, Window<'_>)> {
+        let wallets = client.paying_wallets().await?;
+        let orders = orders_of(client.chain(), &wallets).await?;
+        let window = Window::whole(client.chain()).await?;
+        let by_lease = read_rentals(&window, &orders).await?;
+        Ok((Self { wallets, orders, by_lease }, window))
+    }
+}
+
+/// Reads the settlements of the leases, and adds their costs.
+pub(super) async fn add(
+    client: &Client,
+    rentals: Rentals,
+    window: &Window<'_>,
+    ledger: &mut Ledger,
+) -> Result<()> {
+    let Rentals { wallets, orders, by_lease: mut rentals } = rentals;
     let numbers: Vec<u64> = orders.iter().map(|(order, _)| *order).collect();
     for group in numbers.chunks(MAX_TOPICS) {
         // Some nodes refuse old logs. The leases then lack their settlements, which is reported below.

@@ -1,13 +1,11 @@
 //! Recognises a lease whose confirmation was missed through an outage of the chain. The contract closes it as expired.
 
-use iono_bindings::ILeaseBook::{LeaseConfirmed, LeaseCreated};
 use iono_bindings::LeaseWords;
 use iono_primitives::CloseReason;
 
-use super::Lease;
-use crate::chain::topic;
+use super::{Lease, terms};
 use crate::error::Result;
-use crate::leases::existing_lease;
+use crate::leases::{existing_lease, order_words};
 
 impl Lease {
     /// Why a lease is closed if it [ended by an outage](Self::has_ended_by_outage).
@@ -16,15 +14,15 @@ impl Lease {
     /// Whether the lease never began, and the market has excused its provider.
     pub async fn has_ended_by_outage(&self) -> Result<bool> {
         let chain = self.client.chain();
-        if !has_expired_at_its_start(&existing_lease(chain, self.id).await?) {
+        let words = existing_lease(chain, self.id).await?;
+        if !has_expired_at_its_start(&words) {
             return Ok(false);
         }
         // A lease that its provider paused from the first second has the same words, and no excuse.
-        let topics = [topic(self.id), None, None];
-        let confirmations = chain.all_events::<LeaseConfirmed>(chain.book.lease_book, topics).await?;
+        let order = order_words(chain, self.id).await?;
+        let (created_in, confirmed_in) = terms::lease_blocks(chain, self.id, &order, &words).await?;
         // A missing confirmation shows nothing if the RPC has dropped the logs of that time.
-        let creations = chain.all_events::<LeaseCreated>(chain.book.lease_book, topics).await?;
-        Ok(confirmations.is_empty() && !creations.is_empty())
+        Ok(confirmed_in.is_none() && created_in.is_some())
     }
 }
 

@@ -6,11 +6,11 @@ use alloy::rpc::types::Log;
 use alloy::sol_types::SolEvent as _;
 use iono_bindings::ILeaseBook::{LeaseConfirmed, LeaseCreated, LeaseUpdated, ManifestChanged};
 use iono_bindings::IOrderBook::OrderCreated;
-use iono_bindings::Spec;
+use iono_bindings::{LeaseWords, OrderWords, Spec};
 
 use crate::chain::{BlockRanges, Chain, LogQuery, creation_blocks, filter, topic};
 use crate::error::{ErrorContext as _, ErrorKind, Result};
-use crate::leases::{changes_of, not_found, order_words};
+use crate::leases::{changes_of, latest_start, not_found, order_words};
 
 /// The current terms.
 #[derive(Debug, Clone)]
@@ -96,13 +96,17 @@ pub(crate) fn log_position(log: &Log) -> (u64, u64) {
 }
 
 /// The blocks in which a lease was created and confirmed, as far as that happened.
-pub(crate) async fn lease_blocks(chain: &Chain, lease: u64) -> Result<(Option<u64>, Option<u64>)> {
+pub(crate) async fn lease_blocks(
+    chain: &Chain,
+    lease: u64,
+    order: &OrderWords,
+    words: &LeaseWords,
+) -> Result<(Option<u64>, Option<u64>)> {
     let (at, topics) = (chain.book.lease_book, [topic(lease), None, None]);
-    let from = order_words(chain, lease).await?.close_block;
+    let (from, latest_time) = (order.close_block, latest_start(words));
     let (made, confirmed) = tokio::try_join!(
-        chain.events::<LeaseCreated>(at, topics, from),
-        chain.events::<LeaseConfirmed>(at, topics, from),
+        chain.first_event::<LeaseCreated>(filter::<LeaseCreated>(at, topics), from, latest_time),
+        chain.first_event::<LeaseConfirmed>(filter::<LeaseConfirmed>(at, topics), from, latest_time),
     )?;
-    let block = |log: &Log| log.block_number;
-    Ok((made.last().and_then(|(_, log)| block(log)), confirmed.last().and_then(|(_, log)| block(log))))
+    Ok((made.and_then(|(_, log)| log.block_number), confirmed.and_then(|(_, log)| log.block_number)))
 }

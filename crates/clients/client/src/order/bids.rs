@@ -21,7 +21,7 @@ use crate::draft::unpack_ids;
 use crate::error::Result;
 use crate::event::Event;
 use crate::lease::terms;
-use crate::leases::{not_found, order_words};
+use crate::leases::{latest_start, lease_words, not_found, order_words};
 use crate::providers::Provider;
 use crate::remote;
 
@@ -161,11 +161,13 @@ async fn scored_bids(chain: &Chain, id: u64, order: &OrderWords) -> Result<Vec<S
 
 /// Winner and seed, once they are known.
 async fn outcome(chain: &Chain, id: u64, order: &OrderWords) -> Result<(Option<u32>, Option<B256>)> {
-    let matches = filter::<OrderMatched>(chain.book.order_book, [topic(id), None, None]);
-    if order.order_state() == Some(OrderState::Matched)
-        && let Some((event, _)) = chain.first_event::<OrderMatched>(matches, order.close_block).await?
-    {
-        return Ok((Some(event.provider.saturating_to()), Some(event.seed)));
+    if order.order_state() == Some(OrderState::Matched) {
+        let matches = filter::<OrderMatched>(chain.book.order_book, [topic(id), None, None]);
+        let latest_time = latest_start(&lease_words(chain, id).await?);
+        let matched = chain.first_event::<OrderMatched>(matches, order.close_block, latest_time).await?;
+        if let Some((event, _)) = matched {
+            return Ok((Some(event.provider.saturating_to()), Some(event.seed)));
+        }
     }
     // The seed may decide the order before anybody has resolved it; without a seed this call reverts.
     let seed = chain.order_book().winnerOf(U256::from(id)).call().await.ok().map(|winner| winner.seed);

@@ -76,7 +76,7 @@ impl Checkpoint {
 }
 
 /// A block's number and hash.
-async fn block(chain: &Chain, id: BlockId) -> Result<Option<(u64, B256)>> {
+pub(super) async fn block(chain: &Chain, id: BlockId) -> Result<Option<(u64, B256)>> {
     let block =
         chain.rpc.get_block(id).await.or_fail(ErrorKind::Rpc, format_args!("cannot read block {id}"))?;
     Ok(block.map(|block| (block.header.number, block.header.hash)))

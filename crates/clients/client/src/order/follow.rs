@@ -5,61 +5,83 @@
 //! Two reads need not see the same state. Anvil answers a call at block N from the state of N + 1 if it mines that block
 //! meanwhile, and the next call at N correctly. So a lease that is missing after its match shows no re-org.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use alloy::primitives::U256;
 use iono_bindings::{ILeaseBook, IOperatorRegistry, LeaseWords, OrderWords};
 use iono_primitives::{LeaseState, OrderState};
+use tokio::time::{Interval, MissedTickBehavior};
 
 use super::pending::PendingOrder;
-use crate::chain::{CallContext, topic};
+use crate::chain::{CallContext, Limit, LogQuery, filter, topic};
 use crate::error::{Error, ErrorKind, Result};
 use crate::event::Event;
 use crate::lease::Lease;
 use crate::leases::{lease_words, not_found, order_words};
 use crate::tx::Step;
 
-/// Interval at which the chain is read.
+/// Time from the start of one read of the chain to that of the next.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
-/// Blocks that matchmakers have to decide an order before the client resolves it.
-const RESOLVE_AFTER: u64 = 4;
-/// The same where a set of operators may match the order: matchmakers leave it to them for eight blocks.
-const QUORUM_RESOLVE_AFTER: u64 = 12;
-/// Seconds after the confirmation deadline before the client expires the lease.
-const EXPIRE_GRACE_PERIOD: u64 = 5;
+/// What a single matchmaker gets to decide an order.
+const MATCHMAKER_GRACE: GracePeriod = GracePeriod { blocks: 4, time: Duration::from_secs(4) };
+/// The same where a set of operators may match the order. Matchmakers leave it to them for eight blocks, or for 16 seconds
+/// on a fast chain.
+const QUORUM_GRACE: GracePeriod = GracePeriod { blocks: 12, time: Duration::from_secs(20) };
+/// Time after the confirmation deadline before the client expires the lease.
+const EXPIRE_GRACE: Duration = Duration::from_secs(5);
+/// Ranges of the newest logs in which the refund of a closed lease is looked for. It only adds to a message.
+const REFUND_RANGES: u64 = 8;
+
+/// How long others may decide an order before the client resolves it and pays that gas. Both parts have to pass: the blocks
+/// give a transaction room on a slow chain, and the time covers the round trips on a fast one.
+#[derive(Debug, Clone, Copy)]
+struct GracePeriod {
+    blocks: u64,
+    time: Duration,
+}
+
+impl GracePeriod {
+    fn is_over(self, blocks_waited: u64, time_waited: Duration) -> bool {
+        blocks_waited >= self.blocks && time_waited >= self.time
+    }
+}
 
 impl PendingOrder {
-    /// Waits until the lease is confirmed and returns its words.
-    pub(super) async fn follow_order(&mut self, order: u64) -> Result<LeaseWords> {
-        let provider = self.wait_for_match(order).await?;
+    /// Waits until the lease is confirmed, and returns the words of the order and of the lease.
+    pub(super) async fn follow_order(&mut self, order: u64) -> Result<(OrderWords, LeaseWords)> {
+        let (order_words, provider) = self.wait_for_match(order).await?;
         self.catch_up().await?;
         self.seconds.lease = self.elapsed_seconds();
         self.client.emit(Event::Matched { lease: order, provider });
         let words = self.wait_for_confirmation(order, provider).await?;
-        self.catch_up().await?;
         self.seconds.confirm = self.elapsed_seconds();
         self.client.emit(Event::Confirmed { provider });
-        Ok(words)
+        Ok((order_words, words))
     }
 
     /// Reads go to the newest block whose number the RPC has named. What was just seen may be from a later one.
-    async fn catch_up(&self) -> Result<()> {
+    pub(super) async fn catch_up(&self) -> Result<()> {
         self.client.chain().block_number().await.map(drop)
     }
 
-    async fn wait_for_match(&mut self, order: u64) -> Result<u32> {
-        let mut extra_blocks = 0;
-        let resolve_after = self.resolve_after(order).await?;
+    /// Returns the order's words and the winner.
+    async fn wait_for_match(&mut self, order: u64) -> Result<(OrderWords, u32)> {
+        let grace = self.grace_period(order).await?;
+        // The block and the moment from which the grace period counts, once the order can be resolved.
+        let mut grace_start: Option<(u64, Instant)> = None;
+        let mut polls = polls();
         loop {
+            polls.tick().await;
+            // The head comes first, so that the words are those of its block.
+            let head = self.client.chain().block_number().await?;
             let words = order_words(self.client.chain(), order).await?;
             match words.order_state() {
                 Some(OrderState::Matched) => {
                     let lease = lease_words(self.client.chain(), order).await?;
                     if lease.lease_state() != Some(LeaseState::None) {
-                        return Ok(lease.provider);
+                        return Ok((words, lease.provider));
                     }
                     self.check_deadline("the match")?;
-                    tokio::time::sleep(POLL_INTERVAL).await;
                     continue;
                 }
                 Some(OrderState::Open) => {}
@@ -69,30 +91,31 @@ impl PendingOrder {
                 }
                 Some(OrderState::None) | None => return Err(not_found("order", order)),
             }
-            let head = self.client.chain().block_number().await?;
             let bids = words.occupancy.count_ones();
             self.client.emit(if head <= words.close_block {
                 Event::Bidding { bids, close_block: words.close_block, head }
             } else {
                 Event::Matching { bids, ready_block: words.ready_block(), head }
             });
-            if head >= words.ready_block() + resolve_after + extra_blocks {
-                extra_blocks += resolve_after;
-                self.resolve(order).await?;
-                continue;
+            if head >= words.ready_block() {
+                let (first_block, since) = *grace_start.get_or_insert((words.ready_block(), Instant::now()));
+                if grace.is_over(head.saturating_sub(first_block), since.elapsed()) {
+                    self.resolve(order).await?;
+                    grace_start = Some((first_block + grace.blocks, Instant::now()));
+                    continue;
+                }
             }
             self.check_deadline("the match")?;
-            tokio::time::sleep(POLL_INTERVAL).await;
         }
     }
 
-    async fn resolve_after(&self, order: u64) -> Result<u64> {
+    async fn grace_period(&self, order: u64) -> Result<GracePeriod> {
         let era = order_words(self.client.chain(), order).await?.set_era;
         let chain = self.client.chain();
         let registry = IOperatorRegistry::new(chain.book.operator_registry, &chain.rpc);
         let set = registry.setAt(U256::from(era)).call().await;
         let is_for_quorum = !set.or_call("cannot read the operators")?.size.is_zero();
-        Ok(if is_for_quorum { QUORUM_RESOLVE_AFTER } else { RESOLVE_AFTER })
+        Ok(if is_for_quorum { QUORUM_GRACE } else { MATCHMAKER_GRACE })
     }
 
     async fn resolve(&mut self, order: u64) -> Result<()> {
@@ -107,7 +130,10 @@ impl PendingOrder {
     }
 
     async fn wait_for_confirmation(&mut self, lease: u64, provider: u32) -> Result<LeaseWords> {
+        let mut polls = polls();
         loop {
+            polls.tick().await;
+            let (_, now) = self.client.chain().head().await?;
             let words = lease_words(self.client.chain(), lease).await?;
             match words.lease_state() {
                 Some(LeaseState::Active | LeaseState::Paused) => return Ok(words),
@@ -115,14 +141,12 @@ impl PendingOrder {
                 Some(LeaseState::Pending) => {}
                 Some(LeaseState::None) | None => return Err(not_found("lease", lease)),
             }
-            let (_, now) = self.client.chain().head().await?;
             self.client.emit(Event::Confirming { provider, seconds_left: words.end.saturating_sub(now) });
-            if now > words.end + EXPIRE_GRACE_PERIOD {
+            if now > words.end + EXPIRE_GRACE.as_secs() {
                 self.expire(lease).await?;
                 continue;
             }
             self.check_deadline("the provider's confirmation")?;
-            tokio::time::sleep(POLL_INTERVAL).await;
         }
     }
 
@@ -141,17 +165,7 @@ impl PendingOrder {
     /// The failure when a lease ended before its workload ran.
     pub(super) async fn closed_failure(&self, lease: u64, words: &LeaseWords) -> Error {
         let reason = words.close_reason().map_or("unknown", iono_primitives::CloseReason::describe);
-        let refund = self
-            .client
-            .chain()
-            .all_events::<ILeaseBook::LeaseClosed>(
-                self.client.chain().book.lease_book,
-                [topic(lease), None, None],
-            )
-            .await
-            .ok()
-            .and_then(|events| events.into_iter().next_back())
-            .map_or(U256::ZERO, |(event, _)| event.refund);
+        let refund = self.recent_refund(lease).await.unwrap_or_default();
         let refund_note = if refund.is_zero() {
             String::new()
         } else {
@@ -164,6 +178,26 @@ impl PendingOrder {
         Error::new(ErrorKind::NoMatch, format!("lease {lease} is closed: {reason}{refund_note}"))
             .hint(format!("order again; --deny {} keeps this provider out", words.provider))
     }
+
+    /// What the close of a lease has given back; zero if that is not in the newest logs.
+    async fn recent_refund(&self, lease: u64) -> Result<U256> {
+        let chain = self.client.chain();
+        let (head, order) = tokio::try_join!(chain.block_number(), order_words(chain, lease))?;
+        let closes = filter::<ILeaseBook::LeaseClosed>(chain.book.lease_book, [topic(lease), None, None]);
+        let query = LogQuery {
+            limit: Limit::Newest(REFUND_RANGES),
+            ..LogQuery::new(closes, order.close_block..=head)
+        };
+        let closes = chain.history(&query).await?.events::<ILeaseBook::LeaseClosed>()?;
+        Ok(closes.last().map_or(U256::ZERO, |(close, _)| close.refund))
+    }
+}
+
+/// The first tick comes at once. The round trips of a read count towards the wait for the next tick.
+fn polls() -> Interval {
+    let mut polls = tokio::time::interval(POLL_INTERVAL);
+    polls.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    polls
 }
 
 fn void_failure(order: u64, words: &OrderWords) -> Error {
@@ -182,5 +216,29 @@ fn void_failure(order: u64, words: &OrderWords) -> Error {
             ),
         )
         .hint("no matchmaker seems to run: order again and let `iono deploy` wait, it resolves by itself")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn others_get_both_blocks_and_time_to_decide_an_order() {
+        for (grace, block_ms, expected_seconds) in [
+            (MATCHMAKER_GRACE, 200, 4),
+            (MATCHMAKER_GRACE, 2_000, 8),
+            (QUORUM_GRACE, 200, 20),
+            (QUORUM_GRACE, 2_000, 24),
+            (QUORUM_GRACE, 12_000, 144),
+        ] {
+            let is_over =
+                |seconds: &u64| grace.is_over(seconds * 1_000 / block_ms, Duration::from_secs(*seconds));
+            assert_eq!(
+                (0..1_000).find(is_over),
+                Some(expected_seconds),
+                "{grace:?} with blocks of {block_ms} ms"
+            );
+        }
     }
 }

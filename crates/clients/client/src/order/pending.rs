@@ -3,12 +3,14 @@
 use std::time::{Duration, Instant};
 
 use alloy::primitives::{B256, U256};
-use iono_bindings::LeaseWords;
+use iono_bindings::{LeaseWords, OrderWords};
 use iono_primitives::Region;
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use super::checkpoint;
 use crate::amount::{Amount, HourlyRate};
+use crate::chain::Chain;
 use crate::client::Client;
 use crate::error::{Error, ErrorKind, Result};
 use crate::event::{Event, OrderCost};
@@ -16,7 +18,6 @@ use crate::funds::holdings::lock_of;
 use crate::image_fit::ImageNeeds;
 use crate::lease::find_order::order_of;
 use crate::lease::{PublicPort, terms};
-use crate::leases::order_words;
 use crate::remote::Permission;
 use crate::spending_keys::RenewalPlan;
 use crate::store::DeploymentRecord;
@@ -110,6 +111,8 @@ pub struct PendingOrder {
     pub(super) client: Client,
     /// 0 until the order is placed.
     pub(super) id: u64,
+    /// The number and the hash of the block in the order's receipt. It is unknown after a re-org, and when resuming.
+    pub(super) placed_in: Option<(u64, B256)>,
     pub(super) record: DeploymentRecord,
     pub(super) seconds: Seconds,
     pub(super) receipts: Vec<StepReceipt>,
@@ -127,6 +130,7 @@ impl PendingOrder {
         Self {
             client: client.clone(),
             id: record.order.unwrap_or_default(),
+            placed_in: None,
             record,
             seconds: Seconds::default(),
             receipts: Vec::new(),
@@ -169,13 +173,19 @@ impl PendingOrder {
 
     async fn run_steps(&mut self) -> Result<Deployed> {
         let tokens = self.client.tokens().await?;
-        let words = self.wait_for_lease().await?;
+        let (order_words, words) = self.wait_for_lease().await?;
         let order = self.id;
-        let (lease_block, confirm_block) = terms::lease_blocks(self.client.chain(), order).await?;
-        let (order_block, _) = terms::log_position(&terms::load(self.client.chain(), order).await?.order_log);
-        let match_fee = U256::from(order_words(self.client.chain(), order).await?.match_fee);
-        let remote = self.client.lease(order).connect(Permission::Write).await?;
-        let endpoints = self.start(&remote, &self.record.salted()?).await?;
+        let client = self.client.clone();
+        let order_block = self.order_block().await?;
+        let remote = client.lease(order).connect_with(words, Permission::Write).await?;
+        let manifest = self.record.salted()?;
+        // The blocks are only reported, so the workload does not wait for their logs.
+        let (endpoints, blocks) = tokio::join!(
+            self.start(&remote, &manifest),
+            terms::lease_blocks(client.chain(), order, &order_words, &words)
+        );
+        let endpoints = endpoints?;
+        let (lease_block, confirm_block) = blocks.unwrap_or_default();
         self.record.done = true;
         self.client.store().save_deployment(&self.record).await?;
 
@@ -191,7 +201,7 @@ impl PendingOrder {
             token: token.symbol.clone(),
             rate_per_hour: token.hourly(words.rate()),
             duration_seconds: words.duration,
-            cost_at_end: token.amount(rent + match_fee),
+            cost_at_end: token.amount(rent + U256::from(order_words.match_fee)),
             ends_at: words.end,
             manifest_hash: self.record.hash,
             urls: endpoints.urls,
@@ -206,11 +216,11 @@ impl PendingOrder {
 
     /// Waits for the confirmed lease. Starts again when a re-org removes the order or gives its number to another
     /// one.
-    async fn wait_for_lease(&mut self) -> Result<LeaseWords> {
+    async fn wait_for_lease(&mut self) -> Result<(OrderWords, LeaseWords)> {
         loop {
             let order = self.id;
             match self.follow_order(order).await {
-                Ok(words) if self.find_order().await? == Some(order) => {
+                Ok(words) if self.has_kept_its_number().await? => {
                     return Ok(words);
                 }
                 // What has ended may be another order with this number.
@@ -229,10 +239,35 @@ impl PendingOrder {
                 _ => {}
             }
             self.client.emit(Event::Reorganised { order });
+            self.placed_in = None;
             self.id = self.find_after_reorg().await?;
             self.record.order = Some(self.id);
             self.client.store().save_deployment(&self.record).await?;
         }
+    }
+
+    /// Whether the order still has its number, so that the manifest's secrets go to no stranger's provider. That takes one
+    /// round trip while the chain has the block of the receipt.
+    async fn has_kept_its_number(&mut self) -> Result<bool> {
+        if let Some(block) = self.placed_in {
+            let (is_on_chain, caught_up) =
+                tokio::join!(has_block(self.client.chain(), block), self.catch_up());
+            caught_up?;
+            if is_on_chain {
+                return Ok(true);
+            }
+            self.placed_in = None;
+        }
+        self.catch_up().await?;
+        Ok(self.find_order().await? == Some(self.id))
+    }
+
+    async fn order_block(&self) -> Result<u64> {
+        if let Some((number, _)) = self.placed_in {
+            return Ok(number);
+        }
+        let terms = terms::load(self.client.chain(), self.id).await?;
+        Ok(terms::log_position(&terms.order_log).0)
     }
 
     /// The order's present number; `None` if it is in no block.
@@ -276,4 +311,9 @@ impl PendingOrder {
         Err(Error::new(ErrorKind::Timeout, format!("gave up waiting for {waiting_for}"))
             .hint("`iono deploy --resume` continues; --timeout waits longer"))
     }
+}
+
+/// It is false also if the RPC does not tell.
+async fn has_block(chain: &Chain, (number, hash): (u64, B256)) -> bool {
+    checkpoint::block(chain, number.into()).await == Ok(Some((number, hash)))
 }

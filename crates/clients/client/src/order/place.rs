@@ -200,6 +200,8 @@ impl PendingOrder {
                         .event::<IOrderBook::OrderCreated>()
                         .ok_or_else(|| Error::new(ErrorKind::Rpc, "the receipt shows no order"))?;
                     let placed = (created.order.saturating_to(), sent.block);
+                    let block_hash = sent.logs.first().and_then(|log| log.block_hash);
+                    self.placed_in = block_hash.map(|hash| (sent.block, hash));
                     self.receipts.push(sent);
                     return Ok(placed);
                 }
@@ -226,7 +228,8 @@ impl PendingOrder {
         }
     }
 
-    /// Waits for pending transactions of this key; returns whether there were any.
+    /// Waits for pending transactions of this key; returns whether there were any. Base shows none, since its `pending`
+    /// is its newest block. It mines them within the time of these requests, so the balances show them instead.
     async fn wait_for_pending(&self) -> Result<bool> {
         let (rpc, account) = (&self.client.chain().rpc, self.record.account);
         let until = Instant::now() + PENDING_TIMEOUT;

@@ -151,6 +151,9 @@ impl PendingOrder {
     /// Tries all other URLs once.
     async fn probe_other_urls(&self, endpoints: &WorkloadEndpoints) -> Result<bool> {
         let urls: Vec<Url> = endpoints.urls.iter().skip(1).filter_map(|url| url.parse().ok()).collect();
+        if urls.is_empty() {
+            return Ok(true);
+        }
         let probe = Probe::new(&urls)?;
         for url in &urls {
             // The tenant's own domains may not point to the provider yet, so they are skipped.

@@ -1,12 +1,13 @@
 //! The newest orders with their bids, from the contracts' state. Their exact sizes are only in logs.
 
 use std::collections::HashMap;
+use std::time::Duration;
 
 use alloy::eips::BlockId;
 use alloy::primitives::U256;
 use iono_bindings::IOrderBook::{OrderCreated, bidsOfCall};
 use iono_bindings::{BidWord, OrderWords, TermsWord};
-use iono_primitives::{Rate, Resources};
+use iono_primitives::Resources;
 
 use crate::chain::{BlockRanges, CallContext as _, Chain, Limit, LogQuery, filter};
 use crate::error::Result;
@@ -19,12 +20,20 @@ const MAX_ORDERS: u64 = 3_000;
 const MAX_BIDS: u32 = 5_000;
 /// Ranges of logs that the sizes of orders may take.
 const MAX_RANGES: u64 = 6;
+/// A chain is fast if its blocks are at most this far apart. Daemons use the same limit.
+const FAST_BLOCK_TIME: Duration = Duration::from_millis(600);
+/// The time that each block of an option stands for on a fast chain.
+const STANDARD_BLOCK_TIME: Duration = Duration::from_secs(2);
+/// Timestamps are whole seconds, so a shorter span does not tell the time between blocks.
+const MIN_MEASURED_SPAN: Duration = Duration::from_secs(60);
 
 pub(super) struct RecentOrders {
     /// Those with bids.
     pub(super) orders: Vec<RecentOrder>,
     /// The first and the last block that they are from.
     pub(super) blocks: (u64, u64),
+    /// The time of the last block in unix seconds.
+    pub(super) now: u64,
     /// False if older orders are left out.
     pub(super) has_all_sizes: bool,
 }
@@ -34,19 +43,19 @@ pub(super) struct RecentOrder {
     pub(super) token: u16,
     pub(super) seconds: u32,
     pub(super) block: u64,
-    pub(super) rates: Vec<Rate>,
+    pub(super) bids: Vec<BidWord>,
 }
 
 impl RecentOrders {
     pub(super) async fn read(chain: &Chain, blocks: u64) -> Result<Self> {
         let terms =
             async { chain.tokens().termsWord().call().await.or_call("cannot read the market's terms") };
-        let (head, count, terms) =
-            tokio::try_join!(chain.block_number(), order_count(chain, BlockId::latest()), terms)?;
+        let ((head, now), count, terms) =
+            tokio::try_join!(chain.head(), order_count(chain, BlockId::latest()), terms)?;
         // An order from before a change of this term has another block; it may then be left out.
         let bid_blocks = u64::from(TermsWord::read([terms]).bid_blocks);
         let block_of = |words: &OrderWords| words.close_block.saturating_sub(bid_blocks).min(head);
-        let from = head.saturating_sub(blocks).max(chain.book.start_block).min(head);
+        let from = first_recent_block(chain, (head, now), blocks).await;
         let (orders, first) = with_bids(chain, count, from, block_of).await?;
 
         let of_orders: BlockRanges = orders.iter().map(|(_, words)| block_of(words)).collect();
@@ -58,7 +67,7 @@ impl RecentOrders {
         let bids = bids?;
         // Offers and quotes are also of use on an RPC that refuses logs.
         let Ok(created) = created else {
-            return Ok(Self { orders: Vec::new(), blocks: (first, head), has_all_sizes: false });
+            return Ok(Self { orders: Vec::new(), blocks: (first, head), now, has_all_sizes: false });
         };
         let has_all_sizes = created.is_complete;
         let created = created.events::<OrderCreated>()?.into_iter();
@@ -67,17 +76,40 @@ impl RecentOrders {
 
         let orders = orders.into_iter().zip(bids).filter_map(|((order, words), bids)| {
             let size = Resources::from_word(*specs.get(&order)?)?;
-            let rates = bids.into_iter().map(|bid| BidWord::read([bid]).rate()).collect();
+            let bids = bids.into_iter().map(|bid| BidWord::read([bid])).collect();
             Some(RecentOrder {
                 size,
                 token: words.token,
                 seconds: words.duration,
                 block: block_of(&words),
-                rates,
+                bids,
             })
         });
-        Ok(Self { orders: orders.collect(), blocks: (first, head), has_all_sizes })
+        Ok(Self { orders: orders.collect(), blocks: (first, head), now, has_all_sizes })
     }
+}
+
+/// The oldest block whose orders count as recent.
+async fn first_recent_block(chain: &Chain, (head, now): (u64, u64), blocks: u64) -> u64 {
+    let launch = chain.book.start_block.min(head);
+    let first = head.saturating_sub(blocks).max(launch);
+    if first == launch || first == head {
+        return first;
+    }
+    // Some nodes lack old blocks.
+    let Ok(first_time) = chain.time_of(first).await else { return first };
+    let span = Duration::from_secs(now.saturating_sub(first_time));
+    head.saturating_sub(scaled_blocks(blocks, span)).max(launch)
+}
+
+/// How many blocks a number of them stands for on a chain that has made that number in `span`.
+fn scaled_blocks(blocks: u64, span: Duration) -> u64 {
+    let block_time = span.div_f64(blocks as f64);
+    if span < MIN_MEASURED_SPAN || block_time > FAST_BLOCK_TIME {
+        return blocks;
+    }
+    let scale = STANDARD_BLOCK_TIME.div_duration_f64(block_time).round() as u64;
+    blocks.saturating_mul(scale)
 }
 
 /// The orders up to number `count` that have bids, back to block `from` or to a limit; with the block that was reached.
@@ -103,4 +135,19 @@ async fn with_bids(
         last = first - 1;
     }
     Ok((found, from))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_block_stands_for_two_seconds_on_a_fast_chain() {
+        for (blocks, span_seconds, expected) in
+            [(50_000, 10_000, 500_000), (50_000, 50_000, 50_000), (50_000, 600_000, 50_000), (10, 2, 10)]
+        {
+            let span = Duration::from_secs(span_seconds);
+            assert_eq!(scaled_blocks(blocks, span), expected, "{blocks} blocks in {span:?}");
+        }
+    }
 }

@@ -17,7 +17,7 @@ use crate::chain::{LogQuery, filter};
 use crate::eras::Eras;
 use crate::spon::Spon;
 
-/// Number of blocks above which reading their logs may take long.
+/// Number of listed blocks above which reading their logs may take long. It stands for no time: each can take a request.
 const FEW_BLOCKS: u64 = 8;
 /// Checkpoints of a pool that are read at first; most stakers have few.
 const FIRST_CHECKPOINTS: u32 = 8;
