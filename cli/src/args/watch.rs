@@ -39,9 +39,9 @@ pub(crate) struct Watch {
     /// What the webhook gets [default: slack or discord for their URLs, else json]
     #[arg(long, value_name = "FORMAT")]
     pub(crate) webhook_format: Option<Format>,
-    /// Pause between two looks
-    #[arg(long, value_name = "TIME", default_value = "1m", value_parser = super::seconds)]
-    pub(crate) interval: u32,
+    /// Pause between two looks [default: 1m to 10m, as short as a free RPC plan allows]
+    #[arg(long, value_name = "TIME", value_parser = super::seconds)]
+    pub(crate) interval: Option<u32>,
     /// How long a matter that often passes by itself has to last, such as a silent provider
     #[arg(long, value_name = "TIME", default_value = "5m", value_parser = humantime::parse_duration)]
     pub(crate) patience: Duration,

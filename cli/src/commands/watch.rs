@@ -39,7 +39,7 @@ pub(super) async fn run(context: &Context, args: &Watch) -> Result<Report> {
         return report_once(output, outcome);
     }
     output.note(&format!("watching {address}; Ctrl-C ends it"));
-    let interval = Duration::from_secs(args.interval.into());
+    let interval = args.interval.map(|seconds| Duration::from_secs(seconds.into()));
     Box::pin(watcher.run(&connect, interval, args.metrics, |outcome| show_troubles(output, outcome))).await?;
     Ok(Report::streamed(0))
 }

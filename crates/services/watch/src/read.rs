@@ -12,6 +12,7 @@ use iono_client::time::format_span;
 use iono_client::{Client, Error, ErrorKind, PrivateKeySigner, Result};
 use iono_time::{HOUR, MINUTE, clock_offset, unix_now};
 
+use crate::history::History;
 use crate::memory::Memory;
 use crate::observation::{Market, Observation, Reading};
 use crate::text::date;
@@ -56,36 +57,60 @@ impl Reader {
                 Some(client) => client,
                 None => connect().await?,
             };
-            let market = read_market(&client, memory).await?;
-            Ok((client, market))
+            // Its parts read the same keys, tokens and leases, for which a snapshot asks only once.
+            let snapshot = client.snapshot().await?;
+            require_progress(&snapshot, memory).await?;
+            let market = match read_market(&snapshot, &memory.history).await {
+                Err(failure) if may_have_outlived_snapshot(&failure) => {
+                    read_market(&client, &memory.history).await
+                }
+                market => market,
+            };
+            Ok((client, snapshot, market?))
         });
-        let (client, market) = match reading.await {
+        let (client, snapshot, market) = match reading.await {
             Ok(read) => read,
             Err(failure) => {
                 let market = Err(failure.message);
                 return Observation { market, services: Reading::Skipped, vaults: Reading::Skipped };
             }
         };
-        let services = within_limit(services::read(&client, &self.account.services_folder)).await.into();
+        let folder = &self.account.services_folder;
+        let services = match within_limit(services::read(&snapshot, folder)).await {
+            Err(failure) if may_have_outlived_snapshot(&failure) => {
+                within_limit(services::read(&client, folder)).await
+            }
+            services => services,
+        };
         let mut vaults = Reading::Skipped;
         if self.vaults_read_at.is_none_or(|at| at.elapsed() >= VAULT_INTERVAL) {
             vaults = vaults::read(&client, &self.account).await.into();
             self.vaults_read_at = matches!(vaults, Reading::Read(_)).then(Instant::now);
         }
         self.client = Some(client);
-        Observation { market: Ok(market), services, vaults }
+        Observation { market: Ok(market), services: services.into(), vaults }
     }
 }
 
-async fn read_market(client: &Client, memory: &mut Memory) -> Result<Market> {
+/// Silent providers can delay a read until the node has dropped the state of the snapshot's block.
+fn may_have_outlived_snapshot(failure: &Error) -> bool {
+    failure.kind == ErrorKind::Rpc
+}
+
+async fn require_progress(client: &Client, memory: &mut Memory) -> Result<()> {
     let (block, now) = client.chain().head().await?;
     let last_block = memory.last_block.replace(block);
     if has_stalled(last_block, block, unix_now().saturating_sub(now)) {
         return Err(Error::new(ErrorKind::Rpc, format!("the RPC has no block after that of {}", date(now))));
     }
+    Ok(())
+}
+
+async fn read_market(client: &Client, history: &History) -> Result<Market> {
+    let (_, now) = client.chain().head().await?;
     let keys = client.usable_spending_keys().await?;
     let mut market = Market { now, clock_offset: clock_offset(), ..Market::default() };
-    let own_wallets = leases::read(client, &keys, &memory.history, &mut market).await?;
+    let own_wallets = leases::read(client, &keys, history, &mut market).await?;
     funds::read(client, &keys, &own_wallets, &mut market).await?;
     Ok(market)
 }

@@ -4,9 +4,10 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use iono_client::chain::RpcCost;
 use iono_client::{Address, AddressBook, Client, ErrorContext as _, ErrorKind, Result};
 use iono_telemetry::{Health, Shutdown, TelemetryConfig};
-use iono_time::{Periodic, unix_now};
+use iono_time::{MINUTE, Periodic, unix_now};
 
 use crate::delivery::Destinations;
 use crate::finding::Finding;
@@ -18,6 +19,10 @@ use crate::outbox::Queue;
 use crate::outcome::Outcome;
 use crate::read::{Account, Reader};
 use crate::tracker::Timing;
+
+/// Unless the user chooses a pause, it is between these two, and as short as a free RPC plan allows.
+const MIN_PAUSE: Duration = Duration::from_secs(MINUTE);
+const MAX_PAUSE: Duration = Duration::from_secs(10 * MINUTE);
 
 /// What is reported, and where the watcher remembers that.
 #[derive(Debug, Clone)]
@@ -88,11 +93,12 @@ impl Watcher {
         })
     }
 
-    /// Looks again and again, until SIGINT or SIGTERM. `on_look` gets each outcome.
+    /// Looks again and again, until SIGINT or SIGTERM. Without an `interval`, the pause after a look follows from
+    /// what its requests have cost. `on_look` gets each outcome.
     pub async fn run(
         &mut self,
         connect: &impl AsyncFn() -> Result<Client>,
-        interval: Duration,
+        interval: Option<Duration>,
         metrics_address: Option<SocketAddr>,
         on_look: impl Fn(&Outcome),
     ) -> Result<()> {
@@ -106,9 +112,11 @@ impl Watcher {
             let served = iono_telemetry::serve(&config, &health, &self.shutdown).await;
             served.or_fail(ErrorKind::Setup, "cannot serve metrics")?;
         }
-        let mut looks = Periodic::starting_now(interval).until(&self.shutdown.token());
+        let mut looks = Periodic::starting_now(MIN_PAUSE).until(&self.shutdown.token());
         while looks.next().await {
-            let Some(outcome) = self.look(connect).await else { break };
+            let (outcome, cost) = RpcCost::measure(Box::pin(self.look(connect))).await;
+            let Some(outcome) = outcome else { break };
+            looks.set_pause(interval.unwrap_or(cost.affordable_pause().clamp(MIN_PAUSE, MAX_PAUSE)));
             outcome.publish(&chain_check, &delivery_check);
             on_look(&outcome);
         }

@@ -21,8 +21,9 @@ use crate::workload::{Workload, version_name};
 const BUSY_READ_PAUSE: Duration = Duration::from_millis(500);
 /// The same while a replica does not serve, the chain does not answer, or the controller does not hold the claim.
 const WATCHFUL_READ_PAUSE: Duration = Duration::from_secs(3);
-/// The same while all is well. A notice or a revoked key is seen within this time.
-const IDLE_READ_PAUSE: Duration = Duration::from_secs(30);
+/// The same while all is well. A notice or a revoked key is seen within this time. A read costs about 190 of
+/// Alchemy's units, so an idle controller needs less than half of the free plan.
+const IDLE_READ_PAUSE: Duration = Duration::from_secs(40);
 /// Short leases are read at least this many times in their duration.
 const MIN_READS_PER_LEASE: u32 = 8;
 /// The pause before a step is repeated that has failed, or has not had its effect.
