@@ -1,5 +1,6 @@
 // Requests to the local server. The link that `iono portal` prints has a key, which starts a session here.
 import { computed, signal } from "@preact/signals";
+import { noteCost } from "./pacing";
 import { retry } from "./retry";
 import type { Failure } from "./types";
 
@@ -106,6 +107,7 @@ async function exchange<T>(
   const request = requestFor(sent);
   const attempt = async () => {
     const response = await fetch(`/api/${path}`, request);
+    noteCost(path, response);
     if (response.ok) return read(response);
     if (response.status === 401) isSignedOut.value = true;
     throw new ApiError(parseFailure(await response.text()));

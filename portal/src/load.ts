@@ -2,6 +2,7 @@
 import { useCallback, useEffect, useState } from "preact/hooks";
 import { ApiError, account, get, isConnectionError } from "./api";
 import { toFailure } from "./jobs";
+import { mayRefresh } from "./pacing";
 import { retry } from "./retry";
 import type { Failure } from "./types";
 
@@ -38,7 +39,7 @@ export async function keepReading(
 
 /**
  * Loads a path, and again whenever the account changes. While the page is visible, it does so again `interval`
- * milliseconds after each answer, so that slow requests do not pile up.
+ * milliseconds after each answer, so that slow requests do not pile up. A page that nobody uses waits longer.
  */
 export function useLoaded<T>(path: string | null, interval = 0): Loaded<T> {
   const [data, setData] = useState<T | null>(null);
@@ -52,7 +53,7 @@ export function useLoaded<T>(path: string | null, interval = 0): Loaded<T> {
     let timer: number | undefined;
     const loadLater = () => {
       if (stop.signal.aborted) return;
-      timer = setTimeout(() => (document.visibilityState === "visible" ? reload() : loadLater()), interval);
+      timer = setTimeout(() => (mayRefresh(path) ? reload() : loadLater()), interval);
     };
     const load = async () => {
       setData(await get<T>(path, stop.signal));

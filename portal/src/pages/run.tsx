@@ -8,6 +8,7 @@ import { TextField } from "../fields";
 import { amount, bytes, date } from "../format";
 import { start } from "../jobs";
 import { keepReading, useLoaded } from "../load";
+import { mayRefresh } from "../pacing";
 import { pause } from "../retry";
 import { Pending } from "../states";
 import type { Failure, Info, JobDetails, JobNews, JobState, JobSummary, TaskResult } from "../types";
@@ -213,10 +214,11 @@ function TaskLog({ job, task, isGrowing }: { job: string; task: number; isGrowin
       setFailure(null);
     };
     const follow = async () => {
-      do {
-        await keepReading(read, setFailure, stop.signal);
+      await keepReading(read, setFailure, stop.signal);
+      while (isGrowing && !stop.signal.aborted) {
         await pause(LOG_REFRESH_MS);
-      } while (isGrowing && !stop.signal.aborted);
+        if (mayRefresh(path)) await keepReading(read, setFailure, stop.signal);
+      }
     };
     void follow();
     return () => stop.abort();

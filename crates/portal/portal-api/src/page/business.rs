@@ -157,7 +157,8 @@ async fn business(Reader(client): Reader, Path(id): Path<u32>) -> Answered<Busin
 
 async fn leases_of(chain: &Chain, provider: u32, first_block: u64) -> Result<BTreeMap<u64, LeaseWords>> {
     let of_provider = [None, None, topic(provider.into())];
-    let created = chain.events::<LeaseCreated>(chain.book.lease_book, of_provider, first_block).await?;
+    let created =
+        chain.events_if_affordable::<LeaseCreated>(chain.book.lease_book, of_provider, first_block).await?;
     let numbers = created.iter().map(|(event, _)| event.lease.saturating_to()).collect();
     Ok(many_lease_words(chain, numbers).await?.into_iter().collect())
 }
@@ -171,7 +172,8 @@ async fn earnings(
     leases: &BTreeMap<u64, LeaseWords>,
 ) -> Result<BTreeMap<u16, U256>> {
     let of_provider = [None, topic(provider.into()), None];
-    let settled = chain.events::<LeaseSettled>(chain.book.lease_book, of_provider, first_block).await?;
+    let settled =
+        chain.events_if_affordable::<LeaseSettled>(chain.book.lease_book, of_provider, first_block).await?;
     let mut units_by_token = BTreeMap::<u16, U256>::new();
     for (event, _) in settled.iter().filter(|(event, _)| event.settledTo >= U256::from(since)) {
         if let Some(words) = leases.get(&event.lease.saturating_to()) {

@@ -1,19 +1,17 @@
 //! The market's use and a provider's bids over time.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
 use axum::extract::Path;
 use axum::routing::get;
 use axum::{Json, Router};
-use iono_bindings::IOrderBook::{BidPlaced, OrderCreated};
-use iono_bindings::{BidWord, LeaseWords, OrderWords};
-use iono_client::chain::{CallContext as _, topic};
+use iono_bindings::LeaseWords;
+use iono_client::chain::CallContext as _;
 use iono_client::leases::many_lease_words;
-use iono_client::market::{MarketQuery, PricePeriod, PriceRange};
+use iono_client::market::{PastBid, PricePeriod, PriceRange};
 use iono_client::token::{Token, Tokens};
-use iono_primitives::{Resources, SIXTIETHS};
+use iono_primitives::SIXTIETHS;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -90,31 +88,21 @@ fn periods(whole: Range<u64>) -> impl Iterator<Item = Range<u64>> {
     (0..PERIODS).map(move |number| start_of(number)..start_of(number + 1))
 }
 
-async fn bids(Reader(client): Reader, Path(provider): Path<u64>) -> Answered<BidHistory> {
+async fn bids(Reader(client): Reader, Path(provider): Path<u32>) -> Answered<BidHistory> {
     let chain = client.chain();
-    let (head, now) = chain.head().await?;
-    let first_block =
-        head.saturating_sub(MarketQuery::default().blocks).max(chain.book.start_block).min(head);
-    let order_book = chain.book.order_book;
-    let (placed, created, tokens, first_time) = tokio::try_join!(
-        chain.events::<BidPlaced>(order_book, [None, topic(provider), None], first_block),
-        chain.events::<OrderCreated>(order_book, [None; 3], first_block),
-        client.tokens_at_feed_prices(),
-        chain.time_of(first_block),
-    )?;
-    let orders: BTreeMap<_, _> = created.into_iter().map(|(event, _)| (event.order, event)).collect();
-    let bids = placed
-        .iter()
-        .filter_map(|(event, log)| read_bid(event, log.block_number?, orders.get(&event.order)?, &tokens));
+    let (recent, tokens) = tokio::try_join!(client.recent_bids_of(provider), client.tokens_at_feed_prices())?;
+    let (first_block, head) = recent.blocks.into_inner();
+    let (first_time, now) = tokio::try_join!(chain.time_of(first_block), chain.time_of(head))?;
+    let bids = recent.bids.iter().filter_map(|bid| read_bid(bid, &tokens));
     let (for_gpus, for_units): (Vec<Bid>, Vec<Bid>) = bids.partition(|bid| bid.is_for_gpus);
     let by_period = |bids: &[Bid]| prices_by_period(bids, first_block..head + 1, first_time..now);
     Ok(Json(BidHistory { units: by_period(&for_units), gpus: by_period(&for_gpus) }))
 }
 
-fn read_bid(placed: &BidPlaced, block: u64, order: &OrderCreated, tokens: &Tokens) -> Option<Bid> {
-    let token = tokens.by_id(OrderWords::read([order.word0, order.word1]).token).ok()?;
-    let size = Resources::from_word(order.spec.resources)?;
-    let tokens_per_hour: f64 = BidWord::read([placed.bid]).rate().hourly().parse().ok()?;
+fn read_bid(bid: &PastBid, tokens: &Tokens) -> Option<Bid> {
+    let PastBid { block, size, token, rate, .. } = *bid;
+    let token = tokens.by_id(token).ok()?;
+    let tokens_per_hour: f64 = rate.hourly().parse().ok()?;
     let units = f64::from(size.sixtieths().max(1)) / f64::from(SIXTIETHS);
     let is_for_gpus = size.gpus > 0;
     let count = if is_for_gpus { f64::from(size.gpus) } else { units };

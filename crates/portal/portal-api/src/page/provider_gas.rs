@@ -67,7 +67,8 @@ async fn transactions_with<E: SolEvent>(
     provider: u32,
     from: u64,
 ) -> Result<Vec<(u64, B256)>> {
-    let events = chain.events::<E>(contract, [None, topic(provider.into()), None], from).await?;
+    let events =
+        chain.events_if_affordable::<E>(contract, [None, topic(provider.into()), None], from).await?;
     Ok(events.iter().filter_map(|(_, log)| log.block_number.zip(log.transaction_hash)).collect())
 }
 

@@ -3,10 +3,14 @@
 use std::sync::Arc;
 
 use alloy::primitives::Address;
-use axum::extract::{DefaultBodyLimit, State};
+use axum::extract::{DefaultBodyLimit, Request, State};
+use axum::http::HeaderValue;
+use axum::middleware::{self, Next};
+use axum::response::Response;
 use axum::routing::get;
 use axum::{Json, Router};
 use iono_client::Client;
+use iono_client::chain::RpcCost;
 use iono_client::funds::{Balances, EscrowWallet};
 use iono_manifest::MAX_FILE_BYTES;
 use iono_operations::Spending;
@@ -20,6 +24,9 @@ use super::{
     spending_keys, templates,
 };
 use crate::refusal::Answered;
+
+/// The header with the seconds in which a free RPC plan earns what a response has cost.
+const PAUSE_HEADER: &str = "x-affordable-pause";
 
 /// The manifests that the editor offers to start from.
 const EXAMPLES: [Example; 5] = [
@@ -60,7 +67,16 @@ pub(super) fn api(portal: Portal) -> Router {
         .merge(templates::routes())
         // A manifest with its attachments, in Base64.
         .layer(DefaultBodyLimit::max(8 * MAX_FILE_BYTES))
+        .layer(middleware::from_fn(state_affordable_pause))
         .with_state(Arc::new(portal))
+}
+
+/// Tells a page that nobody uses how seldom it has to refresh. The cost depends on the account and on the market, so the
+/// page cannot know it.
+async fn state_affordable_pause(request: Request, next: Next) -> Response {
+    let (mut response, cost) = RpcCost::measure(next.run(request)).await;
+    response.headers_mut().insert(PAUSE_HEADER, HeaderValue::from(cost.affordable_pause().as_secs()));
+    response
 }
 
 /// The chain for the wallet, and what else the page needs at its start.
