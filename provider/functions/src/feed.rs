@@ -1,6 +1,6 @@
 //! The recent events of `FunctionBook`. Every call ends within an hour, so a restart reads only that hour again.
 //!
-//! On a fast chain the feed rests until the contract has a new log, so its head can be half a minute old. A task that
+//! On a fast chain the feed rests until the contract has a new log, so its head can be 45 seconds old. A task that
 //! needs a block without a log asks for it with [`Context::wait_for_block_at`](crate::context::Context::wait_for_block_at).
 
 use std::collections::{BTreeMap, HashMap};

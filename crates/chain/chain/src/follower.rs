@@ -94,8 +94,6 @@ pub struct Follower {
     unbound_deployment: Option<String>,
     /// `None` unless earlier logs of added contracts are read.
     coverage: Option<Coverage>,
-    /// Whether each new block's header is read on a fast chain too.
-    needs_all_hashes: bool,
     /// Until when the next update may wait for a log.
     rest_ends: Option<Instant>,
 }
@@ -139,7 +137,6 @@ impl Follower {
             is_shown: true,
             unbound_deployment: Some(format!("{}:{contract}", rpc.chain_id())),
             coverage: None,
-            needs_all_hashes: false,
             rest_ends: None,
         })
     }
@@ -148,13 +145,6 @@ impl Follower {
     #[must_use]
     pub fn secondary(self) -> Self {
         Self { is_shown: false, ..self }
-    }
-
-    /// Reads the hash of each new block on a fast chain too, at a request for each. A follower that falls behind still
-    /// catches up in ranges, which have no hashes.
-    #[must_use]
-    pub fn with_all_hashes(self) -> Self {
-        Self { needs_all_hashes: true, ..self }
     }
 
     /// Skips the final blocks that are not needed.

@@ -63,7 +63,7 @@ impl Follower {
     /// Whether [`Follower::read_as_range`] applies. A longer way to the head begins with final ranges.
     pub(super) fn reads_as_range(&self, from: u64, head: BlockHeader) -> bool {
         let is_recent = (from..from + 2 * self.finality_depth()).contains(&head.block.number);
-        is_recent && self.heads.is_fast() && !self.needs_all_hashes
+        is_recent && self.heads.is_fast()
     }
 
     /// Reads the logs up to `head` in one round trip, and looks for a re-org only at the end of the previous range.

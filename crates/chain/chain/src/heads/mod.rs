@@ -21,8 +21,9 @@ use fast_chain::{FastChainDetector, History, STRETCH_BLOCKS};
 use pace::Pace;
 use socket::Socket;
 
-/// An idle follower still reads the head this often, to learn the chain's time and to notice re-orgs and outages.
-pub const MAX_REST: Duration = Duration::from_secs(30);
+/// An idle follower still reads the head this often, to learn the chain's time and to notice re-orgs and outages. These
+/// reads are most of what an idle daemon costs. A host makes no bids once it has not seen the chain for a minute.
+pub const MAX_REST: Duration = Duration::from_secs(45);
 /// A WebSocket may be silent for this long on a chain without a block time. Then the chain is polled once.
 const MAX_SILENCE: Duration = Duration::from_secs(5);
 
