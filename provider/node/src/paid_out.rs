@@ -13,12 +13,15 @@ use iono_primitives::{LeaseId, ProviderId};
 use serde::{Deserialize, Serialize};
 
 use iono_host::market::reader::{ChainReader, ReadError};
+use iono_host::program::output;
 
 /// Namespace and key in the store.
 const STORE_KEY: (&str, &str) = ("treasury", "paid_out");
 
 /// The sums are stored after so many blocks.
 const BLOCKS_PER_SAVE: u64 = 5_000;
+/// More requests than this take minutes, and a noticeable part of a free plan.
+const MANY_REQUESTS: u64 = 1_000;
 
 /// Sums up to a block.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -66,13 +69,30 @@ pub async fn final_cash_outs(
         }
     };
     let last = head.saturating_sub(finality);
+    let mut has_warned = false;
     while kept.next <= last {
+        if !has_warned && let Some(warning) = long_read(last - kept.next, reader.logs().longest_range()) {
+            output::message(&warning);
+            has_warned = true;
+        }
         let to = last.min(kept.next + BLOCKS_PER_SAVE - 1);
         add_cash_outs(reader, me, kept.next, to, &mut kept.sums).await?;
         kept.next = to + 1;
         store.change(&[Change::put(STORE_KEY.0, STORE_KEY.1, &kept)?]).await?;
     }
     Ok(kept)
+}
+
+/// A warning if these blocks take many requests on an endpoint that allows `range` of them in each.
+fn long_read(blocks: u64, range: u64) -> Option<String> {
+    let requests = blocks / range;
+    (requests > MANY_REQUESTS).then(|| {
+        format!(
+            "warning: finding the cash-outs in {blocks} blocks takes {requests} requests, since each covers only \
+             {range} blocks\nhint: interrupt this, and run it with `--set 'chain.rpc=[\"URL\"]'` for an \
+             endpoint that allows longer ranges of eth_getLogs; what was read is kept"
+        )
+    })
 }
 
 /// A block before a provider could earn anything; `None` while it had no lease.

@@ -19,6 +19,7 @@ use crate::registration;
 use crate::requests::Request;
 use crate::settlement::{self, CashedOut};
 use crate::tokens;
+use iono_chain::BlockScale;
 use iono_host::config::Config;
 use iono_host::market::host_id::HostId;
 use iono_host::pricing::conversion::{native_price, with_current_price};
@@ -67,8 +68,9 @@ pub async fn earnings(common: &Common, config: &Config) -> Result<()> {
     let store = iono_database::connect(&config.store_url(), "provider").await?;
     let me = registration::own_id(config, &store, &reader).await?;
     let book = sources::leases(&store, HostId::provider(me)).await?;
+    let finality_depth = BlockScale::stored_in(&store).await?.blocks(config.chain.finality_depth);
     // This can take longer than a node keeps the state of a block, so it comes first.
-    let cash_outs = final_cash_outs(&store, &reader, me, config.chain.finality_depth).await?;
+    let cash_outs = final_cash_outs(&store, &reader, me, finality_depth).await?;
 
     // A settlement moves money to the ledger, and a cash-out from there, so the three amounts are those of one block.
     let head = reader.head().await?;
