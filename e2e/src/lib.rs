@@ -9,6 +9,7 @@ pub mod economy;
 pub mod engine;
 pub mod eras;
 pub mod examples;
+pub mod fast_chain;
 pub mod functions;
 pub mod guide_machine;
 pub mod hello;

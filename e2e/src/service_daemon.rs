@@ -12,8 +12,8 @@ use crate::network::{READY_TIMEOUT, path};
 
 /// A `storage-node`, an `indexer` or a `vpn-node`.
 pub struct ServiceDaemon {
-    program: Program,
-    launcher: PathBuf,
+    pub(crate) program: Program,
+    pub(crate) launcher: PathBuf,
     dir: PathBuf,
     /// The port of its metrics and health checks.
     pub metrics: u16,
@@ -54,7 +54,11 @@ impl ServiceDaemon {
     /// # Errors
     /// When it is not.
     pub fn set(&self, key: &str, value: &str) -> Result<()> {
-        Settings::edit(&self.dir.join("config.toml"), &format!("{key} = {value}"))
+        Settings::edit(&self.config(), &format!("{key} = {value}"))
+    }
+
+    pub(crate) fn config(&self) -> PathBuf {
+        self.dir.join("config.toml")
     }
 
     /// Its `data_dir`.
@@ -69,13 +73,8 @@ impl ServiceDaemon {
     /// When it fails.
     pub async fn json(&self, command: &str) -> Result<Value> {
         let mut run = tokio::process::Command::new(&self.launcher);
-        let output = run
-            .arg("--config")
-            .arg(self.dir.join("config.toml"))
-            .args(command.split(' '))
-            .arg("--json")
-            .output()
-            .await?;
+        let output =
+            run.arg("--config").arg(self.config()).args(command.split(' ')).arg("--json").output().await?;
         let printed = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes)).concat();
         ensure!(output.status.success(), "{} {command}: {printed}", self.program.name());
         Ok(serde_json::from_slice(&output.stdout)?)
@@ -87,8 +86,7 @@ impl ServiceDaemon {
     /// When it does not become ready.
     pub async fn start(&mut self, failpoint: Option<&str>) -> Result<()> {
         self.kill().await;
-        let launch =
-            Daemon::launch(&self.launcher).args(["--config", path(&self.dir.join("config.toml"))?, "run"]);
+        let launch = Daemon::launch(&self.launcher).args(["--config", path(&self.config())?, "run"]);
         let launch = match failpoint {
             Some(name) => launch.failpoint(name),
             None => launch,

@@ -11,7 +11,7 @@ use futures::future::try_join_all;
 use iono_testkit::{Daemon, Program, binary, free_port};
 use serde_json::Value;
 
-use self::listing::Listing;
+pub(crate) use self::listing::Listing;
 use crate::cli::text;
 use crate::{Iono, Network, ProviderPlan, ServiceDaemon, TestProvider};
 

@@ -1,6 +1,7 @@
 //! Orders, leases and their money, with the devnet, the launch of a market and the released records.
 
 mod any_wallet;
+mod block_time;
 mod client;
 mod deploy_guide;
 mod devnet;
@@ -14,6 +15,7 @@ mod quorum;
 #[cfg(feature = "released")]
 mod released;
 mod reorgs;
+mod rpc_costs;
 mod tenant_guide;
 mod tutorial_operators;
 mod tutorials;

@@ -66,7 +66,7 @@ pub use paths::{binary, cache_dir, free_port, free_port_range, repo_root};
 pub use pgbouncer::PgBouncer;
 pub use postgres::Postgres;
 pub use proxy::Proxy;
-pub use public_rpc::{Fault, PublicRpc};
+pub use public_rpc::{Fault, PublicRpc, PublicSocket, RpcUsage};
 pub use refund::Refund;
 pub use registry::Registry;
 pub use slark_quorum::SlarkQuorum;

@@ -2,7 +2,9 @@
 //! limits on block ranges and requests, delayed logs, missing blocks and lost answers.
 
 mod op_stack;
+mod socket;
 mod transactions;
+mod usage;
 
 use std::collections::{HashSet, VecDeque};
 use std::sync::Arc;
@@ -21,6 +23,9 @@ use rand::rngs::StdRng;
 use rand::{Rng as _, SeedableRng as _};
 use serde_json::{Value, json};
 use tokio::task::JoinHandle;
+
+pub use socket::PublicSocket;
+pub use usage::RpcUsage;
 
 /// A fault of a public endpoint.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -63,6 +68,8 @@ pub enum Fault {
     HighTips(u64),
     /// A request takes this long: half of it on the way to the chain, half on the way back.
     Latency(Duration),
+    /// The WebSocket drops all notifications without a sign.
+    LostNotifications,
     /// Every header has this byte in all of its bloom filter: 0 as on chains without one, 255 as on the busiest.
     Blooms(u8),
     /// `eth_call` gets this much gas.
@@ -96,6 +103,7 @@ struct Endpoint {
     block_number_count: AtomicUsize,
     first_blocks_of_logs: Mutex<Vec<u64>>,
     fault_count: AtomicUsize,
+    usage: Mutex<RpcUsage>,
 }
 
 #[derive(Default)]
@@ -125,6 +133,7 @@ impl PublicRpc {
             block_number_count: AtomicUsize::new(0),
             first_blocks_of_logs: Mutex::default(),
             fault_count: AtomicUsize::new(0),
+            usage: Mutex::default(),
         });
         let app = Router::new().fallback(serve).with_state(Arc::clone(&state));
         let task = tokio::spawn(async move { _ = axum::serve(listener, app).await });
@@ -165,6 +174,17 @@ impl PublicRpc {
     #[must_use]
     pub fn first_blocks_of_logs(&self) -> Vec<u64> {
         self.state.first_blocks_of_logs.lock().clone()
+    }
+
+    /// The use of the endpoint and of its WebSocket since the last [`PublicRpc::clear_usage`].
+    #[must_use]
+    pub fn usage(&self) -> RpcUsage {
+        self.state.usage.lock().clone()
+    }
+
+    /// Counts [`PublicRpc::usage`] from zero again.
+    pub fn clear_usage(&self) {
+        *self.state.usage.lock() = RpcUsage::default();
     }
 
     /// Number of requests that were affected by a fault.
@@ -212,6 +232,7 @@ async fn serve(State(endpoint): State<Arc<Endpoint>>, body: String) -> Response 
 impl Endpoint {
     async fn answer(&self, request: &mut Value) -> Result<Outcome> {
         let method = request["method"].as_str().unwrap_or_default().to_owned();
+        self.usage.lock().add_request(&method);
         let faults = self.faults.lock().for_next_request();
         for fault in faults {
             if let Some(outcome) = self.apply_fault(fault, &method, request).await? {

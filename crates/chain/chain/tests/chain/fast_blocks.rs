@@ -3,13 +3,13 @@
 use std::time::{Duration, Instant};
 
 use alloy::primitives::B256;
-use iono_chain::{Follower, MAX_REST, Update};
+use alloy::rpc::types::Filter;
+use iono_chain::{Follower, LogSelection, MAX_REST, Update};
 use iono_database::{LogQuery, StoredLog};
 use iono_testkit::{Fault, PublicRpc};
 
 use crate::public_rpc::rig;
-use crate::support::lossy_socket::LossySocket;
-use crate::support::{Rig, catch_up};
+use crate::support::{Rig, catch_up, deploy_echo};
 
 /// A rest of thirty blocks, which is more than a free plan lets one request cover.
 const SHORT_REST: Duration = Duration::from_secs(6);
@@ -125,16 +125,16 @@ async fn a_log_of_another_fork_is_taken_back_although_no_header_shows_it() {
 async fn a_follower_with_a_websocket_requests_no_empty_blocks_and_finds_what_the_socket_loses() {
     let (mut rig, endpoint) = default_rig().await;
     endpoint.misbehave(&[Fault::ShortRanges(10)]);
-    let socket = LossySocket::to(rig.anvil.ws_url()).await;
-    rig.config.ws = Some(socket.url.parse().unwrap());
+    let socket = endpoint.socket_to(rig.anvil.ws_url()).await.unwrap();
+    rig.config.ws = Some(socket.url().parse().unwrap());
     let mut follower = rig.follower().await;
-    let logs_and_notifications = || endpoint.first_blocks_of_logs().len() + socket.notification_count();
+    let logs_and_notifications = || endpoint.first_blocks_of_logs().len() + endpoint.usage().pushed_bytes;
     with_fast_blocks(&rig, async {
         until_rest_costs(&mut follower, 0, logs_and_notifications).await;
         assert_log_ends_rest(&rig, &mut follower, "announced").await;
 
         until_rest_costs(&mut follower, 0, logs_and_notifications).await;
-        socket.lose_notifications();
+        endpoint.misbehave(&[Fault::ShortRanges(10), Fault::LostNotifications]);
         rig.emit("lost").await;
         follow_until_equal(&rig, &mut follower).await;
     })
@@ -143,4 +143,47 @@ async fn a_follower_with_a_websocket_requests_no_empty_blocks_and_finds_what_the
     drop(socket);
     with_fast_blocks(&rig, assert_log_ends_rest(&rig, &mut follower, "polled")).await;
     assert_eq!(rig.stored().await, ["announced", "lost", "polled"]);
+}
+
+#[tokio::test]
+async fn a_websocket_delivers_a_daemons_own_logs_and_not_those_of_others() {
+    let (mut rig, endpoint) = default_rig().await;
+    let socket = endpoint.socket_to(rig.anvil.ws_url()).await.unwrap();
+    rig.config.ws = Some(socket.url().parse().unwrap());
+    let other_echo = deploy_echo(&rig.anvil).await;
+    let own = Filter::new().address(rig.echo);
+    let no_common_event = vec![B256::repeat_byte(0xff)];
+    let selection = LogSelection::all_of(vec![rig.echo, other_echo]).only(no_common_event).and_own(own);
+    let mut follower = Follower::new(&rig.rpc(), rig.store.clone(), &rig.config, 0, selection).await.unwrap();
+    let log_requests = || endpoint.first_blocks_of_logs().len();
+    with_fast_blocks(&rig, async {
+        until_rest_costs(&mut follower, 0, log_requests).await;
+        endpoint.clear_usage();
+        rig.emit_at(other_echo, "another's").await;
+        until_rest_costs(&mut follower, 0, log_requests).await;
+        assert_eq!(endpoint.usage().pushed_bytes, 0);
+
+        assert_log_ends_rest(&rig, &mut follower, "own").await;
+        endpoint.misbehave(&[Fault::LostNotifications]);
+        rig.emit("own and lost").await;
+        follow_until_equal(&rig, &mut follower).await;
+    })
+    .await;
+    assert_eq!(rig.stored().await, ["own", "own and lost"]);
+}
+
+#[tokio::test]
+async fn the_scale_of_a_fast_chain_is_known_at_once_after_a_restart() {
+    let (rig, _endpoint) = default_rig().await;
+    let mut follower = rig.follower().await;
+    with_fast_blocks(&rig, async {
+        while !follower.can_rest() {
+            catch_up(&mut follower).await;
+        }
+    })
+    .await;
+
+    let restarted = rig.follower().await;
+    assert!(restarted.block_scale().is_above_one());
+    assert_eq!(restarted.finality_depth(), follower.finality_depth());
 }

@@ -1,7 +1,5 @@
 //! A chain, a store and an echo contract: every call with data emits it as a log, a call without data reverts.
 
-pub(crate) mod lossy_socket;
-
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -40,12 +38,7 @@ impl Rig {
         config.timeout_ms = 60_000;
         config.finality_depth = 8;
         config.sender.lock_dir = dir.path().join("locks");
-        let mut init = hex!("71").to_vec();
-        init.extend(ECHO);
-        init.extend(hex!("5f526012600ef3"));
-        let request = TransactionRequest::default().with_deploy_code(init);
-        let sent = anvil.signing(&anvil.key(0)).send_transaction(request).await.unwrap();
-        let echo = sent.get_receipt().await.unwrap().contract_address.unwrap();
+        let echo = deploy_echo(&anvil).await;
         anvil.mine(10).await.unwrap(); // so that no test's re-org removes the contract
         let chain_id = anvil.provider().get_chain_id().await.unwrap();
         let url = format!("sqlite:{}", dir.path().join("store.db").display());
@@ -80,9 +73,12 @@ impl Rig {
 
     /// Calls the echo contract from account 0.
     pub(crate) async fn emit(&self, text: &str) {
-        let request = TransactionRequest::default()
-            .with_to(self.echo)
-            .with_input(Bytes::from(text.as_bytes().to_vec()));
+        self.emit_at(self.echo, text).await;
+    }
+
+    pub(crate) async fn emit_at(&self, echo: Address, text: &str) {
+        let request =
+            TransactionRequest::default().with_to(echo).with_input(Bytes::from(text.as_bytes().to_vec()));
         self.anvil
             .signing(&self.anvil.key(0))
             .send_transaction(request)
@@ -105,6 +101,16 @@ impl Rig {
         let logs = self.store.logs(&iono_database::LogQuery::blocks(0..=u64::MAX)).await.unwrap();
         logs.iter().map(|log| String::from_utf8(log.log.data.data.to_vec()).unwrap()).collect()
     }
+}
+
+/// Deploys a contract that logs what it is called with.
+pub(crate) async fn deploy_echo(anvil: &Anvil) -> Address {
+    let mut init = hex!("71").to_vec();
+    init.extend(ECHO);
+    init.extend(hex!("5f526012600ef3"));
+    let request = TransactionRequest::default().with_deploy_code(init);
+    let sent = anvil.signing(&anvil.key(0)).send_transaction(request).await.unwrap();
+    sent.get_receipt().await.unwrap().contract_address.unwrap()
 }
 
 /// Commits updates until the follower reaches the head; returns them.
