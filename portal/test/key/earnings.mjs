@@ -1,11 +1,11 @@
-// A lease that has run for over an hour: what its provider has earned, and its rating. This moves the chain's clock.
+// A lease that has run for hours: what its provider has earned, and its rating. This moves the chain's clock.
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { iono, printed } from "./iono.mjs";
 
-/** A rating needs a settled hour, and the latest hour of a lease cannot be settled. */
-const SKIPPED_SECONDS = 9_000;
+/** A rating needs a settled cent, which is over three hours of this lease. Its latest hour cannot be settled. */
+const SKIPPED_SECONDS = 7 * 3_600;
 
 /** Anybody may settle a lease, and so does an account of Anvil's. */
 async function settleLater(lease) {
