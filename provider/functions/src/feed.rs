@@ -12,7 +12,7 @@ use alloy::primitives::{Address, B256};
 use alloy::sol_types::SolEventInterface as _;
 use anyhow::Result;
 use iono_bindings::IFunctionBook::IFunctionBookEvents as Event;
-use iono_chain::{Follower, MAX_REST, Rpc, Update};
+use iono_chain::{Follower, LogSelection, MAX_REST, Rpc, Update};
 use iono_database::{BlockRef, StoredLog};
 use iono_host::node::HostNode;
 use parking_lot::Mutex;
@@ -128,7 +128,10 @@ impl Feed {
         // The future that opens a store is not `Send`.
         let open = || Handle::current().block_on(iono_database::connect("sqlite::memory:", "functions"));
         let store = tokio::task::spawn_blocking(open).await??;
-        let follower = Follower::new(rpc, store.clone(), &host.config().chain, start, vec![book]).await?;
+        // With the events named, the request that it shares with the host's follower still leaves others out.
+        let events = Event::SELECTORS.iter().map(B256::from).collect();
+        let selection = LogSelection::all_of(vec![book]).only(events);
+        let follower = Follower::new(rpc, store.clone(), &host.config().chain, start, selection).await?;
         let mut follower = follower.secondary();
         let mut rollbacks = 0;
         let mut pruned_at = start;

@@ -16,6 +16,7 @@ use serde::Deserialize;
 use crate::error::FetchError;
 use crate::header::BlockHeader;
 use crate::logs::LogReader;
+use crate::probe::{Probe, Watcher};
 use crate::recent_blocks::RecentBlocks;
 use crate::rpc_log::RpcLog;
 use crate::{ListedBlocks, LogSelection, Rpc, bloom};
@@ -59,6 +60,7 @@ pub(crate) struct Fetcher {
     selection: Arc<LogSelection>,
     reader: LogReader,
     recent: Arc<RecentBlocks>,
+    probe: Arc<Probe>,
     /// Which final blocks are read; by default all.
     pub(crate) listed: Arc<ListedBlocks>,
 }
@@ -70,6 +72,7 @@ impl Fetcher {
             selection: Arc::new(selection),
             reader: rpc.logs().clone(),
             recent: rpc.recent_blocks().clone(),
+            probe: rpc.probe().clone(),
             listed: Arc::default(),
         }
     }
@@ -129,11 +132,9 @@ impl Fetcher {
         Ok((logs, last))
     }
 
-    /// Logs of the blocks from `from` to the newest one, with a single request. That leaves out the daemon's own events.
-    pub(crate) async fn logs_since(&self, from: u64) -> Result<Vec<StoredLog>, TransportError> {
-        let range = self.selection.common_filter().from_block(from).to_block(BlockNumberOrTag::Latest);
-        let logs: Vec<RpcLog> = self.provider.raw_request("eth_getLogs".into(), (range,)).await?;
-        to_stored(logs)
+    /// Begins to watch for new logs from this block on. That leaves out the daemon's own events.
+    pub(crate) fn watch_logs(&self, from: u64) -> Watcher<'_> {
+        self.probe.watch(self.selection().clone(), from)
     }
 
     /// The block that has a transaction; `None` when it is not on the endpoint's chain.

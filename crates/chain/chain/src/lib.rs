@@ -43,6 +43,7 @@ mod l1_fee;
 mod listed_blocks;
 mod log_socket;
 mod logs;
+mod probe;
 mod range_reader;
 mod receipt;
 mod recent_blocks;

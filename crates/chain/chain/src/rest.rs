@@ -2,15 +2,13 @@
 //! free. Without one, a single request every two seconds asks for it.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 use alloy::transports::TransportError;
 
 use crate::announcements::Announcements;
+use crate::probe::{PROBE_INTERVAL, Watcher};
 use crate::range_reader::RangeReader;
 
-/// The time between two requests for new logs. With the reads of the head, it keeps a daemon below a request a second.
-const PROBE_INTERVAL: Duration = Duration::from_secs(2);
 /// A request for new logs covers all blocks of a rest, so it is not tried on an endpoint that allows fewer than this.
 const MIN_PROBE_RANGE: u64 = 500;
 
@@ -41,6 +39,7 @@ pub(crate) async fn wait_for_log(reader: RangeReader<'_>, unread: &UnreadBlocks)
 
 async fn watch_blocks(reader: RangeReader<'_>, unread: &UnreadBlocks) -> Result<(), TransportError> {
     let mut announcements = reader.socket.announcements();
+    let mut watcher = reader.fetcher.watch_logs(unread.from);
     loop {
         let first_announced = announcements.borrow_and_update().as_ref().map(|known| known.first);
         if let Some(first_announced) = first_announced {
@@ -56,8 +55,12 @@ async fn watch_blocks(reader: RangeReader<'_>, unread: &UnreadBlocks) -> Result<
             let _ = announcements.wait_for(ends_rest).await;
             return Ok(());
         }
-        let has_socket_opened = tokio::time::timeout(PROBE_INTERVAL, announcements.changed()).await.is_ok();
-        if !has_socket_opened && may_have_log(reader, unread).await? {
+        let is_over = tokio::select! {
+            may_have_log = may_have_log(reader, &mut watcher, unread) => may_have_log?,
+            // The socket may have opened.
+            Ok(()) = announcements.changed() => false,
+        };
+        if is_over {
             return Ok(());
         }
     }
@@ -77,10 +80,16 @@ async fn has_log_before(
     Ok(is_incomplete || logs.iter().any(|log| unread.contains(log.block)))
 }
 
-async fn may_have_log(reader: RangeReader<'_>, unread: &UnreadBlocks) -> Result<bool, TransportError> {
+/// Waits for the probe's next answer.
+async fn may_have_log(
+    reader: RangeReader<'_>,
+    watcher: &mut Watcher<'_>,
+    unread: &UnreadBlocks,
+) -> Result<bool, TransportError> {
     if reader.fetcher.longest_range() < MIN_PROBE_RANGE {
+        tokio::time::sleep(PROBE_INTERVAL).await;
         return Ok(true);
     }
-    let logs = reader.fetcher.logs_since(unread.from).await?;
-    Ok(logs.iter().any(|log| unread.contains(log.block)))
+    let blocks = watcher.next_blocks().await?;
+    Ok(blocks.into_iter().any(|block| unread.contains(block)))
 }

@@ -38,8 +38,18 @@ impl LogSelection {
     }
 
     /// The filter of the events that are read whomever they concern.
-    pub(crate) fn common_filter(&self) -> Filter {
+    fn common_filter(&self) -> Filter {
         self.contract_filter().event_signature(self.events.clone())
+    }
+
+    /// One filter that matches those events of all these selections.
+    pub(crate) fn common_filter_of_all<'a>(selections: impl Iterator<Item = &'a Self> + Clone) -> Filter {
+        let contracts = selections.clone().flat_map(|selection| selection.contracts.clone());
+        let all = Self::all_of(contracts.collect());
+        if selections.clone().any(|selection| selection.events.is_empty()) {
+            return all.common_filter();
+        }
+        all.only(selections.flat_map(|selection| selection.events.clone()).collect()).common_filter()
     }
 
     /// One filter that matches all selected logs, and others too.
@@ -95,5 +105,20 @@ mod tests {
             assert_eq!(selection.contains(&log), is_selected, "{name}");
             assert_eq!(matching, usize::from(is_selected), "{name}");
         }
+    }
+
+    #[test]
+    fn a_shared_filter_matches_what_any_follower_needs() {
+        let orders = LogSelection::all_of(vec![BOOK]).only(vec![CREATED]);
+        let everything = LogSelection::all_of(vec![Address::ZERO]);
+        let calls = everything.clone().only(vec![OTHER]);
+        let log = |address, event| Log::new_unchecked(address, vec![event], Bytes::new());
+
+        let narrow = LogSelection::common_filter_of_all([&orders, &calls].into_iter());
+        assert!(narrow.matches(&log(BOOK, CREATED)));
+        assert!(narrow.matches(&log(Address::ZERO, OTHER)));
+        assert!(!narrow.matches(&log(BOOK, SETTLED)));
+        let wide = LogSelection::common_filter_of_all([&orders, &everything].into_iter());
+        assert!(wide.matches(&log(Address::ZERO, SETTLED)));
     }
 }

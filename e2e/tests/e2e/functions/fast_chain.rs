@@ -17,7 +17,7 @@ const LATENCY: Duration = Duration::from_millis(250);
 /// A daemon needs a hundred regular blocks to recognise a fast chain, and a busy machine may interrupt them.
 const TIMEOUT: Duration = Duration::from_secs(300);
 /// The time in which a provider's requests are counted. It has a whole rest.
-const COUNTING_TIME: Duration = Duration::from_secs(30);
+const COUNTING_TIME: Duration = Duration::from_secs(45);
 /// A draw comes every 15 seconds, so most of them fall into a rest.
 const BLOCKS_PER_DRAW: u64 = 75;
 
@@ -63,10 +63,10 @@ impl FarProviders {
         self.net.deploy(&folder).await.unwrap()
     }
 
-    /// Waits for a time in which no provider sends more than two requests a second. The chain makes five blocks.
+    /// Waits for a time in which no provider sends more than one request a second. The chain makes five blocks.
     async fn expect_rest(&self) {
         let counts = || self.endpoints.iter().map(PublicRpc::request_count);
-        let max_requests = 2 * COUNTING_TIME.as_secs() as usize;
+        let max_requests = COUNTING_TIME.as_secs() as usize;
         let all_rest = || async {
             let before: Vec<usize> = counts().collect();
             tokio::time::sleep(COUNTING_TIME).await;

@@ -20,6 +20,7 @@ use iono_telemetry::Check;
 use crate::block_scale::STANDARD_BLOCK_TIME;
 use crate::heads::Heads;
 use crate::logs::LogReader;
+use crate::probe::Probe;
 use crate::recent_blocks::RecentBlocks;
 use crate::{BlockScale, ChainConfig, ChainError};
 use endpoint::Endpoint;
@@ -46,6 +47,7 @@ pub struct Rpc {
     logs: LogReader,
     heads: Arc<Heads>,
     recent_blocks: Arc<RecentBlocks>,
+    probe: Arc<Probe>,
     config: Arc<ChainConfig>,
 }
 
@@ -99,7 +101,8 @@ impl Rpc {
         let logs = LogReader::new(provider.clone(), config.max_range);
         let heads = Arc::new(Heads::new(provider.clone(), config));
         let config = Arc::new(config.clone());
-        Self { pool, reads, provider, logs, heads, recent_blocks: Arc::default(), config }
+        let probe = Arc::new(Probe::new(provider.clone()));
+        Self { pool, reads, provider, logs, heads, recent_blocks: Arc::default(), probe, config }
     }
 
     /// An alloy provider over all endpoints, also for contract instances.
@@ -154,6 +157,10 @@ impl Rpc {
 
     pub(crate) fn recent_blocks(&self) -> &Arc<RecentBlocks> {
         &self.recent_blocks
+    }
+
+    pub(crate) fn probe(&self) -> &Arc<Probe> {
+        &self.probe
     }
 
     pub(crate) fn config(&self) -> &ChainConfig {
