@@ -3,7 +3,7 @@
 //! A subscription tells of a log at once, but services drop notifications without a sign. So the same connection also has a
 //! filter, whose `eth_getFilterChanges` returns all logs since the last call, however many blocks have passed. A block
 //! counts as empty only after the filter has said so. The logs themselves are read from the endpoints of `chain.rpc`. A
-//! block whose logs are the same from both sources is not read again.
+//! block whose logs are the same from both sources is read again only once, when it is final.
 
 use std::convert::Infallible;
 use std::sync::{Arc, OnceLock};

@@ -79,6 +79,7 @@ impl Recheck {
         }
         let Some(cursor) = cursor else { return Ok(None) };
         let fetcher = reader.fetcher;
+        let final_depth = self.heads.scale().blocks(self.finality);
         for (depth, next) in self.depths().into_iter().zip(&mut self.next_blocks) {
             let Some(depth) = depth else { continue };
             let Some(from) = *next else { continue };
@@ -87,11 +88,14 @@ impl Recheck {
                 continue;
             }
             let mut stored = store.logs(&LogQuery::blocks(from..=due)).await.map_err(ChainError::from)?;
-            // After a rest, more blocks are due than one request may cover.
-            let read = if self.heads.is_fast() {
+            // After a rest on a fast chain, more blocks are due than one request may cover.
+            let read = if !self.heads.is_fast() {
+                fetcher.logs(from, fetcher.range_end(from, due)).await
+            } else if depth < final_depth {
                 reader.logs_again(from, due, &stored).await
             } else {
-                fetcher.logs(from, fetcher.range_end(from, due)).await
+                // A WebSocket may fail to take back a log of another fork, so the last check does not rely on its logs.
+                reader.logs(from, due).await
             };
             let (mut logs, last) = read.map_err(FetchError::from)?;
             logs.retain(|log| log.block <= last);

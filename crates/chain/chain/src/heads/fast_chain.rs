@@ -18,6 +18,8 @@ pub(super) const STRETCH_BLOCKS: u32 = 50;
 const MAX_DISAGREEMENT: f64 = 1.4;
 /// After this many slow blocks the chain counts as an ordinary one again. Its fast blocks are long final by then.
 const SLOW_BLOCKS_TO_FORGET: u32 = 256;
+/// One count adds at most this many. A long count may span an outage and the fast blocks after it, which seem slow on average.
+const MAX_SLOW_BLOCKS_AT_ONCE: u32 = 16;
 
 /// The timestamps of the block two stretches before a head, of the block one stretch before it, and of that head.
 pub(super) type History = [u64; 3];
@@ -80,7 +82,7 @@ impl FastChainDetector {
     fn record_slow_blocks(&mut self, blocks: u32) {
         self.confirmed = None;
         self.suspected = None;
-        self.slow_blocks = self.slow_blocks.saturating_add(blocks);
+        self.slow_blocks = self.slow_blocks.saturating_add(blocks.min(MAX_SLOW_BLOCKS_AT_ONCE));
         if self.slow_blocks >= SLOW_BLOCKS_TO_FORGET {
             self.scale = BlockScale::ONE;
         }
@@ -198,6 +200,14 @@ mod tests {
         observer.watch(3, 5.0, FAST_HISTORY);
         observer.watch(3_600, 0.0, FAST_HISTORY);
         assert_eq!(observer.detector.block_time(), None);
+        assert_eq!(observer.detector.scale().blocks(1), 10);
+    }
+
+    #[test]
+    fn fast_blocks_after_an_outage_that_nobody_watched_are_not_taken_for_slow_ones() {
+        let mut observer = Observer::new();
+        observer.watch(3, 5.0, FAST_HISTORY);
+        observer.detector.record_head(1_115, observer.start + Duration::from_secs(600));
         assert_eq!(observer.detector.scale().blocks(1), 10);
     }
 
