@@ -111,7 +111,7 @@ async fn rest(node: &HostNode, follower: &mut Follower) -> Option<Result<Update,
         node.reader.follow(None);
         tokio::time::sleep(MAX_REST).await;
     };
-    follower.allow_rest(MAX_REST);
+    follower.allow_rest(node.longest_rest());
     let next = tokio::select! {
         next = follower.next() => Some(next),
         () = node.head_needed.notified() => None,

@@ -37,6 +37,8 @@ const ANVIL: u64 = 31_337;
 const DEFAULT_CONFIRM_WINDOW_SECONDS: u64 = 60;
 /// The fewest blocks in which a provider can confirm a lease.
 const MIN_CONFIRM_BLOCKS: u32 = 4;
+/// Where blocks take less than a second, round trips and a provider's rest take longer than those blocks.
+const MIN_CONFIRM_SECONDS_ON_FAST_CHAIN: u64 = 15;
 /// How often the deployer's pending transactions are looked at before the deployment gives up.
 const PENDING_LOOKS: u32 = 120;
 const PENDING_PAUSE: Duration = Duration::from_secs(1);
@@ -297,7 +299,9 @@ fn follow_block_time(parameters: &mut Parameters, block_time: Option<Duration>) 
                 .to_owned(),
         );
     };
-    let least = (time * MIN_CONFIRM_BLOCKS).as_secs();
+    let is_fast = time < Duration::from_secs(1);
+    let least =
+        if is_fast { MIN_CONFIRM_SECONDS_ON_FAST_CHAIN } else { (time * MIN_CONFIRM_BLOCKS).as_secs() };
     let default_window = least.max(DEFAULT_CONFIRM_WINDOW_SECONDS);
     let window = parameters.set_unless_given("CONFIRM_WINDOW", default_window, Origin::BlockTime);
     if window.parse().is_ok_and(|window: u64| window < least) {

@@ -7,10 +7,13 @@ use iono_primitives::LeaseState;
 
 use super::HostNode;
 use crate::market::lease::Lease;
-use crate::market::tracked_order::{BidStage, TrackedOrder};
+use crate::market::tracked_order::{BidStage, Outcome, TrackedOrder};
 
 /// A lease is renewed or ended by the chain's time, which a rest lets fall behind. So no rest begins this close to its end.
 const ENDING_SECONDS: u64 = 2 * MAX_REST.as_secs();
+/// The longest rest while a match that this host has lost may still be proven wrong. It would then have to confirm the
+/// lease in time, also if the WebSocket had dropped that log.
+const REST_AFTER_LOST_BID: Duration = Duration::from_secs(5);
 /// The age up to which the head of a fast chain counts as its present.
 const MAX_HEAD_AGE: Duration = Duration::from_secs(3);
 
@@ -33,6 +36,18 @@ impl HostNode {
         let has_urgent_order = market.orders().values().any(|tracked| is_order_urgent(tracked, head.number));
         let has_urgent_lease = market.leases().values().any(|lease| is_lease_urgent(lease, head.timestamp));
         !has_urgent_order && !has_urgent_lease
+    }
+
+    /// How long the host may go without reading the chain while it waits only for logs.
+    #[must_use]
+    pub fn longest_rest(&self) -> Duration {
+        // A match can be amended until its lease is confirmed, which takes less time than finality does by default.
+        let first_recent = self.view().head.number.saturating_sub(self.finality_depth());
+        let may_still_win = |tracked: &TrackedOrder| {
+            let Outcome::Matched { block, provider, .. } = tracked.outcome else { return false };
+            tracked.bid == BidStage::Placed && provider != self.host_id.provider && block >= first_recent
+        };
+        if self.market().orders().values().any(may_still_win) { REST_AFTER_LOST_BID } else { MAX_REST }
     }
 }
 

@@ -15,6 +15,7 @@ fn windows_that_are_not_given_follow_the_block_time() {
     assert_eq!(windows(2, &[]).unwrap(), ["5", "2000", "60"]);
     assert_eq!(windows(30, &[("BID_BLOCKS", "3")]).unwrap(), ["3", "30000", "120"]);
     assert!(windows(30, &[("CONFIRM_WINDOW", "60")]).unwrap_err().hint.unwrap().contains("120 or more"));
+    assert!(windows(0, &[("CONFIRM_WINDOW", "5")]).unwrap_err().hint.unwrap().contains("15 or more"));
 }
 
 #[test]
