@@ -53,7 +53,12 @@ impl Prices {
             return Ok(last.gas);
         }
         let spon = self.host.reader.address_book().spon;
-        let gas = NodeGas::new(measure_new_slot_gas(self.rpc.provider(), spon).await?);
+        let gas = match (measure_new_slot_gas(self.rpc.provider(), spon).await, last) {
+            (Ok(new_slot_gas), _) => NodeGas::new(new_slot_gas),
+            // Only a fork changes the result, and a report must not wait for it.
+            (Err(_), Some(last)) => return Ok(last.gas),
+            (Err(error), None) => return Err(error.into()),
+        };
         *self.last_node_gas.lock() = Some(Measurement { gas, measured_at: Instant::now() });
         Ok(gas)
     }

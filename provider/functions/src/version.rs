@@ -214,8 +214,13 @@ impl Version {
         let request = (call.account.kind == Kind::Request).then(|| call.id());
         let quote = self.quotes.at(&state.record, gas_price).await?;
         let node_gas = prices.node_gas().await?;
+        let callback_gas = state.record.terms.callbackGas;
+        let gas = match request {
+            Some(_) => node_gas.report_of_request(callback_gas, state.node_count(), output_bytes),
+            None => node_gas.report(callback_gas, state.node_count(), output_bytes),
+        };
         let report = ReportCost {
-            gas: node_gas.report(state.record.terms.callbackGas, state.node_count(), output_bytes),
+            gas,
             gas_price,
             data_price: self.quotes.meter.data_price(&quote, state.node_count(), output_bytes).await?,
             one_native_token: self.split.gross(prices.one_native_token(state.info.token)?),

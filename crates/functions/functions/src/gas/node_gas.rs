@@ -43,18 +43,26 @@ impl NodeGas {
         JOIN_GAS + self.surcharge(JOIN_NEW_SLOTS)
     }
 
-    /// The most gas of a report's transaction.
+    /// The most gas of a report's transaction, which is that for a trigger.
     #[must_use]
     pub fn report(self, callback_gas: u32, nodes: usize, output_bytes: usize) -> u64 {
-        let under_osaka = report_gas(callback_gas, nodes, output_bytes);
-        let surcharge = self.surcharge(REPORT_NEW_SLOTS);
-        // The fork that makes storage dearer also raises the floor for data.
-        if surcharge == 0 {
-            return under_osaka;
+        let execution = report_gas(callback_gas, nodes, output_bytes) + self.surcharge(REPORT_NEW_SLOTS);
+        execution.max(self.floor_for_data(nodes, output_bytes))
+    }
+
+    /// The most gas of the report for a request, which needs no new storage.
+    #[must_use]
+    pub fn report_of_request(self, callback_gas: u32, nodes: usize, output_bytes: usize) -> u64 {
+        report_gas(callback_gas, nodes, output_bytes).max(self.floor_for_data(nodes, output_bytes))
+    }
+
+    /// The fork that makes storage dearer also raises the floor for data. Before it, [`report_gas`] covers the floor.
+    fn floor_for_data(self, nodes: usize, output_bytes: usize) -> u64 {
+        if self.surcharge(REPORT_NEW_SLOTS) == 0 {
+            return 0;
         }
         let data_bytes = REPORT_FIXED_BYTES + SIGNATURE_BYTES * nodes + output_bytes;
-        let floor = TRANSACTION_GAS + FLOOR_GAS_PER_BYTE * data_bytes as u64;
-        floor.max(under_osaka + surcharge)
+        TRANSACTION_GAS + FLOOR_GAS_PER_BYTE * data_bytes as u64
     }
 
     /// The default of `callback_gas`.
@@ -93,6 +101,13 @@ mod tests {
             let found = (gas.default_callback(), gas.joining(), gas.report(0, 4, 0));
             assert_eq!(found, (callback, joining, report), "{new_slot_gas} for a slot");
         }
+    }
+
+    #[test]
+    fn a_request_pays_amsterdams_floor_but_no_new_slot() {
+        let gas = NodeGas::new(AMSTERDAM);
+        assert_eq!(gas.report_of_request(0, 4, 0), 140_000);
+        assert_eq!(gas.report_of_request(0, 1, 8_192), 596_168);
     }
 
     #[test]
