@@ -15,6 +15,7 @@ use crate::engine::Engine;
 
 /// Id of the payment token in all tests: the devnet's test dollar.
 pub const DOLLAR: u16 = 1;
+const ETHER: u128 = 10_u128.pow(18);
 /// Longest time until a started daemon is ready.
 pub(crate) const READY_TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -167,7 +168,11 @@ impl Network {
     /// When a command fails.
     pub async fn tenant_at(&self, name: &str, rpc: &str) -> Result<Iono> {
         let iono = self.user_without_key(name, rpc).await?;
-        iono.json(&["wallet", "new"]).await?;
+        let wallet = iono.json(&["wallet", "new"]).await?;
+        // The faucet gives ether only on Anvil.
+        if Anvil::is_hardhat_chosen() {
+            self.anvil.fund(crate::cli::text(&wallet, "/address")?.parse()?, ETHER).await?;
+        }
         iono.json(&["faucet", "--amount", "100"]).await?;
         Ok(iono)
     }

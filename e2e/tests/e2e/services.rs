@@ -1,6 +1,7 @@
 //! Services, and what keeps them running: spending keys, renewals, snapshots and warnings.
 
 mod faults;
+mod gas;
 mod hosted;
 mod models;
 mod renewal;
