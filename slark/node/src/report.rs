@@ -4,13 +4,15 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use alloy::primitives::U256;
+use alloy::primitives::{Bytes, U256};
 use alloy::sol_types::SolCall as _;
 use anyhow::{Context as _, Result};
 use iono_bindings::{IChallengeManager, Quorum};
+use iono_chain::SendError;
 use iono_challenge::{Ballot, BallotList};
 use iono_slots::now;
 use iono_telemetry::fail_point;
+use tokio::task::JoinHandle;
 
 use crate::node::{Node, PROPOSAL_TIMEOUT};
 use crate::peer_request::PeerRequest;
@@ -63,20 +65,33 @@ async fn submit(node: &Node, slot: &ActiveSlot, signed: &SignedReport, quorum: Q
     let (number, seed) = (slot.plan.slot, slot.plan.seed);
     let (results, votes) = (signed.report.results_bytes(), signed.report.votes_bytes());
     let call = IChallengeManager::reportCall { slot: U256::from(number), seed, results, votes, quorum };
+    let call = Bytes::from(call.abi_encode());
     fail_point("slark.before_report");
-    let key = format!("report:{number}:{seed}");
+    let mut sent = send(node, slot, call.clone()).await?;
+    // Where `pending` is the same as `latest`, the call is simulated in a block that may still be in the slot.
+    if sent.as_ref().is_err_and(|error| error.revert_code() == Some("ChallengeManager_SlotNotOver")) {
+        tracing::debug!(slot = number, "the report waits for the end of the slot on the chain");
+        node.state.clone().wait_for(|state| state.time >= slot.times.end).await?;
+        sent = send(node, slot, call).await?;
+    }
+    match sent {
+        Err(error) if error.revert_code() == Some("ChallengeManager_Reported") => Ok(()),
+        sent => sent.context("the report was not taken"),
+    }
+}
+
+/// Sends the report in a task of its own. The slot's work is cancelled when the follower sees the report, which can be
+/// before the sender has the receipt.
+fn send(node: &Node, slot: &ActiveSlot, call: Bytes) -> JoinHandle<Result<(), SendError>> {
+    let number = slot.plan.slot;
+    let key = format!("report:{number}:{}", slot.plan.seed);
     let (sender, manager) = (node.sender.clone(), node.deployment.domain.manager);
-    // The slot's work is cancelled when the follower sees the report, which can be before the sender has the receipt.
-    let sending = tokio::spawn(async move {
-        let sent = sender.submit_again(&key, manager, call.abi_encode().into()).await;
+    tokio::spawn(async move {
+        let sent = sender.submit_again(&key, manager, call).await;
         fail_point("slark.after_report");
         sent.map(|mined| {
             metrics::counter!("iono_slark_reports_total").increment(1);
             tracing::info!(slot = number, block = mined.block, gas = mined.gas_used, "reported");
         })
-    });
-    match sending.await? {
-        Err(error) if error.revert_code() == Some("ChallengeManager_Reported") => Ok(()),
-        sent => sent.context("the report was not taken"),
-    }
+    })
 }

@@ -7,7 +7,7 @@ use iono_testkit::{Daemon, events};
 
 use crate::support::provider::{Behaviour, ScriptedProver};
 use crate::support::slot::Slot;
-use crate::support::{Market, Node, Report};
+use crate::support::{Market, Node, Report, logs};
 
 /// Takes the nodes through the present slot; returns its report.
 async fn pass_slot(market: &Market, nodes: &[Node], daemons: &[Daemon]) -> Report {
@@ -39,6 +39,25 @@ async fn pass_first_turn(market: &Market, nodes: &[Node], daemons: &mut [Daemon]
     // It waits half of its turn for the missing ballot.
     market.clock.set(times.end + times.turn * 3 / 2).unwrap();
     market.until_reported(slot, daemons).await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_submitter_keeps_its_turn_when_the_slot_ends_later_on_the_chain() {
+    let market = Market::new().await;
+    let _provider = ScriptedProver::register(&market, Behaviour::Silent).await;
+    let node = market.node(1).await;
+    let daemons = [node.start(None)];
+    market.until_committed(&node, &daemons[0]).await;
+    let slot = market.next_era().await;
+    let end = market.deployment.slots.times(slot).end;
+
+    market.clock.set(end).unwrap();
+    let is_refused = async || logs(&daemons).contains("the report waits for the end").then_some(());
+    market.until("the refusal", &daemons, is_refused).await;
+    market.net.anvil.set_time(end).await.unwrap();
+
+    // The node's clock stands still, so no other turn begins.
+    market.until_reported(slot, &daemons).await;
 }
 
 mod smoke {
