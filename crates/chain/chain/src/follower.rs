@@ -117,6 +117,10 @@ impl Follower {
         rpc.heads().restore_scale(stored_scale);
         rpc.recent_blocks().add_contracts(selection.contracts());
         let socket = LogSocket::new(rpc, selection.filters());
+        // Every block before the socket opens has to be requested, and a follower's second read may be a minute away.
+        if stored_scale.is_above_one() {
+            socket.open();
+        }
         let fetcher = Fetcher::new(rpc, selection);
         Ok(Self {
             final_ranges: FinalRanges::new(fetcher.clone()),

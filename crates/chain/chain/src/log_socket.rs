@@ -54,11 +54,16 @@ impl LogSocket {
         Self { url: rpc.config().ws.clone(), listener: Arc::new(listener), task: OnceLock::new() }
     }
 
-    /// What the socket has told; `None` while it is closed.
-    pub(crate) fn announcements(&self) -> watch::Receiver<Option<Announcements>> {
+    /// Keeps the socket open from now on.
+    pub(crate) fn open(&self) {
         if let Some(url) = &self.url {
             self.task.get_or_init(|| tokio::spawn(Arc::clone(&self.listener).run(url.clone())));
         }
+    }
+
+    /// What the socket has told; `None` while it is closed.
+    pub(crate) fn announcements(&self) -> watch::Receiver<Option<Announcements>> {
+        self.open();
         self.listener.announcements.subscribe()
     }
 

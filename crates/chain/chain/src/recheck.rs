@@ -50,7 +50,10 @@ impl Recheck {
     pub(crate) fn schedule(&mut self, from: u64, head: u64) {
         for (depth, next) in self.depths().into_iter().zip(&mut self.next_blocks) {
             let Some(depth) = depth else { continue };
-            next.get_or_insert(from.max((head + 1).saturating_sub(depth)));
+            let has_earlier_blocks = next.is_some_and(|next| next != from);
+            if !has_earlier_blocks {
+                *next = Some(from.max((head + 1).saturating_sub(depth)));
+            }
         }
     }
 
@@ -80,9 +83,15 @@ impl Recheck {
         let Some(cursor) = cursor else { return Ok(None) };
         let fetcher = reader.fetcher;
         let final_depth = self.heads.scale().blocks(self.finality);
-        for (depth, next) in self.depths().into_iter().zip(&mut self.next_blocks) {
+        // The deepest comes first. After a rest it covers blocks of the others, which then need not read them.
+        let mut just_read = 0..0;
+        for (depth, next) in self.depths().into_iter().zip(&mut self.next_blocks).rev() {
             let Some(depth) = depth else { continue };
-            let Some(from) = *next else { continue };
+            let Some(next) = next else { continue };
+            if just_read.contains(next) {
+                *next = just_read.end;
+            }
+            let from = *next;
             let due = head.saturating_sub(depth).min(cursor);
             if due < from + min_batch(&self.heads, depth, fetcher.longest_range()) + slack {
                 continue;
@@ -110,7 +119,8 @@ impl Recheck {
                 self.rollback = Some(last_right.map_or(0, |block| block.number));
                 fetcher.note_late_logs();
             }
-            *next = Some(last + 1);
+            *next = last + 1;
+            just_read = from..last + 1;
             if self.rollback.is_some() {
                 break;
             }
