@@ -138,7 +138,6 @@ mod tests {
     use super::*;
 
     #[test]
-    #[expect(clippy::single_range_in_vec_init, reason = "these are lists of ranges")]
     fn only_the_blocks_of_the_latest_changes_are_searched() {
         let latest = |spec, manifest| TermsChanges::Latest { spec, manifest };
         let cases = [
