@@ -12,6 +12,7 @@ use iono_time::{Periodic, unix_now};
 use nix::sys::statvfs::statvfs;
 use tokio_util::sync::CancellationToken;
 
+use crate::clock_skew::clock_problem;
 use crate::config::{Config, Egress, Engine};
 use crate::faults::Subject;
 use crate::machine;
@@ -124,12 +125,9 @@ fn check_clock(node: &HostNode, check: &Check) {
     if !view.caught_up {
         return;
     }
-    let (skew, most) =
-        (unix_now().abs_diff(view.head.timestamp), node.config().bidding.max_clock_skew.0.as_secs());
-    if skew > most {
-        check.fail(format!("this machine's clock and the chain's are {skew} s apart; set the clock (NTP)"));
-    } else {
-        check.ok();
+    match clock_problem(unix_now(), view.head.timestamp, node.config().bidding.max_clock_skew.0) {
+        Some(problem) => check.fail(problem),
+        None => check.ok(),
     }
 }
 

@@ -28,6 +28,7 @@ pub mod certificates;
 pub mod challenge;
 pub mod challenge_room;
 mod check_result;
+pub mod clock_skew;
 pub mod config;
 pub mod data_folder;
 pub mod ended_leases;

@@ -8,6 +8,7 @@ use anyhow::Result;
 use iono_bindings::IFizzRegistry;
 use iono_daemon::check::follower_problem;
 use iono_host::capacity::MachineOffer;
+use iono_host::clock_skew::clock_problem;
 use iono_host::config::{Config, Gateway};
 use iono_host::data_folder::DataFolder;
 use iono_host::market::reader::ChainReader;
@@ -103,9 +104,8 @@ async fn chain(reader: &ChainReader, config: &Config) -> Result<String, String> 
             reader.address_book().chain_id
         ));
     }
-    let (skew, max_skew) = (unix_now().abs_diff(head.timestamp), config.bidding.max_clock_skew.0.as_secs());
-    if skew > max_skew {
-        return Err(format!("this machine and the chain are {skew} s apart; set the clock (NTP)"));
+    if let Some(problem) = clock_problem(unix_now(), head.timestamp, config.bidding.max_clock_skew.0) {
+        return Err(problem);
     }
     Ok(format!("chain {id} answers, block {}", head.number))
 }

@@ -14,6 +14,7 @@ use iono_time::unix_now;
 use crate::{pins, tokens};
 use iono_host::bid_decision::eligible;
 use iono_host::capacity::MachineOffer;
+use iono_host::clock_skew::clock_problem;
 use iono_host::config::Config;
 use iono_host::machine::MachineInspection;
 use iono_host::market::reader::ChainReader;
@@ -41,12 +42,13 @@ pub(super) async fn chain(
         Ok(id) => failed("chain", format!("the RPC serves chain {id}, the address book is for {chain_id}")),
         Err(error) => failed("chain", error.to_string()),
     });
-    let (skew, max_skew) = (unix_now().abs_diff(head.timestamp), config.bidding.max_clock_skew.0.as_secs());
-    let clock = format!("this machine and the chain are {skew} s apart");
-    checks.push(if skew <= max_skew {
-        passed("clock", clock)
-    } else {
-        failed("clock", format!("{clock}; set the clock (NTP)"))
+    let now = unix_now();
+    checks.push(match clock_problem(now, head.timestamp, config.bidding.max_clock_skew.0) {
+        Some(problem) => failed("clock", problem),
+        None => passed(
+            "clock",
+            format!("this machine and the chain are {} s apart", now.abs_diff(head.timestamp)),
+        ),
     });
     let Some(hot) = hot else { return };
     checks.push(match reader.native_balance(hot).await {
