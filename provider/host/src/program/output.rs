@@ -1,11 +1,18 @@
 //! Prints results to stdout, as JSON or as text, and messages to stderr.
-#![allow(clippy::print_stdout, clippy::print_stderr)]
+#![allow(clippy::print_stderr)]
+
+use std::io::{ErrorKind, Write as _};
 
 use serde::Serialize;
 
-/// Prints a text without a line break.
+/// Prints a text without a line break. A reader that has had enough, such as `head`, is no error.
+///
+/// # Panics
+/// When stdout fails otherwise, as `print!` does.
 pub fn text(text: &str) {
-    print!("{text}");
+    if let Err(error) = std::io::stdout().write_all(text.as_bytes()) {
+        assert!(error.kind() == ErrorKind::BrokenPipe, "cannot write to stdout: {error}");
+    }
 }
 
 /// Prints a message to stderr.
@@ -22,10 +29,7 @@ pub fn result<T: Serialize + ?Sized>(
     result: &T,
     to_text: impl FnOnce(&T) -> String,
 ) -> Result<(), serde_json::Error> {
-    if json {
-        println!("{}", serde_json::to_string_pretty(result)?);
-    } else {
-        println!("{}", to_text(result));
-    }
+    let lines = if json { serde_json::to_string_pretty(result)? } else { to_text(result) };
+    text(&format!("{lines}\n"));
     Ok(())
 }
