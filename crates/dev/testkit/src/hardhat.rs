@@ -16,8 +16,8 @@ const FACTORY: (Address, &str) = (
     "0x7fffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffe03601600081602082378035828234f58015156039578182fd5b8082525050506014600cf3",
 );
 
-/// The contract of EIP-2935, and no code. Hardhat's stand-in reverts with a text, which callers take for a block's hash.
-const NO_HISTORY: (Address, &str) = (address!("0x0000F90827F1C53a10cb7A02335B175320002935"), "0x");
+/// The contract of EIP-2935, which has the hashes of older blocks.
+const BLOCK_HISTORY: Address = address!("0x0000F90827F1C53a10cb7A02335B175320002935");
 
 /// The fork that `IONO_TEST_HARDHAT` names, such as `osaka`.
 pub(crate) fn chosen_fork() -> Option<String> {
@@ -48,6 +48,7 @@ pub(crate) async fn start(
 pub(crate) async fn prepare(chain: &DynProvider) -> Result<()> {
     chain.raw_request::<_, bool>("hardhat_setLoggingEnabled".into(), [false]).await?;
     chain.raw_request::<_, bool>("hardhat_setCode".into(), FACTORY).await?;
-    chain.raw_request::<_, bool>("hardhat_setCode".into(), NO_HISTORY).await?;
+    // Hardhat's stand-in for this contract reverts with a text, which callers would take for a block's hash.
+    chain.raw_request::<_, bool>("hardhat_setCode".into(), (BLOCK_HISTORY, "0x")).await?;
     Ok(())
 }

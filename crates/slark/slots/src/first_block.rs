@@ -25,8 +25,8 @@ impl FirstBlocks {
     /// Knows no block yet.
     #[must_use]
     pub fn new(provider: DynProvider, deployment: &Deployment) -> Self {
-        let (slots, start_block) = (deployment.slots, deployment.book.start_block);
-        Self { provider, slots, start_block, by_slot: BTreeMap::new() }
+        let start_block = deployment.book.start_block;
+        Self { provider, slots: deployment.slots, start_block, by_slot: BTreeMap::new() }
     }
 
     /// The first block of a slot; `None` when `head` is before the slot.
@@ -79,7 +79,9 @@ async fn find_first<T: Future<Output = Result<u64>>>(
         return Ok(None);
     }
     // `found` always is late enough, and all blocks below `low` are too early.
-    let (mut low, mut found, mut step) = (lowest, head, 1);
+    let mut low = lowest;
+    let mut found = head;
+    let mut step = 1;
     while low < found {
         let backwards = found.saturating_sub(step).max(low);
         let probe = if low == lowest { backwards } else { low.midpoint(found) };
@@ -120,7 +122,8 @@ mod tests {
             gaps in prop::collection::vec(0_u64..30, 1..400), lowest in 0_u64..5, time in 0_u64..6_000
         ) {
             let blocks: Vec<u64> = gaps.iter().scan(0, |time, gap| { *time += gap; Some(*time) }).collect();
-            let (head, requests) = (lowest + blocks.len() as u64 - 1, Cell::new(0));
+            let head = lowest + blocks.len() as u64 - 1;
+            let requests = Cell::new(0);
             let timestamp_of = |number: u64| {
                 requests.set(requests.get() + 1);
                 std::future::ready(Ok(blocks[(number - lowest) as usize]))

@@ -136,7 +136,8 @@ async fn use_new_endpoint(network: &mut Network) -> PublicRpc {
 
 /// Mines the blocks of half a slot as quickly as Anvil can. Returns the slot's seed, which the contract then has lost.
 async fn outlive_seed(network: &Network, deployment: &Deployment, slot: u64) -> B256 {
-    let (anvil, start) = (&network.anvil, deployment.slots.start(slot));
+    let anvil = &network.anvil;
+    let start = deployment.slots.start(slot);
     let head = anvil.head().await.unwrap();
     let first = first_block_since(anvil.provider(), start, 0, head).await.unwrap().unwrap();
     let randomness = IRandomness::new(deployment.randomness, anvil.provider());

@@ -24,9 +24,11 @@ use super::slot::ActiveSlot;
 /// Wait after the store failed.
 const RETRY: Backoff = Backoff::constant(Duration::from_secs(2));
 /// While the plan of the present slot is known, only results can come, and nothing waits for them. So the chain is read
-/// this many times a slot, within these bounds in seconds.
+/// this many times a slot.
 const READS_PER_SLOT: u64 = 30;
-const PAUSE: (u64, u64) = (1, 120);
+/// Bounds of the pause between two of those reads.
+const MIN_PAUSE_SECONDS: u64 = 1;
+const MAX_PAUSE_SECONDS: u64 = 120;
 
 /// State of the contracts before block `next`.
 struct NetworkBefore {
@@ -100,7 +102,7 @@ impl ChainFollower {
         let (slots, now) = (&self.deployment.slots, now());
         let slot = slots.at(now);
         if self.planned == Some(slot) {
-            let pause = (slots.length() / READS_PER_SLOT).clamp(PAUSE.0, PAUSE.1);
+            let pause = (slots.length() / READS_PER_SLOT).clamp(MIN_PAUSE_SECONDS, MAX_PAUSE_SECONDS);
             sleep_until((now + pause).min(slots.start(slot + 1))).await;
         }
         // On a fast chain, the last head of the follower of leases is new enough while this one may rest.

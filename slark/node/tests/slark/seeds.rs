@@ -9,7 +9,8 @@ use crate::support::Market;
 #[tokio::test(flavor = "multi_thread")]
 async fn a_seed_stays_the_same_after_the_contract_has_lost_it() {
     let market = Market::new().await;
-    let (anvil, randomness) = (&market.net.anvil, market.deployment.randomness);
+    let anvil = &market.net.anvil;
+    let randomness = market.deployment.randomness;
     let contract = IRandomness::new(randomness, anvil.provider());
     let block = anvil.head().await.unwrap() - 1;
     let seed = contract.seedOf(U256::from(block)).call().await.unwrap();

@@ -75,7 +75,8 @@ type Changes = (Vec<(LeaseUpdated, Log)>, Vec<(ManifestChanged, Log)>);
 
 /// At least the latest event of each kind.
 async fn latest_changes(chain: &Chain, lease: u64) -> Result<Changes> {
-    let (at, topics) = (chain.book.lease_book, [topic(lease), None, None]);
+    let at = chain.book.lease_book;
+    let topics = [topic(lease), None, None];
     let Some(changes) = changes_of(chain, lease).await? else {
         return tokio::try_join!(chain.all_events(at, topics), chain.all_events(at, topics));
     };
@@ -102,8 +103,10 @@ pub(crate) async fn lease_blocks(
     order: &OrderWords,
     words: &LeaseWords,
 ) -> Result<(Option<u64>, Option<u64>)> {
-    let (at, topics) = (chain.book.lease_book, [topic(lease), None, None]);
-    let (from, latest_time) = (order.close_block, latest_start(words));
+    let at = chain.book.lease_book;
+    let topics = [topic(lease), None, None];
+    let from = order.close_block;
+    let latest_time = latest_start(words);
     let (made, confirmed) = tokio::try_join!(
         chain.first_event::<LeaseCreated>(filter::<LeaseCreated>(at, topics), from, latest_time),
         chain.first_event::<LeaseConfirmed>(filter::<LeaseConfirmed>(at, topics), from, latest_time),
