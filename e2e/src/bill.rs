@@ -49,6 +49,8 @@ pub async fn settle_and_check(market: &Market, lease: u64) -> Result<()> {
     let order = IOrderBook::new(book.order_book, chain).orderWords(id).call().await?;
     let match_fee = U256::from(OrderWords::read([order.word0, order.word1]).match_fee);
     ensure!(match_fee > U256::ZERO, "the match cost nothing");
+    // The only bid held its machine for ten seconds.
+    let forfeit = words.rate().gross(10, words.decimals).min(match_fee / U256::from(2));
     let deposits = events::all::<IEscrow::Deposited>(chain, book.escrow).await?;
     let deposited: U256 = deposits.iter().map(|found| found.event.amount).sum();
 
@@ -76,7 +78,9 @@ pub async fn settle_and_check(market: &Market, lease: u64) -> Result<()> {
     let provider = market.provider.id.to_string();
     expect(ledger, provider.clone(), &[bill.net, bill.fees]).await?;
     let keeper = U256::from_be_slice(market.matchmaker.key.address().as_slice());
-    expect(ledger, keeper.to_string(), &[match_fee, U256::ZERO]).await?;
+    expect(ledger, keeper.to_string(), &[match_fee - forfeit, U256::ZERO]).await?;
+    let foundation = IEscrow::new(book.escrow, chain).foundation().call().await?;
+    expect(ledger, foundation.to_string(), &[forfeit, U256::ZERO]).await?;
     let left = deposited - bill.net - bill.fees - match_fee;
     expect("balanceOf(uint256,uint256)(uint256)", words.wallet.to_string(), &[left]).await?;
     let dollar =

@@ -54,12 +54,12 @@ mod smoke {
         let file = ann.write("hello.yaml", HELLO);
         ann.json(&["deploy", file.to_str().unwrap()]);
 
-        // Another account pays out the matchmaker's fee; its own ledger is empty.
+        // Another account pays out the matchmaker's fee; its own ledger is empty. Ten seconds of rent are forfeited.
         let keeper = provider.hot_key().to_string();
         let paid = ann.json(&["cash-out", "--payee", &keeper]);
         assert_eq!(
             (&paid["amount"], paid["to"].as_str()),
-            (&"0.05".into(), Some(keeper.to_lowercase().as_str()))
+            (&"0.049945".into(), Some(keeper.to_lowercase().as_str()))
         );
         let message = ann.fails(6, &["cash-out", "--payee", &keeper]);
         assert!(message.contains(&format!("no DUSD waits for {keeper}")), "{message}");
@@ -67,8 +67,10 @@ mod smoke {
         let message = ann.fails(6, &["provider", "cash-out", "1"]);
         assert!(message.contains("no DUSD waits for provider 1"), "{message}");
 
-        // The foundation's fees are in the provider's ledger until they are collected.
-        assert_eq!(ann.json(&["admin", "collect-fees"])["collected"], "0");
+        // The foundation has the forfeit at once. Its fees are in the provider's ledger until they are collected.
+        let at_start = ann.json(&["admin", "collect-fees"]);
+        assert_eq!(at_start["collected"], "0");
+        assert_eq!(at_start["paid_out"], "0.000055");
         devnet.anvil.advance(2 * 3_600).await.unwrap();
         let settle = ILeaseBook::settleCall { lease: U256::from(1) };
         devnet.send(&devnet.anvil.key(9), devnet.book.lease_book, settle).await.unwrap();
@@ -81,7 +83,7 @@ mod smoke {
         assert_eq!(foundation, devnet.admin().address());
         let dollar = IERC20::new(devnet.dollar().await.unwrap(), devnet.anvil.provider());
         let held = dollar.balanceOf(foundation).call().await.unwrap();
-        assert_eq!(held, U256::from((amount * 1e6).round() as u64));
+        assert_eq!(held, U256::from((amount * 1e6).round() as u64 + 55));
         assert_eq!(ann.run(&["admin", "collect-fees"]).stdout, "no fees wait in DUSD\n");
         let earned = ann.json(&["provider", "cash-out", "1"]);
         assert!(earned["amount"].as_str().unwrap().starts_with("0.01"), "{earned}");

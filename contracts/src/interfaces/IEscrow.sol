@@ -119,6 +119,10 @@ interface IEscrow {
     function ownerOf(uint256 wallet) external view returns (address);
     /// @return amount that the contract may still charge
     function allowanceOf(uint256 wallet, address book, uint256 token) external view returns (uint256 amount);
+    /// @param from position of the first wallet to return, from 0
+    /// @return wallets that were ever created for or transferred to the account, perhaps several times; `ownerOf` says
+    ///         whether it still has them. At most 512, and fewer at the end of the list
+    function ownedWallets(address account, uint256 from) external view returns (uint256[] memory wallets);
     function walletCount() external view returns (uint256);
     /// @return amount free balance in the token's smallest unit
     function balanceOf(uint256 wallet, uint256 token) external view returns (uint256 amount);

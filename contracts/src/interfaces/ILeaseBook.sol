@@ -101,7 +101,8 @@ interface ILeaseBook {
     /// @return stands false when that balance is too small: the lease is then closed and refunded
     function reopen(uint256 lease, Order0 orderWord0, Order1 orderWord1, Bid bid) external returns (bool stands);
 
-    /// @notice Provider's hot key only: starts the lease and its billing (SP-19).
+    /// @notice Provider's hot key, or OrderBook when that key accepts an order: starts the lease and its billing
+    ///         (SP-19).
     function confirm(uint256 lease) external;
     /// @notice Pays for the time until now − holdback; anyone may call.
     function settle(uint256 lease) external returns (uint256 net);

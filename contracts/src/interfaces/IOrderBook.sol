@@ -8,6 +8,8 @@ import {Bid, OrderState, Spec, Terms} from "../lib/Types.sol";
 /// @notice An order created in block n accepts bids until its closing block n + bidBlocks. Its seed is that of the next
 ///         block. `resolve` works from closing block + 2 on, until the seed's block hash expires (8,191 blocks later);
 ///         then the order is void and refunded. The winner depends only on storage and seed, not on the caller.
+///         An order whose allow list names one provider is direct: that provider can `accept` it instead of bidding.
+///         An order that has drawn a bid pays a forfeit however it ends; see `forfeitOf`.
 interface IOrderBook {
     /// @notice Cannot be changed after deployment.
     struct Wiring {
@@ -26,12 +28,15 @@ interface IOrderBook {
     event OrderCreated(uint256 indexed order, uint256 indexed wallet, Order0 word0, Order1 word1, Spec spec);
     /// `replaced` is the id of the provider whose bid was in the slot before, or 0.
     event BidPlaced(uint256 indexed order, uint256 indexed provider, Bid bid, uint256 replaced);
+    /// `seed` and `keeper` are zero for a direct order that its provider accepted.
     event OrderMatched(uint256 indexed order, uint256 indexed provider, Bid bid, bytes32 seed, address keeper);
     /// The match was proven wrong before the lease was confirmed. `bid` is the right one.
     event OrderAmended(uint256 indexed order, uint256 indexed provider, Bid bid);
     event OrderCancelled(uint256 indexed order);
     /// `bids` is 0 when there was no bid; otherwise the seed had expired.
     event OrderVoided(uint256 indexed order, uint256 bids);
+    /// `amount`, in the token's smallest unit, went to the foundation's ledger.
+    event OrderForfeited(uint256 indexed order, uint256 amount);
 
     error OrderBook_NotOpen(uint256 order, OrderState state);
     error OrderBook_BiddingClosed(uint256 order, uint256 closeBlock);
@@ -52,6 +57,10 @@ interface IOrderBook {
     /// The slot holds an equal or better bid of another provider, or the provider's own bid, which is cheaper or scores
     /// better.
     error OrderBook_Outbid(uint256 order, uint256 provider, uint256 holder);
+    /// The order has no allow list of exactly one provider.
+    error OrderBook_NotDirect(uint256 order);
+    /// The provider has bid for this direct order, so it is matched like any other.
+    error OrderBook_HasBid(uint256 order);
 
     /// @notice Reserves maxRate × duration, the payer's fee and the match fee. The caller must own the wallet.
     function createOrder(Terms calldata terms, Spec calldata spec) external returns (uint256 order);
@@ -72,15 +81,20 @@ interface IOrderBook {
     /// @notice `placeBid` that reverts if the order's first word differs: after a re-org its number may have been
     ///         reused.
     function placeBidOn(uint256 order, Order0 word0, uint80 rate, uint32 fizz) external;
+    /// @notice Hot key of the provider that a direct order names, instead of `placeBidOn` and on the same conditions:
+    ///         opens the lease and confirms it. No keeper is needed, so the match fee returns to the wallet. Reverts
+    ///         once the order has a bid, and while its token is disabled.
+    function accept(uint256 order, Order0 word0, uint80 rate, uint32 fizz) external;
     /// @notice Selects the best stored bid with the seed and creates the lease. Voids the order when there is no bid or
-    ///         the seed has expired. The match fee is paid to the caller.
+    ///         the seed has expired. The match fee, less the forfeit, is paid to the caller.
     function resolve(uint256 order) external returns (uint256 provider);
-    /// @notice Wallet's owner only, while bids are accepted.
+    /// @notice Wallet's owner only, while bids are accepted. Returns the reserve, less the forfeit.
     function cancel(uint256 order) external;
 
     /// @notice MatchTaskManager only: matches the order with the stored bid that a quorum signed. The stored match
-    ///         digest, which contains `response`, allows a later challenge. The match fee is credited to the caller.
-    function award(uint256 order, Bid bid, bytes32 seed, bytes32 response) external;
+    ///         digest, which contains `response`, allows a later challenge.
+    /// @return earned the match fee less the forfeit, which is credited to the caller
+    function award(uint256 order, Bid bid, bytes32 seed, bytes32 response) external returns (uint256 earned);
     /// @notice MatchTaskManager only: replaces a bid that was proven wrong, while the lease is pending.
     /// @return stands false when the tenant's wallet cannot pay for it: the lease is then closed and refunded
     function amend(uint256 order, Bid bid) external returns (bool stands);
@@ -99,5 +113,13 @@ interface IOrderBook {
     function winnerOf(uint256 order) external view returns (Bid bid, uint256 score, bytes32 seed);
     /// @notice The best of an order's stored bids with this seed, in any state of the order; 0 without bids.
     function bestOf(uint256 order, bytes32 seed) external view returns (Bid bid);
+    /// @notice What an order pays for holding its bidders' machines: ten seconds at the rate of each of its first eight
+    ///         stored bids, and at most half of its match fee. It is taken out of that fee when the order is matched,
+    ///         cancelled or void. Older markets lack this function and `accept`, and take no forfeit.
+    /// @return amount in the token's smallest unit, in any state of the order
+    function forfeitOf(uint256 order) external view returns (uint256 amount);
+    /// @param from position of the first order to return, from 0
+    /// @return orders of a wallet, ascending; at most 512, and fewer at the end of the list
+    function walletOrders(uint256 wallet, uint256 from) external view returns (uint256[] memory orders);
     function orderCount() external view returns (uint256);
 }

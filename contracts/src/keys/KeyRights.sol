@@ -31,6 +31,8 @@ abstract contract KeyRights is ISpendingKey {
     ILeaseBook internal immutable LEASES;
     ILeaseAccess private immutable ACCESS;
     IRatings internal immutable RATINGS;
+    /// Spending keys can be added to a market of an older release, whose orders forfeit nothing.
+    bool internal immutable MARKET_HAS_FORFEITS;
 
     address internal _owner;
     uint48 internal _wallet;
@@ -57,6 +59,8 @@ abstract contract KeyRights is ISpendingKey {
         LEASES = wiring.leaseBook;
         ACCESS = wiring.leaseAccess;
         RATINGS = wiring.ratings;
+        // slither-disable-next-line low-level-calls
+        (MARKET_HAS_FORFEITS,) = address(ORDERS).staticcall(abi.encodeCall(IOrderBook.forfeitOf, (0)));
     }
 
     /// @inheritdoc ISpendingKey

@@ -107,11 +107,17 @@ abstract contract KeySpending is KeyRights {
         if (!charge.awaitsMatch) return (true, 0);
         (Order0 order0, Order1 order1,) = ORDERS.orderWords(order);
         if (order0.state() == OrderState.Open) return (false, 0);
-        if (order0.state() != OrderState.Matched) return (true, charge.amount);
+        bool hasBids = order1.occupancy() != 0;
+        if (order0.state() != OrderState.Matched) {
+            uint256 forfeit = hasBids && MARKET_HAS_FORFEITS ? ORDERS.forfeitOf(order) : 0;
+            return (true, Math.saturatingSub(charge.amount, forfeit));
+        }
 
         (Lease0 lease0, Lease1 lease1) = LEASES.leaseWords(order);
         if (lease1.isIn(LeaseState.Pending)) return (false, 0);
         uint256 rent = Bill.lockOf(lease1.rate(), order0.duration(), lease0.decimals(), lease0.payerFee());
-        return (true, Math.saturatingSub(charge.amount, rent + order1.matchFee()));
+        // A match without bids is an accepted direct order, whose match fee has come back.
+        uint256 matchFee = hasBids ? order1.matchFee() : 0;
+        return (true, Math.saturatingSub(charge.amount, rent + matchFee));
     }
 }

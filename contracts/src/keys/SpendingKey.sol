@@ -15,7 +15,8 @@ import {KeyRights, KeyWiring} from "./KeyRights.sol";
 /// @title  SpendingKey: passes a tenant's calls on to the books, and measures what each of them locks or frees
 /// @notice See ISpendingKey. Each key is a clone of its own, because the market pays compensation to a wallet's owner
 ///         and weighs ratings by that owner. It calls only functions that the books of every release have, apart from
-///         `allowCompletion` and `markFalseEnd`. The books move no tokens, so none of these calls can come back here.
+///         `allowCompletion`, `markFalseEnd` and `forfeitOf`. The books move no tokens, so none of these calls can come
+///         back here.
 // slither-disable-start reentrancy-no-eth
 contract SpendingKey is KeyRenewals, KeyGroups {
     using SafeCast for uint256;

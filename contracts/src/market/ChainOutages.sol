@@ -32,7 +32,8 @@ abstract contract ChainOutages is ILeaseBook {
     }
 
     /// @dev Whether the chain had an outage after the block with this time and number. Missing blocks count while they
-    ///      are more than half of all, so an outage is followed by a grace of about its own length.
+    ///      are more than half of all, so an outage is followed by a grace of about its own length. A match after
+    ///      a long outage can shorten that to about half, since LeaseBook then measures blocks as half again as slow.
     /// @param usualMilliseconds the usual time of a block; 0 if missing blocks say nothing
     function _hadOutage(uint256 since, uint256 sinceBlock, uint256 usualMilliseconds) internal view returns (bool) {
         uint256 coveredMilliseconds = (block.number - sinceBlock) * usualMilliseconds;

@@ -100,7 +100,7 @@ contract LeaseBook is ChainOutages, LeaseDowntime, LeaseQuotes {
     function confirm(uint256 lease) external {
         (Lease0 w0, Lease1 w1) = _load(lease);
         if (w1.state() != LeaseState.Pending) revert LeaseBook_WrongState(lease, w1.state());
-        _onlyProvider(lease, w0);
+        if (msg.sender != ORDER_BOOK) _onlyProvider(lease, w0);
         if (block.timestamp > w1.end()) revert LeaseBook_ConfirmTooLate(lease, w1.end());
         uint256 end = block.timestamp + w0.duration();
         _leases[lease].word1 = w1.toActive().withEnd(end).withSettled(block.timestamp, 0);

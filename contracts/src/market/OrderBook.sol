@@ -2,6 +2,7 @@
 pragma solidity ^0.8.37;
 
 import {IERC20Permit} from "@openzeppelin/contracts/token/ERC20/extensions/IERC20Permit.sol";
+import {Math} from "@openzeppelin/contracts/utils/math/Math.sol";
 import {LibBit} from "solady/utils/LibBit.sol";
 
 import {IEscrow} from "../interfaces/IEscrow.sol";
@@ -15,6 +16,7 @@ import {IProviderRegistry} from "../interfaces/IProviderRegistry.sol";
 import {BidWord} from "../lib/BidWord.sol";
 import {Bill} from "../lib/Bill.sol";
 import {Bracket} from "../lib/Bracket.sol";
+import {IdList} from "../lib/IdList.sol";
 import {Order0, Order1, OrderWord} from "../lib/OrderWord.sol";
 import {ProfileWord} from "../lib/ProfileWord.sol";
 import {TermsWord} from "../lib/TermsWord.sol";
@@ -33,10 +35,16 @@ import {SpecRules} from "./SpecRules.sol";
 ///         Immutable code, wired by constructor.
 contract OrderBook is IOrderBook, Eras {
     using BidWord for Bid;
+    using IdList for IdList.List;
     using ProfileWord for Profile;
 
     uint256 private constant SLOTS = 64;
     uint8 private constant KNOWN_FLAGS = 63;
+    /// A bid holds its machine for the bidding window, which a launch sets to about so many seconds.
+    uint256 private constant HELD_SECONDS = 10;
+    /// Each bid that counts for a forfeit has to be read. With this limit, bids that arrive between the estimate of a
+    /// cancellation's gas and its block stay within the margin of a client.
+    uint256 private constant MAX_COUNTED_BIDS = 8;
 
     struct Order {
         Order0 word0;
@@ -63,6 +71,7 @@ contract OrderBook is IOrderBook, Eras {
     mapping(uint256 policy => uint256) private _weights;
     /// @inheritdoc IOrderBook
     uint256 public orderCount;
+    mapping(uint256 wallet => IdList.List) private _walletOrders;
 
     constructor(Wiring memory w) Eras(EraClock(w.clock)) {
         ESCROW = IEscrow(w.escrow);
@@ -104,7 +113,9 @@ contract OrderBook is IOrderBook, Eras {
         if (block.number > w0.closeBlock()) revert OrderBook_BiddingClosed(order, w0.closeBlock());
         _orders[order].word0 = w0.withState(OrderState.Cancelled);
         emit OrderCancelled(order);
-        ESCROW.releaseTo(w0.wallet(), w0.token(), _reserveOf(w0, _orders[order].word1), msg.sender);
+        Order1 w1 = _orders[order].word1;
+        uint256 forfeit = _takeForfeit(order, w0, w1);
+        ESCROW.releaseTo(w0.wallet(), w0.token(), _reserveOf(w0, w1) - forfeit, msg.sender);
     }
 
     // ---------------------------------------------------------------- providers
@@ -116,17 +127,32 @@ contract OrderBook is IOrderBook, Eras {
 
     /// @inheritdoc IOrderBook
     function placeBidOn(uint256 order, Order0 word0, uint80 rate, uint32 fizz) external {
-        Order0 w0 = _requireOpen(order);
-        if (Order0.unwrap(w0) != Order0.unwrap(word0)) revert OrderBook_OtherOrder(order, w0);
-        _placeBid(order, w0, rate, fizz);
+        _requireSameOrder(order, word0);
+        _placeBid(order, word0, rate, fizz);
+    }
+
+    /// @inheritdoc IOrderBook
+    function accept(uint256 order, Order0 word0, uint80 rate, uint32 fizz) external {
+        _requireSameOrder(order, word0);
+        if (!_isDirect(order, word0)) revert OrderBook_NotDirect(order);
+        Order1 w1 = _orders[order].word1;
+        Bid bid = _checkedBid(order, word0, w1, rate, fizz);
+        // Otherwise the provider could take back its bid, by accepting at a higher rate.
+        if (w1.occupancy() != 0) revert OrderBook_HasBid(order);
+        // The guardian's pause disables all tokens.
+        if (!TokenWord.isEnabled(PAYMENT_TOKENS.tokenWord(word0.token()))) {
+            revert OrderBook_TokenDisabled(word0.token());
+        }
+
+        emit OrderMatched(order, bid.provider(), bid, 0, address(0));
+        uint256 locked = _openLease(order, w1, bid);
+        LEASE_BOOK.confirm(order);
+        ESCROW.release(word0.wallet(), word0.token(), _reserveOf(word0, w1) - locked);
     }
 
     function _placeBid(uint256 order, Order0 w0, uint80 rate, uint32 fizz) private {
-        if (block.number > w0.closeBlock()) revert OrderBook_BiddingClosed(order, w0.closeBlock());
-        Bid bid = BidWord.pack(_requireEligible(order, w0, fizz), fizz, rate);
         Order1 w1 = _orders[order].word1;
-        if (rate == 0) revert OrderBook_BadTerms("rate: zero");
-        if (rate > w1.maxRate()) revert OrderBook_RateTooHigh(rate, w1.maxRate());
+        Bid bid = _checkedBid(order, w0, w1, rate, fizz);
         uint256 replaced = _storeBid(order, w0, w1, bid);
         emit BidPlaced(order, bid.provider(), bid, replaced);
     }
@@ -141,7 +167,8 @@ contract OrderBook is IOrderBook, Eras {
         if (gone || w1.occupancy() == 0) {
             _orders[order].word0 = w0.withState(OrderState.Void);
             emit OrderVoided(order, LibBit.popCount(w1.occupancy()));
-            ESCROW.release(w0.wallet(), w0.token(), _reserveOf(w0, w1));
+            uint256 forfeit = _takeForfeit(order, w0, w1);
+            ESCROW.release(w0.wallet(), w0.token(), _reserveOf(w0, w1) - forfeit);
             return 0;
         }
         (Bid bid,) = _bestBid(order, w0, w1, _weightsOf(w0.policy()), seed);
@@ -152,12 +179,12 @@ contract OrderBook is IOrderBook, Eras {
     // ---------------------------------------------------------------- the quorum of operators
 
     /// @inheritdoc IOrderBook
-    function award(uint256 order, Bid bid, bytes32 seed, bytes32 response) external {
+    function award(uint256 order, Bid bid, bytes32 seed, bytes32 response) external returns (uint256 earned) {
         _onlyTaskManager();
         Order0 w0 = _requireOpen(order);
         if (!_isStored(order, bid)) revert OrderBook_NoSuchBid(order, bid);
         _orders[order].hash = keccak256(abi.encode(order, bid, seed, response));
-        _match(order, w0, _orders[order].word1, bid, seed);
+        return _match(order, w0, _orders[order].word1, bid, seed);
     }
 
     /// @inheritdoc IOrderBook
@@ -231,6 +258,17 @@ contract OrderBook is IOrderBook, Eras {
         (bid,) = _bestBid(order, w0, _orders[order].word1, POLICIES.weightsOf(w0.policy()), seed);
     }
 
+    /// @inheritdoc IOrderBook
+    function forfeitOf(uint256 order) external view returns (uint256 amount) {
+        Order storage o = _orders[order];
+        return _forfeitOf(order, o.word0, o.word1);
+    }
+
+    /// @inheritdoc IOrderBook
+    function walletOrders(uint256 wallet, uint256 from) external view returns (uint256[] memory orders) {
+        return _walletOrders[wallet].page(from);
+    }
+
     // ---------------------------------------------------------------- internals
 
     function _createOrder(uint256 wallet, Terms calldata terms, Spec calldata spec) private returns (uint256 order) {
@@ -253,6 +291,7 @@ contract OrderBook is IOrderBook, Eras {
         o.word1 = w1;
         o.hash = keccak256(abi.encode(spec));
         if (spec.providers != 0) o.providers = spec.providers;
+        _walletOrders[wallet].add(order);
         emit OrderCreated(order, wallet, w0, w1, spec);
 
         uint256 free = ESCROW.reserve(wallet, terms.token, _reserveOf(w0, w1), msg.sender);
@@ -295,16 +334,42 @@ contract OrderBook is IOrderBook, Eras {
         }
     }
 
-    /// @dev Opens the winner's lease, releases the rest of the reserve and pays the match fee to the caller.
-    function _match(uint256 order, Order0 w0, Order1 w1, Bid bid, bytes32 seed) private {
-        Order0 stored = _orders[order].word0;
-        _orders[order].word0 = stored.withState(OrderState.Matched);
+    /// @dev Opens the winner's lease, pays the match fee and releases the rest of the reserve.
+    /// @return earned the caller's part of the match fee
+    function _match(uint256 order, Order0 w0, Order1 w1, Bid bid, bytes32 seed) private returns (uint256 earned) {
         emit OrderMatched(order, bid.provider(), bid, seed, msg.sender);
-
-        uint256 locked = LEASE_BOOK.open(order, stored, w1, bid);
+        uint256 locked = _openLease(order, w1, bid);
         uint256 matchFee = w1.matchFee();
         ESCROW.release(w0.wallet(), w0.token(), _reserveOf(w0, w1) - locked - matchFee);
-        if (matchFee != 0) ESCROW.credit(uint160(msg.sender), w0.token(), matchFee, 0);
+        earned = matchFee - _takeForfeit(order, w0, w1);
+        if (earned != 0) ESCROW.credit(uint160(msg.sender), w0.token(), earned, 0);
+    }
+
+    /// @dev Stores the order as matched, and creates its pending lease.
+    function _openLease(uint256 order, Order1 w1, Bid bid) private returns (uint256 locked) {
+        Order0 stored = _orders[order].word0;
+        _orders[order].word0 = stored.withState(OrderState.Matched);
+        return LEASE_BOOK.open(order, stored, w1, bid);
+    }
+
+    /// @dev Pays the forfeit to the foundation, since the keeper and the bidders could be the tenant's own accounts.
+    function _takeForfeit(uint256 order, Order0 w0, Order1 w1) private returns (uint256 amount) {
+        amount = _forfeitOf(order, w0, w1);
+        if (amount == 0) return 0;
+        emit OrderForfeited(order, amount);
+        ESCROW.credit(ESCROW.foundation(), w0.token(), amount, 0);
+    }
+
+    /// @dev The forfeit is a part of the match fee, because that is the only part of a reserve that a tenant cannot
+    ///      make small. The other half is left for the keeper, whatever the bidders ask.
+    function _forfeitOf(uint256 order, Order0 w0, Order1 w1) private view returns (uint256) {
+        uint256 rates;
+        uint256 left = w1.occupancy();
+        for (uint256 counted; left != 0 && counted < MAX_COUNTED_BIDS; ++counted) {
+            rates += _bids[(order << 6) | LibBit.ffs(left)].rate();
+            left &= left - 1;
+        }
+        return Math.min(Bill.grossOf(rates, HELD_SECONDS, w0.decimals()), w1.matchFee() / 2);
     }
 
     function _onlyTaskManager() private view {
@@ -321,6 +386,26 @@ contract OrderBook is IOrderBook, Eras {
         w0 = _orders[order].word0.withUnused(0);
         OrderState state = w0.state();
         if (state != OrderState.Open) revert OrderBook_NotOpen(order, state);
+    }
+
+    /// @dev The order is open, and has this first word.
+    function _requireSameOrder(uint256 order, Order0 word0) private view {
+        Order0 w0 = _requireOpen(order);
+        if (Order0.unwrap(w0) != Order0.unwrap(word0)) revert OrderBook_OtherOrder(order, w0);
+    }
+
+    /// @dev An allow list has at least one id, and ends at the first zero.
+    function _isDirect(uint256 order, Order0 w0) private view returns (bool) {
+        return w0.flags() & OrderFlags.ALLOW_LIST != 0 && (_orders[order].providers >> 32) & 0xffffffff == 0;
+    }
+
+    /// @dev The caller's bid, if it is in time, eligible and not too high.
+    function _checkedBid(uint256 order, Order0 w0, Order1 w1, uint80 rate, uint32 fizz) private view returns (Bid) {
+        if (block.number > w0.closeBlock()) revert OrderBook_BiddingClosed(order, w0.closeBlock());
+        Profile profile = _requireEligible(order, w0, fizz);
+        if (rate == 0) revert OrderBook_BadTerms("rate: zero");
+        if (rate > w1.maxRate()) revert OrderBook_RateTooHigh(rate, w1.maxRate());
+        return BidWord.pack(profile, fizz, rate);
     }
 
     /// @return profile of the caller

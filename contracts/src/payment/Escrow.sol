@@ -11,12 +11,14 @@ import {ReentrancyGuardTransient} from "@openzeppelin/contracts/utils/Reentrancy
 import {IEscrow, PROVIDER_IDS} from "../interfaces/IEscrow.sol";
 import {IPaymentTokens} from "../interfaces/IPaymentTokens.sol";
 import {IProviderRegistry} from "../interfaces/IProviderRegistry.sol";
+import {IdList} from "../lib/IdList.sol";
 import {TokenWord} from "../lib/TokenWord.sol";
 
 /// @title  Escrow: holds all tokens of the market (SP-17 to SP-19)
 /// @notice See IEscrow. Values from governed contracts (a token's address, a provider's account) are copied at the
 ///         first deposit and the first cash-out, so that later payouts do not depend on these contracts.
 contract Escrow is IEscrow, ReentrancyGuardTransient {
+    using IdList for IdList.List;
     using SafeERC20 for IERC20;
 
     uint256 private constant FREE_SHIFT = 160;
@@ -47,6 +49,7 @@ contract Escrow is IEscrow, ReentrancyGuardTransient {
     mapping(uint256 payee => mapping(uint256 token => uint256)) private _collectedFees;
     /// The foundations that governance has replaced, by tenure.
     address[] private _dismissed;
+    mapping(address account => IdList.List) private _ownedWallets;
 
     modifier onlyBook() {
         if (msg.sender != ORDER_BOOK && msg.sender != LEASE_BOOK) revert Escrow_NotBook(msg.sender);
@@ -132,6 +135,7 @@ contract Escrow is IEscrow, ReentrancyGuardTransient {
         uint256 head = _heads[wallet];
         if (_ownerIn(head) != msg.sender) revert Escrow_NotOwner(wallet, msg.sender);
         _heads[wallet] = (head >> FREE_SHIFT << FREE_SHIFT) | uint160(to);
+        _ownedWallets[to].add(wallet);
         emit WalletTransferred(wallet, msg.sender, to);
     }
 
@@ -265,6 +269,11 @@ contract Escrow is IEscrow, ReentrancyGuardTransient {
     }
 
     /// @inheritdoc IEscrow
+    function ownedWallets(address account, uint256 from) external view returns (uint256[] memory wallets) {
+        return _ownedWallets[account].page(from);
+    }
+
+    /// @inheritdoc IEscrow
     function walletCount() external view returns (uint256) {
         return _walletCount;
     }
@@ -322,6 +331,7 @@ contract Escrow is IEscrow, ReentrancyGuardTransient {
         if (owner == address(0)) revert Escrow_ZeroAddress();
         wallet = ++_walletCount;
         _heads[wallet] = uint160(owner);
+        _ownedWallets[owner].add(wallet);
         emit WalletCreated(wallet, owner);
     }
 

@@ -88,7 +88,8 @@ contract LeaseAttack is MarketBase {
     function _assertConserved(uint256 lease) private view {
         uint256 locked = leases.lockedOf(lease);
         (uint256 net, uint256 fee) = escrow.ledgerOf(1, DOLLAR);
-        assertEq(_free() + locked + net + fee + _net(uint160(keeper)), DEPOSIT, "conserved");
+        uint256 matchFee = _net(uint160(keeper)) + _net(uint160(foundation));
+        assertEq(_free() + locked + net + fee + matchFee, DEPOSIT, "conserved");
         assertEq(dollar.balanceOf(address(escrow)), DEPOSIT);
         Lease1 w1 = _w1(lease);
         if (w1.state() == LeaseState.Closed) assertLe(w1.settledTo() + w1.unbilled(), w1.stoppedAt());

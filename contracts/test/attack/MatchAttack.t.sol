@@ -63,7 +63,7 @@ contract MatchAttack is MarketBase {
         vm.prank(address(leases));
         registry.give(1, 16, 4);
         assertEq(registry.profile(1).freeUnits(), 16);
-        assertEq(_free(), 10_000e6 - _net(uint160(keeper)), "all but the match fee came back");
+        assertEq(_free(), 10_000e6 - MATCH_FEE, "all but the match fee came back");
     }
 
     /// A provider that wins more orders than it can host blocks none of them, and all units are released later.
@@ -212,7 +212,7 @@ contract MatchAttack is MarketBase {
         assertEq(orders.resolve(late), 0);
         (Order0 w0,,) = orders.orderWords(late);
         assertTrue(w0.state() == OrderState.Void);
-        assertEq(_free(), 10_000e6);
+        assertEq(_free(), 10_000e6 - FORFEIT);
     }
 
     function _breakPeers() private {

@@ -14,8 +14,8 @@ import {Built} from "../Built.sol";
 /// @notice `crates/market/matching/tests/differential` writes files of records and runs this test on them. Without
 ///         files in the environment the test does nothing. A record is 32-byte words: weights, seed, word 0 and word 1
 ///         of the order, number of bids, then per bid its profile, rate << 32 | fizz and its outcome (0 new, 1
-///         replaces, 2 outbid), then the winner's word, its score, and the keccak256 of all stored bids in the order of
-///         their slots. A difference reverts with the order's number.
+///         replaces, 2 outbid), then the winner's word, its score, the keccak256 of all stored bids in the order of
+///         their slots, and the forfeit. A difference reverts with the order's number.
 contract ReplayTest is Test {
     function test_ReplaysTheGivenFiles() external {
         string[] memory files = vm.envOr("REPLAY_FILES", ",", new string[](0));
@@ -100,7 +100,8 @@ contract Replayer {
         if (score != _word(data, offset + 0x20)) revert Differs(order, "score");
         bytes32 stored = keccak256(abi.encodePacked(_BOOK.bidsOf(order)));
         if (stored != bytes32(_word(data, offset + 0x40))) revert Differs(order, "stored bids");
-        return offset + 0x60;
+        if (_BOOK.forfeitOf(order) != _word(data, offset + 0x60)) revert Differs(order, "forfeit");
+        return offset + 0x80;
     }
 
     function _place(uint256 order, uint80 rate, uint32 fizz) private returns (uint256 outcome) {

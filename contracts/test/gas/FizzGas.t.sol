@@ -46,7 +46,7 @@ contract FizzGas is FizzBase {
     function test_lease() public {
         uint256 lease = _bidFor(GATEWAY, fizz);
         _resolve(lease);
-        _checkGas("resolve", 165_000);
+        _checkGas("resolve", 175_000);
         _confirmBy(GATEWAY, lease);
         skip(HOLDBACK + 2 hours);
         vm.prank(keeper);

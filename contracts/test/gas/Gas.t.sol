@@ -33,7 +33,7 @@ contract GasTest is MarketBase {
 
     function test_createOrder() public {
         _create();
-        _checkGas("create_order", 125_000);
+        _checkGas("create_order", 130_000);
     }
 
     function test_placeBid() public {
@@ -59,6 +59,30 @@ contract GasTest is MarketBase {
         _checkGas("resolve_8_bids", 165_000);
     }
 
+    /// The auction is the cheapest that there is: of the same order, with one bid.
+    function test_accept_costsLessThanAnAuction() public {
+        uint256 order = _createAllowing(1);
+        _bid(1, order, RATE);
+        uint256 auction = vm.lastCallGas().gasTotalUsed;
+        _resolve(order);
+        auction += vm.lastCallGas().gasTotalUsed;
+        _confirm(order);
+        auction += vm.lastCallGas().gasTotalUsed;
+        vm.snapshotValue("gas", "bid_resolve_confirm", auction);
+
+        _accept(1, _createAllowing(1), RATE);
+        _checkGas("accept", auction * 2 / 3);
+    }
+
+    /// Clients add 30% and 50,000 gas to an estimate, which may be from before the first bid.
+    function test_cancel_fitsTheMarginOfAnEstimateWithoutBids() public {
+        _cancel(_create());
+        uint256 withoutBids = vm.snapshotGasLastCall("gas", "cancel");
+        escrow.cashOut(uint160(foundation), DOLLAR);
+        _cancel(_orderWithBids(8));
+        _checkGas("cancel_8_bids", withoutBids * 130 / 100 + 50_000);
+    }
+
     function test_lifeOfALease() public {
         uint256 lease = _match(1);
         _confirm(lease);
@@ -81,14 +105,14 @@ contract GasTest is MarketBase {
         dollar.mint(signer, 10_000e6);
         uint256 empty = escrow.createWallet(signer);
         _permitAndCreate(signer, empty);
-        _checkGas("permit_and_create", 185_000);
+        _checkGas("permit_and_create", 207_000);
     }
 
     function test_permitAndCreate_newWallet() public {
         address signer = vm.addr(KEY);
         dollar.mint(signer, 10_000e6);
         _permitAndCreate(signer, 0);
-        _checkGas("permit_and_create_with_wallet", 215_000);
+        _checkGas("permit_and_create_with_wallet", 255_000);
     }
 
     function _permitAndCreate(address signer, uint256 from) private {
@@ -105,12 +129,21 @@ contract GasTest is MarketBase {
 
     /// @dev An order with `count` bids, resolved.
     function _match(uint256 count) private returns (uint256 order) {
+        order = _orderWithBids(count);
+        _resolve(order);
+    }
+
+    function _orderWithBids(uint256 count) private returns (uint256 order) {
         order = _create();
         for (uint256 n = 1; n <= count; ++n) {
             _bid(n, order, RATE);
         }
         assertEq(orders.bidsOf(order).length, count, "two bids share a slot");
-        _resolve(order);
+    }
+
+    function _cancel(uint256 order) private {
+        vm.prank(tenant);
+        orders.cancel(order);
     }
 
     function _checkGas(string memory name, uint256 budget) private {

@@ -2,8 +2,10 @@
 pragma solidity ^0.8.37;
 
 import {Quote} from "../../src/interfaces/ILeaseBook.sol";
+import {ProviderRecord} from "../../src/interfaces/IProviderRegistry.sol";
 import {Renewal, RenewalState} from "../../src/interfaces/ISpendingKeys.sol";
-import {LeaseState, OrderState, Terms} from "../../src/lib/Types.sol";
+import {ResourcesWord} from "../../src/lib/ResourcesWord.sol";
+import {LeaseState, OrderState, Spec, Terms} from "../../src/lib/Types.sol";
 import {KeysBase} from "../keys/KeysBase.sol";
 
 /// @title  Theft: what a thief can do who has a key's signer, provider 1 and the keeper
@@ -43,6 +45,12 @@ abstract contract Theft is KeysBase {
         samples.push(Sample(vm.getBlockTimestamp(), _taken()));
     }
 
+    /// @dev Enough capacity for all of the thief's orders.
+    function _record(address hotKey) internal pure override returns (ProviderRecord memory record) {
+        record = super._record(hotKey);
+        record.capacity = ResourcesWord.pack(1_000_000, 4_000_000, 40_000_000, 4, 6, 3, 0, "a100");
+    }
+
     /// @param steps how far the order gets: it stays open, is void, is closed while pending, or mostly is confirmed
     function place(uint256 secs, uint256 rate, uint256 steps) public sampled {
         Terms memory terms = _terms();
@@ -56,6 +64,20 @@ abstract contract Theft is KeysBase {
             _resolve(order);
             if (steps == 2) _trySigner(abi.encodeCall(key.close, (order)));
             if (steps > 2) _confirm(order);
+        } catch {}
+    }
+
+    /// @dev A direct order, which the thief's provider accepts, or bids for before the thief cancels it.
+    function placeDirect(uint256 secs, uint256 rate, bool isAccepted) public sampled {
+        (Terms memory terms, Spec memory spec) = _allowing(1, _terms());
+        terms.duration = uint32(bound(secs, 1, 3 hours));
+        rate = bound(rate, 1, MAX_RATE);
+        vm.prank(signer);
+        try key.createOrder(terms, spec) returns (uint256 order) {
+            placed.push(order);
+            if (isAccepted) return _accept(1, order, rate);
+            _bid(1, order, rate);
+            _trySigner(abi.encodeCall(key.cancel, (order)));
         } catch {}
     }
 
@@ -139,7 +161,7 @@ abstract contract Theft is KeysBase {
 contract KeyInvariants is Theft {
     function setUp() public override {
         super.setUp();
-        bytes4[] memory actions = new bytes4[](10);
+        bytes4[] memory actions = new bytes4[](11);
         actions[0] = this.place.selector;
         actions[1] = this.cancel.selector;
         actions[2] = this.extend.selector;
@@ -150,6 +172,7 @@ contract KeyInvariants is Theft {
         actions[7] = this.refund.selector;
         actions[8] = this.wait.selector;
         actions[9] = this.revoke.selector;
+        actions[10] = this.placeDirect.selector;
         targetContract(address(this));
         targetSelector(FuzzSelector(address(this), actions));
     }
@@ -180,6 +203,7 @@ contract KeyInvariants is Theft {
         vm.prank(tenant);
         key.withdraw(wallet, DOLLAR, free, stranger);
         uint256 earned = _net(1) + _fee(1) + _net(2) + _fee(2) + _net(uint160(keeper));
+        earned += _net(uint160(foundation));
         assertEq(dollar.balanceOf(stranger) + earned, FUNDS, "K2");
     }
 

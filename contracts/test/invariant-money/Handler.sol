@@ -109,6 +109,23 @@ contract Handler is CommonBase, StdCheats, StdUtils {
         public
         returns (uint256 order)
     {
+        return _createOrder(wallet, token, rate, duration, _spec(size));
+    }
+
+    /// @notice Creates a direct order. In three of four cases its provider accepts it at once.
+    function rentDirect(uint256 wallet, uint256 token, uint256 rate, uint256 duration, uint256 size, uint256 provider)
+        external
+    {
+        Spec memory spec = _spec(size);
+        spec.providers = provider % PROVIDERS + 1;
+        uint256 order = _createOrder(wallet, token, rate, duration, spec);
+        if (order != 0 && provider / PROVIDERS % 4 != 0) _accept(order, provider, rate >> 1);
+    }
+
+    function _createOrder(uint256 wallet, uint256 token, uint256 rate, uint256 duration, Spec memory spec)
+        private
+        returns (uint256 order)
+    {
         (wallet, token) = (_pickWallet(wallet), token % TOKENS);
         uint256 free = escrow.balanceOf(wallet, token);
         Terms memory terms = Terms({
@@ -118,13 +135,13 @@ contract Handler is CommonBase, StdCheats, StdUtils {
             maxRate: uint80(bound(rate, 1e9, 1e15)),
             region: 0,
             requirements: 0,
-            flags: OrderFlags.PROVIDER
+            flags: OrderFlags.PROVIDER | (spec.providers == 0 ? 0 : OrderFlags.ALLOW_LIST)
         });
         uint256 worth = _toDollars(token, free);
         uint256 cost = uint256(terms.maxRate) * terms.duration / 1e18;
         if (worth < 16 || worth < cost * 103 / 100 + 2) return 0;
         vm.prank(escrow.ownerOf(wallet));
-        order = orders.createOrder(terms, _spec(size));
+        order = orders.createOrder(terms, spec);
     }
 
     /// @notice Creates an order and confirms its lease at once, so that most calls find a running lease.
@@ -224,6 +241,20 @@ contract Handler is CommonBase, StdCheats, StdUtils {
         rate = bound(rate, 1, w1.maxRate());
         vm.prank(hotKeys[provider % PROVIDERS]);
         try orders.placeBid(order, uint80(rate), 0) {} catch {} // no capacity left, barred, or outbid
+    }
+
+    function accept(uint256 order, uint256 provider, uint256 rate) external {
+        order = _pickOrder(order);
+        if (order != 0) _accept(order, provider, rate);
+    }
+
+    function _accept(uint256 order, uint256 provider, uint256 rate) private {
+        (Order0 w0, Order1 w1,) = orders.orderWords(order);
+        rate = bound(rate, 1, w1.maxRate());
+        vm.prank(hotKeys[provider % PROVIDERS]);
+        try orders.accept(order, w0, uint80(rate), 0) {
+            lockAdded[order] = leases.lockedOf(order);
+        } catch {} // not open, not direct, or as for a bid
     }
 
     function confirm(uint256 lease) external {

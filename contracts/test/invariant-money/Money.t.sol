@@ -54,7 +54,7 @@ contract MoneyInvariants is MarketBase {
         targetContract(address(handler));
     }
 
-    /// Checks 1 to 5, 7 and 8 together, since most need all orders and leases.
+    /// Checks 1 to 5, 7, 8 and 10 together, since most need all orders and leases.
     function invariant_books() public view {
         assertEq(handler.misjudged(), 0, "8: an outage or a silence");
         uint256[2] memory booked;
@@ -67,6 +67,7 @@ contract MoneyInvariants is MarketBase {
                 + w1.matchFee();
             }
             if (w0.state() == OrderState.Matched) _checkLease(id, booked, units);
+            assertLe(orders.forfeitOf(id), w1.occupancy() == 0 ? 0 : w1.matchFee() / 2, "10: the forfeit");
         }
         for (uint256 token; token < 2; ++token) {
             for (uint256 w = 1; w <= escrow.walletCount(); ++w) {

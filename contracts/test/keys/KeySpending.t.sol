@@ -2,7 +2,9 @@
 pragma solidity ^0.8.37;
 
 import {Quote} from "../../src/interfaces/ILeaseBook.sol";
-import {ISpendingKey, KeyLimits} from "../../src/interfaces/ISpendingKeys.sol";
+import {ISpendingKey, ISpendingKeys, KeyLimits} from "../../src/interfaces/ISpendingKeys.sol";
+import {Spec, Terms} from "../../src/lib/Types.sol";
+import {Built} from "../Built.sol";
 import {KeysBase} from "./KeysBase.sol";
 
 /// @title  SpendingKey: what counts against the daily limit, and for how long
@@ -78,6 +80,49 @@ contract KeySpendingTest is KeysBase {
         vm.prank(signer);
         key.cancel(order);
         assertEq(_used(), 0);
+    }
+
+    function test_theForfeitOfACancelledOrderCounts() public {
+        uint256 order = _orderBy(signer);
+        _bid(1, order, RATE);
+        vm.prank(signer);
+        key.cancel(order);
+        assertEq(_used(), FORFEIT);
+        assertEq(_used(), FUNDS - _free());
+    }
+
+    function test_theForfeitOfAVoidOrderCounts() public {
+        uint256 order = _orderBy(signer);
+        _bid(1, order, RATE);
+        vm.roll(vm.getBlockNumber() + 9000);
+        assertEq(_resolve(order), 0);
+        assertEq(_used(), FORFEIT);
+        _orderBy(signer);
+        assertEq(_used(), FUNDS - _free());
+    }
+
+    function test_aKeyOnAMarketWithoutForfeitsAsksForNone() public {
+        vm.mockCallRevert(address(orders), abi.encodeWithSelector(orders.forfeitOf.selector), "");
+        keys = ISpendingKeys(Built.make("SpendingKeys", abi.encode(escrow, orders, leases, access, ratings)));
+        _createKey();
+        uint256 order = _orderBy(signer);
+        _bid(1, order, RATE);
+        vm.prank(signer);
+        key.cancel(order);
+        assertEq(_used(), 0);
+    }
+
+    function test_anAcceptedOrderCountsWithoutTheMatchFee() public {
+        (Terms memory terms, Spec memory spec) = _allowing(1, _hourTerms());
+        vm.prank(signer);
+        uint256 lease = key.createOrder(terms, spec);
+        _accept(1, lease, RATE);
+        assertEq(_used(), _lock(RATE, 1 hours));
+        skip(600);
+        vm.prank(signer);
+        key.close(lease);
+        assertEq(_used(), _lock(RATE, 600));
+        assertEq(_used(), FUNDS - _free());
     }
 
     function test_anOrderWithoutBidsCountsNoMore() public {

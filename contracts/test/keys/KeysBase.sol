@@ -14,7 +14,6 @@ abstract contract KeysBase is MarketBase {
     /// Enough for the reserves of two orders, and not for three.
     uint128 internal constant LIMIT = 100e6;
     uint256 internal constant FUNDS = 10_000e6;
-    uint256 internal constant MATCH_FEE = 0.05e6;
 
     address internal signer = makeAddr("signer");
     ILeaseAccess internal access;
@@ -29,13 +28,17 @@ abstract contract KeysBase is MarketBase {
         ratings = IRatings(Built.make("Ratings", abi.encode(escrow, leases, tokens, registry, 1 hours, 100)));
         keys = ISpendingKeys(Built.make("SpendingKeys", abi.encode(escrow, orders, leases, access, ratings)));
         expiresAt = uint40(vm.getBlockTimestamp() + 365 days);
+        _createKey();
+        _provider(1);
+    }
+
+    function _createKey() internal {
         vm.startPrank(tenant);
         (address created, uint256 keyWallet) = keys.create("ci", uint16(DOLLAR), signer, _limits(LIMIT));
         escrow.deposit(keyWallet, DOLLAR, FUNDS);
         vm.stopPrank();
         key = ISpendingKey(created);
         wallet = keyWallet;
-        _provider(1);
     }
 
     function _limits(uint128 dailyLimit) internal view returns (KeyLimits memory) {

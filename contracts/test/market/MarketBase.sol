@@ -42,6 +42,10 @@ abstract contract MarketBase is Test {
     /// A cent per second, 36 dollars per hour, so that rounding errors of a unit are visible.
     uint80 internal constant MAX_RATE = 0.01e18;
     uint80 internal constant RATE = 0.007e18 + 1;
+    uint256 internal constant MATCH_FEE = 0.05e6;
+    /// One bid at RATE already reaches the largest forfeit.
+    uint256 internal constant FORFEIT = MATCH_FEE / 2;
+    uint256 internal constant KEEPERS_FEE = MATCH_FEE - FORFEIT;
     uint32 internal constant DURATION = 1 days;
     uint256 internal constant WEIGHTS = 3500 | (1500 << 16) | (1000 << 32) | (500 << 48) | (1000 << 64) | (1000 << 80)
         | (1000 << 96) | (500 << 112) | (100_000 << 128);
@@ -353,6 +357,26 @@ abstract contract MarketBase is Test {
     function _create(Terms memory terms, Spec memory spec) internal returns (uint256 order) {
         vm.prank(tenant);
         return orders.createOrder(terms, spec);
+    }
+
+    /// @dev These terms and the usual spec, with an allow list.
+    function _allowing(uint256 providers, Terms memory terms) internal pure returns (Terms memory, Spec memory spec) {
+        terms.flags |= OrderFlags.ALLOW_LIST;
+        spec = _spec();
+        spec.providers = providers;
+        return (terms, spec);
+    }
+
+    function _createAllowing(uint256 providers) internal returns (uint256 order) {
+        (Terms memory terms, Spec memory spec) = _allowing(providers, _terms());
+        return _create(terms, spec);
+    }
+
+    function _accept(uint256 n, uint256 order, uint256 rate) internal {
+        (Order0 word0,,) = orders.orderWords(order);
+        address hot = _hotKey(n);
+        vm.prank(hot);
+        orders.accept(order, word0, uint80(rate), 0);
     }
 
     function _orderState(uint256 order) internal view returns (OrderState) {

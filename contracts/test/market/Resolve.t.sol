@@ -56,7 +56,7 @@ contract ResolveTest is MarketBase {
         // The rest of the reserve is released, and the keeper has its fee.
         assertEq(_free(), 10_000e6 - _lock(RATE, DURATION) - 0.05e6);
         assertEq(leases.lockedOf(order), _lock(RATE, DURATION));
-        assertEq(_net(uint160(keeper)), 0.05e6);
+        assertEq(_net(uint160(keeper)), KEEPERS_FEE);
         assertEq(registry.profileOf(_hotKey(1)).freeUnits(), 14);
     }
 
@@ -116,7 +116,7 @@ contract ResolveTest is MarketBase {
         vm.expectEmit(address(orders));
         emit IOrderBook.OrderVoided(order, bids);
         assertEq(orders.resolve(order), 0);
-        assertEq(_free(), 10_000e6);
+        assertEq(_free(), 10_000e6 - FORFEIT);
         vm.expectRevert(abi.encodeWithSelector(IOrderBook.OrderBook_NotOpen.selector, order, OrderState.Void));
         orders.resolve(order);
     }
@@ -185,7 +185,7 @@ contract ResolveTest is MarketBase {
         vm.stopPrank();
         _resolve(order);
         assertEq(_w0(order).fee(), 2200);
-        assertEq(_net(uint160(keeper)), 0.05e6);
+        assertEq(_net(uint160(keeper)), KEEPERS_FEE);
         assertEq(_free(), 10_000e6 - _lock(RATE, DURATION) - 0.05e6);
     }
 
@@ -236,7 +236,7 @@ contract ResolveTest is MarketBase {
         vm.prank(tenant);
         orders.cancel(order);
         assertTrue(_orderState(order) == OrderState.Cancelled);
-        assertEq(_free(), 10_000e6);
+        assertEq(_free(), 10_000e6 - FORFEIT);
         _mine(2);
         vm.expectRevert(abi.encodeWithSelector(IOrderBook.OrderBook_NotOpen.selector, order, OrderState.Cancelled));
         orders.resolve(order);

@@ -32,7 +32,7 @@ contract MatchTaskManagerTest is TaskBase {
         assertEq(_respond(_matches(ids), 0), 2);
         assertEq(_stateHash(ids), resolved);
         assertEq(_free(), freed);
-        assertEq(_net(uint160(address(tasks))), 2 * 0.05e6);
+        assertEq(_net(uint160(address(tasks))), 2 * KEEPERS_FEE);
     }
 
     function test_respond_AnyNumberInATree() public {
@@ -133,7 +133,7 @@ contract MatchTaskManagerTest is TaskBase {
         assertEq(tasks.respondBatch(closeBlock, root, q, given), 1);
         assertEq(uint8(_orderState(ids[1])), uint8(OrderState.Open));
         assertEq(uint8(_orderState(ids[2])), uint8(OrderState.Matched));
-        assertEq(_net(uint160(address(tasks))), 0.05e6);
+        assertEq(_net(uint160(address(tasks))), KEEPERS_FEE);
     }
 
     function test_respond_LeavesOutTheSecondOfTheSame() public {
@@ -230,7 +230,7 @@ contract MatchTaskManagerTest is TaskBase {
         uint256 era = clock.current();
         _respond(_matches(_orders(3)), 1 << 2);
         _respond(_matches(_orders(2)), 0);
-        uint256 fee = 0.05e6;
+        uint256 fee = KEEPERS_FEE;
         _expectPerformance(1, era, 5, 0, 3 * fee / 6 + 2 * fee / 7);
         _expectPerformance(2, era, 5, 3, 2 * fee / 7);
 
@@ -268,10 +268,11 @@ contract MatchTaskManagerTest is TaskBase {
         _mine(4);
         uint256 era = clock.current();
         assertEq(_respond(_matches(ids), 0), 3);
-        _expectPerformance(1, era, 2, 0, uint256(2 * 0.05e6) / 7);
+        uint256 fee = MATCH_FEE - _gross(RATE / 4, 10);
+        _expectPerformance(1, era, 2, 0, 2 * fee / 7);
         (uint256 matched,, uint256 unclaimed) = tasks.performanceOf(1, era, 0);
         assertEq(matched, 1);
-        assertApproxEqAbs(unclaimed, uint256(0.05e18) / 7, 1);
+        assertApproxEqAbs(unclaimed, fee * 1e12 / 7, 1);
         uint256 before = spon.balanceOf(_operatorOwner(1));
         tasks.claim(1, era, 0);
         assertEq(spon.balanceOf(_operatorOwner(1)), before + unclaimed);

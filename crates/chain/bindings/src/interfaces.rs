@@ -987,6 +987,7 @@ alloy::sol! {
         function foundationIn(uint256 tenure) external view returns (address);
         function foundationTenure() external view returns (uint256);
         function ledgerOf(uint256 payee, uint256 token) external view returns (uint256 net, uint256 fee);
+        function ownedWallets(address account, uint256 from) external view returns (uint256[] memory wallets);
         function ownerOf(uint256 wallet) external view returns (address);
         function payoutOf(uint256 provider) external view returns (address);
         function permitAndDeposit(uint256 wallet, uint256 token, uint256 amount, uint256 deadline, uint8 v, bytes32 r, bytes32 s) external;
@@ -1569,8 +1570,10 @@ alloy::sol! {
         error OrderBook_BelowMinimumDeposit(uint256 free, uint256 minimum);
         error OrderBook_BeyondBracket(uint256 neededCents, uint256 heldCents);
         error OrderBook_BiddingClosed(uint256 order, uint256 closeBlock);
+        error OrderBook_HasBid(uint256 order);
         error OrderBook_Ineligible(uint256 order, uint256 provider, string why);
         error OrderBook_NoSuchBid(uint256 order, uint256 bid);
+        error OrderBook_NotDirect(uint256 order);
         error OrderBook_NotLeaseBook(address caller);
         error OrderBook_NotOpen(uint256 order, uint8 state);
         error OrderBook_NotProvider(address caller);
@@ -1584,15 +1587,18 @@ alloy::sol! {
         event OrderAmended(uint256 indexed order, uint256 indexed provider, uint256 bid);
         event OrderCancelled(uint256 indexed order);
         event OrderCreated(uint256 indexed order, uint256 indexed wallet, uint256 word0, uint256 word1, Spec spec);
+        event OrderForfeited(uint256 indexed order, uint256 amount);
         event OrderMatched(uint256 indexed order, uint256 indexed provider, uint256 bid, bytes32 seed, address keeper);
         event OrderVoided(uint256 indexed order, uint256 bids);
+        function accept(uint256 order, uint256 word0, uint80 rate, uint32 fizz) external;
         function amend(uint256 order, uint256 bid) external returns (bool stands);
-        function award(uint256 order, uint256 bid, bytes32 seed, bytes32 response) external;
+        function award(uint256 order, uint256 bid, bytes32 seed, bytes32 response) external returns (uint256 earned);
         function bestOf(uint256 order, bytes32 seed) external view returns (uint256 bid);
         function bidAt(uint256 order, uint256 slot) external view returns (uint256);
         function bidsOf(uint256 order) external view returns (uint256[] memory);
         function cancel(uint256 order) external;
         function createOrder(Terms memory terms, Spec memory spec) external returns (uint256 order);
+        function forfeitOf(uint256 order) external view returns (uint256 amount);
         function neverRan(uint256 order, uint256 matchedAt) external;
         function orderCount() external view returns (uint256);
         function orderWords(uint256 order) external view returns (uint256 word0, uint256 word1, bytes32 hash);
@@ -1600,6 +1606,7 @@ alloy::sol! {
         function placeBid(uint256 order, uint80 rate, uint32 fizz) external;
         function placeBidOn(uint256 order, uint256 word0, uint80 rate, uint32 fizz) external;
         function resolve(uint256 order) external returns (uint256 provider);
+        function walletOrders(uint256 wallet, uint256 from) external view returns (uint256[] memory orders);
         function winnerOf(uint256 order) external view returns (uint256 bid, uint256 score, bytes32 seed);
         function wiring() external view returns (Wiring memory);
     }

@@ -1,9 +1,16 @@
 //! The packed storage words of the contracts as structs: the Rust version of `contracts/src/lib/*Word.sol`. The
 //! layouts are in `contracts/src/lib/Types.sol`. Resources are in `iono_primitives::Resources`.
 
+use std::time::Duration;
+
 use alloy::primitives::U256;
 pub use iono_primitives::order_flags;
 use iono_primitives::{Amount, CloseReason, LeaseState, OrderState, Rate};
+
+/// An order forfeits the rent of each bid for this time, which is about that of a bidding window.
+const FORFEIT_TIME: Duration = Duration::from_secs(10);
+/// Largest number of bids that count for a forfeit.
+const MAX_FORFEIT_BIDS: usize = 8;
 
 /// A number type that can be a field of a word.
 trait Field: Copy {
@@ -197,7 +204,7 @@ packed_words! {
         fee: u16 = 16,
         /// Payer's fee in basis points.
         payer_fee: u16 = 16,
-        /// Fee for the keeper that resolves the order, in the token's smallest unit.
+        /// Fee for a match by auction, in the token's smallest unit. The keeper gets it, less the forfeit.
         match_fee: u128 = 80,
         /// Mask of the 64 bid slots; a bit is set if the slot is taken.
         occupancy: u64 = 64,
@@ -338,6 +345,34 @@ impl OrderWords {
     #[must_use]
     pub fn ready_block(&self) -> u64 {
         self.close_block + 2
+    }
+
+    /// Whether the one provider that the order names has accepted it, without an auction. Its lease may have begun before
+    /// [`OrderWords::close_block`].
+    #[must_use]
+    pub fn is_accepted(&self) -> bool {
+        self.order_state() == Some(OrderState::Matched) && self.occupancy == 0
+    }
+
+    /// The match fee that the order's lease has cost. An accepted order gets its fee back.
+    #[must_use]
+    pub fn paid_match_fee(&self) -> Amount {
+        if self.is_accepted() { Amount::ZERO } else { Amount::from(self.match_fee) }
+    }
+
+    /// Whether the order held its bidders' machines and ended without a lease. A forfeit is then all that it has cost.
+    #[must_use]
+    pub fn has_wasted_bids(&self) -> bool {
+        matches!(self.order_state(), Some(OrderState::Cancelled | OrderState::Void)) && self.occupancy != 0
+    }
+
+    /// The part of the match fee that goes to the foundation however the order ends, as `OrderBook.forfeitOf` computes
+    /// it. `bids` are the stored ones, by slot.
+    #[must_use]
+    pub fn forfeit(&self, bids: &[BidWord]) -> Amount {
+        let rates = bids.iter().take(MAX_FORFEIT_BIDS).map(|bid| bid.rate).sum();
+        let rent = Rate(rates).gross(FORFEIT_TIME.as_secs(), self.decimals);
+        rent.min(Amount::from(self.match_fee / 2))
     }
 }
 

@@ -149,6 +149,7 @@ fn order_event(event: IOrderBookEvents) -> Option<MarketEvent> {
         IOrderBookEvents::OrderVoided(event) => {
             MarketEvent::OrderEnded(OrderId(event.order.try_into().ok()?))
         }
+        IOrderBookEvents::OrderForfeited(_) => return None,
     })
 }
 

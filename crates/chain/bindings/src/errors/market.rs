@@ -75,6 +75,14 @@ pub(super) fn order_book(error: &IOrderBook::IOrderBookErrors) -> Option<Message
             ),
             "a lower rate may win it",
         ),
+        E::OrderBook_NotDirect(e) => (
+            format!("order {} cannot be accepted, since it does not name exactly one provider", e.order),
+            "bid for it",
+        ),
+        E::OrderBook_HasBid(e) => (
+            format!("order {} cannot be accepted, since its provider has bid for it", e.order),
+            "wait for its match",
+        ),
         _ => return None,
     })
 }

@@ -1,9 +1,10 @@
-//! The order book's code and this crate place and resolve the same random orders and bids. Every slot, winner and
-//! score must be the same.
+//! The order book's code and this crate place and resolve the same random orders and bids. Every slot, winner,
+//! score and forfeit must be the same.
 
 use alloy::primitives::{B256, U256, keccak256};
+use iono_bindings::{BidWord, OrderWords};
 use iono_matching::{Bid, BidOutcome, BidTable, ScoringTerms, Weights, select};
-use iono_primitives::{Rate, Region};
+use iono_primitives::{OrderState, Rate, Region, order_flags};
 use rand::Rng;
 use rand::rngs::StdRng;
 
@@ -39,13 +40,21 @@ fn record(order: u64, random: &mut StdRng, file: &mut Vec<u8>) {
         max_rate: Rate(max_rate),
         region: Region(region),
     };
-    let (close_block, open, both_modes) = (U256::from(100), U256::from(1), U256::from(3));
+    let words = OrderWords {
+        close_block: 100,
+        state: OrderState::Open.code(),
+        // Every order gets its own policy version, since a version cannot be changed.
+        policy: order as u16,
+        decimals: random.random_range(0..=18),
+        region,
+        flags: order_flags::PROVIDER | order_flags::FIZZ,
+        max_rate,
+        match_fee: skewed(random, 80),
+        ..OrderWords::default()
+    };
     put(weights);
     put(U256::from_be_bytes(seed.0));
-    // Every order gets its own policy version, since a version cannot be changed.
-    let policy = U256::from(order);
-    put(close_block << 64 | open << 136 | policy << 144 | U256::from(region) << 192 | both_modes << 226);
-    put(U256::from(max_rate));
+    words.packed().into_iter().for_each(&mut put);
     // Mostly a few bids, sometimes more than there are slots.
     let bids =
         if random.random_ratio(1, 50) { random.random_range(64..160) } else { random.random_range(1..8) };
@@ -77,6 +86,8 @@ fn record(order: u64, random: &mut StdRng, file: &mut Vec<u8>) {
     put(U256::from(scored.score));
     let stored: Vec<u8> = bids.iter().flat_map(|bid| bid.0.to_be_bytes::<32>()).collect();
     put(U256::from_be_bytes(keccak256(stored).0));
+    let bids: Vec<BidWord> = bids.iter().map(|bid| BidWord::read([bid.0])).collect();
+    put(words.forfeit(&bids));
 }
 
 #[test]
