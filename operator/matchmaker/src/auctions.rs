@@ -48,7 +48,7 @@ impl Auctions {
         market: &Market,
     ) -> Result<Self, StoreError> {
         let mut auctions = Self::default();
-        if let Some(oldest) = market.orders.values().map(|order| order.created).min() {
+        if let Some(oldest) = market.first_block() {
             let query = LogQuery { address: Some(order_book), ..LogQuery::blocks(oldest..=u64::MAX) };
             auctions.apply(&store.logs(&query).await?);
         }

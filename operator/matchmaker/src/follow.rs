@@ -11,16 +11,37 @@ use crate::auctions::Auctions;
 use crate::roster;
 use crate::state::MatchmakerState;
 
+impl MatchmakerState {
+    /// Deletes the logs that are final and belong to no known order. Those of the operators stay, since the roster follows
+    /// from all of them.
+    async fn prune_logs(&mut self) {
+        if self.head < self.pruned_at + self.retention_blocks() {
+            return;
+        }
+        // The follower needs the logs of all blocks that it may read again.
+        let safely_final = self.head.saturating_sub(2 * self.retention_blocks());
+        let oldest_kept = self.market.first_block().map_or(safely_final, |first| first.min(safely_final));
+        match self.store.prune_logs(oldest_kept, Some(self.keeper.book.operator_registry)).await {
+            Ok(_) => self.pruned_at = self.head,
+            Err(error) => tracing::warn!(%error, "old logs cannot be deleted"),
+        }
+    }
+}
+
 impl ChainHandler for MatchmakerState {
     async fn apply(&mut self, follower: &mut Follower, update: &Update) -> Result<()> {
         self.scale = follower.block_scale();
         let next = self.market.with_update(update, self.retention_blocks());
-        let changes = self.market.changes_to(&next)?;
+        let lease_changes = self.leases.changes_by(update, self.retention_blocks());
+        let mut changes = self.market.changes_to(&next)?;
+        changes.extend(lease_changes.to_documents()?);
         fail_point("matchmaker.before_commit");
         follower.commit(update, &changes).await?;
         fail_point("matchmaker.after_commit");
         self.market = next;
+        self.leases.apply(lease_changes);
         metrics::gauge!("iono_matchmaker_open_orders").set(self.market.orders.len() as f64);
+        metrics::gauge!("iono_matchmaker_open_leases").set(self.leases.running_count() as f64);
         let book = &self.keeper.book;
         match update {
             Update::Blocks { to, logs, .. } => {
@@ -31,6 +52,7 @@ impl ChainHandler for MatchmakerState {
                     .for_each(|log| self.roster.apply(&log.log));
                 self.check_matches(logs).await;
                 self.auctions.retain(&self.market);
+                self.prune_logs().await;
             }
             Update::Rollback { to } => {
                 self.auctions = Auctions::load(&self.store, book.order_book, &self.market).await?;

@@ -10,6 +10,7 @@ mod config;
 mod follow;
 mod journal;
 mod keeper;
+mod leases;
 mod market;
 mod operator;
 mod peers;

@@ -1,19 +1,18 @@
-//! The part of the market that a matchmaker needs: open orders and leases that may have to be ended. It is derived
-//! from logs, stored as documents, and rolled back after a re-org.
+//! The orders that a matchmaker may have to resolve. They are derived from logs, stored as documents, and rolled back
+//! after a re-org.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use alloy::sol_types::SolEvent as _;
 use anyhow::Result;
 use iono_bindings::enums::skip;
-use iono_bindings::{IDrandRandomness, ILeaseBook, IMatchTaskManager, IOrderBook, LeaseWords, OrderWords};
+use iono_bindings::{IDrandRandomness, IMatchTaskManager, IOrderBook, OrderWords};
 use iono_chain::Update;
 use iono_database::{Change, SharedStore, StoreError, StoredLog};
-use iono_primitives::{LeaseId, OrderId};
+use iono_primitives::OrderId;
 use serde::{Deserialize, Serialize};
 
 const ORDERS: &str = "order";
-const LEASES: &str = "lease";
 /// Blocks whose hashes the chain can read (EIP-2935).
 pub(crate) const BLOCK_HASH_HISTORY: u64 = 8191;
 /// Reasons for which no batch of a quorum can match an order. The other reasons are errors of the batch's
@@ -49,24 +48,12 @@ impl Order {
     }
 }
 
-/// A lease that may have to be ended.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Lease {
-    /// Block of its creation.
-    pub(crate) created: u64,
-    /// When it ends, or until when it must be confirmed, in unix seconds.
-    pub(crate) due: u64,
-    /// Block in which it ended; the lease is kept until that block is final.
-    pub(crate) done: Option<u64>,
-}
-
-/// All orders and leases that have not ended, or whose end is not final.
+/// All orders that have not ended, or whose end is not final.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Market {
     /// Whether matchmakers have to submit the seeds; otherwise they are block hashes.
     seeds_are_brought: bool,
     pub(crate) orders: BTreeMap<OrderId, Order>,
-    pub(crate) leases: BTreeMap<LeaseId, Lease>,
 }
 
 impl Market {
@@ -76,10 +63,6 @@ impl Market {
         for document in store.documents(ORDERS).await? {
             let (id, entry): (OrderId, Order) = document.parse()?;
             market.orders.insert(id, entry);
-        }
-        for document in store.documents(LEASES).await? {
-            let (id, entry): (LeaseId, Lease) = document.parse()?;
-            market.leases.insert(id, entry);
         }
         Ok(market)
     }
@@ -94,25 +77,22 @@ impl Market {
                 }
                 let last = to.number.saturating_sub(depth);
                 next.orders.retain(|_, entry| entry.done.is_none_or(|done| done > last));
-                next.leases.retain(|_, entry| entry.done.is_none_or(|done| done > last));
             }
             Update::Rollback { to } => {
                 next.orders.retain(|_, entry| entry.created <= *to);
-                next.leases.retain(|_, entry| entry.created <= *to);
                 for order in next.orders.values_mut() {
                     order.done = order.done.filter(|done| done <= to);
                     order.refused = order.refused.filter(|refused| refused <= to);
                     order.seeded = order.seeded.filter(|seeded| !self.seeds_are_brought || seeded <= to);
                 }
-                for lease in next.leases.values_mut() {
-                    lease.done = lease.done.filter(|done| done <= to);
-                    // A confirmation or an extension may be undone too. Due now, so that the chain's state is
-                    // read.
-                    lease.due = 0;
-                }
             }
         }
         next
+    }
+
+    /// The block of the oldest order.
+    pub(crate) fn first_block(&self) -> Option<u64> {
+        self.orders.values().map(|order| order.created).min()
     }
 
     /// Whether a quorum's batch may still match an order.
@@ -132,8 +112,11 @@ impl Market {
     /// Changes of the stored documents that lead from `self` to `next`.
     pub(crate) fn changes_to(&self, next: &Self) -> Result<Vec<Change>, StoreError> {
         let mut changes = Vec::new();
-        push_changes(ORDERS, &self.orders, &next.orders, &mut changes)?;
-        push_changes(LEASES, &self.leases, &next.leases, &mut changes)?;
+        for (id, order) in next.orders.iter().filter(|(id, order)| self.orders.get(id) != Some(order)) {
+            changes.push(Change::put(ORDERS, id.to_string(), &(id, order))?);
+        }
+        let dropped = self.orders.keys().filter(|id| !next.orders.contains_key(id));
+        changes.extend(dropped.map(|id| Change::delete(ORDERS, id.to_string())));
         Ok(changes)
     }
 
@@ -170,62 +153,19 @@ impl Market {
                     order.refused = done;
                 }
             }
-            ILeaseBook::LeaseCreated::SIGNATURE_HASH => {
-                let Ok(event) = ILeaseBook::LeaseCreated::decode_raw_log(topics, data) else { return };
-                let due = LeaseWords::read([event.word0, event.word1]).end;
-                self.leases.insert(LeaseId(event.lease.to()), Lease { created: log.block, due, done: None });
-            }
-            ILeaseBook::LeaseReopened::SIGNATURE_HASH => {
-                let Ok(event) = ILeaseBook::LeaseReopened::decode_raw_log(topics, data) else { return };
-                self.set_end(log, LeaseWords::read([event.word0, event.word1]).end);
-            }
-            ILeaseBook::LeaseConfirmed::SIGNATURE_HASH => {
-                let Ok(event) = ILeaseBook::LeaseConfirmed::decode_raw_log(topics, data) else { return };
-                self.set_end(log, event.end.to());
-            }
-            ILeaseBook::LeaseExtended::SIGNATURE_HASH => {
-                let Ok(event) = ILeaseBook::LeaseExtended::decode_raw_log(topics, data) else { return };
-                self.set_end(log, event.end.to());
-            }
-            ILeaseBook::LeaseClosed::SIGNATURE_HASH => {
-                if let Some(entry) = id_of(log).and_then(|id| self.leases.get_mut(&LeaseId(id))) {
-                    entry.done = done;
-                }
-            }
             _ => {}
-        }
-    }
-
-    fn set_end(&mut self, log: &StoredLog, end: u64) {
-        if let Some(entry) = id_of(log).and_then(|id| self.leases.get_mut(&LeaseId(id))) {
-            entry.due = end;
         }
     }
 }
 
 /// Id of the order or lease, or number of a seed's block: the first indexed value of all their events.
-fn id_of(log: &StoredLog) -> Option<u64> {
+pub(crate) fn id_of(log: &StoredLog) -> Option<u64> {
     let topic = log.log.topics().get(1)?;
     u64::try_from(alloy::primitives::U256::from_be_bytes(topic.0)).ok()
 }
 
-fn push_changes<K: Ord + Copy + ToString + Serialize, V: PartialEq + Serialize>(
-    namespace: &str,
-    old: &BTreeMap<K, V>,
-    new: &BTreeMap<K, V>,
-    changes: &mut Vec<Change>,
-) -> Result<(), StoreError> {
-    for (id, entry) in new.iter().filter(|(id, entry)| old.get(id) != Some(entry)) {
-        changes.push(Change::put(namespace, id.to_string(), &(id, entry))?);
-    }
-    changes.extend(
-        old.keys().filter(|id| !new.contains_key(id)).map(|id| Change::delete(namespace, id.to_string())),
-    );
-    Ok(())
-}
-
 #[cfg(test)]
-mod tests {
+pub(crate) mod tests {
     use alloy::primitives::{Address, B256, Log, U256};
     use alloy::sol_types::SolEvent;
     use iono_database::BlockRef;
@@ -233,12 +173,12 @@ mod tests {
 
     use super::*;
 
-    fn log(block: u64, event: &impl SolEvent) -> StoredLog {
+    pub(crate) fn log(block: u64, event: &impl SolEvent) -> StoredLog {
         let log = Log { address: Address::ZERO, data: event.encode_log_data() };
         StoredLog { block, index: 0, transaction: B256::ZERO, log }
     }
 
-    fn blocks(to: u64, logs: Vec<StoredLog>) -> Update {
+    pub(crate) fn blocks(to: u64, logs: Vec<StoredLog>) -> Update {
         let block = BlockRef { number: to, hash: B256::ZERO };
         Update::Blocks { from: 0, to: block, timestamp: 0, head: to, logs, blocks: vec![block] }
     }
@@ -311,21 +251,6 @@ mod tests {
         assert_eq!(refused(3).orders[&OrderId(1)].refused, Some(5));
         let back = refused(4).with_update(&Update::Rollback { to: 4 }, 4);
         assert_eq!(back.orders[&OrderId(1)].refused, None);
-    }
-
-    #[test]
-    fn leases_end_later_when_confirmed_or_extended() {
-        let lease = U256::from(7);
-        let [word0, word1] = LeaseWords { end: 100, ..LeaseWords::default() }.packed();
-        let (wallet, provider) = (U256::from(1), U256::from(2));
-        let created = log(1, &ILeaseBook::LeaseCreated { lease, wallet, provider, word0, word1 });
-        let (start, end) = (U256::from(90), U256::from(500));
-        let confirmed = log(2, &ILeaseBook::LeaseConfirmed { lease, provider, start, end });
-        let market = Market::default().with_update(&blocks(1, vec![created]), 4);
-        assert_eq!(market.leases[&LeaseId(7)].due, 100);
-        let market = market.with_update(&blocks(2, vec![confirmed]), 4);
-        assert_eq!(market.leases[&LeaseId(7)].due, 500);
-        assert_eq!(market.with_update(&Update::Rollback { to: 1 }, 4).leases[&LeaseId(7)].due, 0);
     }
 
     proptest! {

@@ -20,6 +20,7 @@ use tokio::task::JoinSet;
 use crate::auctions::Auctions;
 use crate::config::{Config, DRAND_SETTING};
 use crate::keeper::Keeper;
+use crate::leases::Leases;
 use crate::market::Market;
 use crate::operator::Operator;
 use crate::peers::REQUEST_TIMEOUT;
@@ -41,6 +42,7 @@ pub(crate) async fn run(config: Config) -> Result<()> {
         vec![book.order_book, book.lease_book, book.operator_registry, book.match_task_manager];
     contracts.extend(drand.is_some().then_some(book.randomness));
     let market = Market::load(store, drand.is_some()).await?;
+    let leases = Leases::load(store).await?;
     let auctions = Auctions::load(store, book.order_book, &market).await?;
     let roster = roster::load(store, book.operator_registry).await?;
     let operator = start_operator(&config, &daemon).await?;
@@ -69,11 +71,13 @@ pub(crate) async fn run(config: Config) -> Result<()> {
         keeper,
         reader,
         market,
+        leases,
         auctions,
         roster,
         operator,
         drand,
         head: 0,
+        pruned_at: 0,
         scale: iono_chain::BlockScale::ONE,
         attempts: JoinSet::new(),
         running: BTreeSet::new(),
@@ -83,7 +87,7 @@ pub(crate) async fn run(config: Config) -> Result<()> {
     };
     // Check earlier matches again, since the last process may have been killed before it had challenged a wrong
     // one.
-    if let Some(oldest) = state.market.orders.values().map(|order| order.created).min() {
+    if let Some(oldest) = state.market.first_block() {
         state.check_matches(&store.logs(&LogQuery::blocks(oldest..=u64::MAX)).await?).await;
     }
     daemon.run(contracts, state).await

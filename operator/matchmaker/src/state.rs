@@ -16,6 +16,7 @@ use tokio::task::JoinSet;
 use crate::auctions::Auctions;
 use crate::config::Config;
 use crate::keeper::{Keeper, Outcome};
+use crate::leases::Leases;
 use crate::market::{BLOCK_HASH_HISTORY, Market, Order};
 use crate::operator::Operator;
 use crate::reader::Reader;
@@ -53,11 +54,14 @@ pub(crate) struct MatchmakerState {
     pub(crate) keeper: Keeper,
     pub(crate) reader: Reader,
     pub(crate) market: Market,
+    pub(crate) leases: Leases,
     pub(crate) auctions: Auctions,
     pub(crate) roster: Roster,
     pub(crate) operator: Option<Operator>,
     pub(crate) drand: Option<Arc<Drand>>,
     pub(crate) head: u64,
+    /// The head at which old logs were deleted last.
+    pub(crate) pruned_at: u64,
     pub(crate) scale: BlockScale,
     pub(crate) attempts: JoinSet<(KeeperTask, Outcome)>,
     pub(crate) running: BTreeSet<KeeperTask>,
@@ -103,9 +107,7 @@ impl MatchmakerState {
         });
         let mut due: Vec<KeeperTask> = ready.map(|(id, _)| KeeperTask::ResolveOrder(*id)).collect();
         if self.config.keeper.expire_leases {
-            let leases =
-                self.market.leases.iter().filter(|(_, lease)| lease.done.is_none() && lease.due < now);
-            due.extend(leases.map(|(id, _)| KeeperTask::ExpireLease(*id)));
+            due.extend(self.leases.overdue(now).map(KeeperTask::ExpireLease));
         }
         due.extend(self.wrong_matches.keys().map(|order| KeeperTask::ChallengeMatch(*order)));
         due.extend(self.market.wanted_seeds(self.head).into_iter().map(KeeperTask::SubmitSeed));
@@ -184,11 +186,7 @@ impl MatchmakerState {
             (KeeperTask::ChallengeMatch(order), Outcome::Done) => {
                 self.wrong_matches.remove(&order);
             }
-            (KeeperTask::ExpireLease(lease), Outcome::NotBefore(end)) => {
-                if let Some(lease) = self.market.leases.get_mut(&lease) {
-                    lease.due = end;
-                }
-            }
+            (KeeperTask::ExpireLease(lease), Outcome::NotBefore(end)) => self.leases.correct_due(lease, end),
             // The event's log will end the task. It is tried again if the log does not come, for example after a
             // re-org.
             (_, Outcome::Done | Outcome::NotBefore(_)) => {
@@ -204,11 +202,11 @@ impl MatchmakerState {
                 self.retries.insert(task, Retry { block: self.head + self.scale.blocks(delay), delay });
             }
         }
-        let (orders, leases) = (&self.market.orders, &self.market.leases);
+        let orders = &self.market.orders;
         self.retries.retain(|task, _| match task {
             KeeperTask::ResolveOrder(order) => orders.contains_key(order),
             KeeperTask::ChallengeMatch(order) => self.wrong_matches.contains_key(order),
-            KeeperTask::ExpireLease(lease) => leases.contains_key(lease),
+            KeeperTask::ExpireLease(lease) => self.leases.contains(*lease),
             KeeperTask::SubmitSeed(block) => orders.values().any(|order| order.seed_block() == *block),
         });
     }

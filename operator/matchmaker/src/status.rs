@@ -14,6 +14,7 @@ use iono_telemetry::Health;
 use serde::Serialize;
 
 use crate::config::Config;
+use crate::leases::Leases;
 use crate::market::Market;
 use crate::roster;
 
@@ -146,7 +147,7 @@ pub(crate) async fn read(config: &Config) -> Result<Status> {
         cursor: store.cursor().await?.map(|block| block.number),
         head: provider.get_block_number().await?,
         open_orders: market.orders.iter().filter(|(_, e)| e.done.is_none()).map(|(id, _)| id.0).collect(),
-        open_leases: market.leases.values().filter(|e| e.done.is_none()).count(),
+        open_leases: Leases::load(&store).await?.running_count(),
         gas_wei: provider.get_balance(keeper).await?,
         earned,
         operator: OperatorStatus::read(config, provider, &store).await?,

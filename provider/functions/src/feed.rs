@@ -152,7 +152,7 @@ impl Feed {
                         self.recent.lock().retain(oldest_kept..=u64::MAX);
                         // The follower needs the logs of all blocks that a re-org can still replace.
                         let safely_final = to.number.saturating_sub(2 * follower.finality_depth());
-                        store.prune_logs(oldest_kept.min(safely_final)).await?;
+                        store.prune_logs(oldest_kept.min(safely_final), None).await?;
                     }
                     if update.is_caught_up() || self.has_caught_up() {
                         *self.head_read_at.lock() = Some(Instant::now());

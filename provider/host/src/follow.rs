@@ -190,7 +190,7 @@ async fn prune(node: &HostNode, pruned: &mut u64) {
         return;
     }
     let keep = head.saturating_sub(2 * node.finality_depth());
-    match node.store.prune_logs(keep).await {
+    match node.store.prune_logs(keep, None).await {
         Ok(_) => *pruned = head,
         Err(error) => tracing::warn!(%error, "old logs cannot be dropped"),
     }

@@ -45,8 +45,8 @@ pub trait Store: Send + Sync + 'static {
     async fn rollback(&self, to: u64, changes: &[Change]) -> Result<(), StoreError>;
     /// Stored logs in the chain's order.
     async fn logs(&self, query: &LogQuery) -> Result<Vec<StoredLog>, StoreError>;
-    /// Deletes logs of blocks below `block`; returns their number.
-    async fn prune_logs(&self, block: u64) -> Result<u64, StoreError>;
+    /// Deletes logs of blocks below `block`, but not those of the contract `except`; returns their number.
+    async fn prune_logs(&self, block: u64, except: Option<Address>) -> Result<u64, StoreError>;
 
     /// Stores an intent unless its key exists already; returns the stored one in both cases.
     async fn record_intent(&self, intent: &Intent) -> Result<Intent, StoreError>;

@@ -101,10 +101,16 @@ async fn applies_and_rolls_back(store: SharedStore, _: &str) {
     assert_eq!(logs, [log(3, 0, 4), log(10, 1, 0), log(12, 0, 1)]);
     assert_eq!(store.document("n", "k").await.unwrap().unwrap().body, json!("rolled back"));
 
-    assert_eq!(store.prune_logs(10).await.unwrap(), 1);
+    assert_eq!(store.prune_logs(10, Some(logs[0].log.address)).await.unwrap(), 0);
+    assert_eq!(store.prune_logs(10, None).await.unwrap(), 1);
     let third = Batch { from: 13, blocks: &[block(13)], forget_below: 13, ..Batch::default() };
     store.apply(&third).await.unwrap();
     assert_eq!(store.blocks().await.unwrap(), [block(13)]);
+
+    // A rollback into this long range needs the block before it.
+    let range = Batch { from: 14, blocks: &[block(99)], forget_below: 50, ..Batch::default() };
+    store.apply(&range).await.unwrap();
+    assert_eq!(store.blocks().await.unwrap(), [block(99), block(13)]);
 }
 
 async fn applying_again_replaces(store: SharedStore, _: &str) {

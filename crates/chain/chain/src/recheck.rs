@@ -1,6 +1,7 @@
 //! Reads the logs of recent blocks again, at growing depths. A load-balanced endpoint returns no logs for a block
 //! that the node behind it has not indexed yet, and a lease that starts with such a log must not be lost.
 
+use std::collections::HashSet;
 use std::sync::Arc;
 
 use iono_database::{LogQuery, SharedStore, StoredLog};
@@ -131,6 +132,7 @@ impl Recheck {
 
 /// The first block with a log that the store lacks.
 fn first_late_block(logs: &[StoredLog], stored: &[StoredLog]) -> Option<u64> {
+    let stored: HashSet<&StoredLog> = stored.iter().collect();
     let block = logs.iter().filter(|log| !stored.contains(log)).map(|log| log.block).min()?;
     metrics::counter!("iono_chain_late_logs_total").increment(1);
     tracing::warn!(block, "the RPC had kept logs back; reading that block again");
@@ -145,6 +147,7 @@ async fn first_replaced_block(
     logs: &[StoredLog],
     stored: &[StoredLog],
 ) -> Result<Option<u64>, FetchError> {
+    let logs: HashSet<&StoredLog> = logs.iter().collect();
     let mut missing: Vec<&StoredLog> = stored.iter().filter(|log| !logs.contains(log)).collect();
     missing.dedup_by_key(|log| log.transaction);
     for log in missing {

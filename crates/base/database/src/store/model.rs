@@ -18,7 +18,7 @@ pub struct BlockRef {
 }
 
 /// A canonical log.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct StoredLog {
     /// Block it is in.
     pub block: u64,
@@ -93,7 +93,8 @@ pub struct Batch<'a> {
     pub logs: &'a [StoredLog],
     /// The caller's own changes.
     pub changes: &'a [Change],
-    /// Stored blocks below this number are deleted.
+    /// The lowest block to which a rollback has to stay possible. Stored blocks below it are deleted, but a range stores
+    /// only its last block, so the highest of them stays if this one is not stored.
     pub forget_below: u64,
 }
 

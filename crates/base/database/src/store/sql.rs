@@ -224,10 +224,12 @@ macro_rules! implement_store {
                     });
                     query.build().execute(&mut *transaction).await?;
                 }
-                sqlx::query("DELETE FROM blocks WHERE number < $1")
-                    .bind(to_i64(batch.forget_below)?)
-                    .execute(&mut *transaction)
-                    .await?;
+                sqlx::query(
+                    "DELETE FROM blocks WHERE number < (SELECT MAX(number) FROM blocks WHERE number <= $1)",
+                )
+                .bind(to_i64(batch.forget_below)?)
+                .execute(&mut *transaction)
+                .await?;
                 Self::make_changes(&mut transaction, batch.changes).await?;
                 Ok(transaction.commit().await?)
             }
@@ -254,10 +256,11 @@ macro_rules! implement_store {
                 rows.into_iter().map(StoredLog::from_row).collect()
             }
 
-            async fn prune_logs(&self, block: u64) -> Result<u64, StoreError> {
+            async fn prune_logs(&self, block: u64, except: Option<Address>) -> Result<u64, StoreError> {
                 let mut transaction = self.begin().await?;
-                let done = sqlx::query("DELETE FROM logs WHERE block < $1")
+                let done = sqlx::query("DELETE FROM logs WHERE block < $1 AND address <> $2")
                     .bind(to_i64(block)?)
+                    .bind(except.map(|contract| contract.to_vec()).unwrap_or_default())
                     .execute(&mut *transaction)
                     .await?;
                 transaction.commit().await?;
