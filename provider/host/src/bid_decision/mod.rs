@@ -2,3 +2,4 @@
 
 pub mod decide;
 pub mod eligible;
+pub mod provisional;

@@ -57,6 +57,8 @@ pub struct Bidding {
     pub charge_gas: bool,
     /// Gas that one escrow account may leave unpaid in a day by ending leases early; beyond it, it gets no bids.
     pub max_unpaid_gas: Dollars,
+    /// Bids that may be lost in a day, besides five for each win; beyond them, bids become rarer.
+    pub max_lost_bids: u32,
 }
 
 /// Time limits of leases.
@@ -115,6 +117,7 @@ impl Default for Bidding {
             max_clock_skew: Seconds::secs(120),
             charge_gas: true,
             max_unpaid_gas: Dollars::whole(25),
+            max_lost_bids: iono_bidding::LostBids::DEFAULT_BUDGET,
         }
     }
 }

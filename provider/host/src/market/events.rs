@@ -28,6 +28,8 @@ pub enum MarketEvent {
         order: OrderId,
         /// The provider or light node that the bid is for.
         host: HostId,
+        /// The bid.
+        bid: BidWord,
         /// The provider whose bid was replaced; 0 for none.
         replaced: ProviderId,
     },
@@ -130,6 +132,7 @@ fn order_event(event: IOrderBookEvents) -> Option<MarketEvent> {
         IOrderBookEvents::BidPlaced(event) => MarketEvent::BidPlaced {
             order: OrderId(event.order.try_into().ok()?),
             host: host_id(event.provider, BidWord::read([event.bid]).fizz)?,
+            bid: BidWord::read([event.bid]),
             replaced: ProviderId(event.replaced.try_into().ok()?),
         },
         IOrderBookEvents::OrderMatched(event) => MarketEvent::OrderMatched {

@@ -5,6 +5,7 @@ pub mod followed_logs;
 pub mod host_id;
 pub mod lease;
 pub mod reader;
+pub mod seen_bids;
 pub mod stale_light_nodes;
 pub mod state;
 pub mod tracked_order;

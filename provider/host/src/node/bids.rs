@@ -2,15 +2,17 @@
 
 use std::time::Duration;
 
-use iono_primitives::{Attributes, TokenId};
+use iono_primitives::{Attributes, LeaseId, TokenId};
 
 use super::HostNode;
-use super::capacity::claims;
+use super::capacity::{claims, lease_claims};
 use crate::bid_decision::decide::{BidContext, decide};
 use crate::bid_decision::eligible::outdated_claim;
+use crate::bid_decision::provisional::{busy, is_for_room};
+use crate::capacity::Claim;
 use crate::market::state::MarketState;
 use crate::market::tracked_order::TrackedOrder;
-use crate::order::Decision;
+use crate::order::{Decision, Order};
 use crate::pricing::{NoPrice, PriceRequest};
 use crate::values::Dollars;
 
@@ -48,21 +50,51 @@ impl HostNode {
         blocker: Option<&str>,
         script: impl FnOnce(PriceRequest) -> Option<Result<Dollars, NoPrice>>,
     ) -> Option<Decision> {
-        let (config, view, offer) = (self.config(), self.view(), self.offer());
-        let offer = offer.or_compute_of(&Attributes::read(view.profile.attributes));
-        let (order, withheld) = (&tracked.order, offer.describe_withheld());
+        let order = &tracked.order;
+        let decision = self.decide_beside(market, claims(market, self.host_id), order, blocker, script)?;
+        Some(match decision {
+            Decision::Decline { reason }
+                if is_for_room(&reason) && self.fits_beside_leases(market, order) =>
+            {
+                Decision::Decline { reason: busy(&reason) }
+            }
+            other => other,
+        })
+    }
+
+    /// Whether this host would bid on the order if none of its bids were open. A pricing script is not asked.
+    fn fits_beside_leases(&self, market: &MarketState, order: &Order) -> bool {
+        let decision = self.decide_beside(market, lease_claims(market, self.host_id), order, None, |_| None);
+        !matches!(decision, Some(Decision::Decline { .. }))
+    }
+
+    /// Decides on an order by the capacity that `claims` leave free.
+    fn decide_beside<'a>(
+        &self,
+        market: &MarketState,
+        claims: impl Iterator<Item = Claim<'a>>,
+        order: &Order,
+        blocker: Option<&str>,
+        script: impl FnOnce(PriceRequest) -> Option<Result<Dollars, NoPrice>>,
+    ) -> Option<Decision> {
+        let config = self.config();
+        let view = self.view();
+        let offer = self.offer().or_compute_of(&Attributes::read(view.profile.attributes));
+        let withheld = offer.describe_withheld();
+        let own_lease = LeaseId::from(order.id);
+        let others: Vec<Claim<'_>> = claims.filter(|claim| claim.lease != own_lease).collect();
         let token = self.token(TokenId(order.words.token));
         let context = BidContext {
             profile: &view.profile,
             machine: self.host_id.light_node.into(),
             token: token.map(|(word, _)| word),
             rules: &config.bidding,
-            held: claims(market, self.host_id).filter(|claim| claim.lease.0 != order.id.0).count(),
+            held: others.len(),
             head: view.head.number,
             blocker,
             withheld: withheld.as_deref(),
         };
-        let free = self.free_capacity(market, Some(order.id.0));
+        let free = self.free_beside(market, &others, Some(own_lease));
         decide(
             order,
             &context,

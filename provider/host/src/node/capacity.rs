@@ -7,7 +7,7 @@ use crate::capacity::{Claim, FreeCapacity, MachineOffer, WithheldGpu, cluster};
 use crate::machine;
 use crate::market::host_id::HostId;
 use crate::market::state::MarketState;
-use crate::order::LeaseSpec;
+use crate::order::{LeaseSpec, Order};
 
 impl HostNode {
     /// Capacity that is offered with the present settings.
@@ -38,11 +38,29 @@ impl HostNode {
     /// as free.
     #[must_use]
     pub fn free_capacity(&self, market: &MarketState, except: Option<u64>) -> FreeCapacity {
-        let offer = self.offer();
         let except = except.map(LeaseId);
         let claims: Vec<Claim<'_>> =
             claims(market, self.host_id).filter(|claim| Some(claim.lease) != except).collect();
-        let mut free = offer.free(&claims, except);
+        self.free_beside(market, &claims, except)
+    }
+
+    /// Whether a bid on this order, which holds nothing yet, would leave room for another one like it.
+    #[must_use]
+    pub fn has_room_for_two(&self, market: &MarketState, order: &Order) -> bool {
+        let mut claims: Vec<Claim<'_>> = claims(market, self.host_id).collect();
+        claims.push(Claim { lease: order.id.into(), spec: &order.spec, devices: &[] });
+        let has_lease_place = claims.len() < self.config().bidding.max_leases as usize;
+        has_lease_place && self.free_beside(market, &claims, None).place(&order.spec).is_ok()
+    }
+
+    /// Offered capacity that neither these claims nor kept volumes use.
+    pub(super) fn free_beside(
+        &self,
+        market: &MarketState,
+        claims: &[Claim<'_>],
+        except: Option<LeaseId>,
+    ) -> FreeCapacity {
+        let mut free = self.offer().free(claims, except);
         let kept = market.leases().values().filter(|lease| lease.removed).filter_map(|lease| lease.kept);
         free.storage = free.storage.saturating_sub(kept.map(|kept| kept.mib).sum());
         free
@@ -72,7 +90,7 @@ pub(super) fn claims(market: &MarketState, host_id: HostId) -> impl Iterator<Ite
 }
 
 /// All leases that hold capacity on this host.
-fn lease_claims(market: &MarketState, host_id: HostId) -> impl Iterator<Item = Claim<'_>> {
+pub(super) fn lease_claims(market: &MarketState, host_id: HostId) -> impl Iterator<Item = Claim<'_>> {
     market.leases().values().filter(|lease| lease.holds_capacity()).filter_map(move |lease| {
         let spec: &LeaseSpec = match &lease.facts {
             Some(facts) => (LightNodeId(facts.words.fizz) == host_id.light_node).then_some(&facts.spec)?,

@@ -46,13 +46,37 @@ impl HostNode {
         order: &Order,
         asked: AskedPrice,
     ) -> Result<Rate, Reason> {
-        let Some(dollars) = self.gas_of_lease() else { return Ok(asked.rate) };
+        let Some(charge) = self.gas_charge(market, order, asked)? else { return Ok(asked.rate) };
+        market.change_order(order.id, |tracked| tracked.gas = Some(charge));
+        Ok(Rate(asked.rate.0 + charge.rate().0))
+    }
+
+    /// The rate that [`HostNode::bid_with_gas`] would give. Nothing is noted.
+    ///
+    /// # Errors
+    /// The reason to decline an order that does not pay for its gas.
+    pub fn rate_with_gas(
+        &self,
+        market: &MarketState,
+        order: &Order,
+        asked: AskedPrice,
+    ) -> Result<Rate, Reason> {
+        let charge = self.gas_charge(market, order, asked)?;
+        Ok(Rate(asked.rate.0 + charge.map_or(0, |charge| charge.rate().0)))
+    }
+
+    /// The gas in the price of a bid; `None` if this host charges none.
+    fn gas_charge(
+        &self,
+        market: &MarketState,
+        order: &Order,
+        asked: AskedPrice,
+    ) -> Result<Option<GasCharge>, Reason> {
+        let Some(dollars) = self.gas_of_lease() else { return Ok(None) };
         let words = &order.words;
         let unpaid = self.unpaid_gas(market, words.wallet);
         check_unpaid(words.wallet, unpaid, self.config().bidding.max_unpaid_gas)?;
-        let charge = GasCharge::for_bid(dollars, words, asked, self.token_price(words.token))?;
-        market.change_order(order.id, |tracked| tracked.gas = Some(charge));
-        Ok(Rate(asked.rate.0 + charge.rate().0))
+        GasCharge::for_bid(dollars, words, asked, self.token_price(words.token)).map(Some)
     }
 
     /// The rate to quote for a running lease whose new resources cost `price`.

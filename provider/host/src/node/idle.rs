@@ -6,6 +6,7 @@ use iono_chain::MAX_REST;
 use iono_primitives::LeaseState;
 
 use super::HostNode;
+use crate::bid_decision::provisional::waits_for_turn;
 use crate::market::lease::Lease;
 use crate::market::tracked_order::{BidStage, Outcome, TrackedOrder};
 
@@ -54,7 +55,8 @@ impl HostNode {
 /// Bids are placed, and orders resolved, by block numbers.
 fn is_order_urgent(tracked: &TrackedOrder, head: u64) -> bool {
     let has_bid = matches!(tracked.bid, BidStage::Reserved | BidStage::Placed);
-    let may_get_bid = tracked.decision.is_none() && head < tracked.order.words.close_block;
+    let may_get_bid =
+        tracked.decision.as_ref().is_none_or(waits_for_turn) && head < tracked.order.words.close_block;
     !tracked.is_over() && (has_bid || may_get_bid)
 }
 

@@ -6,29 +6,27 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use alloy::primitives::aliases::U80;
-use iono_bindings::{IOrderBook, order_flags};
+use iono_bindings::IOrderBook;
 use iono_chain::{SendError, Sender};
-use iono_primitives::{LightNodeId, OrderId, Rate};
+use iono_matching::Weights;
+use iono_primitives::{OrderId, Rate};
 use iono_telemetry::fail_point;
-use iono_time::unix_now;
 use parking_lot::{Mutex, MutexGuard};
+use tokio::sync::OnceCell;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
+use super::decider::Decider;
 use super::late;
 use super::not_bidding::{self, ReasonGauge};
 use super::outcome::{change_order, follow_up};
-use super::script_pricer::ScriptPricer;
-use crate::gateway::{Gateway, SubnetAnswer};
+use crate::gateway::Gateway;
 use crate::transactor::send;
-use iono_host::bid_decision::decide::{TOO_LATE, too_late};
-use iono_host::market::state::MarketState;
-use iono_host::market::tracked_order::{BidStage, Outcome, TrackedOrder};
+use iono_host::market::reader::ReadError;
+use iono_host::market::tracked_order::{BidStage, Outcome};
 use iono_host::node::HostNode;
-use iono_host::order::{Decision, Order};
+use iono_host::order::Decision;
 use iono_host::pricing::PriceRequest;
-use iono_host::pricing::gas::AskedPrice;
-use iono_host::reason::Reason;
 
 /// Standard blocks after an order became ready in which a keeper can resolve it, before this provider does.
 const KEEPER_GRACE_BLOCKS: u64 = 5;
@@ -41,9 +39,9 @@ const RETRY_DELAY: Duration = Duration::from_millis(500);
 pub struct BidEngine {
     node: Arc<HostNode>,
     sender: Sender,
-    gateway: Option<Arc<Gateway>>,
+    decider: Decider,
     busy_orders: Mutex<HashSet<OrderId>>,
-    pricer: ScriptPricer,
+    counted_providers: OnceCell<()>,
     tasks: TaskTracker,
     token: CancellationToken,
 }
@@ -57,8 +55,17 @@ impl BidEngine {
         gateway: Option<Arc<Gateway>>,
         token: CancellationToken,
     ) -> Arc<Self> {
-        let (pricer, tasks) = (ScriptPricer::default(), TaskTracker::new());
-        Arc::new(Self { node, sender, gateway, busy_orders: Mutex::default(), pricer, tasks, token })
+        let decider = Decider::new(Arc::clone(&node), gateway);
+        let tasks = TaskTracker::new();
+        Arc::new(Self {
+            node,
+            sender,
+            decider,
+            busy_orders: Mutex::default(),
+            counted_providers: OnceCell::new(),
+            tasks,
+            token,
+        })
     }
 
     /// Works until the token is cancelled.
@@ -74,7 +81,9 @@ impl BidEngine {
             // Without tokens and profile every order would be declined for the wrong reason.
             let view = self.node.view();
             if view.caught_up && !view.tokens.is_empty() && view.profile.id != 0 {
+                self.count_providers().await;
                 self.check_orders().await;
+                self.read_weights().await;
             }
         }
         self.tasks.close();
@@ -82,9 +91,9 @@ impl BidEngine {
     }
 
     async fn check_orders(self: &Arc<Self>) {
-        self.pricer.record_block(self.node.view().head.number);
-        let (decided, to_price) = self.decide_all();
-        for (request, close_block) in to_price {
+        self.decider.pricer.record_block(self.node.view().head.number);
+        let pass = self.decider.decide_all();
+        for (request, close_block) in pass.to_price {
             self.start_script(request, close_block);
         }
         // This also saves what could not be saved the last time.
@@ -92,7 +101,7 @@ impl BidEngine {
             tracing::error!(%error, "decisions cannot be written down; no bid is made before they are");
             return;
         }
-        if decided {
+        if pass.has_decided {
             fail_point("provider.bid.reserved");
         }
         let (to_send, to_follow) = self.open_bids();
@@ -103,6 +112,28 @@ impl BidEngine {
             self.spawn_for_order(order, move |engine| async move {
                 follow_up(&engine.node, &engine.sender, order).await
             });
+        }
+    }
+
+    /// Reads once how many providers there are. Events name those that register later.
+    async fn count_providers(&self) {
+        let count = async || {
+            let newest = self.node.reader.newest_provider().await?;
+            self.node.market().note_provider(newest);
+            Ok::<_, ReadError>(())
+        };
+        if let Err(error) = self.counted_providers.get_or_try_init(count).await {
+            tracing::debug!(%error, "the number of providers cannot be read yet");
+        }
+    }
+
+    /// Reads the weights of match policies that orders have named for the first time. The first bids do not wait for them.
+    async fn read_weights(&self) {
+        for policy in self.decider.take_unknown_policies() {
+            match self.node.reader.weights(policy).await {
+                Ok(word) => self.decider.set_weights(policy, Weights::from_word(word)),
+                Err(error) => tracing::debug!(policy, %error, "the weights of a policy cannot be read yet"),
+            }
         }
     }
 
@@ -124,11 +155,12 @@ impl BidEngine {
     /// Starts the pricing script for a request whose order takes bids until `close_block`. The next check uses its
     /// answer.
     fn start_script(self: &Arc<Self>, request: PriceRequest, close_block: u64) {
-        self.pricer.mark_pending(request.order);
+        self.decider.pricer.mark_pending(request.order);
         let engine = Arc::clone(self);
         self.tasks.spawn(async move {
+            let script = engine.decider.pricer.run_script(&engine.node, request, close_block);
             tokio::select! {
-                () = engine.pricer.run_script(&engine.node, request, close_block) => engine.node.orders_changed.notify_one(),
+                () = script => engine.node.orders_changed.notify_one(),
                 () = engine.token.cancelled() => {}
             }
         });
@@ -136,104 +168,6 @@ impl BidEngine {
 
     fn busy_orders(&self) -> MutexGuard<'_, HashSet<OrderId>> {
         self.busy_orders.lock()
-    }
-
-    /// Decides on all undecided orders and reserves capacity, under one lock. Returns whether it decided on any,
-    /// and the requests that have to be priced first, each with its order's last block for bids.
-    fn decide_all(&self) -> (bool, Vec<(PriceRequest, u64)>) {
-        let view = self.node.view();
-        let obstacle = self.node.bid_blocker(unix_now());
-        let mut book = self.node.market();
-        let undecided =
-            |tracked: &&TrackedOrder| tracked.decision.is_none() && tracked.outcome == Outcome::Open;
-        let open = |id: &OrderId| book.orders().get(id).filter(undecided).is_some();
-        self.pricer.retain(open);
-        if let Some(gateway) = &self.gateway {
-            gateway.retain_requests(open);
-        }
-        let in_time = |tracked: &TrackedOrder| view.head.number < tracked.order.words.close_block;
-        let ready: Vec<OrderId> = book
-            .orders()
-            .values()
-            .filter(|tracked| undecided(tracked) || (late::was_missed(tracked) && !in_time(tracked)))
-            // While there is time to bid, the obstacle can disappear and the script can answer.
-            .filter(|tracked| {
-                !in_time(tracked) || (obstacle.is_none() && !self.pricer.is_pending(tracked.order.id))
-            })
-            .map(|tracked| tracked.order.id)
-            .collect();
-        let (mut decided, mut to_price) = (false, Vec::new());
-        for id in ready {
-            let Some(tracked) = book.orders().get(&id).cloned() else { continue };
-            let close_block = tracked.order.words.close_block;
-            // What prevents bids now says nothing about an order that is over.
-            let obstacle = obstacle.as_deref().filter(|_| !tracked.is_over());
-            let verdict = self.node.decide(&book, &tracked, obstacle, |request| {
-                self.pricer.answer(&request).or_else(|| {
-                    to_price.push((request, close_block));
-                    None
-                })
-            });
-            let verdict = verdict.map(|verdict| self.add_gas(&mut book, &tracked.order, verdict));
-            let Some((verdict, light_node)) = self.try_light_nodes(&tracked, verdict) else { continue };
-            if let Some(verdict) = &verdict {
-                log_decision(id, verdict);
-                decided = true;
-            }
-            book.change_order(id, |tracked| {
-                match &verdict {
-                    // This bid was placed before this provider lost its store.
-                    _ if tracked.bid == BidStage::Placed => {}
-                    Some(Decision::Decline { .. }) if tracked.bid == BidStage::Reserved => {
-                        tracked.bid = BidStage::None;
-                    }
-                    Some(Decision::Decline { .. }) => {}
-                    Some(Decision::Bid { .. }) | None => tracked.bid = BidStage::Reserved,
-                }
-                (tracked.decision, tracked.light_node) = (verdict, light_node);
-            });
-        }
-        (decided, to_price)
-    }
-
-    /// Adds gas to a bid for this provider's own machines, or declines the order for it.
-    fn add_gas(&self, market: &mut MarketState, order: &Order, decision: Decision) -> Decision {
-        let Decision::Bid { rate } = decision else { return decision };
-        match self.node.bid_with_gas(market, order, AskedPrice { rate, light_node_share: 0 }) {
-            Ok(rate) => Decision::Bid { rate },
-            Err(reason) => Decision::Decline { reason },
-        }
-    }
-
-    /// Asks the light nodes if this provider's own machines decline an order; `None` while the answers are
-    /// pending.
-    fn try_light_nodes(
-        &self,
-        tracked: &TrackedOrder,
-        own: Option<Decision>,
-    ) -> Option<(Option<Decision>, LightNodeId)> {
-        let (order, head) = (&tracked.order, self.node.view().head.number);
-        let current = tracked.light_node;
-        let (Some(Decision::Decline { reason }), Some(gateway)) = (&own, &self.gateway) else {
-            return Some((own, current));
-        };
-        if order.words.flags & order_flags::FIZZ == 0 {
-            return Some((own, current));
-        }
-        // For an order that takes light nodes only, the own machines' reason does not matter.
-        let is_for_light_nodes = reason.dimension == "mode";
-        if head >= order.words.close_block {
-            let late = Decision::Decline { reason: too_late(order.words.close_block, head) };
-            return Some((if is_for_light_nodes { Some(late) } else { own }, current));
-        }
-        match gateway.subnet_answer(order, self.pricer.time_limit(order.words.close_block - head)) {
-            SubnetAnswer::Pending => None,
-            SubnetAnswer::Bid { light_node, rate } => Some((Some(Decision::Bid { rate }), light_node)),
-            SubnetAnswer::Declined(why) => {
-                let reason = if is_for_light_nodes { why } else { combine_reasons(reason, &why) };
-                Some((Some(Decision::Decline { reason }), current))
-            }
-        }
     }
 
     /// Bids to send, and orders whose bidding has ended and whose outcome has to be read.
@@ -301,25 +235,5 @@ impl BidEngine {
             }
         })
         .await;
-    }
-}
-
-/// Combines the reasons of this provider's own machines and of its light nodes.
-fn combine_reasons(own: &Reason, light: &Reason) -> Reason {
-    Reason::new(own.dimension.clone(), format!("{}; light nodes: {}", own.message, light.message))
-}
-
-fn log_decision(order: OrderId, verdict: &Decision) {
-    match verdict {
-        Decision::Bid { rate } => tracing::info!(%order, %rate, "bidding"),
-        Decision::Decline { reason } => {
-            metrics::counter!("iono_provider_declined_total", "dimension" => reason.dimension.clone())
-                .increment(1);
-            if reason.dimension == TOO_LATE {
-                late::report(order, "decision", reason);
-            } else {
-                tracing::info!(%order, %reason, "not bidding");
-            }
-        }
     }
 }

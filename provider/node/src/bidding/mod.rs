@@ -1,8 +1,10 @@
 //! The bid engine: decides on each order, reserves capacity, bids, and stores the reasons (SP-27).
 
+mod decider;
 pub mod engine;
 mod late;
 pub mod lost_bid;
 pub mod not_bidding;
 mod outcome;
 mod script_pricer;
+mod selection;

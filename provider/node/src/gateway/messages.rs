@@ -74,7 +74,7 @@ impl Gateway {
             LightNodeMessage::Hello { .. } => {}
             LightNodeMessage::Offer(offer) => {
                 self.update_member(light_node, |member| member.offer = offer);
-                self.requests.offers.notify_waiters();
+                self.requests.record_offer();
                 self.node.orders_changed.notify_one();
             }
             LightNodeMessage::Answer { order, answer } => {

@@ -4,6 +4,7 @@
 use std::collections::{HashMap, HashSet};
 use std::pin::pin;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use alloy::primitives::Address;
@@ -50,7 +51,8 @@ pub(super) struct OrderRequests {
     orders: Mutex<HashMap<OrderId, OrderRequest>>,
     delegations: Mutex<HashMap<Address, (Instant, f64)>>,
     /// Notifies when a light node has sent an offer.
-    pub(super) offers: Notify,
+    offers: Notify,
+    offer_count: AtomicU64,
 }
 
 struct OrderRequest {
@@ -63,6 +65,12 @@ struct OrderRequest {
 impl OrderRequests {
     fn orders(&self) -> MutexGuard<'_, HashMap<OrderId, OrderRequest>> {
         self.orders.lock()
+    }
+
+    /// Notes that a light node has sent an offer.
+    pub(super) fn record_offer(&self) {
+        self.offer_count.fetch_add(1, Ordering::Relaxed);
+        self.offers.notify_waiters();
     }
 
     /// Records an answer, unless it comes too late.
@@ -102,6 +110,12 @@ impl Gateway {
             gateway.node.orders_changed.notify_one();
         });
         SubnetAnswer::Pending
+    }
+
+    /// How many offers the light nodes have sent. While it stays the same, so does their free room.
+    #[must_use]
+    pub fn offer_count(&self) -> u64 {
+        self.requests.offer_count.load(Ordering::Relaxed)
     }
 
     /// Forgets all orders but those that are `wanted` or wait for answers.

@@ -7,6 +7,7 @@ mod breakages;
 mod cards;
 mod challenge;
 mod common;
+mod contention;
 mod disks;
 mod engine_checks;
 mod fast_blocks;

@@ -32,6 +32,14 @@ impl ChainReader {
         self.profile_of(self.record(provider).await?.hotKey).await
     }
 
+    /// The provider that was registered last.
+    ///
+    /// # Errors
+    /// [`ReadError`].
+    pub async fn newest_provider(&self) -> Result<ProviderId, ReadError> {
+        Ok(ProviderId(self.registry().providerCount().block(self.block_id()).call().await?.saturating_to()))
+    }
+
     /// The owner of a provider, who holds its stake and account.
     ///
     /// # Errors

@@ -38,8 +38,13 @@ impl MarketState {
         let mut pending = PendingRefresh::default();
         match event {
             MarketEvent::OrderCreated(order) => self.order_created(block, *order),
-            MarketEvent::BidPlaced { order, host, replaced } => self.bid_placed(order, host, replaced),
+            MarketEvent::BidPlaced { order, host, bid, replaced } => {
+                self.note_bid(order, bid);
+                self.bid_placed(order, host, replaced);
+            }
             MarketEvent::OrderMatched { order, provider, bid, seed } => {
+                // Among very many bids, the winner's may have been dropped.
+                self.note_bid(order, bid);
                 self.order_matched(block, order, provider, bid, seed);
             }
             MarketEvent::MatchAmended { order, provider, bid } => self.match_amended(order, provider, bid),
@@ -66,7 +71,10 @@ impl MarketState {
                 self.terms_changed(block, lease, version, |facts| facts.manifest_hash = hash);
                 pending.access = self.note_change(lease, block);
             }
-            MarketEvent::ProviderChanged(provider) => pending.profile = provider == self.host_id.provider,
+            MarketEvent::ProviderChanged(provider) => {
+                self.note_provider(provider);
+                pending.profile = provider == self.host_id.provider;
+            }
             MarketEvent::TokensChanged => pending.tokens = true,
             MarketEvent::AccessChanged => pending.access = true,
             MarketEvent::LightNodeChanged(_) => {}
@@ -92,6 +100,12 @@ impl MarketState {
         }
         self.dirty.insert(Key::Order(id));
         self.forget_old_orders();
+    }
+
+    fn note_bid(&mut self, order: OrderId, bid: BidWord) {
+        if self.orders.contains_key(&order) {
+            self.bids.entry(order).or_default().add(bid);
+        }
     }
 
     fn bid_placed(&mut self, order: OrderId, host: HostId, replaced: ProviderId) {
@@ -165,6 +179,16 @@ mod tests {
         market.apply(2, bid(1, HOST, 0));
         market.apply(2, bid(1, HostId::provider(ProviderId(9)), 2));
         assert!(!holds(&market, 1));
+    }
+
+    #[test]
+    fn a_provider_that_improves_its_bid_counts_once() {
+        let mut market = MarketState::new(HOST);
+        market.apply(1, order(1));
+        for provider in [8, 9, 9] {
+            market.apply(2, bid(1, HostId::provider(ProviderId(provider)), 0));
+        }
+        assert_eq!(market.bids(OrderId(1)).count(), 2);
     }
 
     /// A match that is proven wrong after the lease was created: its capacity is free again, and the lease is read

@@ -9,11 +9,12 @@ pub mod staleness;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use iono_primitives::{LeaseId, OrderId};
+use iono_primitives::{LeaseId, OrderId, ProviderId};
 
 use super::host_id::HostId;
 use super::lease::{Lease, LeaseFacts};
 use super::reader::terms::LeaseTerms;
+use super::seen_bids::SeenBids;
 use super::tracked_order::{BidStage, TrackedOrder};
 use documents::Key;
 use staleness::KnownChanges;
@@ -29,6 +30,9 @@ const MAX_DONE_LEASES: usize = 1_000;
 pub struct MarketState {
     host_id: HostId,
     orders: BTreeMap<OrderId, TrackedOrder>,
+    bids: BTreeMap<OrderId, SeenBids>,
+    /// The highest id of a provider that an event has named since the start.
+    newest_provider: ProviderId,
     leases: BTreeMap<LeaseId, Lease>,
     changes: BTreeMap<LeaseId, KnownChanges>,
     /// The leases whose facts come from a block that may not have been followed yet, and that block.
@@ -44,6 +48,8 @@ impl MarketState {
         Self {
             host_id,
             orders: BTreeMap::new(),
+            bids: BTreeMap::new(),
+            newest_provider: host_id.provider,
             leases: BTreeMap::new(),
             changes: BTreeMap::new(),
             read_ahead: BTreeMap::new(),
@@ -55,6 +61,24 @@ impl MarketState {
     #[must_use]
     pub fn orders(&self) -> &BTreeMap<OrderId, TrackedOrder> {
         &self.orders
+    }
+
+    /// The bids on an order.
+    #[must_use]
+    pub fn bids(&self, order: OrderId) -> &SeenBids {
+        static NO_BIDS: SeenBids = SeenBids::NONE;
+        self.bids.get(&order).unwrap_or(&NO_BIDS)
+    }
+
+    /// The highest id of a provider that is known. Ids count from 1, so the market has at least so many.
+    #[must_use]
+    pub fn newest_provider(&self) -> ProviderId {
+        self.newest_provider
+    }
+
+    /// Notes that this provider exists.
+    pub fn note_provider(&mut self, provider: ProviderId) {
+        self.newest_provider = self.newest_provider.max(provider);
     }
 
     /// Orders that hold capacity. When a lease is known, the lease holds it instead.
@@ -111,9 +135,14 @@ impl MarketState {
         self.changes.remove(&lease);
         self.dirty.insert(Key::Lease(lease));
         if self.orders.get(&lease.into()).is_some_and(TrackedOrder::is_over) {
-            self.orders.remove(&lease.into());
-            self.dirty.insert(Key::Order(lease.into()));
+            self.remove_order(lease.into());
         }
+    }
+
+    fn remove_order(&mut self, order: OrderId) {
+        self.orders.remove(&order);
+        self.bids.remove(&order);
+        self.dirty.insert(Key::Order(order));
     }
 
     /// Removes the oldest finished leases beyond the limit.
@@ -143,8 +172,7 @@ impl MarketState {
         let gone: Vec<OrderId> =
             self.orders.values().filter(forgettable).take(over).map(|tracked| tracked.order.id).collect();
         for order in gone {
-            self.orders.remove(&order);
-            self.dirty.insert(Key::Order(order));
+            self.remove_order(order);
         }
     }
 }
@@ -153,7 +181,7 @@ impl MarketState {
 mod tests {
     use alloy::primitives::B256;
     use iono_bindings::{BidWord, OrderWords};
-    use iono_primitives::{LightNodeId, ProviderId};
+    use iono_primitives::LightNodeId;
 
     use super::*;
     use crate::market::events::MarketEvent;
@@ -182,7 +210,8 @@ mod tests {
     }
 
     pub(super) fn bid(order: u64, host: HostId, replaced: u32) -> MarketEvent {
-        MarketEvent::BidPlaced { order: OrderId(order), host, replaced: ProviderId(replaced) }
+        let bid = BidWord { provider: host.provider.0, ..BidWord::default() };
+        MarketEvent::BidPlaced { order: OrderId(order), host, bid, replaced: ProviderId(replaced) }
     }
 
     pub(super) fn holds(market: &MarketState, order: u64) -> bool {

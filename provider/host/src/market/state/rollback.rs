@@ -17,8 +17,7 @@ impl MarketState {
             .map(|tracked| tracked.order.id)
             .collect();
         for order in gone {
-            self.orders.remove(&order);
-            self.dirty.insert(Key::Order(order));
+            self.remove_order(order);
         }
         for (id, tracked) in &mut self.orders {
             let undone = match tracked.outcome {

@@ -1,0 +1,177 @@
+//! Chooses among the open orders.
+
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+
+use iono_primitives::OrderId;
+
+use crate::chance::{Chance, LearnedChances, Observation};
+use crate::lot::Lots;
+use crate::{BiddingWindow, OrderKind, TARGET_BIDS};
+
+/// An order that takes bids, and that the provider could serve now.
+#[derive(Debug, Clone, Copy)]
+pub struct OpenOrder {
+    /// The order's number.
+    pub id: OrderId,
+    /// Which earlier orders it resembles.
+    pub kind: OrderKind,
+    /// The blocks in which it takes bids.
+    pub window: BiddingWindow,
+    /// How many providers its allow list names; 0 if it has none.
+    pub named_providers: usize,
+    /// How many bids of other providers it has.
+    pub bids: u32,
+    /// The highest score among those bids, without the points for chance.
+    pub best_score: u64,
+    /// The score of this provider's offer; `None` while a script or a light node has not named the price.
+    pub own_score: Option<u64>,
+    /// Whether a bid would leave no room for a second order like this one.
+    pub takes_last_room: bool,
+}
+
+/// What a choice depends on, besides the orders.
+#[derive(Debug, Clone, Copy)]
+pub struct Conditions {
+    /// The newest block that the provider has read.
+    pub head: u64,
+    /// The blocks from a provider's decision until the others have seen its bid.
+    pub reaction_blocks: u64,
+    /// How many providers the market has registered.
+    pub providers: u32,
+    /// The limit from the budget for lost bids: [`crate::LostBids::max_chance`].
+    pub max_chance: f64,
+}
+
+/// How an order ended.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum AuctionResult {
+    /// A bid won.
+    Matched {
+        /// How many bids there were.
+        bids: u32,
+        /// The winner's score, without the points for chance.
+        winning_score: u64,
+    },
+    /// Nobody bid.
+    Void,
+}
+
+/// One provider's lots, and what it has learned from earlier orders.
+#[derive(Debug)]
+pub struct Bidder {
+    lots: Lots,
+    chances: LearnedChances,
+    watched: BTreeMap<OrderId, WatchedOrder>,
+}
+
+/// An order whose result the provider will learn from.
+#[derive(Debug, Clone, Copy)]
+struct WatchedOrder {
+    kind: OrderKind,
+    /// It is fixed when the order is first seen.
+    chance: Chance,
+    highest_chance: f64,
+    own_score: Option<u64>,
+}
+
+impl Bidder {
+    /// A provider that has seen no order yet. `seed` has to be random and secret.
+    #[must_use]
+    pub fn new(seed: u64) -> Self {
+        Self { lots: Lots { seed }, chances: LearnedChances::default(), watched: BTreeMap::new() }
+    }
+
+    /// The orders to bid on now, in this sequence and for as long as there is room. The provider offers the others again
+    /// with each block.
+    pub fn choose(&mut self, orders: &[OpenOrder], conditions: &Conditions) -> Vec<OrderId> {
+        let mut drawn: Vec<&OpenOrder> =
+            orders.iter().filter(|order| self.is_drawn(order, conditions)).collect();
+        if drawn.len() > 1 {
+            drawn.retain(|order| self.is_turn_for(order, conditions));
+        }
+        drawn.sort_by(|one, other| {
+            let by_lot = self.lots.draw(one.id.0).total_cmp(&self.lots.draw(other.id.0));
+            other.is_direct().cmp(&one.is_direct()).then(one.bids.cmp(&other.bids)).then(by_lot)
+        });
+        drawn.iter().map(|order| order.id).collect()
+    }
+
+    /// Learns from the end of an order, if that is still watched.
+    pub fn learn(&mut self, order: OrderId, result: AuctionResult) {
+        let Some(watched) = self.watched.remove(&order) else { return };
+        match result {
+            AuctionResult::Void => self.chances.forget(watched.kind),
+            AuctionResult::Matched { bids, winning_score } => {
+                let observation = Observation {
+                    highest_chance: watched.highest_chance,
+                    bids: bids.max(1),
+                    would_have_won: watched.own_score.is_some_and(|own| own > winning_score),
+                };
+                self.chances.learn(watched.kind, observation);
+            }
+        }
+    }
+
+    /// Stops watching an order. It teaches nothing if it was cancelled, or if this provider had no room for it, since others
+    /// then may have had none either.
+    pub fn forget(&mut self, order: OrderId) {
+        self.watched.remove(&order);
+    }
+
+    /// The orders whose results [`Bidder::learn`] waits for.
+    pub fn watched(&self) -> impl Iterator<Item = OrderId> {
+        self.watched.keys().copied()
+    }
+
+    fn is_drawn(&mut self, order: &OpenOrder, conditions: &Conditions) -> bool {
+        // A direct order cannot be lost to anybody.
+        if order.is_direct() {
+            return true;
+        }
+        let chance = if order.named_providers == 0 { self.watch(order, conditions) } else { 1.0 };
+        !order.needs_no_further_bid() && self.lots.draw(order.id.0) < chance.min(conditions.max_chance)
+    }
+
+    /// The present chance for an order, which is noted for [`Bidder::learn`].
+    fn watch(&mut self, order: &OpenOrder, conditions: &Conditions) -> f64 {
+        let watched = self.watched.entry(order.id).or_insert_with(|| {
+            let chance = self.chances.of(order.kind, conditions.providers);
+            WatchedOrder {
+                kind: order.kind,
+                chance,
+                highest_chance: chance.usual,
+                own_score: order.own_score,
+            }
+        });
+        if order.bids > 0 {
+            return watched.chance.usual;
+        }
+        let round = order.window.round(conditions.head, conditions.reaction_blocks);
+        watched.highest_chance = watched.chance.without_bids(round);
+        watched.highest_chance
+    }
+
+    /// Providers that have to choose do so in different rounds, so that the later ones see which orders still lack a bid.
+    fn is_turn_for(&self, order: &OpenOrder, conditions: &Conditions) -> bool {
+        if order.is_direct() || !order.takes_last_room {
+            return true;
+        }
+        // The orders of one block share a turn. The complement keeps that lot apart from those for orders.
+        let turn = self.lots.draw(!order.window.created);
+        order.window.round(conditions.head, conditions.reaction_blocks).has_reached(turn)
+    }
+}
+
+impl OpenOrder {
+    fn is_direct(&self) -> bool {
+        self.named_providers == 1
+    }
+
+    /// Whether it has enough bids, and one of them is at least as good as this provider's.
+    fn needs_no_further_bid(&self) -> bool {
+        self.bids >= TARGET_BIDS && self.own_score.is_some_and(|own| own <= self.best_score)
+    }
+}

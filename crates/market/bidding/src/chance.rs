@@ -1,0 +1,93 @@
+//! A provider's chance to bid on an order, and how it is learned.
+
+use std::collections::BTreeMap;
+
+use crate::window::Round;
+use crate::{OrderKind, TARGET_BIDS};
+
+/// The bids that an order of an unknown kind should get in its first round. If none came, the last round would call on all
+/// providers. With ten expected, that happens to one order in 22,000.
+const BIDS_ON_UNKNOWN_KIND: f64 = 10.0;
+/// How many times higher the chance is in the last round, for an order of a known kind that has no bid.
+const MAX_WIDENING: f64 = 8.0;
+/// How many times as often a provider should bid if its offer would have beaten the winner's.
+const BETTER_OFFER_BOOST: f64 = 4.0;
+/// The weight of one order against all earlier ones of its kind.
+const LEARNING_RATE: f64 = 0.1;
+/// So many bids are no accident: the market has changed, and what was learned before is wrong.
+const FLOOD_OF_BIDS: u32 = 10 * TARGET_BIDS;
+/// Tenants choose the kinds, so their number is bounded.
+const MAX_KINDS: usize = 1_000;
+
+/// The probabilities with which a provider bids on one order.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) struct Chance {
+    /// In the first round, and whenever the order has a bid.
+    pub(crate) usual: f64,
+    /// In the last round, if the order has no bid.
+    widest: f64,
+}
+
+impl Chance {
+    /// The probability for an order that has no bid. It grows by the same factor in each round.
+    pub(crate) fn without_bids(self, round: Round) -> f64 {
+        if round.index == 0 && round.count > 1 {
+            return self.usual;
+        }
+        self.usual * (self.widest / self.usual).powf(round.progress())
+    }
+}
+
+/// What one auction says about the chance for the next order of its kind.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Observation {
+    /// The highest probability that this provider gave the order. Its rivals had the same reason to raise theirs.
+    pub(crate) highest_chance: f64,
+    /// The bids that the order got: at least one.
+    pub(crate) bids: u32,
+    pub(crate) would_have_won: bool,
+}
+
+/// The chance that a provider has learned for each kind of order.
+#[derive(Debug, Default)]
+pub(crate) struct LearnedChances {
+    by_kind: BTreeMap<OrderKind, f64>,
+}
+
+impl LearnedChances {
+    /// The chance for a new order on a market with so many registered providers.
+    pub(crate) fn of(&self, kind: OrderKind, providers: u32) -> Chance {
+        let unlearned = (BIDS_ON_UNKNOWN_KIND / f64::from(providers.max(1))).min(1.0);
+        let Some(learned) = self.by_kind.get(&kind) else {
+            return Chance { usual: unlearned, widest: 1.0 };
+        };
+        // Whatever rivals have taught a provider, its last round is as wide as the first for an unknown kind.
+        let usual = learned.max(unlearned / MAX_WIDENING);
+        Chance { usual, widest: (usual * MAX_WIDENING).min(1.0) }
+    }
+
+    /// Moves the chance towards the one that would have given the observed order the right number of bids.
+    ///
+    /// It starts from the chance that this order had, not from the present one. Dozens of orders can be open at once, and
+    /// would otherwise each correct the same error.
+    pub(crate) fn learn(&mut self, kind: OrderKind, observation: Observation) {
+        let boost = if observation.would_have_won { BETTER_OFFER_BOOST } else { 1.0 };
+        let shortfall = f64::from(TARGET_BIDS) / f64::from(observation.bids);
+        let estimate = observation.highest_chance * shortfall * boost;
+        let chance = match self.by_kind.get(&kind) {
+            Some(earlier) if observation.bids < FLOOD_OF_BIDS => {
+                earlier * (estimate / earlier).powf(LEARNING_RATE)
+            }
+            _ => estimate,
+        };
+        self.by_kind.insert(kind, chance.min(1.0));
+        if self.by_kind.len() > MAX_KINDS {
+            self.by_kind.clear();
+        }
+    }
+
+    /// Makes a kind unknown again, so that the last round of its next order calls on all providers.
+    pub(crate) fn forget(&mut self, kind: OrderKind) {
+        self.by_kind.remove(&kind);
+    }
+}

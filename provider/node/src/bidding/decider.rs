@@ -1,0 +1,324 @@
+//! Decides on orders and reserves capacity for them, under one lock of the market state.
+//!
+//! An open order is first assessed, which reserves nothing. The [`Selection`] then chooses among those that this provider
+//! could serve. Only a chosen order gets capacity, a run of the pricing script, or a question to the light nodes.
+
+use std::sync::Arc;
+
+use iono_bindings::order_flags;
+use iono_host::bid_decision::decide::{TOO_LATE, too_late};
+use iono_host::bid_decision::provisional::is_provisional;
+use iono_host::market::state::MarketState;
+use iono_host::market::tracked_order::{BidStage, Outcome, TrackedOrder};
+use iono_host::node::HostNode;
+use iono_host::order::{Decision, Order};
+use iono_host::pricing::PriceRequest;
+use iono_host::pricing::gas::AskedPrice;
+use iono_host::reason::Reason;
+use iono_matching::Weights;
+use iono_primitives::{LightNodeId, OrderId, Rate};
+use iono_time::unix_now;
+use parking_lot::Mutex;
+
+use super::late;
+use super::script_pricer::ScriptPricer;
+use super::selection::{Assessment, Room, Selection, Situation};
+use crate::gateway::{Gateway, SubnetAnswer};
+
+/// Makes the decisions of the bid engine.
+pub(super) struct Decider {
+    node: Arc<HostNode>,
+    gateway: Option<Arc<Gateway>>,
+    pub(super) pricer: ScriptPricer,
+    selection: Mutex<Selection>,
+}
+
+/// What one pass over the orders has left to do.
+#[derive(Default)]
+pub(super) struct Pass {
+    /// Whether it has changed a decision.
+    pub(super) has_decided: bool,
+    /// The requests that have to be priced first, each with its order's last block for bids.
+    pub(super) to_price: Vec<(PriceRequest, u64)>,
+}
+
+impl Decider {
+    pub(super) fn new(node: Arc<HostNode>, gateway: Option<Arc<Gateway>>) -> Self {
+        let selection = Mutex::new(Selection::new(rand::random()));
+        Self { node, gateway, pricer: ScriptPricer::default(), selection }
+    }
+
+    /// As [`Selection::take_unknown_policies`].
+    pub(super) fn take_unknown_policies(&self) -> Vec<u16> {
+        self.selection.lock().take_unknown_policies()
+    }
+
+    pub(super) fn set_weights(&self, policy: u16, weights: Weights) {
+        self.selection.lock().set_weights(policy, weights);
+    }
+
+    /// Decides on all orders that are ready for it.
+    pub(super) fn decide_all(&self) -> Pass {
+        let situation = self.situation();
+        let obstacle = self.node.bid_blocker(unix_now());
+        let mut market = self.node.market();
+        let mut selection = self.selection.lock();
+        let mut pass = Pass::default();
+        self.drop_answers_for_decided_orders(&market);
+        selection.learn_from_results(&market, &situation);
+        metrics::gauge!("iono_provider_lost_bids").set(selection.lost_bids(&situation) as f64);
+
+        let is_due = |tracked: &&TrackedOrder| {
+            if !takes_bids(tracked, situation.head.number) {
+                return is_undecided(tracked) || late::was_missed(tracked);
+            }
+            // While there is time to bid, the obstacle can disappear and the script can answer.
+            let is_waiting = obstacle.is_some() || self.pricer.is_pending(tracked.order.id);
+            is_undecided(tracked) && selection.is_chosen(tracked) && !is_waiting
+        };
+        let due: Vec<OrderId> =
+            market.orders().values().filter(is_due).map(|tracked| tracked.order.id).collect();
+        for order in due {
+            self.decide(&mut market, &mut selection, order, obstacle.as_deref(), &mut pass);
+        }
+        if obstacle.is_none() {
+            self.choose(&mut market, &mut selection, &situation, &mut pass);
+        }
+        pass
+    }
+
+    fn situation(&self) -> Situation {
+        let view = self.node.view();
+        Situation {
+            head: view.head,
+            profile: view.profile,
+            reaction_blocks: self.node.reader.block_scale().blocks(1),
+            max_lost_bids: self.node.config().bidding.max_lost_bids,
+        }
+    }
+
+    fn drop_answers_for_decided_orders(&self, market: &MarketState) {
+        let is_wanted = |order: &OrderId| market.orders().get(order).is_some_and(is_undecided);
+        self.pricer.retain(is_wanted);
+        if let Some(gateway) = &self.gateway {
+            gateway.retain_requests(is_wanted);
+        }
+    }
+
+    /// Chooses among the orders that are new, or whose refusal was provisional.
+    fn choose(
+        &self,
+        market: &mut MarketState,
+        selection: &mut Selection,
+        situation: &Situation,
+        pass: &mut Pass,
+    ) {
+        let is_contender = |tracked: &&TrackedOrder| {
+            !tracked.is_over() && !selection.is_chosen(tracked) && can_be_chosen(tracked, situation)
+        };
+        let contenders: Vec<OrderId> =
+            market.orders().values().filter(is_contender).map(|tracked| tracked.order.id).collect();
+        if contenders.is_empty() {
+            return;
+        }
+        selection.note_room(self.room(market, situation));
+        for order in &contenders {
+            if !selection.is_assessed(*order) {
+                let assessment = self.assess(market, *order, pass);
+                selection.add_assessment(*order, assessment);
+            }
+        }
+        let choice = selection.choose(market, &contenders, situation);
+        for order in choice.chosen {
+            self.decide(market, selection, order, None, pass);
+        }
+        for order in choice.passed_over {
+            record_refusal(market, order, choice.reason.clone(), pass);
+        }
+    }
+
+    fn room(&self, market: &MarketState, situation: &Situation) -> Room {
+        Room {
+            free: self.node.free_capacity(market, None),
+            profile: situation.profile,
+            light_node_offers: self.gateway.as_ref().map_or(0, |gateway| gateway.offer_count()),
+        }
+    }
+
+    /// Finds out whether this provider could serve an order, and records the refusal if not.
+    fn assess(&self, market: &mut MarketState, id: OrderId, pass: &mut Pass) -> Assessment {
+        let Some(tracked) = market.orders().get(&id) else { return Assessment::Declined };
+        let order = &tracked.order;
+        let rate = match self.node.decide(market, tracked, None, |_| None) {
+            None => Ok(None),
+            Some(Decision::Bid { rate }) => self.node.rate_with_gas(market, order, own_price(rate)).map(Some),
+            Some(Decision::Decline { reason }) => Err(reason),
+        };
+        match rate {
+            Ok(rate) => {
+                Assessment::Offer { rate, takes_last_room: !self.node.has_room_for_two(market, order) }
+            }
+            Err(_) if self.gateway_for(order).is_some() => {
+                Assessment::Offer { rate: None, takes_last_room: false }
+            }
+            Err(reason) => {
+                record_refusal(market, id, reason, pass);
+                Assessment::Declined
+            }
+        }
+    }
+
+    /// Decides on a chosen order, or on one that takes no more bids.
+    fn decide(
+        &self,
+        market: &mut MarketState,
+        selection: &mut Selection,
+        id: OrderId,
+        obstacle: Option<&str>,
+        pass: &mut Pass,
+    ) {
+        let Some(tracked) = market.orders().get(&id).cloned() else { return };
+        // What prevents bids now says nothing about an order that is over.
+        let obstacle = obstacle.filter(|_| !tracked.is_over());
+        let own = self.node.decide(market, &tracked, obstacle, |request| {
+            let answer = self.pricer.answer(&request);
+            if answer.is_none() {
+                pass.to_price.push((request, tracked.order.words.close_block));
+            }
+            answer
+        });
+        let own = own.map(|decision| self.add_gas(market, &tracked.order, decision));
+        let Some((decision, light_node)) = self.try_light_nodes(&tracked, own) else {
+            if tracked.decision.is_some() {
+                market.change_order(id, |tracked| tracked.decision = None);
+            }
+            return;
+        };
+        if let Some(decision) = &decision {
+            log_decision(&tracked, decision);
+            pass.has_decided = true;
+        }
+        if matches!(decision, Some(Decision::Decline { .. })) {
+            selection.note_refusal(id);
+        }
+        market.change_order(id, |tracked| {
+            tracked.bid = stage_after(&tracked.bid, decision.as_ref());
+            tracked.decision = decision;
+            tracked.light_node = light_node;
+        });
+    }
+
+    /// Adds gas to a bid for this provider's own machines, or declines the order for it.
+    fn add_gas(&self, market: &mut MarketState, order: &Order, decision: Decision) -> Decision {
+        let Decision::Bid { rate } = decision else { return decision };
+        match self.node.bid_with_gas(market, order, own_price(rate)) {
+            Ok(rate) => Decision::Bid { rate },
+            Err(reason) => Decision::Decline { reason },
+        }
+    }
+
+    /// The gateway, if there is one and the order takes light nodes.
+    fn gateway_for(&self, order: &Order) -> Option<&Arc<Gateway>> {
+        self.gateway.as_ref().filter(|_| order.words.flags & order_flags::FIZZ != 0)
+    }
+
+    /// Asks the light nodes if this provider's own machines decline an order; `None` while the answers are
+    /// pending.
+    fn try_light_nodes(
+        &self,
+        tracked: &TrackedOrder,
+        own: Option<Decision>,
+    ) -> Option<(Option<Decision>, LightNodeId)> {
+        let order = &tracked.order;
+        let current = tracked.light_node;
+        let (Some(Decision::Decline { reason }), Some(gateway)) = (&own, self.gateway_for(order)) else {
+            return Some((own, current));
+        };
+        // For an order that takes light nodes only, the own machines' reason does not matter.
+        let is_for_light_nodes = reason.dimension == "mode";
+        let head = self.node.view().head.number;
+        if !takes_bids(tracked, head) {
+            let late = Decision::Decline { reason: too_late(order.words.close_block, head) };
+            return Some((if is_for_light_nodes { Some(late) } else { own }, current));
+        }
+        match gateway.subnet_answer(order, self.pricer.time_limit(order.words.close_block - head)) {
+            SubnetAnswer::Pending => None,
+            SubnetAnswer::Bid { light_node, rate } => Some((Some(Decision::Bid { rate }), light_node)),
+            SubnetAnswer::Declined(why) => {
+                let reason = if is_for_light_nodes { why } else { combine_reasons(reason, &why) };
+                Some((Some(Decision::Decline { reason }), current))
+            }
+        }
+    }
+}
+
+fn takes_bids(tracked: &TrackedOrder, head: u64) -> bool {
+    head < tracked.order.words.close_block
+}
+
+/// Whether an order is new, or has a provisional refusal and enough time left. A refusal is not taken back in the last second
+/// of a fast chain's window, since the bid would be mined too late and still cost gas.
+fn can_be_chosen(tracked: &TrackedOrder, situation: &Situation) -> bool {
+    let head = situation.head.number;
+    match &tracked.decision {
+        None => takes_bids(tracked, head),
+        Some(decision) => {
+            is_provisional(decision) && takes_bids(tracked, head + situation.reaction_blocks / 2)
+        }
+    }
+}
+
+fn is_undecided(tracked: &TrackedOrder) -> bool {
+    tracked.decision.is_none() && tracked.outcome == Outcome::Open
+}
+
+fn own_price(rate: Rate) -> AskedPrice {
+    AskedPrice { rate, light_node_share: 0 }
+}
+
+/// The stage of a bid after a decision. Without one, the capacity is reserved while a script prices the order.
+fn stage_after(stage: &BidStage, decision: Option<&Decision>) -> BidStage {
+    match (stage, decision) {
+        // This bid was placed before this provider lost its store.
+        (BidStage::Placed, _) => BidStage::Placed,
+        (BidStage::Reserved, Some(Decision::Decline { .. })) => BidStage::None,
+        (other, Some(Decision::Decline { .. })) => other.clone(),
+        (_, Some(Decision::Bid { .. }) | None) => BidStage::Reserved,
+    }
+}
+
+/// Records a refusal of an order that holds no capacity, unless the same one is known.
+fn record_refusal(market: &mut MarketState, id: OrderId, reason: Reason, pass: &mut Pass) {
+    let decision = Decision::Decline { reason };
+    let Some(tracked) = market.orders().get(&id) else { return };
+    if tracked.decision.as_ref() != Some(&decision) {
+        log_decision(tracked, &decision);
+        pass.has_decided = true;
+        market.change_order(id, |tracked| tracked.decision = Some(decision));
+    }
+}
+
+/// Combines the reasons of this provider's own machines and of its light nodes.
+fn combine_reasons(own: &Reason, light: &Reason) -> Reason {
+    Reason::new(own.dimension.clone(), format!("{}; light nodes: {}", own.message, light.message))
+}
+
+/// Logs a new decision. An order counts as declined once, with its first reason.
+fn log_decision(tracked: &TrackedOrder, decision: &Decision) {
+    let order = tracked.order.id;
+    match decision {
+        Decision::Bid { rate } => tracing::info!(%order, %rate, "bidding"),
+        Decision::Decline { reason } if tracked.decision.is_some() => {
+            tracing::debug!(%order, %reason, "still not bidding");
+        }
+        Decision::Decline { reason } => {
+            metrics::counter!("iono_provider_declined_total", "dimension" => reason.dimension.clone())
+                .increment(1);
+            if reason.dimension == TOO_LATE {
+                late::report(order, "decision", reason);
+            } else {
+                tracing::info!(%order, %reason, "not bidding");
+            }
+        }
+    }
+}

@@ -1,0 +1,257 @@
+//! Connects the market state with the rule by which providers spread over orders ([`iono_bidding`]). No I/O, and nothing is
+//! stored: after a restart, the chances are learned again and the budget for lost bids is whole.
+
+use std::collections::{BTreeSet, HashMap, HashSet};
+use std::time::Duration;
+
+use iono_bidding::{AuctionResult, Bidder, BiddingWindow, Conditions, LostBids, OpenOrder, OrderKind};
+use iono_bindings::{BidWord, OrderWords, ProfileWord, order_flags};
+use iono_host::bid_decision::provisional::TURN;
+use iono_host::capacity::FreeCapacity;
+use iono_host::market::reader::Head;
+use iono_host::market::state::MarketState;
+use iono_host::market::tracked_order::{BidStage, Outcome, TrackedOrder};
+use iono_host::reason::Reason;
+use iono_matching::{Bid, ScoringTerms, Weights};
+use iono_primitives::{OrderId, ProviderId, Rate, Region};
+
+/// What the provider could do about an order with its present room.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Assessment {
+    Declined,
+    Offer {
+        /// `None` if a script or a light node has to name it.
+        rate: Option<Rate>,
+        takes_last_room: bool,
+    },
+}
+
+/// What assessments depend on. They are made again only when this changes, not with each block.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Room {
+    pub(super) free: FreeCapacity,
+    pub(super) profile: ProfileWord,
+    pub(super) light_node_offers: u64,
+}
+
+/// The provider's view and settings during one pass.
+pub(super) struct Situation {
+    pub(super) head: Head,
+    pub(super) profile: ProfileWord,
+    /// As [`Conditions::reaction_blocks`].
+    pub(super) reaction_blocks: u64,
+    pub(super) max_lost_bids: u32,
+}
+
+/// The orders that the provider could serve, divided.
+pub(super) struct Choice {
+    /// Those to bid on, in this sequence.
+    pub(super) chosen: Vec<OrderId>,
+    pub(super) passed_over: Vec<OrderId>,
+    /// Why it passes them over.
+    pub(super) reason: Reason,
+}
+
+pub(super) struct Selection {
+    bidder: Bidder,
+    lost_bids: LostBids,
+    room: Option<Room>,
+    assessments: HashMap<OrderId, Assessment>,
+    /// The orders from their choice until their refusal or their end.
+    chosen: HashSet<OrderId>,
+    /// The weights of match policies, which never change.
+    weights: HashMap<u16, Weights>,
+    unknown_policies: BTreeSet<u16>,
+}
+
+impl Selection {
+    pub(super) fn new(seed: u64) -> Self {
+        Self {
+            bidder: Bidder::new(seed),
+            lost_bids: LostBids::default(),
+            room: None,
+            assessments: HashMap::new(),
+            chosen: HashSet::new(),
+            weights: HashMap::new(),
+            unknown_policies: BTreeSet::new(),
+        }
+    }
+
+    /// The match policies whose weights were missed since the last call.
+    pub(super) fn take_unknown_policies(&mut self) -> Vec<u16> {
+        std::mem::take(&mut self.unknown_policies).into_iter().collect()
+    }
+
+    pub(super) fn set_weights(&mut self, policy: u16, weights: Weights) {
+        self.weights.insert(policy, weights);
+    }
+
+    /// Whether the order was chosen, perhaps before a restart.
+    pub(super) fn is_chosen(&self, tracked: &TrackedOrder) -> bool {
+        tracked.bid != BidStage::None || self.chosen.contains(&tracked.order.id)
+    }
+
+    /// The lost bids that count against the budget.
+    pub(super) fn lost_bids(&self, situation: &Situation) -> usize {
+        self.lost_bids.count(situation.chain_time())
+    }
+
+    /// Drops all assessments if the room has changed.
+    pub(super) fn note_room(&mut self, room: Room) {
+        if self.room.as_ref() != Some(&room) {
+            self.assessments.clear();
+            self.room = Some(room);
+        }
+    }
+
+    pub(super) fn is_assessed(&self, order: OrderId) -> bool {
+        self.assessments.contains_key(&order)
+    }
+
+    pub(super) fn add_assessment(&mut self, order: OrderId, assessment: Assessment) {
+        self.assessments.insert(order, assessment);
+        if assessment == Assessment::Declined {
+            self.bidder.forget(order);
+        }
+    }
+
+    /// Notes that a chosen order was declined after all.
+    pub(super) fn note_refusal(&mut self, order: OrderId) {
+        self.chosen.remove(&order);
+        self.add_assessment(order, Assessment::Declined);
+    }
+
+    /// Chooses among assessed orders.
+    pub(super) fn choose(
+        &mut self,
+        market: &MarketState,
+        orders: &[OrderId],
+        situation: &Situation,
+    ) -> Choice {
+        let tracked = orders.iter().filter_map(|order| market.orders().get(order));
+        let open: Vec<OpenOrder> =
+            tracked.filter_map(|tracked| self.open_order(market, tracked, &situation.profile)).collect();
+        let conditions = Conditions {
+            head: situation.head.number,
+            reaction_blocks: situation.reaction_blocks,
+            providers: market.newest_provider().0,
+            max_chance: self.lost_bids.max_chance(situation.chain_time(), situation.max_lost_bids),
+        };
+        let chosen = self.bidder.choose(&open, &conditions);
+        self.chosen.extend(&chosen);
+        let passed_over = open.iter().map(|order| order.id).filter(|id| !self.chosen.contains(id)).collect();
+        Choice { chosen, passed_over, reason: reason_for_passing(&conditions) }
+    }
+
+    /// Learns from the orders that have ended, and counts the provider's bids on them.
+    pub(super) fn learn_from_results(&mut self, market: &MarketState, situation: &Situation) {
+        let has_ended = |order: &OrderId| market.orders().get(order).is_none_or(is_ended_on_chain);
+        let ended: Vec<OrderId> = self.bidder.watched().filter(has_ended).collect();
+        for order in ended {
+            match market.orders().get(&order).and_then(|tracked| self.result_of(market, tracked)) {
+                Some(result) => self.bidder.learn(order, result),
+                None => self.bidder.forget(order),
+            }
+        }
+        let ended: Vec<OrderId> = self.chosen.extract_if(has_ended).collect();
+        for tracked in ended.iter().filter_map(|order| market.orders().get(order)) {
+            self.count_bid(market, tracked, situation);
+        }
+        self.assessments.retain(|order, _| !has_ended(order));
+    }
+
+    fn count_bid(&mut self, market: &MarketState, tracked: &TrackedOrder, situation: &Situation) {
+        let own_id = ProviderId(situation.profile.id);
+        if matches!(tracked.outcome, Outcome::Matched { provider, .. } if provider == own_id) {
+            self.lost_bids.record_win();
+        } else if tracked.bid == BidStage::Placed || market.bids(tracked.order.id).of(own_id).is_some() {
+            self.lost_bids.record_loss(situation.chain_time(), situation.max_lost_bids);
+        }
+    }
+
+    /// `None` for an order that says nothing about the other providers, such as a cancelled one.
+    fn result_of(&self, market: &MarketState, tracked: &TrackedOrder) -> Option<AuctionResult> {
+        let words = &tracked.order.words;
+        let bids = market.bids(tracked.order.id);
+        match tracked.outcome {
+            Outcome::Matched { provider, .. } => {
+                let winning_score = self.terms(words)?.static_score(bids.of(provider)?);
+                Some(AuctionResult::Matched { bids: bids.count(), winning_score })
+            }
+            Outcome::Ended { block } if block > words.close_block && bids.count() == 0 => {
+                Some(AuctionResult::Void)
+            }
+            _ => None,
+        }
+    }
+
+    /// `None` for an order that was declined.
+    fn open_order(
+        &mut self,
+        market: &MarketState,
+        tracked: &TrackedOrder,
+        profile: &ProfileWord,
+    ) -> Option<OpenOrder> {
+        let order = &tracked.order;
+        let Assessment::Offer { rate, takes_last_room } = *self.assessments.get(&order.id)? else {
+            return None;
+        };
+        let terms = self.terms(&order.words);
+        if terms.is_none() {
+            self.unknown_policies.insert(order.words.policy);
+        }
+        let has_allow_list = order.words.flags & order_flags::ALLOW_LIST != 0;
+        let bids = market.bids(order.id);
+        Some(OpenOrder {
+            id: order.id,
+            kind: OrderKind::of(&order.words, &order.spec.resources),
+            window: BiddingWindow { created: tracked.created, close_block: order.words.close_block },
+            named_providers: if has_allow_list { order.spec.providers.len() } else { 0 },
+            bids: bids.count(),
+            best_score: terms.map_or(0, |terms| bids.best_score(&terms)),
+            own_score: terms.zip(rate).map(|(terms, rate)| terms.static_score(&own_bid(profile, rate))),
+            takes_last_room,
+        })
+    }
+
+    fn terms(&self, order: &OrderWords) -> Option<ScoringTerms> {
+        let weights = *self.weights.get(&order.policy)?;
+        Some(ScoringTerms { weights, max_rate: Rate(order.max_rate), region: Region(order.region) })
+    }
+}
+
+impl Situation {
+    fn chain_time(&self) -> Duration {
+        Duration::from_secs(self.head.timestamp)
+    }
+}
+
+fn is_ended_on_chain(tracked: &TrackedOrder) -> bool {
+    matches!(tracked.outcome, Outcome::Matched { .. } | Outcome::Ended { .. })
+}
+
+/// The bid that the order book would store for this profile and rate, as far as it is scored.
+fn own_bid(profile: &ProfileWord, rate: Rate) -> Bid {
+    let word = BidWord {
+        provider: profile.id,
+        trust_tier: profile.trust_tier,
+        rating: profile.rating,
+        slashes: profile.slashes,
+        stake: profile.stake,
+        availability: profile.availability,
+        region: profile.region,
+        rate: rate.0,
+        ..BidWord::default()
+    };
+    let [packed] = word.packed();
+    Bid(packed)
+}
+
+fn reason_for_passing(conditions: &Conditions) -> Reason {
+    let message = if conditions.max_chance < 1.0 {
+        "it has lost more bids within a day than bidding.max_lost_bids, and bids less often"
+    } else {
+        "it leaves this order to other providers, so that bids spread over all orders"
+    };
+    Reason::new(TURN, message)
+}
