@@ -42,6 +42,8 @@ pub(crate) async fn measure() -> Result<Vec<Figure>> {
     market.bid(order_of_8, 8).await?;
     let replace_bid = market.bid(order_of_8, 1).await?;
     let resolve_8 = market.resolve(order_of_8).await?;
+    let accept = market.accept_direct_order().await?;
+    let auction = market.auction_of_one().await?;
     let permit_and_create = market.permit_and_create().await?;
 
     #[allow(clippy::cast_precision_loss)] // far below 2^52
@@ -58,6 +60,9 @@ pub(crate) async fn measure() -> Result<Vec<Figure>> {
         figure("gas_resolve", "resolve an order of 3 bids, lease included", resolve),
         figure("gas_resolve_8_bids", "resolve an order of 8 bids, lease included", resolve_8),
         figure("gas_confirm", "confirm a lease", confirm),
+        figure("gas_auction_of_one", "bid, resolve and confirm an order of 1 bid", auction),
+        #[allow(clippy::cast_precision_loss)] // far below 2^52
+        figure("gas_accept", "accept a direct order, lease included", accept).at_most(auction as f64),
         figure("gas_settle", "settle a lease", settle),
         figure("gas_cash_out", "cash out", cash_out),
         figure("gas_close", "close a lease", close),
@@ -156,6 +161,27 @@ impl Market {
     ) -> Result<PendingTransactionBuilder<Ethereum>> {
         let request = TransactionRequest::default().to(to).input(call.abi_encode().into()).gas_limit(300_000);
         Ok(self.net.anvil.signing(key).send_transaction(request).await?)
+    }
+
+    /// Gas with which the first provider accepts an order that names it.
+    async fn accept_direct_order(&self) -> Result<u64> {
+        let (provider, hot) = &self.providers[0];
+        let terms =
+            Terms { flags: order_flags::PROVIDER | order_flags::ALLOW_LIST, ..self.terms(self.wallet) };
+        let spec = Spec { providers: U256::from(provider.0), ..Self::spec() };
+        let order = self.net.place_order(&self.tenant, terms, spec).await?;
+        let [word0, _] = self.net.order_words(order).await?.packed();
+        let rate = alloy::primitives::aliases::U80::from(MAX_RATE.0 / 10);
+        let call = IOrderBook::acceptCall { order: order.into(), word0, rate, fizz: 0 };
+        Ok(self.net.send(hot, self.net.book.order_book, call).await?.gas_used)
+    }
+
+    /// Gas of all three transactions that accepting replaces.
+    async fn auction_of_one(&mut self) -> Result<u64> {
+        let (order, _) = self.order().await?;
+        let bid = self.bid(order, 1).await?;
+        let [resolve, confirm, ..] = self.run_lease(order).await?;
+        Ok(bid + resolve + confirm)
     }
 
     async fn resolve(&self, order: OrderId) -> Result<u64> {

@@ -8,6 +8,7 @@ mod backfill;
 mod ballots;
 mod cluster;
 mod copy;
+mod direct_order;
 mod economy;
 mod figure;
 mod first_start;
@@ -91,6 +92,8 @@ enum Part {
     FirstStart,
     /// The time from a manifest to its first answer, against Docker alone.
     LeaseStart,
+    /// Blocks of 200 ms from a direct order until it is accepted, and until its URL answers.
+    DirectOrder,
     /// The router against nginx and HAProxy.
     Router,
     /// A service's gateway against HAProxy, and its delay of a stream's first token.
@@ -166,6 +169,7 @@ impl Part {
             Self::Backfill => backfill::measure().await,
             Self::FirstStart => first_start::measure().await,
             Self::LeaseStart => lease_start::measure().await,
+            Self::DirectOrder => direct_order::measure().await,
             Self::Router => router::measure().await,
             Self::Gateway => gateway::measure().await,
             Self::Services => services::measure().await,
