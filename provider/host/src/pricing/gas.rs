@@ -22,6 +22,8 @@ const GAS: &str = "gas";
 /// A bid, a confirmation and a settlement each cost about as much as a plain transaction. A fourth one makes up for the
 /// market's fee, which is taken from this part of the price too.
 pub(crate) const CHARGED_TRANSACTIONS: u64 = 4;
+/// To accept a direct order also opens its lease, which after a bid is a keeper's work. That takes so many transactions more.
+const OPENING_TRANSACTIONS: u64 = 1;
 /// Shares of a lease are counted in parts of this.
 pub(super) const BASIS_POINTS: u64 = 10_000;
 /// A millionth of a dollar, to which costs are rounded up.
@@ -71,8 +73,11 @@ pub struct AskedPrice {
 pub struct GasCharge {
     /// What the gas was expected to cost at the time of the bid.
     dollars: Dollars,
+    /// What opening the lease was expected to cost on top, if this provider has offered to accept the order.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    opening_dollars: Option<Dollars>,
     instalments: Instalments,
-    /// The latest quote, which the tenant may have accepted since.
+    /// The latest rate that was offered after the bid's, and that the lease may have by now: in a quote, or by accepting.
     quoted: Option<QuotedGas>,
 }
 
@@ -127,7 +132,24 @@ impl GasCharge {
             return Err(Reason::new(GAS, message));
         }
         let instalments = Instalments { rate: Rate(whole_rate.0 - asked.rate.0), paid_at_age: seconds };
-        Ok(Self { dollars, instalments, quoted: None })
+        Ok(Self { dollars, opening_dollars: None, instalments, quoted: None })
+    }
+
+    /// The rate for accepting a direct order instead of bidding `bid_rate`; `None` if the order pays less than that.
+    /// A second call changes nothing.
+    pub fn offer_acceptance(&mut self, bid_rate: Rate, order: &OrderWords) -> Option<Rate> {
+        let bid_gas = self.instalments.rate.0;
+        let opening_gas = (bid_gas * u128::from(OPENING_TRANSACTIONS)).div_ceil(CHARGED_TRANSACTIONS.into());
+        let whole_rate = Rate(bid_rate.0 + opening_gas);
+        if whole_rate.0 > order.max_rate {
+            return None;
+        }
+        let opening_dollars =
+            self.dollars.0 * U256::from(OPENING_TRANSACTIONS) / U256::from(CHARGED_TRANSACTIONS);
+        self.opening_dollars = Some(Dollars(opening_dollars));
+        let instalments = Instalments { rate: Rate(bid_gas + opening_gas), ..self.instalments };
+        self.quoted = Some(QuotedGas { whole_rate, instalments });
+        Some(whole_rate)
     }
 
     /// The gas in a lease's present rate.
@@ -170,7 +192,8 @@ impl GasCharge {
         let start = lease.end.saturating_sub(lease.duration.into());
         let seconds = lease.stopped_at.saturating_sub(start);
         let worth = |rate, seconds| to_dollars(rate, token_price).0 * U256::from(seconds) / U256::from(HOUR);
-        let uncovered = self.dollars.0.saturating_sub(worth(lease.rate(), seconds));
+        let expected = self.dollars.0 + self.opening_dollars.unwrap_or_default().0;
+        let uncovered = expected.saturating_sub(worth(lease.rate(), seconds));
         // Before an update, the lease may have paid more than its last rate shows.
         let instalments = self.instalments_of(lease);
         let outstanding = worth(instalments.rate, instalments.paid_at_age.saturating_sub(seconds));

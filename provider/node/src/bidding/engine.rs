@@ -201,9 +201,14 @@ impl BidEngine {
         let Some(tracked) = self.node.market().orders().get(&order).cloned() else { return };
         // After a re-org another order can have the same number; the salted hash differs.
         let key = format!("bid:{order}:{}", hex::encode(&tracked.order.spec.manifest_hash[..8]));
-        let (rate, fizz, book) = (U80::from(rate.0), tracked.light_node.0, self.node.reader.address_book());
+        let direct_rate = super::direct::rate_for_accepting(&self.node, &tracked, rate).await;
+        let rate = U80::from(rate.0);
+        let fizz = tracked.light_node.0;
+        let book = self.node.reader.address_book();
         fail_point("provider.bid.before_send");
-        let sent = if book.has_market_lens() {
+        let sent = if let Some(rate) = direct_rate {
+            super::direct::accept(&self.node, &self.sender, &key, &tracked.order, rate).await
+        } else if book.has_market_lens() {
             let [word0, _] = tracked.order.words.packed();
             let call = IOrderBook::placeBidOnCall { order: order.into(), word0, rate, fizz };
             send(&self.sender, &key, book.order_book, call).await

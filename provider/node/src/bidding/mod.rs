@@ -1,6 +1,7 @@
 //! The bid engine: decides on each order, reserves capacity, bids, and stores the reasons (SP-27).
 
 mod decider;
+mod direct;
 pub mod engine;
 mod late;
 pub mod lost_bid;

@@ -8,6 +8,7 @@ mod cards;
 mod challenge;
 mod common;
 mod contention;
+mod direct;
 mod disks;
 mod engine_checks;
 mod fast_blocks;

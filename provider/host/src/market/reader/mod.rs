@@ -1,5 +1,5 @@
 //! Reads the contracts' state. All reads are as of the block that the daemon follows, since the node behind a
-//! public endpoint may be behind. Nothing is cached. An error only means that the chain could not be read, never
+//! public endpoint may be behind. No state is cached. An error only means that the chain could not be read, never
 //! that something does not exist.
 
 mod contract_wallet;
@@ -23,6 +23,7 @@ use alloy::transports::TransportError;
 use iono_bindings::AddressBook;
 use iono_chain::{BlockScale, LogReader, Rpc};
 use iono_primitives::LeaseId;
+use tokio::sync::OnceCell;
 
 /// The chain could not be read, or its answer was invalid.
 #[derive(Debug, thiserror::Error)]
@@ -66,6 +67,8 @@ pub struct ChainReader {
     logs: LogReader,
     address_book: AddressBook,
     block: StateBlock,
+    /// Whether the order book has `accept`, once that is known.
+    has_direct_orders: Arc<OnceCell<bool>>,
 }
 
 /// The block at which state is read.
@@ -81,8 +84,14 @@ impl ChainReader {
     /// Reads the newest state until [`ChainReader::follow`] is called.
     #[must_use]
     pub fn new(rpc: &Rpc, address_book: AddressBook) -> Self {
-        let (provider, logs) = (rpc.provider().clone(), rpc.logs().clone());
-        Self { rpc: rpc.clone(), provider, logs, address_book, block: StateBlock::Followed(Arc::default()) }
+        Self {
+            rpc: rpc.clone(),
+            provider: rpc.provider().clone(),
+            logs: rpc.logs().clone(),
+            address_book,
+            block: StateBlock::Followed(Arc::default()),
+            has_direct_orders: Arc::default(),
+        }
     }
 
     /// Sets the block at which this reader and its clones read. `None` means the newest one; it is used while past

@@ -2,7 +2,7 @@
 
 use alloy::primitives::U256;
 use alloy::providers::DynProvider;
-use iono_bindings::{BidWord, IMatchPolicy, IOrderBook, OrderWords};
+use iono_bindings::{BidWord, IMatchPolicy, IOrderBook, OrderWords, view_many};
 use iono_primitives::OrderId;
 
 use super::{ChainReader, ReadError};
@@ -27,6 +27,22 @@ impl ChainReader {
     /// [`ReadError`], also while the seed is not available yet.
     pub async fn winner_of(&self, order: OrderId) -> Result<BidWord, ReadError> {
         Ok(BidWord::read([self.orders().winnerOf(order.into()).block(self.block_id()).call().await?.bid]))
+    }
+
+    /// Whether a provider can accept a direct order on this market. The contracts never change, so only the first call
+    /// makes a request.
+    ///
+    /// # Errors
+    /// [`ReadError`].
+    pub async fn has_direct_orders(&self) -> Result<bool, ReadError> {
+        let ask = || async {
+            // The order book got this view in the same release as `accept`.
+            let calls = [IOrderBook::forfeitOfCall { order: U256::ZERO }];
+            let answers =
+                view_many(&self.provider, self.address_book.order_book, &calls, self.block_id()).await?;
+            Ok(answers.iter().all(Option::is_some))
+        };
+        self.has_direct_orders.get_or_try_init(ask).await.copied()
     }
 
     /// The weights of a match policy version.

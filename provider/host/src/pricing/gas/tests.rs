@@ -98,3 +98,23 @@ fn gas_that_a_tenant_has_left_unpaid_counts_for_a_day() {
         assert_eq!(charge.unpaid(&closed, DOLLAR, stopped_at + seconds_ago), dollars(expected), "{case}");
     }
 }
+
+#[test]
+fn accepting_costs_a_quarter_more_gas_if_the_order_pays_for_it() {
+    let paying = |max_rate| OrderWords { max_rate: hourly(max_rate).0, ..OrderWords::default() };
+    let of_bid = charge(120, "0.018", 0).unwrap();
+    let mut charge = of_bid;
+    assert_eq!(charge.offer_acceptance(hourly("0.198"), &paying("0.24")), None);
+    assert_eq!(charge, of_bid);
+
+    // A restart repeats the offer.
+    for _ in 0..2 {
+        assert_eq!(charge.offer_acceptance(hourly("0.198"), &paying("0.243")), Some(hourly("0.243")));
+    }
+    for (case, rate, unpaid) in [("accepted", "0.243", "0.45"), ("a bid was sent before", "0.198", "0.36")] {
+        let reason = CloseReason::TenantClosed.code();
+        let closed = LeaseWords { reason, stopped_at: START, ..lease(2, hourly(rate)) };
+        assert_eq!(charge.unpaid(&closed, DOLLAR, START), dollars(unpaid), "{case}");
+    }
+    assert_eq!(charge.quote(&lease(2, hourly("0.243")), hourly("0.036"), START), hourly("0.261"));
+}
