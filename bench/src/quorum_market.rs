@@ -21,7 +21,7 @@ const PROVIDER_STAKE: u64 = 10_000;
 const OPERATORS_STAKE: u64 = 10_000_000;
 const ERA_SECONDS: u64 = 86_400;
 /// Gas limit of an order or a bid.
-const GAS_LIMIT: u64 = 150_000;
+const GAS_LIMIT: u64 = 200_000;
 /// Enough for a thousand orders or bids.
 const BLOCK_GAS_LIMIT: u64 = 1_000_000_000;
 

@@ -2,17 +2,17 @@
 
 mod function;
 
-use alloy::primitives::aliases::{U96, U160};
+use alloy::primitives::aliases::{U80, U96, U160};
 use alloy::primitives::{Address, B256, U256};
 use alloy::providers::Provider as _;
 use alloy::rpc::types::TransactionRequest;
 use alloy::signers::local::PrivateKeySigner;
-use iono_bindings::{IERC20, IEscrow, ILeaseBook, IOrderBook, IUsageBook};
+use iono_bindings::{IERC20, IEscrow, ILeaseBook, IOrderBook, IUsageBook, Spec, Terms, order_flags};
 use iono_client::costs::Day;
 use iono_client::store::{DeploymentRecord, DirectoryStore, Store as _};
-use iono_primitives::LeaseId;
 use iono_primitives::money::parse_decimal;
-use iono_testkit::{Devnet, Fault, ProviderSetup, PublicRpc, TENANT_DEPOSIT};
+use iono_primitives::{LeaseId, Rate};
+use iono_testkit::{Devnet, Fault, ProviderSetup, PublicRpc, TENANT_DEPOSIT, events};
 use iono_time::{DAY, HOUR};
 use iono_usage::{ChannelKey, FundSettings, VoucherDomain, fund_id};
 use serde_json::{Value, json};
@@ -115,6 +115,27 @@ impl Renter {
         self.ann.write("jobs/0a1b2c3d/job.json", &job.to_string());
         self.ann.write("jobs/0a1b2c3d/journal.jsonl", &format!("{entry}\n"));
         lease
+    }
+
+    /// Cancels an order that has a bid, and has the provider accept a direct one. Returns the lease of that.
+    async fn forfeit_and_rent_directly(&self) -> u64 {
+        let Self { devnet, key, hot, .. } = self;
+        let book = devnet.book.order_book;
+        let wallet = devnet.wallet(key, TENANT_DEPOSIT).await.unwrap();
+        let rate = Rate::from_hourly("0.137").unwrap();
+        let cancelled = devnet.order(key, wallet, rate).await.unwrap();
+        devnet.bid(hot, cancelled, rate).await.unwrap();
+        devnet.send(key, book, IOrderBook::cancelCall { order: cancelled.into() }).await.unwrap();
+
+        let created = events::last(devnet.anvil.provider(), book, |_: &IOrderBook::OrderCreated| true).await;
+        let spec = Spec { providers: U256::ONE, ..created.unwrap().event.spec };
+        let flags = order_flags::PROVIDER | order_flags::ALLOW_LIST;
+        let order =
+            devnet.place_order(key, Terms { flags, ..devnet.terms(wallet, rate) }, spec).await.unwrap();
+        let [word0, _] = devnet.order_words(order).await.unwrap().packed();
+        let accept = IOrderBook::acceptCall { order: order.into(), word0, rate: U80::from(rate.0), fizz: 0 };
+        devnet.send(hot, book, accept).await.unwrap();
+        order.0
     }
 
     async fn settle_after(&self, seconds: u64, leases: &[u64]) {
@@ -296,6 +317,23 @@ async fn gas_is_found_without_old_state_or_is_named_as_missing() {
 
     let elsewhere = Person::with_key(&devnet, &key).json(&["costs", "--rpc", &rpc]);
     assert_eq!(elsewhere["gaps"], json!([{"part": "gas", "transactions": sent}]));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_forfeit_counts_and_an_accepted_order_has_no_match_fee() {
+    let renter = Renter::start().await;
+    let ann = &renter.ann;
+    renter.set_base_fee(5 * GWEI).await;
+    let lease = renter.forfeit_and_rent_directly().await;
+    renter.settle_after(5 * HOUR, &[lease]).await;
+    let costs = ann.json(&["costs", "--by", "name"]);
+    renter.assert_adds_up(&costs, 1, U256::ZERO).await;
+    let row = |name: &str| costs["rows"].as_array().unwrap().iter().find(|row| row["name"] == name).unwrap();
+    // Ten seconds of the only bid.
+    assert_eq!(row("lease 1")["fees"], "0.00038");
+    let status = ann.json(&["status", &lease.to_string()]);
+    assert_eq!(status["match_fee"], "0");
+    assert_eq!(status["cost"], row("lease 2")["total"]);
 }
 
 mod smoke {

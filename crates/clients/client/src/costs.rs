@@ -6,6 +6,7 @@
 mod calls;
 mod csv;
 mod day;
+mod forfeits;
 mod funds;
 mod gas;
 mod ledger;

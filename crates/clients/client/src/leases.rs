@@ -8,7 +8,7 @@ use iono_bindings::{LeaseWords, OrderWords};
 use iono_lease_api::MoneyWarning;
 use iono_primitives::{LeaseId, LeaseState};
 
-use crate::chain::{CallContext, Chain, History, Limit, LogQuery, filter, topic};
+use crate::chain::{CallContext, Chain, History, Limit, LogQuery, creation_blocks, filter, topic};
 use crate::error::{Error, ErrorKind, Result};
 
 /// Ranges of logs that the exact cost of a lease may take.
@@ -81,6 +81,11 @@ pub fn state_name(lease: &LeaseWords) -> &'static str {
     }
 }
 
+/// No earlier block has an event of the order's lease.
+pub(crate) fn earliest_lease_block(order: &OrderWords) -> u64 {
+    if order.is_accepted() { *creation_blocks(order).start() } else { order.close_block }
+}
+
 /// The time in unix seconds after which a lease has been neither matched nor confirmed.
 pub(crate) fn latest_start(lease: &LeaseWords) -> u64 {
     let is_pending = lease.lease_state() == Some(LeaseState::Pending);
@@ -106,7 +111,7 @@ impl Cost {
     pub(crate) fn with_match_fee(&self, order: &OrderWords, lease: &LeaseWords) -> U256 {
         // What a closed lease still holds is the provider's, to the last unit.
         let rent = if lease.lease_state() == Some(LeaseState::Closed) { self.whole } else { self.spent };
-        rent + U256::from(order.match_fee)
+        rent + order.paid_match_fee()
     }
 }
 
@@ -130,7 +135,7 @@ pub async fn cost(
     let filter = filter::<LeaseSettled>(chain.book.lease_book, [topic(lease), None, None]);
     let query = LogQuery {
         limit: Limit::IfWithin(MAX_SETTLEMENT_RANGES),
-        ..LogQuery::new(filter, order.close_block..=head)
+        ..LogQuery::new(filter, earliest_lease_block(order)..=head)
     };
     let (history, priced) = tokio::join!(chain.history(&query), price_of_paid_seconds(chain, lease, words));
     let (history, priced) = (history.ok().filter(|history| history.is_complete), priced?);

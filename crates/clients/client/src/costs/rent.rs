@@ -11,14 +11,17 @@ use iono_primitives::LeaseState;
 use serde::Serialize;
 
 use super::day::{Day, spread};
-use super::ledger::{Gap, Label, Ledger, Service, Subject, Sums};
+use super::forfeits;
+use super::ledger::{Gap, Label, Ledger, Payment, Service, Subject, Sums};
 use super::window::{MAX_TOPICS, Window};
 use crate::amount::Amount;
 use crate::chain::{filter, topic};
 use crate::client::Client;
 use crate::error::{Error, ErrorContext as _, ErrorKind, Result};
 use crate::funds::holdings::{lock_of, orders_of};
-use crate::leases::{MAX_ROUNDING, MAX_SETTLEMENT_RANGES, billed_until, many_order_words, unsettled_rent};
+use crate::leases::{
+    MAX_ROUNDING, MAX_SETTLEMENT_RANGES, billed_until, earliest_lease_block, many_order_words, unsettled_rent,
+};
 
 const BASIS_POINTS: u64 = 10_000;
 /// Smallest units that one settlement can round away: one of the price, and one of the fee.
@@ -105,7 +108,7 @@ impl Rental {
             sums.fees = sums.usage.saturating_mul(fee) / (U256::from(BASIS_POINTS) + fee);
             sums.usage -= sums.fees;
         }
-        days.entry(Day::of(start)).or_default().fees += U256::from(self.order.match_fee);
+        days.entry(Day::of(start)).or_default().fees += self.order.paid_match_fee();
         days
     }
 }
@@ -145,6 +148,7 @@ pub(super) struct Rentals {
     wallets: Vec<u64>,
     orders: Vec<(u64, OrderWords)>,
     by_lease: BTreeMap<u64, Rental>,
+    forfeits: Vec<Payment>,
 }
 
 impl Rentals {
@@ -155,18 +159,19 @@ impl Rentals {
         let orders = orders_of(client.chain(), &wallets).await?;
         let window = Window::whole(client.chain()).await?;
         let by_lease = read_rentals(&window, &orders).await?;
-        Ok((Self { wallets, orders, by_lease }, window))
+        let forfeits = forfeits::read(&window, &orders).await?;
+        Ok((Self { wallets, orders, by_lease, forfeits }, window))
     }
 }
 
-/// Reads the settlements of the leases, and adds their costs.
+/// Reads the settlements of the leases, and adds their costs and the forfeits.
 pub(super) async fn add(
     client: &Client,
     rentals: Rentals,
     window: &Window<'_>,
     ledger: &mut Ledger,
 ) -> Result<()> {
-    let Rentals { wallets, orders, by_lease: mut rentals } = rentals;
+    let Rentals { wallets, orders, by_lease: mut rentals, forfeits } = rentals;
     let numbers: Vec<u64> = orders.iter().map(|(order, _)| *order).collect();
     for group in numbers.chunks(MAX_TOPICS) {
         // Some nodes refuse old logs. The leases then lack their settlements, which is reported below.
@@ -190,7 +195,7 @@ pub(super) async fn add(
             ledger.add(Subject::Lease(lease), day, sums);
         }
     }
-    Ok(())
+    window.book(forfeits, ledger).await
 }
 
 /// The leases of some orders as they were at the window's head, without their settlements.
@@ -246,7 +251,7 @@ async fn read_settlements(
         .iter()
         .filter_map(|lease| rentals.get(lease))
         .filter(|rental| rental.lacks_settlements(window.since))
-        .map(|rental| rental.order.close_block)
+        .map(|rental| earliest_lease_block(&rental.order))
         .min();
     let Some(from_block) = from_block else { return Ok(()) };
     let book = window.chain.book.lease_book;

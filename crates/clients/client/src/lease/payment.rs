@@ -157,7 +157,7 @@ impl Lease {
             lease: self.id,
             wallet: words.wallet,
             refund: token.amount(refund),
-            match_fee: token.amount(U256::from(order.match_fee)),
+            match_fee: token.amount(order.paid_match_fee()),
             cost: cost.map(|cost| token.amount(cost)),
             token: token.symbol.clone(),
             deleted_kept_volumes,

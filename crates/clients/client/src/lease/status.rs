@@ -1,6 +1,6 @@
 //! One lease with its funds, services, URLs and ports, or an order that has no lease.
 
-use alloy::primitives::{B256, U256};
+use alloy::primitives::B256;
 use iono_lease_api::{LeaseStatus, LimitHit, MoneyWarning, PausedReason, ServiceStatus};
 use iono_manifest::{LeaseManifest, VolumeKind};
 use iono_primitives::{CloseReason, OrderState, Rate, Region};
@@ -177,7 +177,7 @@ impl Lease {
             token: token.symbol.clone(),
             rate_per_hour: token.hourly(words.rate()),
             locked: token.amount(locked),
-            match_fee: token.amount(U256::from(order.match_fee)),
+            match_fee: token.amount(order.paid_match_fee()),
             cost: cost.as_ref().map(|cost| token.amount(cost.with_match_fee(&order, &words))),
             spent: cost.as_ref().map(|cost| token.amount(cost.spent)),
             spent_at_end: cost.as_ref().map(|cost| token.amount(cost.whole)),
