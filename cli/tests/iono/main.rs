@@ -24,6 +24,7 @@ mod help;
 mod https_rpc;
 mod jobs;
 mod judges;
+mod large_market;
 mod leases;
 mod market;
 mod money;

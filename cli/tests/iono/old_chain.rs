@@ -20,6 +20,7 @@ use iono_testkit::{Anvil, Devnet, Fault, ProviderSetup, PublicRpc, SlarkQuorum, 
 use serde_json::{Value, json};
 
 use crate::fake_provider::machine;
+use crate::large_market::WITHOUT_LISTS;
 use crate::person::{HELLO, Person, quick_market};
 
 const MAX_REQUESTS: usize = 50;
@@ -32,7 +33,7 @@ const OTHERS: usize = 8;
 const FIRST_HOT_KEY: usize = 2;
 
 /// An order of one unit; with a GPU if there is a model.
-fn order(wallet: WalletId, model: Option<&str>) -> IOrderBook::createOrderCall {
+pub(crate) fn order(wallet: WalletId, model: Option<&str>) -> IOrderBook::createOrderCall {
     let gpus = u8::from(model.is_some());
     let gpu_model = model.unwrap_or_default().parse().unwrap();
     let resources =
@@ -274,7 +275,7 @@ async fn an_rpc_with_little_gas_for_calls_gives_the_same_and_searches_are_cached
     own_order().await;
     anvil.mine(70).await.unwrap();
     let (ann, rpc) = (Person::with_key(&devnet, &key), PublicRpc::to(&anvil.url()).await.unwrap());
-    rpc.misbehave(&[Fault::CallGas(600_000)]);
+    rpc.misbehave(&[&WITHOUT_LISTS[..], &[Fault::CallGas(600_000)]].concat());
     let orders = || {
         let (listed, [_, requests]) = counted(&ann, &rpc, &["ps"]);
         (

@@ -176,6 +176,16 @@ impl Client {
 
 /// The escrow wallets that an account owns now, lowest number first.
 pub(crate) async fn wallets_of(chain: &Chain, owner: Address) -> Result<Vec<u64>> {
+    let page = |from| IEscrow::ownedWalletsCall { account: owner, from: U256::from(from) };
+    if let Some(mut ever_owned) = chain.list(chain.book.escrow, page).await? {
+        ever_owned.sort_unstable();
+        ever_owned.dedup();
+        let calls = ever_owned.iter().map(|wallet| IEscrow::ownerOfCall { wallet: *wallet }).collect();
+        let owners = chain.view_all(chain.book.escrow, calls).await?;
+        let owned = ever_owned.iter().zip(owners).filter(|(_, holder)| *holder == owner);
+        return Ok(owned.map(|(wallet, _)| wallet.saturating_to()).collect());
+    }
+    // Markets of earlier releases have no such list, and the oldest have no search either.
     if let Some(owned) = chain.search(|from| walletsOfCall { owner, from }, Matches::Changing).await? {
         return Ok(owned);
     }

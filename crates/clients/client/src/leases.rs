@@ -1,5 +1,7 @@
 //! Orders and leases as the contracts store them: their packed words, state and remaining time.
 
+mod search;
+
 use alloy::eips::BlockId;
 use alloy::primitives::U256;
 use iono_bindings::ILeaseBook::{LeaseSettled, changesOfCall, changesOfReturn, leaseWordsCall};
@@ -8,6 +10,7 @@ use iono_bindings::{LeaseWords, OrderWords};
 use iono_lease_api::MoneyWarning;
 use iono_primitives::{LeaseId, LeaseState};
 
+pub(crate) use self::search::orders_to_read;
 use crate::chain::{CallContext, Chain, History, Limit, LogQuery, creation_blocks, filter, topic};
 use crate::error::{Error, ErrorKind, Result};
 

@@ -44,6 +44,7 @@ pub mod proxy;
 pub mod public_rpc;
 pub mod refund;
 pub mod registry;
+mod skipped_ids;
 pub mod slark_quorum;
 mod stakes;
 pub mod words;

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
-use alloy::primitives::Address;
+use alloy::primitives::{Address, B256};
 use anyhow::{Context as _, Result};
 use axum::Router;
 use axum::extract::State;
@@ -50,6 +50,8 @@ pub enum Fault {
     OneRefusal,
     /// Once, a block that was `latest` before is missing when it is requested by number.
     LostBlock,
+    /// The block with this number has this hash, as on a node that has not seen the re-org which removed it.
+    OrphanedBlock(u64, B256),
     /// Block 0 is missing, as on nodes that keep recent history only.
     PrunedGenesis,
     /// The RPC's block numbers differ from those in contracts, as on Arbitrum.
@@ -86,6 +88,8 @@ pub enum Fault {
     StaleNonce,
     /// The first two calls of the function with this selector run in the state of this block.
     StateOfBlock([u8; 4], u64),
+    /// Calls of the function with this selector revert, as on a market of a release without it.
+    NoFunction([u8; 4]),
 }
 
 /// A running endpoint; it is stopped when this is dropped.
@@ -304,20 +308,21 @@ impl Endpoint {
                 }
                 None
             }
+            Fault::NoFunction(selector) if method == "eth_call" => {
+                // A batch of views has the selector inside its code.
+                let input = request["params"][0]["input"].as_str().unwrap_or_default();
+                request["params"][0]["input"] =
+                    json!(input.replace(&alloy::hex::encode(selector), "ffffffff"));
+                None
+            }
             Fault::CallGas(gas) if method == "eth_call" => {
                 request["params"][0]["gas"] = json!(format!("{gas:#x}"));
                 None
             }
-            Fault::LostBlock if method == "eth_getBlockByNumber" => {
-                let block = request["params"][0].as_str().unwrap_or_default().to_owned();
-                let was_latest = self.faults.lock().seen.contains(&format!("latest {block}"));
-                let lost = was_latest && once("lost block".to_owned());
-                lost.then(|| {
-                    Outcome::Answer(json!({ "jsonrpc": "2.0", "id": request["id"], "result": null }))
-                })
-            }
-            Fault::PrunedGenesis if method == "eth_getBlockByNumber" && request["params"][0] == "0x0" => {
-                Some(Outcome::Refused(StatusCode::OK, 4444, "pruned history unavailable"))
+            Fault::LostBlock | Fault::OrphanedBlock(..) | Fault::PrunedGenesis | Fault::Blooms(_)
+                if method == "eth_getBlockByNumber" =>
+            {
+                self.apply_block_fault(fault, request).await?
             }
             Fault::OtherBlockNumbers if method == "eth_blockNumber" => {
                 let number = format!("{:#x}", self.head().await? + 300_000_000);
@@ -339,14 +344,38 @@ impl Endpoint {
                 tokio::time::sleep(round_trip / 2).await;
                 Some(Outcome::Answer(answer))
             }
-            Fault::Blooms(byte) if method == "eth_getBlockByNumber" => {
+            _ => self.apply_op_stack_fault(fault, method, request).await?,
+        })
+    }
+
+    /// Applies a fault to a request for a block.
+    async fn apply_block_fault(&self, fault: Fault, request: &Value) -> Result<Option<Outcome>> {
+        let once = |what: String| self.faults.lock().seen.insert(what);
+        Ok(match fault {
+            Fault::LostBlock => {
+                let block = request["params"][0].as_str().unwrap_or_default().to_owned();
+                let was_latest = self.faults.lock().seen.contains(&format!("latest {block}"));
+                let lost = was_latest && once("lost block".to_owned());
+                lost.then(|| {
+                    Outcome::Answer(json!({ "jsonrpc": "2.0", "id": request["id"], "result": null }))
+                })
+            }
+            Fault::OrphanedBlock(block, hash) if number(&request["params"][0]) == Some(block) => {
+                let mut answer = self.forward(request).await?;
+                answer["result"]["hash"] = json!(hash);
+                Some(Outcome::Answer(answer))
+            }
+            Fault::PrunedGenesis if request["params"][0] == "0x0" => {
+                Some(Outcome::Refused(StatusCode::OK, 4444, "pruned history unavailable"))
+            }
+            Fault::Blooms(byte) => {
                 let mut answer = self.forward(request).await?;
                 if let Some(bloom) = answer.pointer_mut("/result/logsBloom") {
                     *bloom = json!(format!("0x{}", format!("{byte:02x}").repeat(256)));
                 }
                 Some(Outcome::Answer(answer))
             }
-            _ => self.apply_op_stack_fault(fault, method, request).await?,
+            _ => None,
         })
     }
 

@@ -100,9 +100,44 @@ impl Chain {
         }
     }
 
+    /// The entries of one [list](Chain::list) for each subject, in no order. A request reads a page of many lists.
+    pub(crate) async fn lists<T, C: SolCall<Return = Vec<T>>>(
+        &self,
+        contract: Address,
+        mut subjects: Vec<U256>,
+        page_from: impl Fn(U256, usize) -> C,
+    ) -> Result<Option<Vec<T>>> {
+        let mut entries = Vec::new();
+        let mut from = 0;
+        while !subjects.is_empty() && entries.len() <= MAX_ENTRIES {
+            let calls = subjects.iter().map(|subject| page_from(*subject, from)).collect();
+            let pages = self.try_view_all(contract, calls).await?;
+            for (subject, page) in std::mem::take(&mut subjects).into_iter().zip(pages) {
+                let Some(page) = page else { return Ok(None) };
+                if page.len() >= LIST_PAGE {
+                    subjects.push(subject);
+                }
+                entries.extend(page);
+            }
+            from += LIST_PAGE;
+        }
+        Ok(Some(entries))
+    }
+
     /// All matches of a search of the lens; `None` on markets of earlier releases.
     pub(crate) async fn search<C: SolCall<Return = Found>>(
         &self,
+        page_from: impl Fn(U256) -> C,
+        matches: Matches,
+    ) -> Result<Option<Vec<u64>>> {
+        self.search_after(std::future::ready(0), page_from, matches).await
+    }
+
+    /// [`Chain::search`] without the ids up to `skipped`, of which none matches. That number may take requests, so it is
+    /// awaited only for a search of several pages that is not cached.
+    pub(crate) async fn search_after<C: SolCall<Return = Found>>(
+        &self,
+        skipped: impl Future<Output = u64>,
         page_from: impl Fn(U256) -> C,
         matches: Matches,
     ) -> Result<Option<Vec<u64>>> {
@@ -119,13 +154,22 @@ impl Chain {
             let is_first = std::mem::take(&mut is_first);
             (self.on_progress)(Progress { done: searched.last, total: None, is_first });
         };
+        let mut skipped = (searched.last == 0).then_some(skipped);
+        let mut is_long = false;
         loop {
             let call = page_from(searched.from());
             let Some(page) = self.view_if_present(lens, call, BlockId::latest()).await? else {
                 return Ok(None);
             };
+            is_long |= page.more;
+            if let Some(skipped) = skipped.take().filter(|_| is_long) {
+                searched.last = skipped.await;
+                if searched.last > 0 {
+                    continue;
+                }
+            }
             // More than one page is worth caching: search the blocks that may be cached, and then the rest.
-            if let Some((cache, file)) = cache.take_if(|_| page.more) {
+            if let Some((cache, file)) = cache.take_if(|_| is_long) {
                 let mut reached = None;
                 while let Some(anchor) = cache.anchor().await {
                     let page =

@@ -2,19 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use alloy::eips::BlockId;
 use alloy::primitives::U256;
 use iono_bindings::ILeaseBook::lockedOfCall;
-use iono_bindings::IMarketLens::ordersOfCall;
 use iono_bindings::OrderWords;
 use iono_primitives::{OrderState, Rate, money};
 
-use crate::chain::{Chain, Matches};
+use crate::chain::Chain;
 use crate::error::Result;
-use crate::leases::{many_order_words, order_count};
-
-/// Largest number of orders that are read on a market without the lens's searches, since the RPC is not trusted.
-const MAX_ORDERS: u64 = 10_000_000;
+use crate::leases::{many_order_words, orders_to_read};
 
 /// (reserved, locked) by wallet and token id, in the smallest units.
 pub(crate) type Held = BTreeMap<(u64, u16), (U256, U256)>;
@@ -40,16 +35,8 @@ pub(crate) async fn of_wallets(chain: &Chain, wallets: &[u64]) -> Result<Held> {
 
 /// All orders of some wallets, lowest number first.
 pub(crate) async fn orders_of(chain: &Chain, wallets: &[u64]) -> Result<Vec<(u64, OrderWords)>> {
-    if wallets.is_empty() {
-        return Ok(Vec::new());
-    }
     let wanted: BTreeSet<u64> = wallets.iter().copied().collect();
-    let page = |from| ordersOfCall { wallets: wanted.iter().copied().map(U256::from).collect(), from };
-    let orders = match chain.search(page, Matches::Fixed).await? {
-        Some(orders) => orders,
-        None => (1..=order_count(chain, BlockId::latest()).await?.min(MAX_ORDERS)).collect(),
-    };
-    let mut orders = many_order_words(chain, orders).await?;
+    let mut orders = many_order_words(chain, orders_to_read(chain, &wanted).await?).await?;
     orders.retain(|(_, words)| wanted.contains(&words.wallet));
     Ok(orders)
 }

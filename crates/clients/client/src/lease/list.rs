@@ -170,12 +170,18 @@ impl Client {
 
     /// [`Client::leases`] with renewals, notices and the deadlines of kept volumes.
     pub async fn lease_overview(&self, with_ended: bool) -> Result<LeaseOverview> {
-        let (account, tokens) = (self.address().await?, self.tokens().await?);
-        let (_, now) = self.chain().head().await?;
-        let keys = self.usable_spending_keys().await?;
+        self.read_preferring_snapshot(|state| self.read_overview(state, with_ended)).await
+    }
+
+    /// Reads the contracts through `state`. Silent providers can outlast a snapshot, so they are asked without it.
+    async fn read_overview(&self, state: Self, with_ended: bool) -> Result<LeaseOverview> {
+        let account = self.address().await?;
+        let tokens = state.tokens().await?;
+        let (_, now) = state.chain().head().await?;
+        let keys = state.usable_spending_keys().await?;
         let key_names: BTreeMap<_, _> =
             keys.iter().map(|key| (key.wallet(), key.name().to_owned())).collect();
-        let entries = load_entries(self.chain(), account, &keys, now).await?;
+        let entries = load_entries(state.chain(), account, &keys, now).await?;
         let (shown, omitted): (Vec<_>, Vec<_>) =
             entries.into_iter().partition(|entry| with_ended || entry.is_live());
         let completed = omitted.iter().filter(|entry| entry.has_completed_lately(now));
@@ -185,7 +191,7 @@ impl Client {
         asked.drain(..asked.len().saturating_sub(MAX_STATUS_REQUESTS));
         self.emit(Event::AskingStatus);
         let ids: BTreeSet<u32> = asked.iter().map(|(_, words)| words.provider).collect();
-        let providers = Provider::load_many(self.chain(), ids).await?;
+        let providers = Provider::load_many(state.chain(), ids).await?;
         let (mut answers, notices_by_provider) =
             tokio::join!(ask_providers(self, &providers, asked), notices_of(self, &providers));
         let mut notices = BTreeMap::new();

@@ -10,7 +10,7 @@ use iono_bindings::{LeaseWords, OrderWords, Spec};
 
 use crate::chain::{BlockRanges, Chain, LogQuery, creation_blocks, filter, topic};
 use crate::error::{ErrorContext as _, ErrorKind, Result};
-use crate::leases::{changes_of, latest_start, not_found, order_words};
+use crate::leases::{changes_of, earliest_lease_block, latest_start, not_found, order_words};
 
 /// The current terms.
 #[derive(Debug, Clone)]
@@ -105,7 +105,7 @@ pub(crate) async fn lease_blocks(
 ) -> Result<(Option<u64>, Option<u64>)> {
     let at = chain.book.lease_book;
     let topics = [topic(lease), None, None];
-    let from = order.close_block;
+    let from = earliest_lease_block(order);
     let latest_time = latest_start(words);
     let (made, confirmed) = tokio::try_join!(
         chain.first_event::<LeaseCreated>(filter::<LeaseCreated>(at, topics), from, latest_time),
