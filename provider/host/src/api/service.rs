@@ -77,7 +77,8 @@ impl LeaseApiService {
             facts.ok_or_else(|| ApiError::not_found(format!("the chain has no lease {lease}"), ""))?;
         let mut market = self.node.market();
         if !market.leases().contains_key(&lease) {
-            market.adopt(lease, 0);
+            // The follower may not have reached this block. Until it is final, a read that lacks the lease must not remove it.
+            market.adopt(lease, block);
         }
         market.finish_read_ahead(read, block, &facts);
         Ok(facts)
