@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use iono_client::keeper::{LeaseKeeper, Workload};
 use iono_client::order::{Deployed, ProviderFilter};
 use iono_client::spending_keys::RenewalStatus;
 use iono_client::{Client, Error, ErrorKind, Manifest, OrderOptions, Result, time};
@@ -97,7 +98,7 @@ async fn deploy(context: &Context, client: &Client, args: &Deploy) -> Result<Rep
     let client = if args.attested { &client.attested_only() } else { client };
     let plan = args.renewal.plan();
     let client = plan.map_or_else(|| client.clone(), |plan| client.renewing(plan));
-    let deployed = client.place_order(&manifest, &options).await?.wait().await?;
+    let deployed = LeaseKeeper::new(&client).rent(Workload::new(manifest, options)).await?;
     let running = if args.renewal.renew {
         Running::read(&client, deployed).await
     } else {

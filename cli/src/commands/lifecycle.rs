@@ -33,8 +33,18 @@ pub(crate) async fn resolve(context: &Context, args: &Resolve) -> Result<Report>
 
 pub(crate) async fn cancel(context: &Context, args: &Cancel) -> Result<Report> {
     let order = lease_name::number(context, &args.order).await?;
-    let cancelled = context.client().await?.order(order).cancel().await?;
-    let text = format!("order {} is cancelled: what it reserved is free again", args.order);
+    let order = context.client().await?.order(order);
+    let cancelled = order.cancel().await?;
+    let text = if cancelled.has_closed_lease() {
+        format!("order {} was accepted already, so its lease is closed", args.order)
+    } else if order.forfeit().await.is_ok_and(|forfeit| !forfeit.is_zero()) {
+        format!(
+            "order {} is cancelled: it had bids, so it forfeits a few seconds of rent; the rest is free again",
+            args.order
+        )
+    } else {
+        format!("order {} is cancelled: what it reserved is free again", args.order)
+    };
     Ok(Report::new(&cancelled, text))
 }
 

@@ -1,6 +1,7 @@
 //! Rents a container, prints its answer and closes it: `rent RPC ADDRESS_BOOK KEY_FILE MANIFEST`.
 #![allow(clippy::print_stdout, clippy::print_stderr)]
 
+use iono_client::keeper::{LeaseKeeper, Workload};
 use iono_client::{AddressBook, Client, Manifest, OrderOptions};
 
 type Result<T> = std::result::Result<T, Box<dyn std::error::Error + Send + Sync>>;
@@ -21,8 +22,8 @@ async fn main() -> Result<()> {
 }
 
 async fn rent(client: Client, manifest: Manifest) -> Result<String> {
-    let order = client.place_order(&manifest, &OrderOptions::default()).await?;
-    let deployed = order.wait().await?;
+    let workload = Workload::new(manifest, OrderOptions::default());
+    let deployed = LeaseKeeper::new(&client).rent(workload).await?;
     let answer = get(&deployed.urls).await;
     client.lease(deployed.lease).close().await?;
     answer

@@ -4,6 +4,7 @@ use alloy::primitives::aliases::{U24, U48, U80};
 use alloy::primitives::{B256, U256};
 use iono_bindings::{OrderWords, Spec, Terms, TermsWord, TokenWord, order_flags};
 use iono_manifest::{Deployment, OrderPlan};
+use iono_matching::{ScoringTerms, Weights};
 use iono_primitives::{Group, Rate, Region, Resources};
 
 use crate::amount::HourlyRate;
@@ -11,7 +12,7 @@ use crate::chain::{CallContext, Chain};
 use crate::error::{Error, ErrorKind, Result};
 use crate::event::Event;
 use crate::funds::holdings::lock_of;
-use crate::providers;
+use crate::providers::{self, Provider};
 use crate::token::{DOLLAR, Token, Tokens};
 
 /// Duration of a lease when neither manifest nor options name one: a day.
@@ -51,6 +52,31 @@ impl ProviderFilter {
             Self::Anyone => true,
             Self::Allowed(ids) => ids.contains(&provider),
             Self::Denied(ids) => !ids.contains(&provider),
+        }
+    }
+
+    /// The filter without some providers; `None` if it then admits nobody. An order can deny only a few providers, so the
+    /// last of many avoided ones may still bid.
+    #[must_use]
+    pub fn without(&self, avoided: &[u32]) -> Option<Self> {
+        let mut listed = self.ids().to_vec();
+        if matches!(self, Self::Allowed(_)) {
+            listed.retain(|id| !avoided.contains(id));
+            return (!listed.is_empty()).then_some(Self::Allowed(listed));
+        }
+        for id in avoided {
+            if listed.len() < MAX_LISTED_PROVIDERS && !listed.contains(id) {
+                listed.push(*id);
+            }
+        }
+        Some(if listed.is_empty() { Self::Anyone } else { Self::Denied(listed) })
+    }
+
+    /// Reads the allowed providers, or all if it has no allow list.
+    pub(crate) async fn load(&self, chain: &Chain) -> Result<Vec<Provider>> {
+        match self {
+            Self::Allowed(ids) => Provider::load_many(chain, ids.clone()).await,
+            Self::Anyone | Self::Denied(_) => Provider::all(chain).await,
         }
     }
 
@@ -160,6 +186,21 @@ impl OrderDraft {
             }
         }
         Ok(Self { plan, token: token.clone(), rate, duration, region, flags, provider_filter, notes })
+    }
+
+    /// Makes it a direct order.
+    pub(crate) fn allow_only(&mut self, provider: u32) {
+        self.flags &= !order_flags::DENY_LIST;
+        self.flags |= order_flags::ALLOW_LIST;
+        self.provider_filter = ProviderFilter::Allowed(vec![provider]);
+    }
+
+    /// What its bids would be scored by.
+    pub(crate) async fn scoring_terms(&self, chain: &Chain) -> Result<ScoringTerms> {
+        let (_, terms) = market_terms(chain, &self.token).await?;
+        let weights = chain.policies().weightsOf(U256::from(terms.policy)).call().await;
+        let weights = Weights::from_word(weights.or_call("cannot read the match policy")?);
+        Ok(ScoringTerms { weights, max_rate: self.rate, region: self.region })
     }
 
     /// The order's terms for a wallet; with wallet 0 the contract opens a new one.

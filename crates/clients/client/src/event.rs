@@ -100,6 +100,10 @@ pub enum Event {
     Bidding { bids: u32, close_block: u64, head: u64 },
     /// Bidding is over, and the order is not decided yet.
     Matching { bids: u32, ready_block: u64, head: u64 },
+    /// An order got no bid for a reason that may pass, and another one takes its place.
+    OrderingAgain { order: u64, reason: String },
+    /// All known room is taken by the keeper's own direct orders, and the next order waits until they are decided.
+    WaitingForOwnOrders,
     /// The client decides the order itself.
     Resolving,
     /// A provider has won the order.
@@ -220,6 +224,7 @@ impl Event {
             | Self::Ordering
             | Self::Bidding { .. }
             | Self::Matching { .. }
+            | Self::WaitingForOwnOrders
             | Self::Resolving
             | Self::Confirming { .. }
             | Self::SendingManifest

@@ -1,8 +1,8 @@
 //! Rents compute on Ionosphere: funds, quotes, orders and leases. `iono` and its portal are built on it.
 //!
-//! A [`Client`] places an order for a [`Manifest`], and gives handles of an [`Order`] or a [`Lease`]. Operations
-//! return typed results or an [`Error`], report progress as [`Event`]s, and can run in `tokio::spawn`. The modules
-//! [`chain`] and [`tx`] reach the contracts directly. `docs/guides/client.md` is the manual.
+//! A [`keeper::LeaseKeeper`] rents a [`Manifest`]. A [`Client`] places single orders, and gives handles of an [`Order`]
+//! or a [`Lease`]. Operations return typed results or an [`Error`], report progress as [`Event`]s, and can run in
+//! `tokio::spawn`. The modules [`chain`] and [`tx`] reach the contracts directly. `docs/guides/client.md` is the manual.
 //!
 //! ```no_run
 #![doc = include_str!("../examples/rent.rs")]
@@ -31,6 +31,7 @@ pub mod governance;
 mod image_fit;
 pub mod images;
 mod inspected_images;
+pub mod keeper;
 mod key_facts;
 mod key_folder;
 pub mod lease;

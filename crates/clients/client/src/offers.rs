@@ -187,6 +187,26 @@ impl ProviderOffer {
         })
     }
 
+    /// Number of leases of this size that fit into what is free.
+    pub(crate) fn room_for(&self, wanted: &Resources) -> u64 {
+        let fitting_gpus = self.gpus.iter().filter(|(model, _)| model.serves(&wanted.gpu_model));
+        let free_gpus: u64 = fitting_gpus.map(|(_, (free, _))| u64::from(*free)).sum();
+        let counts = [
+            self.free.cpu_millicores.checked_div(wanted.cpu.into()),
+            self.free.memory_mib.checked_div(wanted.memory.into()),
+            self.free.storage_mib.checked_div(wanted.storage.into()),
+            free_gpus.checked_div(wanted.gpus.into()),
+        ];
+        counts.into_iter().flatten().min().unwrap_or(u64::MAX)
+    }
+
+    /// Whether open bids may be all that keeps these resources from being free. Providers up to 0.4.0 publish the room of
+    /// their bids as taken, but the chain shows whether they have leases.
+    pub(crate) fn is_held_by_bids(&self, provider: &Provider, wanted: &Resources) -> bool {
+        let has_no_leases = provider.profile.free_units == provider.profile.total_units;
+        has_no_leases && self.without_leases().missing_capacity(wanted).is_none()
+    }
+
     /// The price of these resources in dollars an hour; `None` when they do not fit or a price is missing. Ports
     /// and the provider's minimum price are not in the list and not included.
     pub fn estimate(&self, wanted: &Resources) -> Option<f64> {

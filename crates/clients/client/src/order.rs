@@ -5,6 +5,8 @@ mod addresses;
 mod availability;
 mod bids;
 mod checkpoint;
+mod direct;
+mod end;
 mod features;
 mod follow;
 mod funding;
@@ -24,6 +26,7 @@ use iono_bindings::IOrderBook;
 use serde::Serialize;
 
 pub use self::bids::{Bids, DecliningProvider, ScoredBid};
+pub(crate) use self::direct::DirectChoice;
 pub use self::features::Needs;
 pub use self::listed_prices::ListedPrice;
 pub use self::pending::{Blocks, Deployed, PendingOrder, Seconds};
@@ -33,7 +36,6 @@ use crate::client::Client;
 pub use crate::draft::{Price, ProviderFilter};
 use crate::error::Result;
 pub use crate::event::{OrderCost, Unfinished};
-use crate::leases::order_words;
 use crate::tx::{Step, StepReceipt};
 
 /// A handle of an order. Its lease has the same number.
@@ -88,15 +90,5 @@ impl Order {
             sent.event::<IOrderBook::OrderMatched>().map_or(0, |event| event.provider.saturating_to());
         let void = sent.event::<IOrderBook::OrderVoided>().is_some();
         Ok(Resolved { order, provider, void, transactions: vec![sent] })
-    }
-
-    /// Cancels the order while bidding is open, which frees its reserve.
-    pub async fn cancel(&self) -> Result<Cancelled> {
-        let (order, book) = (self.id, self.client.chain().book.order_book);
-        let call = IOrderBook::cancelCall { order: U256::from(order) };
-        let step = Step::new("cancel", format!("cancel order {order}"), book, &call);
-        let wallet = order_words(self.client.chain(), order).await?.wallet;
-        let sent = self.client.send(self.client.route_for(wallet, step).await?).await?;
-        Ok(Cancelled { order, transactions: vec![sent] })
     }
 }

@@ -106,28 +106,26 @@ impl Operations {
     }
 
     async fn end_unless_over(&self, order: u64) -> Result<()> {
-        if self.has_ended_unmatched(order).await? {
-            self.note_end(order, Some(U256::ZERO));
-            return Ok(());
-        }
         let lease_state = lease_words(self.client.chain(), order).await?.lease_state();
         if lease_state == Some(LeaseState::Closed) {
             self.note_end(order, None);
             return Ok(());
         }
-        let is_matched =
-            order_words(self.client.chain(), order).await?.order_state() == Some(OrderState::Matched);
-        let cost = match self.client.end_order_or_lease(order, is_matched).await? {
-            Some(closed) => closed.cost.map(|cost| cost.units),
-            None => Some(U256::ZERO),
-        };
-        self.note_end(order, cost);
+        match self.client.order(order).end().await? {
+            Some(closed) => self.note_end(order, closed.cost.map(|cost| cost.units)),
+            None => self.note_end_without_lease(order).await,
+        }
         Ok(())
     }
 
     async fn has_ended_unmatched(&self, order: u64) -> Result<bool> {
         let state = order_words(self.client.chain(), order).await?.order_state();
         Ok(matches!(state, Some(OrderState::Void | OrderState::Cancelled)))
+    }
+
+    async fn note_end_without_lease(&self, order: u64) {
+        let forfeit = self.client.order(order).forfeit().await;
+        self.note_end(order, forfeit.ok());
     }
 
     /// Without a known cost, all that was taken for the lease counts as spent.

@@ -163,6 +163,8 @@ impl fmt::Display for Event {
             Self::Matching { bids, ready_block, head } => {
                 write!(f, "{bids} bids, waiting for the match from block {ready_block} on (now {head})")
             }
+            Self::OrderingAgain { order, reason } => write!(f, "order {order} got no bid: {reason}; ordering again"),
+            Self::WaitingForOwnOrders => write!(f, "waiting for the providers' answers to the earlier orders"),
             Self::Resolving => write!(f, "no matchmaker decided: resolving the order"),
             Self::Matched { lease, provider } => write!(f, "lease {lease} goes to provider {provider}"),
             Self::Confirming { provider, seconds_left } => {

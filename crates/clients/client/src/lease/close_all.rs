@@ -4,7 +4,7 @@ use serde::Serialize;
 
 use super::payment::Closed;
 use crate::client::Client;
-use crate::error::{Error, ErrorKind, Result};
+use crate::error::{Error, Result};
 use crate::funds::Access;
 use crate::spending_keys::SpendingKey;
 
@@ -62,18 +62,10 @@ impl Client {
 
     /// Takes an order back, or closes its lease if it has one by now. `None` if it has ended without a lease.
     pub async fn end_order_or_lease(&self, order: u64, is_matched: bool) -> Result<Option<Closed>> {
-        if !is_matched {
-            match self.order(order).cancel().await {
-                Ok(_) => return Ok(None),
-                // Bidding is over, so the order may have a lease by now.
-                Err(error) if error.kind == ErrorKind::Refused => {}
-                Err(error) => return Err(error),
-            }
-            if self.order(order).resolve().await.is_ok_and(|resolved| resolved.void) {
-                return Ok(None);
-            }
+        if is_matched {
+            return self.lease(order).close().await.map(Some);
         }
-        self.lease(order).close().await.map(Some)
+        self.order(order).end().await
     }
 }
 

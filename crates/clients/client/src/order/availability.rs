@@ -1,6 +1,7 @@
 //! Checks before an order is sent whether any provider can take it: the chain tells which ones may bid, and the
 //! providers report their free capacity. One suitable provider is enough.
 
+use alloy::eips::BlockId;
 use futures::{StreamExt as _, stream};
 use iono_bindings::order_flags;
 use iono_matching::eligibility::why_not_any;
@@ -8,16 +9,23 @@ use iono_matching::eligibility::why_not_any;
 use crate::chain::{CONCURRENT_READS, Chain};
 use crate::draft::{OrderDraft, ProviderFilter};
 use crate::error::{Error, ErrorKind, Result};
+use crate::leases::{many_order_words, order_count};
 use crate::offers;
 use crate::providers::{self, Provider};
 
 /// Largest number of reasons that are printed.
 const MAX_REASONS: usize = 5;
+/// Number of the newest orders among which bids are looked for.
+const RECENT_ORDERS: u64 = 16;
+/// For how many blocks after an order's close its bids usually hold room.
+const MATCH_BLOCKS: u64 = 2;
 
 /// Whether a provider can take the order.
 enum Availability {
     Available,
     Unavailable(String),
+    /// It lacks room although it has no lease.
+    PerhapsHeldByBids(String),
     /// It does not answer, so its free capacity is not known.
     Unknown,
 }
@@ -39,14 +47,19 @@ pub(super) async fn require_provider(chain: &Chain, draft: &OrderDraft, may_ask:
         .buffer_unordered(CONCURRENT_READS);
     let mut reasons = Vec::new();
     let mut all_known = true;
+    let mut may_be_held = false;
     while let Some(availability) = checks.next().await {
         match availability? {
             Availability::Available => return Ok(()),
             Availability::Unavailable(why) => reasons.push(why),
+            Availability::PerhapsHeldByBids(why) => {
+                may_be_held = true;
+                reasons.push(why);
+            }
             Availability::Unknown => all_known = false,
         }
     }
-    if !all_known || reasons.is_empty() {
+    if !all_known || reasons.is_empty() || (may_be_held && has_open_bids(chain).await?) {
         return Ok(());
     }
     let more = reasons.len().saturating_sub(MAX_REASONS);
@@ -76,7 +89,20 @@ async fn check_provider(chain: &Chain, draft: &OrderDraft, id: u32, may_ask: boo
         return Ok(Availability::Available);
     }
     match offers::fetch([&provider], offers::ANSWER_TIMEOUT).await.remove(&id) {
-        Some(Ok(offer)) => offer.missing_capacity(resources).map_or(Ok(Availability::Available), unavailable),
+        Some(Ok(offer)) => match offer.missing_capacity(resources) {
+            None => Ok(Availability::Available),
+            Some(why) if offer.is_held_by_bids(&provider, resources) => {
+                Ok(Availability::PerhapsHeldByBids(format!("provider {id}: {why}")))
+            }
+            Some(why) => unavailable(why),
+        },
         _ => Ok(Availability::Unknown),
     }
+}
+
+/// Whether bids on the newest orders hold room, most of which will be free again in a moment.
+async fn has_open_bids(chain: &Chain) -> Result<bool> {
+    let (head, count) = tokio::try_join!(chain.block_number(), order_count(chain, BlockId::latest()))?;
+    let newest = many_order_words(chain, (count.saturating_sub(RECENT_ORDERS) + 1..=count).collect()).await?;
+    Ok(newest.iter().any(|(_, order)| order.occupancy != 0 && order.close_block + MATCH_BLOCKS >= head))
 }

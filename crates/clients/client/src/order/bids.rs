@@ -21,7 +21,7 @@ use crate::draft::unpack_ids;
 use crate::error::Result;
 use crate::event::Event;
 use crate::lease::terms;
-use crate::leases::{latest_start, lease_words, not_found, order_words};
+use crate::leases::{earliest_lease_block, latest_start, lease_words, not_found, order_words};
 use crate::providers::Provider;
 use crate::remote;
 
@@ -100,10 +100,10 @@ impl Order {
             return Err(not_found("order", self.id));
         }
         let token = tokens.by_id(order.token)?;
-        let bids = scored_bids(chain, self.id, &order).await?;
+        let (winner, seed) = outcome(chain, self.id, &order).await?;
+        let bids = scored_bids(chain, self.id, &order, winner, seed).await?;
         self.client.emit(Event::AskingReasons);
-        let declined = declining_providers(chain, self.id, &order, &bids, timeout).await?;
-        let winner = bids.iter().find(|bid| bid.won).map(|bid| bid.provider);
+        let declined = declining_providers(chain, self.id, &order, &bids, winner, timeout).await?;
         Ok(Bids {
             order: self.id,
             state,
@@ -118,7 +118,13 @@ impl Order {
 }
 
 /// The stored bids, best first.
-async fn scored_bids(chain: &Chain, id: u64, order: &OrderWords) -> Result<Vec<ScoredBid>> {
+async fn scored_bids(
+    chain: &Chain,
+    id: u64,
+    order: &OrderWords,
+    winner: Option<u32>,
+    seed: Option<B256>,
+) -> Result<Vec<ScoredBid>> {
     let number = U256::from(id);
     let bids = chain.order_book().bidsOf(number).call().await.or_call("cannot read the bids")?;
     let weights = chain
@@ -132,7 +138,6 @@ async fn scored_bids(chain: &Chain, id: u64, order: &OrderWords) -> Result<Vec<S
         max_rate: Rate(order.max_rate),
         region: Region(order.region),
     };
-    let (winner, seed) = outcome(chain, id, order).await?;
     let mut scored: Vec<ScoredBid> = bids
         .into_iter()
         .map(|word| {
@@ -164,7 +169,8 @@ async fn outcome(chain: &Chain, id: u64, order: &OrderWords) -> Result<(Option<u
     if order.order_state() == Some(OrderState::Matched) {
         let matches = filter::<OrderMatched>(chain.book.order_book, [topic(id), None, None]);
         let latest_time = latest_start(&lease_words(chain, id).await?);
-        let matched = chain.first_event::<OrderMatched>(matches, order.close_block, latest_time).await?;
+        let matched =
+            chain.first_event::<OrderMatched>(matches, earliest_lease_block(order), latest_time).await?;
         if let Some((event, _)) = matched {
             return Ok((Some(event.provider.saturating_to()), Some(event.seed)));
         }
@@ -190,9 +196,10 @@ async fn declining_providers(
     id: u64,
     order: &OrderWords,
     bids: &[ScoredBid],
+    winner: Option<u32>,
     timeout: Duration,
 ) -> Result<Vec<DecliningProvider>> {
-    let bidders: BTreeSet<u32> = bids.iter().map(|bid| bid.provider).collect();
+    let bidders: BTreeSet<u32> = bids.iter().map(|bid| bid.provider).chain(winner).collect();
     let bidding = *creation_blocks(order).start()..=order.close_block.min(chain.block_number().await?);
     let placed = LogQuery::new(filter::<BidPlaced>(chain.book.order_book, [topic(id), None, None]), bidding);
     let placed = chain.history(&placed).await?.events::<BidPlaced>()?;

@@ -76,7 +76,7 @@ enum Prospect {
 }
 
 /// What an order asks of providers beyond the conditions on the chain.
-struct Wanted<'a> {
+pub(super) struct Wanted<'a> {
     mode: Mode,
     /// The features of the manifest's version and of renewal, which a gateway states for its light nodes too.
     features: Vec<String>,
@@ -96,7 +96,45 @@ struct Found {
     left_out: LeftOut,
 }
 
-impl Wanted<'_> {
+impl<'a> Wanted<'a> {
+    pub(super) fn new(
+        client: &Client,
+        deployment: &Deployment,
+        draft: &OrderDraft,
+        needs: Needs,
+        images: &'a ImageNeeds,
+    ) -> Self {
+        let mut features = Vec::from_iter(Hosting::manifest_feature(deployment.manifest_version()));
+        if client.renewable_only {
+            features.push(Hosting::RENEWAL.to_owned());
+        }
+        if is_restored(deployment) {
+            features.push(Hosting::SNAPSHOTS.to_owned());
+        }
+        Self {
+            mode: deployment.mode,
+            features,
+            needs,
+            images,
+            resources: draft.plan.resources,
+            duration_seconds: draft.duration,
+            max_dollars_per_hour: dollars(draft.rate, draft.token.price),
+        }
+    }
+
+    /// Asks providers, and returns the offers of those that can run the order, have room, and are not too dear.
+    pub(super) async fn offers_of_likely_bidders(
+        &self,
+        client: &Client,
+        providers: &[&Provider],
+    ) -> BTreeMap<u32, ProviderOffer> {
+        let mut offers = ask_all(client, providers, ANSWER_TIMEOUT).await;
+        let left_out = self.images.left_out(&offers, self.mode);
+        offers
+            .retain(|id, answer| !left_out.contains(*id) && self.prospect(answer) == Some(Prospect::Likely));
+        offers.into_iter().filter_map(|(id, answer)| Some((id, answer.ok()?))).collect()
+    }
+
     /// Whether a provider that states nothing may not bid.
     fn needs_statement(&self) -> bool {
         !self.features.is_empty() || self.images.has_uploads() || self.needs != Needs::default()
@@ -185,33 +223,13 @@ pub(super) async fn serving_providers(
     client: &Client,
     deployment: &Deployment,
     draft: &OrderDraft,
-    needs: Needs,
-    images: &ImageNeeds,
+    wanted: &Wanted<'_>,
     screening: &Screening,
 ) -> Result<ProviderFilter> {
-    let mut features = Vec::from_iter(Hosting::manifest_feature(deployment.manifest_version()));
-    if client.renewable_only {
-        features.push(Hosting::RENEWAL.to_owned());
-    }
-    if is_restored(deployment) {
-        features.push(Hosting::SNAPSHOTS.to_owned());
-    }
-    let wanted = Wanted {
-        mode: deployment.mode,
-        features,
-        needs,
-        images,
-        resources: draft.plan.resources,
-        duration_seconds: draft.duration,
-        max_dollars_per_hour: dollars(draft.rate, draft.token.price),
-    };
     if wanted.suits_everybody() && screening.is_clear() {
         return Ok(draft.provider_filter.clone());
     }
-    let candidates = match &draft.provider_filter {
-        ProviderFilter::Allowed(ids) => Provider::load_many(client.chain(), ids.clone()).await?,
-        _ => Provider::all(client.chain()).await?,
-    };
+    let candidates = draft.provider_filter.load(client.chain()).await?;
     let (mut eligible, _) = eligible_providers(&candidates, draft);
     if eligible.is_empty() && !screening.needs_allow_list {
         // The check of availability tells why.
@@ -242,7 +260,7 @@ pub(super) async fn serving_providers(
     }
     left_out.report(client);
     if serving.is_empty() {
-        let lacking = needs.describe(deployment, images, client.renewable_only);
+        let lacking = wanted.needs.describe(deployment, wanted.images, client.renewable_only);
         return Err(Error::new(ErrorKind::NoMatch, format!("no provider that may bid {lacking}"))
             .hint("nothing was sent; `iono market --json` shows each provider's features"));
     }

@@ -17,7 +17,7 @@ use crate::chain::{CallContext, Limit, LogQuery, filter, topic};
 use crate::error::{Error, ErrorKind, Result};
 use crate::event::Event;
 use crate::lease::Lease;
-use crate::leases::{lease_words, not_found, order_words};
+use crate::leases::{earliest_lease_block, lease_words, not_found, order_words};
 use crate::tx::Step;
 
 /// Time from the start of one read of the chain to that of the next.
@@ -49,11 +49,15 @@ impl GracePeriod {
 impl PendingOrder {
     /// Waits until the lease is confirmed, and returns the words of the order and of the lease.
     pub(super) async fn follow_order(&mut self, order: u64) -> Result<(OrderWords, LeaseWords)> {
-        let (order_words, provider) = self.wait_for_match(order).await?;
-        self.catch_up().await?;
+        let (order_words, mut words) = self.wait_for_match(order).await?;
+        let provider = words.provider;
         self.seconds.lease = self.elapsed_seconds();
         self.client.emit(Event::Matched { lease: order, provider });
-        let words = self.wait_for_confirmation(order, provider).await?;
+        // The lease of a direct order that its provider has accepted is confirmed from the start.
+        if words.lease_state() != Some(LeaseState::Active) {
+            self.catch_up().await?;
+            words = self.wait_for_confirmation(order, provider).await?;
+        }
         self.seconds.confirm = self.elapsed_seconds();
         self.client.emit(Event::Confirmed { provider });
         Ok((order_words, words))
@@ -64,9 +68,9 @@ impl PendingOrder {
         self.client.chain().block_number().await.map(drop)
     }
 
-    /// Returns the order's words and the winner.
-    async fn wait_for_match(&mut self, order: u64) -> Result<(OrderWords, u32)> {
-        let grace = self.grace_period(order).await?;
+    /// Returns the order's words and those of its lease. A direct order may be matched before its close block.
+    async fn wait_for_match(&mut self, order: u64) -> Result<(OrderWords, LeaseWords)> {
+        let mut known_grace = None;
         // The block and the moment from which the grace period counts, once the order can be resolved.
         let mut grace_start: Option<(u64, Instant)> = None;
         let mut polls = polls();
@@ -79,7 +83,7 @@ impl PendingOrder {
                 Some(OrderState::Matched) => {
                     let lease = lease_words(self.client.chain(), order).await?;
                     if lease.lease_state() != Some(LeaseState::None) {
-                        return Ok((words, lease.provider));
+                        return Ok((words, lease));
                     }
                     self.check_deadline("the match")?;
                     continue;
@@ -98,6 +102,10 @@ impl PendingOrder {
                 Event::Matching { bids, ready_block: words.ready_block(), head }
             });
             if head >= words.ready_block() {
+                let grace = match known_grace {
+                    Some(grace) => grace,
+                    None => *known_grace.insert(self.grace_period(&words).await?),
+                };
                 let (first_block, since) = *grace_start.get_or_insert((words.ready_block(), Instant::now()));
                 if grace.is_over(head.saturating_sub(first_block), since.elapsed()) {
                     self.resolve(order).await?;
@@ -109,11 +117,10 @@ impl PendingOrder {
         }
     }
 
-    async fn grace_period(&self, order: u64) -> Result<GracePeriod> {
-        let era = order_words(self.client.chain(), order).await?.set_era;
+    async fn grace_period(&self, order: &OrderWords) -> Result<GracePeriod> {
         let chain = self.client.chain();
         let registry = IOperatorRegistry::new(chain.book.operator_registry, &chain.rpc);
-        let set = registry.setAt(U256::from(era)).call().await;
+        let set = registry.setAt(U256::from(order.set_era)).call().await;
         let is_for_quorum = !set.or_call("cannot read the operators")?.size.is_zero();
         Ok(if is_for_quorum { QUORUM_GRACE } else { MATCHMAKER_GRACE })
     }
@@ -186,7 +193,7 @@ impl PendingOrder {
         let closes = filter::<ILeaseBook::LeaseClosed>(chain.book.lease_book, [topic(lease), None, None]);
         let query = LogQuery {
             limit: Limit::Newest(REFUND_RANGES),
-            ..LogQuery::new(closes, order.close_block..=head)
+            ..LogQuery::new(closes, earliest_lease_block(&order)..=head)
         };
         let closes = chain.history(&query).await?.events::<ILeaseBook::LeaseClosed>()?;
         Ok(closes.last().map_or(U256::ZERO, |(close, _)| close.refund))

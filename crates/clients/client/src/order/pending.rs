@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use alloy::primitives::{B256, U256};
+use alloy::primitives::B256;
 use iono_bindings::{LeaseWords, OrderWords};
 use iono_primitives::Region;
 use schemars::JsonSchema;
@@ -16,6 +16,7 @@ use crate::error::{Error, ErrorKind, Result};
 use crate::event::{Event, OrderCost};
 use crate::funds::holdings::lock_of;
 use crate::image_fit::ImageNeeds;
+use crate::keeper::bookings::Booking;
 use crate::lease::find_order::order_of;
 use crate::lease::{PublicPort, terms};
 use crate::remote::Permission;
@@ -105,18 +106,33 @@ pub struct Deployed {
     pub seconds: Seconds,
 }
 
+/// What the receipt of an order says.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Placement {
+    /// The number of its block.
+    pub(super) block: u64,
+    /// The hash of that block.
+    pub(super) hash: B256,
+    /// The escrow wallet that pays.
+    pub(super) wallet: u64,
+}
+
 /// An order that is in a block. Dropping it ends nothing: [`Client::resume`] continues with it.
 #[must_use = "the provider gets the manifest only in `wait`"]
 pub struct PendingOrder {
     pub(super) client: Client,
     /// 0 until the order is placed.
     pub(super) id: u64,
-    /// The number and the hash of the block in the order's receipt. It is unknown after a re-org, and when resuming.
-    pub(super) placed_in: Option<(u64, B256)>,
-    pub(super) record: DeploymentRecord,
+    /// It is unknown after a re-org, and when resuming.
+    pub(super) placed_in: Option<Placement>,
+    /// The block in which it was first seen; 0 when resuming.
+    pub(crate) placed_block: u64,
+    /// Set while an order is open whose provider a keeper has chosen.
+    pub(crate) booking: Option<Booking>,
+    pub(crate) record: DeploymentRecord,
     pub(super) seconds: Seconds,
-    pub(super) receipts: Vec<StepReceipt>,
-    pub(super) cost: Option<OrderCost>,
+    pub(crate) receipts: Vec<StepReceipt>,
+    pub(crate) cost: Option<OrderCost>,
     /// Empty when an order is resumed: its lease may have data by now, and the image's tag may have moved.
     pub(super) images: ImageNeeds,
     /// Set until the lease is marked as renewing.
@@ -131,6 +147,8 @@ impl PendingOrder {
             client: client.clone(),
             id: record.order.unwrap_or_default(),
             placed_in: None,
+            placed_block: 0,
+            booking: None,
             record,
             seconds: Seconds::default(),
             receipts: Vec::new(),
@@ -172,10 +190,11 @@ impl PendingOrder {
     }
 
     async fn run_steps(&mut self) -> Result<Deployed> {
-        let tokens = self.client.tokens().await?;
-        let (order_words, words) = self.wait_for_lease().await?;
-        let order = self.id;
         let client = self.client.clone();
+        let (tokens, (order_words, words)) = tokio::try_join!(client.tokens(), self.wait_for_lease())?;
+        // From now on the provider's offer shows that the room is taken.
+        self.booking = None;
+        let order = self.id;
         let order_block = self.order_block().await?;
         let remote = client.lease(order).connect_with(words, Permission::Write).await?;
         let manifest = self.record.salted()?;
@@ -201,7 +220,7 @@ impl PendingOrder {
             token: token.symbol.clone(),
             rate_per_hour: token.hourly(words.rate()),
             duration_seconds: words.duration,
-            cost_at_end: token.amount(rent + U256::from(order_words.match_fee)),
+            cost_at_end: token.amount(rent + order_words.paid_match_fee()),
             ends_at: words.end,
             manifest_hash: self.record.hash,
             urls: endpoints.urls,
@@ -220,8 +239,8 @@ impl PendingOrder {
         loop {
             let order = self.id;
             match self.follow_order(order).await {
-                Ok(words) if self.has_kept_its_number().await? => {
-                    return Ok(words);
+                Ok((terms, lease)) if self.has_kept_its_number(&lease).await? => {
+                    return Ok((terms, lease));
                 }
                 // What has ended may be another order with this number.
                 Err(failure) if failure.kind == ErrorKind::NoMatch => {
@@ -248,10 +267,14 @@ impl PendingOrder {
 
     /// Whether the order still has its number, so that the manifest's secrets go to no stranger's provider. That takes one
     /// round trip while the chain has the block of the receipt.
-    async fn has_kept_its_number(&mut self) -> Result<bool> {
-        if let Some(block) = self.placed_in {
+    async fn has_kept_its_number(&mut self, lease: &LeaseWords) -> Result<bool> {
+        if let Some(placement) = self.placed_in {
+            // A late node can still have that block while another one shows a stranger's lease under this number.
+            if lease.wallet != placement.wallet {
+                return Ok(false);
+            }
             let (is_on_chain, caught_up) =
-                tokio::join!(has_block(self.client.chain(), block), self.catch_up());
+                tokio::join!(has_block(self.client.chain(), placement), self.catch_up());
             caught_up?;
             if is_on_chain {
                 return Ok(true);
@@ -263,8 +286,8 @@ impl PendingOrder {
     }
 
     async fn order_block(&self) -> Result<u64> {
-        if let Some((number, _)) = self.placed_in {
-            return Ok(number);
+        if let Some(placement) = self.placed_in {
+            return Ok(placement.block);
         }
         let terms = terms::load(self.client.chain(), self.id).await?;
         Ok(terms::log_position(&terms.order_log).0)
@@ -314,6 +337,6 @@ impl PendingOrder {
 }
 
 /// It is false also if the RPC does not tell.
-async fn has_block(chain: &Chain, (number, hash): (u64, B256)) -> bool {
-    checkpoint::block(chain, number.into()).await == Ok(Some((number, hash)))
+async fn has_block(chain: &Chain, Placement { block, hash, .. }: Placement) -> bool {
+    checkpoint::block(chain, block.into()).await == Ok(Some((block, hash)))
 }

@@ -11,9 +11,10 @@ use iono_primitives::Region;
 use super::addresses::filter_providers;
 use super::availability::require_provider;
 use super::checkpoint::Checkpoint;
-use super::features::{self, Needs};
+use super::direct::DirectChoice;
+use super::features::{self, Needs, Wanted};
 use super::funding::{Funds, Payer, explain_needed};
-use super::pending::PendingOrder;
+use super::pending::{PendingOrder, Placement};
 use crate::allowance;
 use crate::client::Client;
 use crate::draft::{Cost, OrderDraft, Price, ProviderFilter};
@@ -71,7 +72,8 @@ impl Default for OrderOptions {
 }
 
 impl Client {
-    /// Orders a manifest's resources, and deposits what the wallet lacks. Returns when the order is in a block.
+    /// Orders a manifest's resources, and deposits what the wallet lacks. Returns when the order is in a block. It is
+    /// not placed again if it loses a race: a [`LeaseKeeper`](crate::keeper::LeaseKeeper) does that.
     pub async fn place_order(&self, manifest: &Manifest, options: &OrderOptions) -> Result<PendingOrder> {
         self.place_order_within(manifest, options, U256::MAX).await
     }
@@ -83,6 +85,17 @@ impl Client {
         manifest: &Manifest,
         options: &OrderOptions,
         limit: U256,
+    ) -> Result<PendingOrder> {
+        Box::pin(self.place_order_with(manifest, options, limit, None)).await
+    }
+
+    /// [`Client::place_order_within`] that may turn the order into a direct one.
+    pub(crate) async fn place_order_with(
+        &self,
+        manifest: &Manifest,
+        options: &OrderOptions,
+        limit: U256,
+        direct: Option<DirectChoice<'_>>,
     ) -> Result<PendingOrder> {
         let (chain, tokens) = (self.chain(), self.tokens_at_feed_prices().await?);
         let account = self.account().await?.address();
@@ -113,10 +126,10 @@ impl Client {
         };
         let open_draft = draft_for(filter)?;
         let images = ImageNeeds::of(self, manifest, &deployment).await;
+        let wanted = Wanted::new(self, &deployment, &open_draft, options.needs, &images);
         let serving =
-            features::serving_providers(self, &deployment, &open_draft, options.needs, &images, &screening)
-                .await?;
-        let draft = draft_for(serving)?;
+            features::serving_providers(self, &deployment, &open_draft, &wanted, &screening).await?;
+        let mut draft = draft_for(serving)?;
         for note in &draft.notes {
             self.emit(note.clone());
         }
@@ -127,7 +140,13 @@ impl Client {
         let record = DeploymentRecord::new(chain, account, &salted, deployment.name.as_deref())?;
 
         self.report_unfinished().await?;
-        require_provider(chain, &draft, !self.is_public_only()).await?;
+        let booking = match direct {
+            Some(direct) => Box::pin(direct.narrow(self, &mut draft, &wanted, &screening)).await?,
+            None => None,
+        };
+        if booking.is_none() {
+            require_provider(chain, &draft, !self.is_public_only()).await?;
+        }
         let payer = match key {
             Some(key) => Payer::Key(Box::new(key)),
             None if self.renewal_plan.is_some() => {
@@ -138,6 +157,7 @@ impl Client {
         let _funds = self.lock_funds().await;
         let mut order = PendingOrder::new(self, record, options.timeout);
         order.images = images;
+        order.booking = booking;
         order.renewal_plan.clone_from(&self.renewal_plan);
         order.place(&draft, &payer, limit).await?;
         Ok(order)
@@ -175,6 +195,7 @@ impl PendingOrder {
         }
         let (order, block) = placed?;
         (self.id, self.record.order) = (order, Some(order));
+        self.placed_block = block;
         self.client.store().save_deployment(&self.record).await?;
         self.seconds.order = self.elapsed_seconds();
         self.client.emit(Event::Ordered { order, block, reserve: draft.token.amount(cost.reserve) });
@@ -201,7 +222,8 @@ impl PendingOrder {
                         .ok_or_else(|| Error::new(ErrorKind::Rpc, "the receipt shows no order"))?;
                     let placed = (created.order.saturating_to(), sent.block);
                     let block_hash = sent.logs.first().and_then(|log| log.block_hash);
-                    self.placed_in = block_hash.map(|hash| (sent.block, hash));
+                    let wallet = created.wallet.saturating_to();
+                    self.placed_in = block_hash.map(|hash| Placement { block: sent.block, hash, wallet });
                     self.receipts.push(sent);
                     return Ok(placed);
                 }

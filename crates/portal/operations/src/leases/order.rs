@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use iono_client::keeper::{LeaseKeeper, Rental, Workload};
 use iono_client::market::{Quote, QuoteOptions};
 use iono_client::order::{Deployed, PendingOrder};
 use iono_client::spending_keys::RenewalStatus;
@@ -12,7 +13,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::has_paid_nothing;
-use super::request::{LeaseRequest, Order};
+use super::request::LeaseRequest;
 use crate::limit::Subject;
 use crate::operations::Operations;
 
@@ -61,19 +62,28 @@ impl Operations {
             self.unless_stopped(request.into_order(&client, self.token.id, &self.local_access)).await?;
         order.manifest = self.unless_stopped(self.with_origin(order.manifest, origin.as_ref())).await?;
 
-        let (pending, reserved) =
-            Box::pin(self.place(&client, &order, renewal_budget.unwrap_or_default())).await?;
-        let id = pending.id();
-        if is_temporary {
-            self.temporary_leases.lock().insert(id);
-        }
-        let deployed = match self.unless_stopped(pending.wait()).await {
-            Ok(deployed) => deployed,
-            Err(failure) => {
+        let quote = QuoteOptions { price: order.options.price.clone(), blocks: 0, timeout: None };
+        let max_cost = client.quote(&order.manifest, &quote).await?.reserve.units;
+        let reserved = max_cost.saturating_add(renewal_budget.unwrap_or_default());
+        let workload = Workload::new(order.manifest, order.options).within(max_cost);
+        let mut rental = LeaseKeeper::new(&client).rental(workload);
+        let (id, deployed) = loop {
+            let pending = Box::pin(self.place(&mut rental, reserved)).await?;
+            let id = pending.id();
+            if is_temporary {
+                self.temporary_leases.lock().insert(id);
+            }
+            let failure = match self.unless_stopped(Box::pin(pending.wait())).await {
+                Ok(deployed) => break (id, deployed),
+                Err(failure) => failure,
+            };
+            if let Err(failure) = self.unless_stopped(Box::pin(rental.recover(failure))).await {
                 // A lease that waits for its snapshot has no data of its own, and no request could send it again.
                 let closes_lease = is_temporary || origin.is_some();
                 return Err(self.clean_up(id, closes_lease, failure).await);
             }
+            // An order without a bid has cost nothing.
+            self.note_end(id, Some(U256::ZERO));
         };
         let most = deployed.cost_at_end.units + renewal_budget.unwrap_or_default();
         // Other requests may have paid for this lease meanwhile, and that stays counted.
@@ -97,22 +107,14 @@ impl Operations {
         })
     }
 
-    /// Takes the most that the order and its renewals can cost from the limit, and then sends it. Returns that amount too.
-    async fn place(
-        &self,
-        client: &Client,
-        order: &Order,
-        renewal_budget: U256,
-    ) -> Result<(PendingOrder, U256)> {
-        let quote = QuoteOptions { price: order.options.price.clone(), blocks: 0, timeout: None };
-        let max_cost = client.quote(&order.manifest, &quote).await?.reserve.units;
-        let reservation = self.limit.reserve(max_cost.saturating_add(renewal_budget))?;
-        match client.place_order_within(&order.manifest, &order.options, max_cost).await {
+    /// Takes the most that an order and its renewals can cost from the limit, and then sends it.
+    async fn place(&self, rental: &mut Rental, most: U256) -> Result<PendingOrder> {
+        let reservation = self.limit.reserve(most)?;
+        match rental.place().await {
             Ok(pending) => {
                 self.created.lock().insert(Subject::Lease(pending.id()));
-                let reserved = reservation.amount();
                 reservation.assign(Subject::Lease(pending.id()));
-                Ok((pending, reserved))
+                Ok(pending)
             }
             Err(failure) if has_paid_nothing(&failure) => Err(failure),
             Err(failure) => {
@@ -127,7 +129,7 @@ impl Operations {
     async fn clean_up(&self, order: u64, closes_lease: bool, failure: Error) -> Error {
         let mut failure = Error { message: format!("order {order}: {failure}"), ..failure };
         if self.has_ended_unmatched(order).await.unwrap_or(false) {
-            self.note_end(order, Some(U256::ZERO));
+            self.note_end_without_lease(order).await;
         } else if closes_lease && self.give_up(order).await.is_ok() {
             failure = failure
                 .hint("the lease is closed; without `temporary` and `snapshot` it stays, so that its log can be read");

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use alloy::primitives::Address;
 use iono_client::funds::DepositTarget;
+use iono_client::keeper::{LeaseKeeper, Workload};
 use iono_client::lease::{Change, Status, check_name};
 use iono_client::order::Price;
 use iono_client::{Client, Error, ErrorContext, ErrorKind, Level, OrderOptions, Result};
@@ -178,7 +179,7 @@ impl TenantAction {
                 }
                 let timeout = DEPLOY_TIMEOUT + manifest.ready_within();
                 let options = OrderOptions { price, region, verified, timeout, ..OrderOptions::default() };
-                document(client.place_order(&manifest, &options).await?.wait().await?)
+                document(LeaseKeeper::new(client).rent(Workload::new(manifest, options)).await?)
             }
             Self::Resume {} => document(client.resume(DEPLOY_TIMEOUT).await?),
             Self::Update { lease, manifest, max_rate } => {

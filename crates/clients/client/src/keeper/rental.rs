@@ -1,0 +1,195 @@
+//! The orders for one lease, one after the other.
+
+use std::time::{Duration, Instant};
+
+use alloy::primitives::{B256, U256};
+use iono_bindings::OrderWords;
+use iono_primitives::OrderState;
+
+use super::race::{self, LostRace, VoidOrder};
+use super::{LeaseKeeper, Selection, Workload};
+use crate::client::Client;
+use crate::error::{Error, ErrorKind, Result};
+use crate::event::Event;
+use crate::leases::order_words;
+use crate::order::{Deployed, DirectChoice, OrderOptions, PendingOrder};
+use crate::time::format_span;
+use crate::tx::StepReceipt;
+
+/// How often a rental orders again for a race that no provider has stated. The guess may be wrong each time, and each
+/// order costs gas.
+const MAX_INFERRED_RACES: u32 = 10;
+
+/// One lease on its way. [`Rental::run`] repeats three steps: [`Rental::place`], [`PendingOrder::wait`], and after its
+/// failure [`Rental::recover`].
+#[must_use]
+pub struct Rental {
+    keeper: LeaseKeeper,
+    workload: Workload,
+    /// When the first order was in a block.
+    first_placed_at: Option<Instant>,
+    latest: Option<PlacedOrder>,
+    inferred_races: u32,
+    /// The transactions of all its orders so far.
+    receipts: Vec<StepReceipt>,
+    /// What those have moved into escrow, in the token's smallest unit.
+    deposited: U256,
+}
+
+#[derive(Debug, Clone, Copy)]
+struct PlacedOrder {
+    id: u64,
+    block: u64,
+    manifest_hash: B256,
+    /// The provider that the keeper has chosen; `None` in an auction.
+    chosen_provider: Option<u32>,
+}
+
+impl Rental {
+    pub(super) fn new(keeper: LeaseKeeper, workload: Workload) -> Self {
+        Self {
+            keeper,
+            workload,
+            first_placed_at: None,
+            latest: None,
+            inferred_races: 0,
+            receipts: Vec::new(),
+            deposited: U256::ZERO,
+        }
+    }
+
+    /// The number of its order, unless it has placed none since the last one that was void.
+    pub fn order(&self) -> Option<u64> {
+        self.latest.map(|order| order.id)
+    }
+
+    /// The provider that the keeper has chosen for that order; `None` in an auction.
+    pub fn chosen_provider(&self) -> Option<u32> {
+        self.latest?.chosen_provider
+    }
+
+    /// Orders until the workload is ready. `on_order` gets the number of each order once that is in a block.
+    pub async fn run(&mut self, on_order: impl Fn(u64) -> Result<()>) -> Result<Deployed> {
+        loop {
+            let order = self.place().await?;
+            on_order(order.id())?;
+            match Box::pin(order.wait()).await {
+                Ok(deployed) => return Ok(deployed),
+                Err(failure) => self.recover(failure).await?,
+            }
+        }
+    }
+
+    /// Sends an order, and returns when it is in a block.
+    pub async fn place(&mut self) -> Result<PendingOrder> {
+        let Workload { manifest, max_cost, selection, .. } = &self.workload;
+        let options = OrderOptions { timeout: self.time_left(), ..self.workload.options.clone() };
+        let choice = (*selection != Selection::Auction).then(|| DirectChoice {
+            bookings: &self.keeper.bookings,
+            lowers_max_rate: *selection == Selection::Direct,
+        });
+        let client = self.client_for_next_order();
+        let mut order = Box::pin(client.place_order_with(manifest, &options, *max_cost, choice)).await?;
+
+        self.first_placed_at.get_or_insert_with(Instant::now);
+        self.latest = Some(PlacedOrder {
+            id: order.id(),
+            block: order.placed_block,
+            manifest_hash: order.record.hash,
+            chosen_provider: order.booking.as_ref().map(|booking| booking.provider()),
+        });
+        self.carry_payments_over(&mut order);
+        Ok(order)
+    }
+
+    /// Takes the failure of [`PendingOrder::wait`]. Returns `Ok` if the order is void and another one is worth placing.
+    pub async fn recover(&mut self, failure: Error) -> Result<()> {
+        let Some(order) = self.latest.filter(|_| failure.kind == ErrorKind::NoMatch) else {
+            return Err(failure);
+        };
+        let Ok(Some(words)) = self.words_if_without_bids(order).await else { return Err(failure) };
+        let void = VoidOrder { id: order.id, block: order.block, words };
+        let race = Box::pin(self.lost_race(&void)).await;
+        let reason = match (order.chosen_provider, race) {
+            (None, None) => return Err(failure),
+            (None, Some(race)) => race.to_string(),
+            (Some(provider), Some(_)) => {
+                self.keeper.note_declined(provider);
+                format!("provider {provider} was busy with other orders")
+            }
+            (Some(provider), None) => {
+                self.keeper.note_declined(provider);
+                // Its reason may hold for all providers, and one auction asks them all.
+                self.workload.selection = Selection::Auction;
+                format!("provider {provider} did not take it")
+            }
+        };
+        if self.time_left().is_zero() {
+            return Err(out_of_time(order.id, &reason, self.workload.options.timeout));
+        }
+        self.keeper.client.emit(Event::OrderingAgain { order: order.id, reason });
+        self.latest = None;
+        Ok(())
+    }
+
+    /// The order's words if it is void for lack of bids, and nothing is left that could be resumed.
+    async fn words_if_without_bids(&self, order: PlacedOrder) -> Result<Option<OrderWords>> {
+        let client = &self.keeper.client;
+        // A re-org may have given the number to another order. The record goes only when this one has ended.
+        if client.store().deployment(order.manifest_hash).await?.is_some() {
+            return Ok(None);
+        }
+        let words = order_words(client.chain(), order.id).await?;
+        let is_without_bids = words.order_state() == Some(OrderState::Void) && words.occupancy == 0;
+        Ok(is_without_bids.then_some(words))
+    }
+
+    /// `None` also if the chain does not tell, so that the tenant gets the failure of the order itself.
+    async fn lost_race(&mut self, order: &VoidOrder) -> Option<LostRace> {
+        let race = race::investigate(&self.keeper.client, order).await.ok()??;
+        if race.is_inferred() {
+            self.inferred_races += 1;
+            return (self.inferred_races <= MAX_INFERRED_RACES).then_some(race);
+        }
+        Some(race)
+    }
+
+    fn time_left(&self) -> Duration {
+        let waited = self.first_placed_at.map_or(Duration::ZERO, |since| since.elapsed());
+        self.workload.options.timeout.saturating_sub(waited)
+    }
+
+    /// The tenant hears only once what there is to say about the manifest.
+    fn client_for_next_order(&self) -> Client {
+        let client = self.keeper.client.clone();
+        if self.first_placed_at.is_none() {
+            return client;
+        }
+        self.keeper.client.reporting_to(move |event| match event {
+            Event::ManifestWarning { .. }
+            | Event::DefaultDuration
+            | Event::PriceInterpreted { .. }
+            | Event::PriceConverted { .. }
+            | Event::FoundUnfinished { .. } => {}
+            event => client.emit(event),
+        })
+    }
+
+    /// The result of the last order reports the transactions and deposits of all.
+    fn carry_payments_over(&mut self, order: &mut PendingOrder) {
+        self.receipts.append(&mut order.receipts);
+        order.receipts.clone_from(&self.receipts);
+        if let Some(cost) = &mut order.cost {
+            self.deposited += cost.deposit.units;
+            cost.deposit.units = self.deposited;
+        }
+    }
+}
+
+fn out_of_time(order: u64, reason: &str, timeout: Duration) -> Error {
+    let limit = format_span(timeout.as_secs());
+    let why = format!(
+        "nobody bid for order {order} within {limit}: {reason}; what it reserved is back in the escrow account"
+    );
+    Error::new(ErrorKind::NoMatch, why).hint("order again later; --timeout keeps ordering for longer")
+}

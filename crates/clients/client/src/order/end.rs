@@ -1,0 +1,151 @@
+//! Ends an order in any state: it is cancelled, or resolved, or its lease is closed.
+
+use std::time::Duration;
+
+use alloy::eips::BlockId;
+use alloy::primitives::U256;
+use iono_bindings::{IOrderBook, OrderWords};
+use iono_primitives::{LeaseState, OrderState};
+use iono_time::Backoff;
+
+use super::{Cancelled, Order};
+use crate::error::{Error, ErrorKind, Result};
+use crate::lease::Closed;
+use crate::leases::{lease_words, not_found, order_words};
+use crate::tx::{Step, StepReceipt};
+
+/// For the blocks between an order's close and its seed: about a minute.
+const SEED_RETRY: Backoff = Backoff::constant(Duration::from_millis(500)).attempts(120);
+/// A node that is behind may show an order as open that has been accepted. A refusal that outlasts so many attempts has
+/// another cause.
+const MAX_REFUSED_CANCELS: u32 = 3;
+/// The name of the step that closes a lease.
+const CLOSE_STEP: &str = "close";
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum NextStep {
+    Cancel,
+    /// Bidding is over, so only its decision frees the money.
+    Resolve,
+    CloseLease,
+    Nothing,
+}
+
+/// `None` if there is no such order.
+fn next_step(words: &OrderWords, head: u64) -> Option<NextStep> {
+    match words.order_state()? {
+        // A transaction that is sent now comes into the next block.
+        OrderState::Open if head < words.close_block => Some(NextStep::Cancel),
+        OrderState::Open => Some(NextStep::Resolve),
+        OrderState::Matched => Some(NextStep::CloseLease),
+        OrderState::Void | OrderState::Cancelled => Some(NextStep::Nothing),
+        OrderState::None => None,
+    }
+}
+
+impl Cancelled {
+    /// Whether the provider had accepted the order, so that its lease was closed instead.
+    pub fn has_closed_lease(&self) -> bool {
+        self.transactions.iter().any(|sent| sent.step == CLOSE_STEP)
+    }
+}
+
+impl Order {
+    /// Cancels the order while bidding is open, which frees its reserve. If a provider has accepted it within that time,
+    /// the lease is closed.
+    pub async fn cancel(&self) -> Result<Cancelled> {
+        let chain = self.client.chain();
+        let head = chain.block_number().await?;
+        let words = order_words(chain, self.id).await?;
+        let transactions = match self.send_cancel(words.wallet).await {
+            Ok(sent) => vec![sent],
+            // After the close block a lease may hold data, which a cancel must not delete.
+            Err(refusal) if refusal.kind == ErrorKind::Refused && head < words.close_block => {
+                self.close_accepted(refusal).await?.transactions
+            }
+            Err(error) => return Err(error),
+        };
+        Ok(Cancelled { order: self.id, transactions })
+    }
+
+    /// Takes the order back, or closes its lease if it has or gets one. `None` if it has ended without a lease.
+    pub async fn end(&self) -> Result<Option<Closed>> {
+        let chain = self.client.chain();
+        let mut retries = SEED_RETRY.start();
+        let mut refused_cancels = 0;
+        loop {
+            let head = chain.block_number().await?;
+            let words = order_words(chain, self.id).await?;
+            let step = next_step(&words, head).ok_or_else(|| not_found("order", self.id))?;
+            let is_matched = match step {
+                NextStep::Nothing => Ok(false),
+                NextStep::CloseLease => Ok(true),
+                NextStep::Cancel => self.send_cancel(words.wallet).await.map(|_| false),
+                NextStep::Resolve => self.resolve().await.map(|resolved| !resolved.void),
+            };
+            let refusal = match is_matched {
+                Ok(false) => return Ok(None),
+                Ok(true) => return self.close_lease().await.map(Some),
+                // Another party was faster, or the seed is not known yet.
+                Err(error) if error.kind == ErrorKind::Refused && error.key_refusal().is_none() => error,
+                Err(error) => return Err(error),
+            };
+            refused_cancels += u32::from(step == NextStep::Cancel);
+            if refused_cancels >= MAX_REFUSED_CANCELS || !retries.wait().await {
+                return Err(refusal);
+            }
+        }
+    }
+
+    /// What the order has cost if it has ended without a lease, in the token's smallest unit. That is nothing unless it had
+    /// bids, and nothing on markets up to 0.4.0.
+    pub async fn forfeit(&self) -> Result<U256> {
+        let chain = self.client.chain();
+        let call = IOrderBook::forfeitOfCall { order: U256::from(self.id) };
+        let forfeit = chain.view_if_present(chain.book.order_book, call, BlockId::latest()).await?;
+        Ok(forfeit.unwrap_or_default())
+    }
+
+    async fn send_cancel(&self, wallet: u64) -> Result<StepReceipt> {
+        let call = IOrderBook::cancelCall { order: U256::from(self.id) };
+        let order_book = self.client.chain().book.order_book;
+        let step = Step::new("cancel", format!("cancel order {}", self.id), order_book, &call);
+        self.client.send(self.client.route_for(wallet, step).await?).await
+    }
+
+    /// Closes the lease if that is why the cancel was refused.
+    async fn close_accepted(&self, refusal: Error) -> Result<Closed> {
+        let chain = self.client.chain();
+        chain.block_number().await?;
+        let (order, lease) = tokio::try_join!(order_words(chain, self.id), lease_words(chain, self.id))?;
+        if order.is_accepted() && lease.lease_state() != Some(LeaseState::Closed) {
+            return self.close_lease().await;
+        }
+        Err(refusal)
+    }
+
+    async fn close_lease(&self) -> Result<Closed> {
+        // Reads go to the newest block whose number the RPC has named, and the match may be in a later one.
+        self.client.chain().block_number().await?;
+        Box::pin(self.client.lease(self.id).close()).await
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_order_is_cancelled_only_while_that_can_still_be_mined_in_time() {
+        for (state, head, expected) in [
+            (OrderState::Open, 9, Some(NextStep::Cancel)),
+            (OrderState::Open, 10, Some(NextStep::Resolve)),
+            (OrderState::Matched, 6, Some(NextStep::CloseLease)),
+            (OrderState::Void, 12, Some(NextStep::Nothing)),
+            (OrderState::None, 6, None),
+        ] {
+            let words = OrderWords { state: state.code(), close_block: 10, ..OrderWords::default() };
+            assert_eq!(next_step(&words, head), expected, "{state:?} at {head}");
+        }
+    }
+}
