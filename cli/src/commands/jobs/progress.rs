@@ -62,6 +62,7 @@ impl JobProgress {
             (Event::ManifestWarning { .. }, _) => false,
             (Event::BuildingImage { .. } | Event::DockerOutput { .. } | Event::ReadingImage, _) => true,
             (Event::ImagePulled { .. } | Event::ImageSent { .. }, _) => true,
+            (Event::OrderingAgain { .. }, _) => true,
             // In an array, the spinner shows the bar instead.
             (_, Level::Waiting) => !self.is_array,
             (Event::OnLightNode { .. } | Event::EndCanBeMarked { .. }, _) | (_, Level::Warning) => true,

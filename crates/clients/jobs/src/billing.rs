@@ -35,7 +35,9 @@ pub(crate) async fn bill(client: &Client, lease: u64) -> Result<Bill> {
         tokio::try_join!(leases::order_words(chain, lease), leases::lease_words(chain, lease), chain.head())?;
     if words.provider == NO_PROVIDER {
         let is_final = matches!(order.order_state(), Some(OrderState::Void | OrderState::Cancelled));
-        return Ok(Bill { is_final, ..Bill::NOTHING });
+        let has_forfeit = is_final && order.occupancy != 0;
+        let cost = if has_forfeit { client.order(lease).forfeit().await? } else { U256::ZERO };
+        return Ok(Bill { provider: NO_PROVIDER, cost, is_final });
     }
     let locked = chain.lease_book().lockedOf(U256::from(lease)).call().await;
     let locked = locked.or_call("cannot read the lease's lock")?;
@@ -46,7 +48,7 @@ pub(crate) async fn bill(client: &Client, lease: u64) -> Result<Bill> {
     };
     Ok(Bill {
         provider: words.provider,
-        cost: rent + U256::from(order.match_fee),
+        cost: rent + order.paid_match_fee(),
         is_final: words.lease_state() == Some(LeaseState::Closed),
     })
 }

@@ -4,6 +4,7 @@ use std::collections::{HashMap, HashSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use iono_client::keeper::LeaseKeeper;
 use iono_client::lease::CachedUpload;
 use iono_client::token::Token;
 use iono_client::{Client, Result};
@@ -19,6 +20,7 @@ use crate::spec::JobSpec;
 
 pub(crate) struct Context {
     pub(crate) client: Client,
+    pub(crate) keeper: LeaseKeeper,
     pub(crate) job: Job,
     pub(crate) options: RunOptions,
     /// The token in which the job pays.
@@ -47,8 +49,10 @@ impl Context {
         let budget = Budget { limit: whole_tokens.map(|text| token.parse(text)).transpose()? };
         let volume_bytes = manifest::volume_bytes(job.spec())?;
         let client = if job.description().attested_only { client.attested_only() } else { client.clone() };
+        let client = if job.settings().renews { client.renewable_only() } else { client };
         Ok(Self {
-            client: if job.settings().renews { client.renewable_only() } else { client },
+            keeper: LeaseKeeper::new(&client),
+            client,
             job: job.clone(),
             options,
             token,

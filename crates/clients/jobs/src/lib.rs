@@ -35,7 +35,6 @@ mod deadlines;
 mod fleet;
 mod outcome;
 mod progress;
-mod provider_groups;
 mod queue;
 mod supply;
 mod tasks;

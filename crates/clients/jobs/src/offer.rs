@@ -28,8 +28,6 @@ pub(crate) struct Offer {
     /// `None` if the tenant has named a highest price.
     usual_rate: Option<UsualRate>,
     pub(crate) price: OrderPrice,
-    /// The providers whose listed price it meets, the cheapest first.
-    pub(crate) providers: Vec<u32>,
 }
 
 impl Offer {
@@ -40,13 +38,9 @@ impl Offer {
         let manifest = manifest(spec, context.settings(), SERVICE)?;
         let mut options = OrderOptions { needs: spec.needs(), ..order_options(&spec.terms, token) };
 
-        // The lists give the usual price, and the providers over which several leases are spread.
-        let mut listed = Vec::new();
-        if spec.terms.max_rate.is_none() || spec.max_leases() > 1 {
-            listed = wait_for_listed_prices(client, &manifest, &options).await?;
-        }
         let mut usual_rate = None;
         if spec.terms.max_rate.is_none() {
+            let listed = wait_for_listed_prices(client, &manifest, &options).await?;
             let Some(usual) = UsualRate::new(&listed, token, spec.terms.duration) else {
                 require_gpu_on_market(client, &spec.size, &spec.terms).await?;
                 return Err(no_price(options.needs));
@@ -57,7 +51,6 @@ impl Offer {
 
         let quote_options = QuoteOptions { price: options.price.clone(), blocks: 0, timeout: None };
         let quote = client.quote(&manifest, &quote_options).await?;
-        listed.retain(|price| price.dollars_per_hour() <= quote.max_dollars_per_hour);
         context.emit(JobEvent::Quoted {
             job: context.job.id().to_owned(),
             max_rate: quote.max_rate_per_hour,
@@ -69,18 +62,13 @@ impl Offer {
             full_rent: quote.max_cost.units + quote.payer_fee.units,
         };
         let price = usual_rate.map_or(price, |usual| price.with_fixed_gas(usual));
-        Ok(Self {
-            options,
-            usual_rate,
-            price,
-            providers: listed.iter().map(|price| price.provider).collect(),
-        })
+        Ok(Self { options, usual_rate, price })
     }
 
     /// The options of one order.
     pub(crate) fn options_for(&self, plan: &OrderPlan) -> OrderOptions {
         let mut options = self.options.clone();
-        options.providers = plan.bidders.filter.clone();
+        options.providers = plan.bidders.clone();
         options.price.duration = Some(plan.prepayment.seconds);
         if let Some(usual) = self.usual_rate {
             options.price.max_rate = Some(usual.exact_hourly(plan.prepayment.seconds));

@@ -4,6 +4,7 @@ use std::convert::Infallible;
 use std::time::{Duration, Instant};
 
 use iono_client::images::is_own;
+use iono_client::keeper::{Selection, Workload};
 use iono_client::order::Unfinished;
 use iono_client::store::DeploymentRecord;
 use iono_client::{Client, Error, ErrorKind, OrderOptions, Result};
@@ -37,14 +38,15 @@ pub(crate) async fn start(context: &Context, index: usize, mut options: OrderOpt
     if context.settings().renews {
         options.wallet = Some(Box::pin(renewal::wallet(context)).await?);
     }
-    let order = client.place_order_within(&manifest, &options, job.rental(index).cost).await?;
-    job.update_rental(index, |rental| rental.order = Some(order.id()))?;
-
-    let lease = order.id();
+    // Auctions would all go to the same best provider, or leave all providers bidding for the first one.
+    let selection = if spec.max_leases() > 1 { Selection::Direct } else { Selection::Auction };
+    let workload = Workload::new(manifest, options).within(job.rental(index).cost).selected_by(selection);
+    let mut rental = context.keeper.rental(workload);
+    let note_order = |order| job.update_rental(index, |rental| rental.order = Some(order));
     let deployed = tokio::select! {
-        deployed = order.wait() => deployed?,
+        deployed = Box::pin(rental.run(note_order)) => deployed?,
         never = inputs::hash_ahead(context) => match never {},
-        never = pay_during_upload(context, index, lease), if is_own(&spec.image) => match never {},
+        never = pay_during_upload(context, index), if is_own(&spec.image) => match never {},
     };
     let lease = client.lease(deployed.lease);
     let provider = deployed.provider;
@@ -116,9 +118,10 @@ pub(crate) async fn note_closed_by_tenant(client: &Client, job: &Job) -> Result<
 }
 
 /// Keeps an order's lease paid once it exists, since the upload of an image may take longer than the ordered time.
-async fn pay_during_upload(context: &Context, index: usize, lease: u64) -> Infallible {
+async fn pay_during_upload(context: &Context, index: usize) -> Infallible {
     loop {
         tokio::time::sleep(MATCH_CHECK_INTERVAL).await;
+        let Some(lease) = context.job.rental(index).order else { continue };
         if billing::seconds_left(&context.client, lease).await.is_ok_and(|seconds| seconds > 0) {
             Box::pin(payment::keep_paid(context, index)).await;
         }
@@ -171,7 +174,7 @@ fn has_needless_volumes(job: &Job, index: usize) -> bool {
     job.spec().runs_once && job.rental(index).is_ready && !has_error
 }
 
-/// Cancels or resolves an open order, or closes its lease. Returns the final bill once nothing is left to do. `order` is
+/// Ends an order or its lease. Returns the final bill once nothing is left to do. `order` is
 /// corrected to the number that the chain has for the record.
 async fn step_towards_end(
     client: &Client,
@@ -183,16 +186,9 @@ async fn step_towards_end(
     if let Some(record) = record.filter(|record| !record.done) {
         match client.state_of(record).await? {
             Some(Unfinished::Unmined) => return Ok(None),
-            Some(Unfinished::Open { order: open, close_block }) => {
-                *order = Some(open);
-                if client.chain().block_number().await? < close_block {
-                    client.order(open).cancel().await?;
-                } else {
-                    client.order(open).resolve().await?;
-                }
-                return Ok(None);
+            Some(Unfinished::Open { order: id, .. } | Unfinished::Leased { lease: id, .. }) => {
+                *order = Some(id)
             }
-            Some(Unfinished::Leased { lease, .. }) => *order = Some(lease),
             None => is_own_order = false,
         }
     }
@@ -202,7 +198,7 @@ async fn step_towards_end(
         return Ok(Some(bill));
     }
     if is_own_order {
-        client.lease(lease).close().await?;
+        client.order(lease).end().await?;
     }
     let bill = billing::bill(client, lease).await?;
     Ok(bill.is_final.then_some(bill))

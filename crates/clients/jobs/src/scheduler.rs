@@ -17,7 +17,6 @@ use crate::journal::{Attempt, Entry, NO_PROVIDER, Rental, TaskResult};
 use crate::manifest::{SERVICE, manifest};
 use crate::offer::{Offer, order_options};
 use crate::outcome::Outcome;
-use crate::provider_groups::ProviderGroups;
 use crate::queue::WaitingTasks;
 use crate::supply::{Consequence, Obstacle, OrderPlan, Stage, Supply};
 use crate::tasks::{Tasks, Verdict};
@@ -39,7 +38,7 @@ enum Step {
     Ran {
         worker: Worker,
         attempt: Attempt,
-        outcome: Result<Outcome>,
+        outcome: Box<Result<Outcome>>,
     },
     /// A lease was closed. If that has failed, it is tried again at the job's end.
     Closed,
@@ -255,7 +254,6 @@ impl Scheduler {
             let context = &self.context;
             let quote = || Offer::quote(context);
             let offer = rental::RPC_RETRY.retry(quote, |error| error.kind == ErrorKind::Rpc).await?;
-            self.supply.set_groups(ProviderGroups::new(&offer.providers, self.context.spec().max_leases()));
             self.offer = Some(offer);
         }
         Ok(())
@@ -308,7 +306,7 @@ impl Scheduler {
                 context.stop.cancel();
                 outcome = Ok(Outcome::Stopped);
             }
-            Step::Ran { worker, attempt, outcome }
+            Step::Ran { worker, attempt, outcome: Box::new(outcome) }
         });
     }
 
@@ -344,7 +342,7 @@ impl Scheduler {
             }
             Step::Ran { worker, attempt, outcome } => {
                 self.fleet.task_ended(worker.index);
-                self.handle_outcome(worker, attempt, outcome?)?;
+                self.handle_outcome(worker, attempt, (*outcome)?)?;
             }
             Step::Closed => self.supply.lease_closed(),
         }
@@ -363,8 +361,6 @@ impl Scheduler {
             !plan.avoided.is_empty() && rental.order.is_none() && error.kind == ErrorKind::NoMatch;
         let is_reported = match self.supply.order_failed(plan, stage, error.clone()) {
             Consequence::AvoidProvider(_) | Consequence::OrderAgain => true,
-            // An order that was sent stays in `iono ps --all`, so the tenant learns why it is void.
-            Consequence::DissolveGroup(_) => rental.order.is_some(),
             // An array may go on with its other leases. Any other job ends, and shows this error then.
             Consequence::StopOrdering | Consequence::WaitForRoom => {
                 self.context.spec().array.is_some() && !is_dry_run && !lacks_other_provider

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use iono_client::order::{Deployed, Needs, PendingOrder};
+use iono_client::keeper::{LeaseKeeper, Workload};
+use iono_client::order::{Deployed, Needs};
 use iono_client::token::Token;
 use iono_client::{Client, Error, ErrorKind, Manifest, OrderOptions, Result, U256};
 use schemars::JsonSchema;
@@ -258,15 +259,16 @@ impl Service {
         let token = client.pick_token(&tokens, self.terms.token.as_deref())?;
         let mut options = OrderOptions { needs: self.needs(), ..order_options(&self.terms, token) };
         options.timeout += manifest.ready_within();
+        let keeper = LeaseKeeper::new(client);
         let mut wait = Wait::new(self.wait_seconds);
         loop {
-            let failure = match self.place_order(client, manifest, options.clone(), token).await {
+            let failure = match self.priced(client, manifest, options.clone(), token).await {
                 Err(failure) => failure,
-                Ok(order) => {
-                    let id = order.id();
-                    match order.wait().await {
+                Ok(workload) => {
+                    let mut rental = keeper.rental(workload);
+                    match Box::pin(rental.run(|_| Ok(()))).await {
                         Ok(deployed) => return Ok(deployed),
-                        Err(failure) if was_refunded(client, id).await => failure,
+                        Err(failure) if has_cost_nothing(client, rental.order()).await => failure,
                         // A lease has cost a fee, so another one could exceed the budget.
                         Err(failure) => return Err(failure),
                     }
@@ -276,13 +278,14 @@ impl Service {
         }
     }
 
-    async fn place_order(
+    /// The service with its budget, and with the usual price of the moment unless the tenant has named one.
+    async fn priced(
         &self,
         client: &Client,
         manifest: &Manifest,
         mut options: OrderOptions,
         token: &Token,
-    ) -> Result<PendingOrder> {
+    ) -> Result<Workload> {
         let max_cost = match &self.terms.budget {
             Some(budget) => token.parse(budget)?,
             None => U256::MAX,
@@ -295,7 +298,7 @@ impl Service {
             };
             options.price.max_rate = Some(usual.hourly());
         }
-        client.place_order_within(manifest, &options, max_cost).await
+        Ok(Workload::new(manifest.clone(), options).within(max_cost))
     }
 
     /// The page that the tenant opens.
@@ -307,7 +310,8 @@ impl Service {
     }
 }
 
-async fn was_refunded(client: &Client, order: u64) -> bool {
+async fn has_cost_nothing(client: &Client, order: Option<u64>) -> bool {
+    let Some(order) = order else { return true };
     billing::bill(client, order).await.is_ok_and(|bill| bill.is_final && bill.cost.is_zero())
 }
 

@@ -15,8 +15,6 @@ use crate::task_range::{JOIN_TASK, TaskRange};
 
 /// Shortest time that a lease is paid for.
 pub(crate) const MIN_PAID_SECONDS: u32 = 60;
-/// Most providers that an order can allow or deny.
-pub(crate) const MAX_LISTED_PROVIDERS: usize = 8;
 /// Each node takes one of the 32 streams that a provider allows a wallet, and a copy another.
 pub(crate) const MAX_NODES: u32 = 24;
 const MAX_PARALLEL: u32 = 256;
@@ -165,20 +163,14 @@ pub struct Terms {
 }
 
 impl Terms {
-    /// Who may bid by the tenant's choice, without the avoided providers; `None` if nobody is left. An order can deny
-    /// only a few providers, so the last of many avoided ones may still bid.
+    /// Who may bid by the tenant's choice, without the avoided providers; `None` if nobody is left.
     pub(crate) fn filter(&self, avoided: &[u32]) -> Option<ProviderFilter> {
-        if self.allow.is_empty() {
-            let mut denied = self.deny.clone();
-            let room = MAX_LISTED_PROVIDERS.saturating_sub(denied.len());
-            denied.extend(avoided.iter().take(room));
-            if denied.is_empty() {
-                return Some(ProviderFilter::Anyone);
-            }
-            return Some(ProviderFilter::Denied(denied));
-        }
-        let allowed: Vec<u32> = self.allow.iter().copied().filter(|id| !avoided.contains(id)).collect();
-        (!allowed.is_empty()).then_some(ProviderFilter::Allowed(allowed))
+        let chosen = if self.allow.is_empty() {
+            ProviderFilter::Denied(self.deny.clone())
+        } else {
+            ProviderFilter::Allowed(self.allow.clone())
+        };
+        chosen.without(avoided)
     }
 }
 

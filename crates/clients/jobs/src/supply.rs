@@ -16,7 +16,6 @@ use iono_client::order::ProviderFilter;
 use iono_client::{Error, ErrorKind, U256};
 
 use crate::budget::{OrderPrice, Prepayment};
-use crate::provider_groups::{Bidders, ProviderGroups};
 use crate::spec::{JobSpec, Terms};
 
 /// A job stops ordering when this many different providers have failed it, and no task has ended in between on a lease
@@ -29,7 +28,7 @@ const RPC_RETRIES_PER_LEASE: usize = 2;
 /// An order that the job has decided to send.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct OrderPlan {
-    pub(crate) bidders: Bidders,
+    pub(crate) bidders: ProviderFilter,
     pub(crate) prepayment: Prepayment,
     /// The providers that the tasks avoid for which it is sent.
     pub(crate) avoided: Vec<u32>,
@@ -69,8 +68,6 @@ pub(crate) enum Consequence {
     OrderAgain,
     /// The job orders again without this provider, unless it is the third in a row: [`Supply::provider_failed`].
     AvoidProvider(u32),
-    /// Nobody in this group took the order. The job orders again from another group, and at last from everybody.
-    DissolveGroup(usize),
     /// Nobody at all took the order: [`NoOrder::NobodyBids`] for these tasks.
     WaitForRoom,
 }
@@ -91,7 +88,6 @@ pub(crate) enum Obstacle {
 pub(crate) struct Supply {
     terms: Terms,
     is_spread: bool,
-    groups: ProviderGroups,
     /// No order goes to these again. The latest is first, since an order can deny only a few.
     failed_providers: Vec<u32>,
     failed_providers_in_a_row: u32,
@@ -110,7 +106,6 @@ impl Supply {
         Self {
             terms: spec.terms.clone(),
             is_spread: spec.is_spread,
-            groups: ProviderGroups::default(),
             failed_providers: Vec::new(),
             failed_providers_in_a_row: 0,
             rpc_retries: 0,
@@ -120,11 +115,6 @@ impl Supply {
             stopped_ordering_for: None,
             latest_obstacle: Obstacle::NoProviderLeft,
         }
-    }
-
-    /// Spreads the following orders over these groups.
-    pub(crate) fn set_groups(&mut self, groups: ProviderGroups) {
-        self.groups = groups;
     }
 
     /// Plans the first of `orders` orders for tasks that avoid some providers.
@@ -149,19 +139,18 @@ impl Supply {
             return Err(NoOrder::BudgetTooSmall);
         }
         let excluded = [avoided, &self.failed_providers].concat();
-        let bidders = self.groups.next_bidders(&self.terms, &excluded).ok_or(NoOrder::NoProviderLeft)?;
+        let bidders = self.terms.filter(&excluded).ok_or(NoOrder::NoProviderLeft)?;
         let prepayment = price.prepayment(budget_left, orders).ok_or(NoOrder::BudgetTooSmall)?;
         Ok(OrderPlan { bidders, prepayment, avoided: avoided.to_vec() })
     }
 
     /// Notes that an order gave no lease for tasks.
     pub(crate) fn order_failed(&mut self, plan: OrderPlan, stage: Stage, error: Error) -> Consequence {
-        let consequence = self.consequence(&plan, stage, error.kind);
+        let consequence = self.consequence(stage, error.kind);
         match consequence {
             Consequence::StopOrdering => self.give_up(Obstacle::Failure(error)),
             Consequence::OrderAgain => self.rpc_retries += 1,
             Consequence::AvoidProvider(provider) => self.provider_failed(provider, error),
-            Consequence::DissolveGroup(group) => self.groups.dissolve(group),
             Consequence::WaitForRoom => {
                 self.without_bids.insert(plan.avoided);
                 self.latest_obstacle = Obstacle::Failure(error);
@@ -170,7 +159,7 @@ impl Supply {
         consequence
     }
 
-    fn consequence(&self, plan: &OrderPlan, stage: Stage, failure: ErrorKind) -> Consequence {
+    fn consequence(&self, stage: Stage, failure: ErrorKind) -> Consequence {
         if failure == ErrorKind::Rpc && self.rpc_retries < self.max_rpc_retries {
             return Consequence::OrderAgain;
         }
@@ -183,12 +172,9 @@ impl Supply {
         if !may_work_elsewhere {
             return Consequence::StopOrdering;
         }
-        if let Stage::Leased { provider } = stage {
-            return Consequence::AvoidProvider(provider);
-        }
-        match plan.bidders.group {
-            Some(group) => Consequence::DissolveGroup(group),
-            None => Consequence::WaitForRoom,
+        match stage {
+            Stage::Leased { provider } => Consequence::AvoidProvider(provider),
+            Stage::Unmatched => Consequence::WaitForRoom,
         }
     }
 

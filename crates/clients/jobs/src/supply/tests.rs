@@ -13,7 +13,7 @@ fn plan(supply: &mut Supply, avoided: &[u32]) -> Result<OrderPlan, NoOrder> {
 }
 
 fn bidders(supply: &mut Supply, avoided: &[u32]) -> Result<ProviderFilter, NoOrder> {
-    plan(supply, avoided).map(|plan| plan.bidders.filter)
+    plan(supply, avoided).map(|plan| plan.bidders)
 }
 
 fn error(kind: ErrorKind) -> Error {
@@ -60,15 +60,6 @@ fn an_image_that_has_run_is_tried_elsewhere() {
     supply.task_ended_on_usable_lease();
     let consequence = fail_order(&mut supply, &[], Stage::Leased { provider: 7 }, ErrorKind::Workload);
     assert_eq!(consequence, Consequence::AvoidProvider(7));
-}
-
-#[test]
-fn each_group_is_asked_and_then_everybody() {
-    let mut supply = Supply::new(&spec());
-    supply.set_groups(ProviderGroups::new(&[1, 2], 2));
-    for expected in [Consequence::DissolveGroup(0), Consequence::DissolveGroup(1), Consequence::WaitForRoom] {
-        assert_eq!(fail_order(&mut supply, &[], Stage::Unmatched, ErrorKind::NoMatch), expected);
-    }
 }
 
 #[test]

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use iono_bindings::LeaseWords;
+use iono_client::keeper::{LeaseKeeper, Selection, Workload};
 use iono_client::leases::lease_words;
 use iono_client::order::{Price, ProviderFilter};
 use iono_client::providers::Provider;
@@ -330,24 +331,32 @@ async fn order(rollout: &Rollout<'_>, node: usize, bidders: Vec<u32>) -> Result<
         ..OrderOptions::default()
     };
     let manifest = manifest::for_order(function.id, &plan.definition, &plan.secrets[node]);
-    let order = function.client().place_order(&manifest, &order_options).await?;
-    let id = order.id();
-    let store = function.client().store();
-    // The client deletes the record of an order that has failed. Only that record tells who has seen its secrets.
-    let mut record = None;
-    if !own_secrets(&plan.secrets, node).is_empty() {
-        let unfinished = function.client().unfinished().await?;
-        record = unfinished.into_iter().rfind(|record| record.order == Some(id));
-    }
-    let error = match Box::pin(order.wait()).await {
-        Ok(deployed) => return Ok(Rented { lease: deployed.lease, provider: deployed.provider }),
-        Err(error) => error,
+    // A repair reads the owner's highest price from the orders of the nodes.
+    let workload = Workload::new(manifest, order_options).selected_by(Selection::DirectAtMaxRate);
+    // The lists of the nodes have no provider in common, so their orders need not know of each other.
+    let mut rental = LeaseKeeper::new(function.client()).rental(workload);
+    let (id, record, error) = loop {
+        let order = rental.place().await?;
+        let id = order.id();
+        // The client deletes the record of an order that has failed. Only that record tells who has seen its secrets.
+        let mut record = None;
+        if !own_secrets(&plan.secrets, node).is_empty() {
+            let unfinished = function.client().unfinished().await?;
+            record = unfinished.into_iter().rfind(|record| record.order == Some(id));
+        }
+        let failure = match Box::pin(order.wait()).await {
+            Ok(deployed) => return Ok(Rented { lease: deployed.lease, provider: deployed.provider }),
+            Err(failure) => failure,
+        };
+        if let Err(error) = rental.recover(failure).await {
+            break (id, record, error);
+        }
     };
     let Some(mut record) = record else { return Err(error) };
     let provider = lease_words(function.client().chain(), id).await?.provider;
     if provider != 0 {
         record.done = true;
-        store.save_deployment(&record).await?;
+        function.client().store().save_deployment(&record).await?;
         allow_move(rollout, node, provider, &error.message)?;
     }
     Err(error)
