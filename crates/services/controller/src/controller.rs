@@ -34,7 +34,7 @@ use self::connection::Connection;
 use self::data::Data;
 use self::data_steps::DataOutcome;
 use self::jobs::Jobs;
-use self::order::{OrderCost, OrderFailure};
+use self::order::{OrderCost, OrderFailure, PlacedOrder};
 use self::releases::Releases;
 use self::replica_steps::{Lookup, ProviderReport};
 use self::replicas::Replicas;
@@ -56,7 +56,7 @@ enum Outcome {
     Read(u64, Result<Box<View>>),
     Claimed(Result<()>),
     Quoted(Result<OrderCost>),
-    Ordered(Version, Result<u64, OrderFailure>),
+    Ordered(Version, Result<PlacedOrder, OrderFailure>),
     /// A lease was extended or closed.
     Changed(Result<()>),
     LookedUp(u64, Lookup),
@@ -347,6 +347,12 @@ impl Controller {
         };
         self.causes.chain = None;
         self.replicas.update(&view);
+        for provider in self.replicas.take_declines() {
+            tracing::info!(provider, "a provider has not taken a direct order; ordering again");
+            if let Some(connection) = &self.connection {
+                connection.keeper.note_declined(provider);
+            }
+        }
         // An older view may lack the controller's own claim or order.
         if self.is_view_current() {
             self.claim.note_on_chain(view.claim);
@@ -361,12 +367,12 @@ impl Controller {
         self.view = Some(view);
     }
 
-    fn take_order(&mut self, version: Version, placed: Result<u64, OrderFailure>) {
+    fn take_order(&mut self, version: Version, placed: Result<PlacedOrder, OrderFailure>) {
         self.changes += 1;
         match &placed {
-            Ok(id) => {
-                self.replicas.add_own(*id, version, &self.releases);
-                self.ordering = Ordering::Placed(*id);
+            Ok(order) => {
+                self.replicas.add_own(*order, version, &self.releases);
+                self.ordering = Ordering::Placed(order.id);
             }
             Err(failure) if failure.may_be_mined => self.give_up_uncertain_order(),
             Err(failure) if failure.error.kind == ErrorKind::NoMatch => {

@@ -1,4 +1,4 @@
-//! Reads how far some orders have come, and ends them.
+//! Reads how far some orders have come.
 
 use std::collections::BTreeMap;
 
@@ -6,8 +6,8 @@ use alloy::primitives::U256;
 use iono_bindings::ILeaseBook::leaseWordsCall;
 use iono_bindings::IOrderBook::orderWordsCall;
 use iono_bindings::{LeaseWords, OrderWords};
+use iono_client::Result;
 use iono_client::chain::Chain;
-use iono_client::{Client, ErrorKind, Result};
 use iono_primitives::{LeaseState, OrderState};
 
 /// An order of a service, which has the same number as its lease.
@@ -94,17 +94,5 @@ fn stage_of_order(words: &OrderWords) -> Stage {
         Some(OrderState::Cancelled) => Stage::Cancelled,
         // An order that was matched between the two reads has its lease at the next ones.
         _ => Stage::Open,
-    }
-}
-
-/// Closes a lease or cancels an order. An order whose bidding is over is resolved instead, so it may have a lease
-/// afterwards.
-pub(crate) async fn end(client: &Client, order: &Order) -> Result<()> {
-    if !matches!(order.stage, Stage::Open) {
-        return client.lease(order.id).close().await.map(drop);
-    }
-    match client.order(order.id).cancel().await {
-        Err(error) if error.kind == ErrorKind::Refused => client.order(order.id).resolve().await.map(drop),
-        cancelled => cancelled.map(drop),
     }
 }

@@ -131,10 +131,10 @@ impl ServiceKey {
             let mut failure = Error::new(ErrorKind::Timeout, format!("order {} is still open", first.id));
             for order in &open {
                 ended.insert(order.id);
-                match orders::end(&self.client, order).await {
-                    Ok(()) => {}
+                match self.client.order(order.id).end().await {
+                    Ok(_) => {}
                     Err(error) if error.key_refusal().is_some() => return Err(error),
-                    // The order cannot be resolved yet, or the controller was faster.
+                    // The controller was faster.
                     Err(error) if error.kind == ErrorKind::Refused => failure = error,
                     Err(error) => return Err(error),
                 }

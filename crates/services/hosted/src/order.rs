@@ -1,5 +1,6 @@
 //! Rents the lease of a new host.
 
+use iono_client::keeper::{LeaseKeeper, Workload};
 use iono_client::leases::lease_words;
 use iono_client::order::ProviderFilter;
 use iono_client::{B256, Client, Error, ErrorKind, Lease, OrderOptions, Result};
@@ -71,12 +72,15 @@ async fn filters(
 
 async fn rent_from(client: &Client, plan: &Plan, providers: ProviderFilter) -> Result<u64> {
     let options = OrderOptions { price: plan.price.clone(), providers, ..OrderOptions::default() };
-    let order = client.place_order(&plan.manifest, &options).await?;
-    let lease = client.lease(order.id());
-    match order.wait().await {
-        Ok(deployed) => Ok(deployed.lease),
-        Err(error) => Err(give_up(&lease, error).await),
+    let mut rental = LeaseKeeper::new(client).rental(Workload::new(plan.manifest.clone(), options));
+    let rented = rental.run(|_| Ok(())).await;
+    if rented.is_err()
+        && let Some(order) = rental.order()
+    {
+        // What stays open is closed by the next `up` or `down`.
+        let _ = client.order(order).end().await;
     }
+    rented.map(|deployed| deployed.lease)
 }
 
 /// The client's own advice is about `iono deploy`.
@@ -97,7 +101,7 @@ fn explain(error: Error, name: &str) -> Error {
 
 /// Closes a lease that will not become a host, and returns the error that is the reason.
 pub(crate) async fn give_up(lease: &Lease, reason: Error) -> Error {
-    // An order that has found no provider has no lease. Any other that stays open is closed by the next `up` or `down`.
+    // One that stays open is closed by the next `up` or `down`.
     let _ = lease.close().await;
     reason
 }

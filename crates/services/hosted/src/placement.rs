@@ -2,9 +2,6 @@
 
 use iono_client::order::ProviderFilter;
 
-/// An order can allow or deny only so many providers.
-const MAX_LISTED: usize = 8;
-
 /// The filters to order with, one after the other until a provider bids.
 ///
 /// The loss of one provider should not take the host and a replica at once, so the first filter leaves out the providers
@@ -12,27 +9,9 @@ const MAX_LISTED: usize = 8;
 pub(crate) fn filters(chosen: &ProviderFilter, lost_hosts: &[u32], replicas: &[u32]) -> Vec<ProviderFilter> {
     let all_used = [lost_hosts, replicas].concat();
     let avoided_in_turn = [all_used.as_slice(), lost_hosts, &[]];
-    let mut filters: Vec<_> = avoided_in_turn.iter().filter_map(|avoided| without(chosen, avoided)).collect();
+    let mut filters: Vec<_> = avoided_in_turn.iter().filter_map(|avoided| chosen.without(avoided)).collect();
     filters.dedup();
     filters
-}
-
-/// It is `None` if no provider is left.
-fn without(chosen: &ProviderFilter, avoided: &[u32]) -> Option<ProviderFilter> {
-    let mut denied = match chosen {
-        ProviderFilter::Allowed(ids) => {
-            let left: Vec<u32> = ids.iter().copied().filter(|id| !avoided.contains(id)).collect();
-            return (!left.is_empty()).then_some(ProviderFilter::Allowed(left));
-        }
-        ProviderFilter::Denied(ids) => ids.clone(),
-        ProviderFilter::Anyone => Vec::new(),
-    };
-    for id in avoided {
-        if denied.len() < MAX_LISTED && !denied.contains(id) {
-            denied.push(*id);
-        }
-    }
-    Some(if denied.is_empty() { ProviderFilter::Anyone } else { ProviderFilter::Denied(denied) })
 }
 
 #[cfg(test)]

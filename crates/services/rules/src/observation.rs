@@ -110,9 +110,9 @@ pub struct Replica {
 /// How far an order has come.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Phase {
-    /// The order is open.
+    /// The order is open, and several providers may take it.
     Ordered,
-    /// This provider has won the order, and has not confirmed it yet.
+    /// This provider has won the order or is named by it, and has not confirmed it yet.
     Pending(ProviderId),
     /// The lease is active or paused, and its time has not run out.
     Running(Lease),

@@ -110,6 +110,12 @@ impl Placement {
         Some(Bidders::Only(allowed))
     }
 
+    /// Whether the last auction got no bid.
+    #[must_use]
+    pub fn follows_void_order(&self) -> bool {
+        self.void_orders > 0
+    }
+
     /// The worst fit that may bid: the best one that the market has, and one more for each void order.
     fn worst_fit(&self, candidates: &[(ProviderId, Fit)]) -> Option<Fit> {
         let mut fits: Vec<Fit> = candidates.iter().map(|(_, fit)| *fit).collect();

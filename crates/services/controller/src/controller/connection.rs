@@ -3,6 +3,7 @@
 use std::time::{Duration, Instant};
 
 use alloy::primitives::B256;
+use iono_client::keeper::LeaseKeeper;
 use iono_client::spending_keys::SpendingKey;
 use iono_client::store::DirectoryStore;
 use iono_client::{Client, Error, ErrorKind, Event, Level, Result};
@@ -21,6 +22,7 @@ const MAX_BLOCK_AGE: Duration = Duration::from_secs(5 * MINUTE);
 /// A connection to the market of a service.
 pub(super) struct Connection {
     pub(super) client: Client,
+    pub(super) keeper: LeaseKeeper,
     pub(super) key: SpendingKey,
     /// The group of the service's replicas.
     pub(super) group: B256,
@@ -42,7 +44,14 @@ impl Connection {
         let key = key_of(&client, description.wallet).await?;
         let newest_block = Mutex::new(NewestBlock::new(Instant::now()));
         let name = &description.name;
-        Ok(Self { client, key, group: groups::replicas(name), host_group: groups::host(name), newest_block })
+        Ok(Self {
+            keeper: LeaseKeeper::new(&client),
+            client,
+            key,
+            group: groups::replicas(name),
+            host_group: groups::host(name),
+            newest_block,
+        })
     }
 }
 

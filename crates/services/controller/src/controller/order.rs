@@ -6,6 +6,7 @@ use alloy::primitives::{B256, U256};
 use iono_bindings::IProviderRegistry::ownerOfCall;
 use iono_bindings::profile_flags;
 use iono_client::chain::Chain;
+use iono_client::keeper::{Selection, Workload};
 use iono_client::offers::{self, ANSWER_TIMEOUT};
 use iono_client::order::{ProviderFilter, SuitableProvider};
 use iono_client::providers::{self, Provider};
@@ -24,8 +25,6 @@ use crate::setup::market::quote;
 const ASKED_PROVIDERS: usize = 4;
 /// They are taken from this many, since most of all that ever registered may have left.
 const DRAWN_PROVIDERS: usize = 128;
-/// The largest number of providers that an order can allow or deny.
-const MAX_LISTED_PROVIDERS: usize = 8;
 
 /// What the order of one replica takes, in the token's smallest unit.
 #[derive(Debug, Clone, Copy, Default)]
@@ -47,6 +46,14 @@ pub(super) struct OrderPlan {
     pub(super) claim: B256,
 }
 
+/// An order that is in a block.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct PlacedOrder {
+    pub(super) id: u64,
+    /// The only provider that may take it, if it is a direct order.
+    pub(super) provider: Option<u32>,
+}
+
 /// Why there is no order. The error is [`ErrorKind::NoMatch`] if no provider could take it.
 pub(super) struct OrderFailure {
     pub(super) error: Error,
@@ -63,18 +70,20 @@ pub(super) async fn cost(connection: &Connection, release: &Release, times: &Tim
     })
 }
 
-/// Returns the order's number when it is in a block.
-pub(super) async fn place(connection: &Connection, plan: OrderPlan) -> Result<u64, OrderFailure> {
-    let Connection { client, key, group, .. } = connection;
+/// Returns when the order is in a block.
+pub(super) async fn place(connection: &Connection, plan: OrderPlan) -> Result<PlacedOrder, OrderFailure> {
+    let Connection { client, keeper, key, group, .. } = connection;
     let workload = &plan.release.workload;
     let mut client = client.ordering_in(key.wallet(), *group, plan.claim);
     if workload.manifest.placement.attested {
         client = client.attested_only();
     }
     let manifest = workload.manifest.manifest();
+    // Asking a silent provider would delay the replacement of its replica by a timeout.
+    let answering = workload.provider_filter().without(&plan.silent);
     let mut options = OrderOptions {
         price: order_price(key.token().id, plan.release.max_rate, &plan.times),
-        providers: without(workload.provider_filter(), &plan.silent),
+        providers: answering.unwrap_or(ProviderFilter::Allowed(Vec::new())),
         ..OrderOptions::default()
     };
     let bidders = async {
@@ -82,29 +91,18 @@ pub(super) async fn place(connection: &Connection, plan: OrderPlan) -> Result<u6
         choose_bidders(connection, &plan, &suitable).await
     };
     options.providers = bidders.await.map_err(|error| OrderFailure { error, may_be_mined: false })?;
-    match Box::pin(client.place_order(&manifest, &options)).await {
+    // Where an auction has found nobody, a single provider is not likely to do better.
+    let selection = if plan.placement.follows_void_order() { Selection::Auction } else { Selection::Direct };
+    let mut rental =
+        keeper.with_client(&client).rental(Workload::new(manifest, options).selected_by(selection));
+    match rental.place().await {
         // The order goes on as one that was interrupted would, so there is only one way to its lease.
-        Ok(order) => Ok(order.id()),
+        Ok(order) => Ok(PlacedOrder { id: order.id(), provider: rental.chosen_provider() }),
         Err(error) => Err(OrderFailure {
             may_be_mined: matches!(error.kind, ErrorKind::Timeout | ErrorKind::Rpc),
             error,
         }),
     }
-}
-
-/// Leaves out providers that are known to be silent, as far as a list has room. Asking them would delay the replacement
-/// of their replicas by a timeout.
-fn without(filter: ProviderFilter, silent: &[u32]) -> ProviderFilter {
-    let mut denied = match filter {
-        ProviderFilter::Allowed(ids) => {
-            return ProviderFilter::Allowed(ids.into_iter().filter(|id| !silent.contains(id)).collect());
-        }
-        ProviderFilter::Denied(ids) => ids,
-        ProviderFilter::Anyone => Vec::new(),
-    };
-    denied.extend(silent);
-    denied.truncate(MAX_LISTED_PROVIDERS);
-    ProviderFilter::Denied(denied)
 }
 
 async fn choose_bidders(

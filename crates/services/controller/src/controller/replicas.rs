@@ -13,6 +13,7 @@ use iono_time::{HOUR, MINUTE};
 use serde::{Deserialize, Serialize};
 
 use super::link::{KeptLink, Route};
+use super::order::PlacedOrder;
 use super::releases::Releases;
 use super::replica_steps::{Lookup, ProviderReport};
 use super::view::View;
@@ -41,6 +42,10 @@ pub(super) struct Replica {
     facts: Facts,
     /// What the chain has said last.
     pub(super) order: Option<Order>,
+    /// The provider to which this run has sent it as a direct order.
+    chosen_provider: Option<u32>,
+    /// Whether that provider has let it become void.
+    is_declined: bool,
     ended_at: Option<Instant>,
     /// The number of lookups that have found no manifest of the service.
     fruitless_lookups: u32,
@@ -67,6 +72,11 @@ impl Replica {
 
     pub(super) fn provider(&self) -> Option<u32> {
         self.order.as_ref().and_then(Order::provider)
+    }
+
+    /// The provider of its lease, or the only one that may take its order.
+    pub(super) fn expected_provider(&self) -> Option<u32> {
+        self.provider().or(self.chosen_provider)
     }
 
     pub(super) fn is_running(&self) -> bool {
@@ -216,9 +226,22 @@ impl Replicas {
     }
 
     /// Adds an order that the controller has just placed.
-    pub(super) fn add_own(&mut self, id: u64, version: Version, releases: &Releases) {
-        self.by_id.entry(id).or_default();
-        self.note_lookup(id, Lookup::Found(version), releases);
+    pub(super) fn add_own(&mut self, order: PlacedOrder, version: Version, releases: &Releases) {
+        self.by_id.entry(order.id).or_default().chosen_provider = order.provider;
+        self.note_lookup(order.id, Lookup::Found(version), releases);
+    }
+
+    /// The providers that have let a direct order become void since the last call.
+    pub(super) fn take_declines(&mut self) -> Vec<u32> {
+        let mut providers = Vec::new();
+        for replica in self.by_id.values_mut().filter(|replica| !replica.is_declined) {
+            let is_void = replica.order.as_ref().is_some_and(|order| matches!(order.stage, Stage::Void));
+            if is_void && let Some(provider) = replica.chosen_provider {
+                replica.is_declined = true;
+                providers.push(provider);
+            }
+        }
+        providers
     }
 
     /// The providers that have a replica, and do not answer.
@@ -288,7 +311,7 @@ impl Replicas {
     pub(super) fn live(&self, view: &View, usual_version: Version) -> Vec<rules::Replica> {
         let observe = |(id, replica): (u64, &Replica)| {
             let phase = match &replica.order.as_ref()?.stage {
-                Stage::Open => Phase::Ordered,
+                Stage::Open => replica.chosen_provider.map_or(Phase::Ordered, Phase::Pending),
                 Stage::Pending(words) => Phase::Pending(words.provider),
                 Stage::Running(words) => Phase::Running(replica.lease(words, view)),
                 Stage::Closed(_) | Stage::Void | Stage::Cancelled => return None,
@@ -315,10 +338,12 @@ impl Replicas {
         self.iter().map(member).collect()
     }
 
-    /// The orders and leases that have ended, as the rules see them.
+    /// The orders and leases that have ended, as the rules see them. A declined direct order says nothing of the market, so
+    /// it causes neither a pause nor a wider choice. The keeper turns to auctions when several are declined.
     pub(super) fn ended(&self) -> Vec<rules::Ended> {
         let observe = |(id, replica): (&u64, &Replica)| {
-            let order = replica.order.as_ref().filter(|_| replica.ended_at.is_some())?;
+            let order =
+                replica.order.as_ref().filter(|_| replica.ended_at.is_some() && !replica.is_declined)?;
             let version = replica.version().unwrap_or(UNKNOWN_VERSION);
             Some(rules::Ended { id: *id, version, cause: end_cause(&order.stage) })
         };

@@ -14,7 +14,6 @@ use super::link::Route;
 use super::order::{self, OrderPlan};
 use super::view::{self, Search};
 use super::{Controller, Ordering, Outcome, replica_steps, tidying};
-use crate::orders;
 use crate::workload::{Workload, version_name};
 
 /// The pause between two reads of the chain while an order is on its way.
@@ -72,13 +71,13 @@ impl Controller {
             let client = connection.client.clone();
             match *action {
                 Action::Close { replica, reason } if self.jobs.is_due(Job::Close(replica), RETRY_PAUSE) => {
-                    let Some(order) = self.replicas.get(replica).and_then(|known| known.order.clone()) else {
+                    if self.replicas.get(replica).is_none() {
                         continue;
-                    };
+                    }
                     tracing::info!(lease = replica, "closing a replica, because {}", reason.describe());
                     count("close");
                     self.jobs.start(Job::Close(replica), async move {
-                        Outcome::Changed(orders::end(&client, &order).await)
+                        Outcome::Changed(client.order(replica).end().await.map(drop))
                     });
                 }
                 Action::Extend { replica, secs } if self.jobs.is_due(Job::Extend(replica), RETRY_PAUSE) => {
@@ -102,7 +101,7 @@ impl Controller {
                         occupied: self
                             .replicas
                             .iter()
-                            .filter_map(|(_, replica)| replica.provider())
+                            .filter_map(|(_, replica)| replica.expected_provider())
                             .collect(),
                         silent: self.replicas.silent_providers(),
                         claim: self.claim.id(),
