@@ -92,9 +92,9 @@ interface IOrderBook {
     function cancel(uint256 order) external;
 
     /// @notice MatchTaskManager only: matches the order with the stored bid that a quorum signed. The stored match
-    ///         digest, which contains `response`, allows a later challenge.
-    /// @return earned the match fee less the forfeit, which is credited to the caller
-    function award(uint256 order, Bid bid, bytes32 seed, bytes32 response) external returns (uint256 earned);
+    ///         digest, which contains `response`, allows a later challenge. The match fee, less the forfeit, is
+    ///         credited to the caller.
+    function award(uint256 order, Bid bid, bytes32 seed, bytes32 response) external;
     /// @notice MatchTaskManager only: replaces a bid that was proven wrong, while the lease is pending.
     /// @return stands false when the tenant's wallet cannot pay for it: the lease is then closed and refunded
     function amend(uint256 order, Bid bid) external returns (bool stands);

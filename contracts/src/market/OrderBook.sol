@@ -179,12 +179,12 @@ contract OrderBook is IOrderBook, Eras {
     // ---------------------------------------------------------------- the quorum of operators
 
     /// @inheritdoc IOrderBook
-    function award(uint256 order, Bid bid, bytes32 seed, bytes32 response) external returns (uint256 earned) {
+    function award(uint256 order, Bid bid, bytes32 seed, bytes32 response) external {
         _onlyTaskManager();
         Order0 w0 = _requireOpen(order);
         if (!_isStored(order, bid)) revert OrderBook_NoSuchBid(order, bid);
         _orders[order].hash = keccak256(abi.encode(order, bid, seed, response));
-        return _match(order, w0, _orders[order].word1, bid, seed);
+        _match(order, w0, _orders[order].word1, bid, seed);
     }
 
     /// @inheritdoc IOrderBook
@@ -335,13 +335,12 @@ contract OrderBook is IOrderBook, Eras {
     }
 
     /// @dev Opens the winner's lease, pays the match fee and releases the rest of the reserve.
-    /// @return earned the caller's part of the match fee
-    function _match(uint256 order, Order0 w0, Order1 w1, Bid bid, bytes32 seed) private returns (uint256 earned) {
+    function _match(uint256 order, Order0 w0, Order1 w1, Bid bid, bytes32 seed) private {
         emit OrderMatched(order, bid.provider(), bid, seed, msg.sender);
         uint256 locked = _openLease(order, w1, bid);
         uint256 matchFee = w1.matchFee();
         ESCROW.release(w0.wallet(), w0.token(), _reserveOf(w0, w1) - locked - matchFee);
-        earned = matchFee - _takeForfeit(order, w0, w1);
+        uint256 earned = matchFee - _takeForfeit(order, w0, w1);
         if (earned != 0) ESCROW.credit(uint160(msg.sender), w0.token(), earned, 0);
     }
 

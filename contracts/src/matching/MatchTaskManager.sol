@@ -100,12 +100,12 @@ contract MatchTaskManager is MatchFaults {
         uint256 lock = Bill.lockOf(m.bid.rate(), w0.duration(), w0.decimals(), w1.payerFee());
         uint256 value = TokenWord.toCents(batch.tokenWord, lock);
         if (batch.value + value > batch.limit) return _skip(m.order, Skip.OverLimit);
-        try ORDERS.award(m.order, m.bid, batch.result.seed, batch.response) returns (uint256 earned) {
+        try ORDERS.award(m.order, m.bid, batch.result.seed, batch.response) {
             _counted.set(m.order);
             batch.value += value;
             ++batch.matched;
             ++batch.matchedInToken;
-            batch.fees += earned;
+            batch.fees += w1.matchFee() - ORDERS.forfeitOf(m.order);
         } catch {
             _skip(m.order, Skip.Refused);
         }

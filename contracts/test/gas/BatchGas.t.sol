@@ -30,7 +30,7 @@ contract BatchGasTest is TaskBase {
     }
 
     function test_respond_1() public {
-        _measure(1, "respond_1_per_order", 320_000);
+        _measure(1, "respond_1_per_order", 325_000);
     }
 
     function test_respond_10() public {

@@ -53,7 +53,7 @@ contract ForfeitTest is MarketBase {
     function test_aQuorumsMatchPaysItOnceEvenIfItIsAmended() public {
         uint256 order = _withBids(_create(), 3, LOW_RATE);
         vm.startPrank(address(tasks));
-        assertEq(orders.award(order, orders.bidsOf(order)[0], "seed", "response"), MATCH_FEE - 3 * PER_BID);
+        orders.award(order, orders.bidsOf(order)[0], "seed", "response");
         orders.amend(order, orders.bidsOf(order)[1]);
         _assertPaid(_lock(LOW_RATE, DURATION) + MATCH_FEE, 3 * PER_BID);
         assertEq(_net(uint160(address(tasks))), MATCH_FEE - 3 * PER_BID);

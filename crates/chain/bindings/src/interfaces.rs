@@ -1592,7 +1592,7 @@ alloy::sol! {
         event OrderVoided(uint256 indexed order, uint256 bids);
         function accept(uint256 order, uint256 word0, uint80 rate, uint32 fizz) external;
         function amend(uint256 order, uint256 bid) external returns (bool stands);
-        function award(uint256 order, uint256 bid, bytes32 seed, bytes32 response) external returns (uint256 earned);
+        function award(uint256 order, uint256 bid, bytes32 seed, bytes32 response) external;
         function bestOf(uint256 order, bytes32 seed) external view returns (uint256 bid);
         function bidAt(uint256 order, uint256 slot) external view returns (uint256);
         function bidsOf(uint256 order) external view returns (uint256[] memory);
