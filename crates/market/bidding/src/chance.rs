@@ -12,6 +12,8 @@ const BIDS_ON_UNKNOWN_KIND: f64 = 10.0;
 const MAX_WIDENING: f64 = 8.0;
 /// How many times as often a provider should bid if its offer would have beaten the winner's.
 const BETTER_OFFER_BOOST: f64 = 4.0;
+/// The same, however many bids there were.
+const MIN_BETTER_OFFER_BOOST: f64 = 2.0;
 /// The weight of one order against all earlier ones of its kind.
 const LEARNING_RATE: f64 = 0.1;
 /// So many bids are no accident: the market has changed, and what was learned before is wrong.
@@ -48,6 +50,18 @@ pub(crate) struct Observation {
     pub(crate) would_have_won: bool,
 }
 
+impl Observation {
+    /// The factor by which the chance should have been higher.
+    fn correction(self) -> f64 {
+        let shortfall = f64::from(TARGET_BIDS) / f64::from(self.bids);
+        if !self.would_have_won {
+            return shortfall;
+        }
+        // Providers of 0.4.0 bid on everything. Their number must not drive out an offer that is better than all of theirs.
+        (shortfall * BETTER_OFFER_BOOST).max(MIN_BETTER_OFFER_BOOST)
+    }
+}
+
 /// The chance that a provider has learned for each kind of order.
 #[derive(Debug, Default)]
 pub(crate) struct LearnedChances {
@@ -71,9 +85,7 @@ impl LearnedChances {
     /// It starts from the chance that this order had, not from the present one. Dozens of orders can be open at once, and
     /// would otherwise each correct the same error.
     pub(crate) fn learn(&mut self, kind: OrderKind, observation: Observation) {
-        let boost = if observation.would_have_won { BETTER_OFFER_BOOST } else { 1.0 };
-        let shortfall = f64::from(TARGET_BIDS) / f64::from(observation.bids);
-        let estimate = observation.highest_chance * shortfall * boost;
+        let estimate = observation.highest_chance * observation.correction();
         let chance = match self.by_kind.get(&kind) {
             Some(earlier) if observation.bids < FLOOD_OF_BIDS => {
                 earlier * (estimate / earlier).powf(LEARNING_RATE)

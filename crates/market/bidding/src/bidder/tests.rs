@@ -65,6 +65,20 @@ fn after_a_void_order_the_next_of_its_kind_reaches_everybody() {
 }
 
 #[test]
+fn a_flood_of_worse_bids_does_not_drive_out_a_better_offer() {
+    let bids_after_flood = |winning_score| {
+        let mut bidders = bidders();
+        for bidder in &mut bidders {
+            bidder.choose(&[order(1)], &at(WINDOW.created, 100));
+            bidder.learn(OrderId(1), AuctionResult::Matched { bids: 64, winning_score });
+        }
+        count_bids(&mut bidders, order(2), at(WINDOW.created, 100))
+    };
+    assert!(bids_after_flood(49) > 150, "the chance of a tenth has doubled");
+    assert!(bids_after_flood(51) < 30);
+}
+
+#[test]
 fn only_a_better_offer_joins_an_order_with_enough_bids() {
     let crowded = OpenOrder { bids: TARGET_BIDS, best_score: 50, ..order(1) };
     let better = OpenOrder { own_score: Some(51), ..crowded };
