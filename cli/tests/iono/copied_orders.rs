@@ -1,13 +1,51 @@
 //! After a re-org a stranger's copy has the number of a tenant's order. His provider must not get the manifest.
 
-use alloy::primitives::aliases::{U24, U48, U80};
+use alloy::eips::BlockId;
+use alloy::primitives::aliases::{U24, U40, U48, U80};
 use alloy::primitives::{Bytes, U256, hex};
+use alloy::providers::Provider as _;
 use alloy::providers::ext::AnvilApi as _;
 use alloy::sol_types::SolCall as _;
+use iono_bindings::ILeaseAccess::setDelegateCall;
 use iono_bindings::{IEscrow, IOrderBook, Terms, order_flags};
-use iono_testkit::{Fault, PublicRpc, events};
+use iono_client::{Client, Event, Manifest, OrderOptions};
+use iono_testkit::{Fault, ProviderSetup, PublicRpc, TENANT_DEPOSIT, events};
 
+use crate::old_chain::closed_port;
 use crate::person::{HELLO, Person, quick_market};
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_late_node_does_not_make_a_strangers_lease_the_tenants() {
+    let devnet = quick_market().await;
+    let anvil = &devnet.anvil;
+    let nobody = closed_port();
+    let endpoint = nobody.local_addr().unwrap().to_string();
+    let stranger = ProviderSetup { endpoint, ..ProviderSetup::new(anvil.key(1), anvil.key(2)) };
+    devnet.provider(&stranger).await.unwrap();
+    let ann = anvil.key(7);
+    devnet.wallet(&ann, TENANT_DEPOSIT).await.unwrap();
+    let rpc = PublicRpc::to(&anvil.url()).await.unwrap();
+    let (sender, mut events) = tokio::sync::mpsc::unbounded_channel();
+    let client =
+        Client::builder([rpc.url().parse().unwrap()], devnet.book.clone()).token("DUSD").signer(ann.clone());
+    let client = client.on_event(move |event| _ = sender.send(event)).connect().await.unwrap();
+    let pending = client.place_order(&Manifest::from_text(HELLO), &OrderOptions::default()).await.unwrap();
+
+    let orphan = anvil.provider().get_block(BlockId::latest()).await.unwrap().unwrap().header;
+    anvil.reorg(1).await.unwrap();
+    let lease = devnet.rent(&stranger.owner, &stranger.hot, "0.1", 1).await.unwrap();
+    assert_eq!(lease.0, pending.id());
+    let wallet = U256::from(devnet.lease(lease).await.unwrap().wallet);
+    let grant = setDelegateCall { wallet, delegate: ann.address(), until: U40::MAX, write: true };
+    devnet.send(&stranger.owner, devnet.book.lease_access, grant).await.unwrap();
+    rpc.misbehave(&[Fault::OrphanedBlock(orphan.number, orphan.hash)]);
+
+    let reorg_noticed = async { while !matches!(events.recv().await, Some(Event::Reorganised { .. })) {} };
+    tokio::select! {
+        () = reorg_noticed => {}
+        ended = pending.wait() => panic!("it went on with the stranger's lease: {ended:?}"),
+    }
+}
 
 mod smoke {
     use super::*;
