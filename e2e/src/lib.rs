@@ -28,6 +28,7 @@ pub mod provider;
 pub mod quorum;
 #[cfg(feature = "released")]
 pub mod released;
+pub mod replay;
 pub mod s3;
 mod service_daemon;
 pub mod services;

@@ -57,12 +57,12 @@ cpu = "{cpu}"
 memory = "{memory}"
 storage = "20Gi"
 [prices]
-cpu = {price}
-memory = {memory_price}
+cpu = {price:.12}
+memory = {memory_price:.12}
 [prices.storage]
-hdd = {storage_price}
-ssd = {storage_price}
-nvme = {storage_price}
+hdd = {storage_price:.12}
+ssd = {storage_price:.12}
+nvme = {storage_price:.12}
 "#
         )
     }

@@ -2,12 +2,14 @@
 
 mod any_wallet;
 mod block_time;
+mod bursts;
 mod client;
 mod deploy_guide;
 mod devnet;
 mod economy;
 mod faults;
 mod gas;
+mod large_market;
 mod lease;
 mod manifests;
 mod monitoring;

@@ -145,6 +145,22 @@ impl Daemon {
         let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:")).context("no VmRSS")?;
         Ok(line.trim().trim_end_matches(" kB").trim().parse()?)
     }
+
+    /// The processor time of all its threads so far, also of those that have ended.
+    ///
+    /// # Errors
+    /// When the process has ended.
+    pub fn processor_time(&self) -> Result<Duration> {
+        /// The unit of times in `/proc`.
+        const TICK: Duration = Duration::from_millis(10);
+        /// The place of `utime` after the process's name; `stime` follows it.
+        const USER_TIME_FIELD: usize = 11;
+        let pid = self.child.id().context("the process has ended")?;
+        let stat = std::fs::read_to_string(format!("/proc/{pid}/stat"))?;
+        let (_, fields) = stat.rsplit_once(')').context("no name of the process")?;
+        let ticks = fields.split_whitespace().skip(USER_TIME_FIELD).take(2).map(str::parse::<u32>);
+        Ok(TICK * ticks.sum::<Result<u32, _>>()?)
+    }
 }
 
 impl Launch {
