@@ -33,6 +33,8 @@ type StepResult = Result<(), Box<dyn std::error::Error + Send + Sync>>;
 pub(crate) struct Behaviour {
     /// Bids this rate an hour; `None` bids nothing.
     pub(crate) bid: Option<&'static str>,
+    /// Bids nothing for the orders up to this number.
+    pub(crate) declined_orders: u64,
     /// Mines the blocks of the bidding after its bid, and resolves the order. So no bid is late on a busy machine.
     pub(crate) matchmaker: bool,
     pub(crate) confirms: bool,
@@ -59,6 +61,7 @@ impl Default for Behaviour {
     fn default() -> Self {
         Self {
             bid: Some("0.02"),
+            declined_orders: 0,
             matchmaker: true,
             confirms: true,
             forges_quotes: false,
@@ -176,6 +179,15 @@ impl FakeProvider {
         devnet.send(&self.state.hot, devnet.book.lease_book, call).await.unwrap();
     }
 
+    /// Accepts a direct order.
+    pub(crate) async fn accept(&self, devnet: &Devnet, order: u64) {
+        let words = words::order(&self.state.rpc, &devnet.book, OrderId(order)).await.unwrap();
+        let [word0, _] = words.packed();
+        let rate = U80::from(words.max_rate);
+        let call = IOrderBook::acceptCall { order: U256::from(order), word0, rate, fizz: 0 };
+        devnet.send(&self.state.hot, devnet.book.order_book, call).await.unwrap();
+    }
+
     /// The address of its hot key, which resolves orders and earns the match fees.
     pub(crate) fn hot_key(&self) -> Address {
         self.state.hot.address()
@@ -213,6 +225,7 @@ impl ProviderState {
         }
         let orders = IOrderBook::new(self.book.order_book, signing);
         if let Some(rate) = self.behaviour.bid
+            && order.0 > self.behaviour.declined_orders
             && words.occupancy == 0
         {
             let rate = U80::from(Rate::from_hourly(rate)?.0);

@@ -37,6 +37,7 @@ mod person;
 mod platforms;
 mod portal;
 mod public_rpc;
+mod races;
 mod recovery;
 mod requests;
 mod reverted_orders;

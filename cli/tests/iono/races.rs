@@ -1,0 +1,121 @@
+//! Orders that lose a race for a provider's room, and direct orders.
+
+use std::time::Duration;
+
+use alloy::primitives::U256;
+use iono_client::keeper::{LeaseKeeper, Selection, Workload};
+use iono_client::leases::order_words;
+use iono_client::order::ProviderFilter;
+use iono_client::{Client, ErrorKind, Manifest, OrderOptions};
+use iono_primitives::Rate;
+
+use crate::fake_provider::{Behaviour, FakeProvider};
+use crate::person::{HELLO, Person, quick_market};
+use crate::shared_client::funded;
+
+const BUSY: (&str, &str) = ("busy", "its room is held by a bid on another order");
+
+fn hello() -> Workload {
+    Workload::new(Manifest::from_text(HELLO), OrderOptions::default())
+}
+
+async fn order_count(client: &Client) -> U256 {
+    client.chain().order_book().orderCount().call().await.unwrap()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn deploy_orders_again_until_a_busy_provider_has_room() {
+    let devnet = quick_market().await;
+    let behaviour = Behaviour { declined_orders: 2, declines: BUSY, ..Behaviour::default() };
+    let _provider = FakeProvider::start(&devnet, 1, behaviour).await;
+    let ann = Person::funded(&devnet);
+    let file = ann.write("hello.yaml", HELLO);
+
+    let run = ann.run(&["deploy", file.to_str().unwrap()]);
+    assert_eq!(run.code, 0, "{}", run.stderr);
+    let again = "order 2 got no bid: the only fitting provider was busy with other orders; ordering again";
+    assert!(run.stderr.contains(again), "{}", run.stderr);
+    let leases = ann.json(&["ps"]);
+    assert_eq!(leases.as_array().unwrap().len(), 1);
+    assert_eq!(leases[0]["lease"], 3);
+    assert_eq!(std::fs::read_dir(ann.path("leases")).unwrap().count(), 1, "void orders keep no secrets");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_interrupted_rental_is_resumed_with_one_lease() {
+    let devnet = quick_market().await;
+    let behaviour = Behaviour { declined_orders: 1, declines: BUSY, ..Behaviour::default() };
+    let _provider = FakeProvider::start(&devnet, 1, behaviour).await;
+    let client = funded(&devnet).await;
+    let mut rental = LeaseKeeper::new(&client).rental(hello());
+    let failure = rental.place().await.unwrap().wait().await.unwrap_err();
+    rental.recover(failure).await.unwrap();
+    drop(rental.place().await.unwrap());
+
+    let resumed = client.resume(OrderOptions::default().timeout).await.unwrap();
+    assert_eq!(resumed.iter().map(|deployed| deployed.lease).collect::<Vec<_>>(), [2]);
+    assert_eq!(order_count(&client).await, U256::from(2));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn ordering_ends_at_the_time_limit_and_at_once_without_a_race() {
+    for (declines, timeout, expected) in [
+        (BUSY, Duration::from_secs(10), "the only fitting provider was busy"),
+        (("price", "it asks more"), Duration::from_secs(600), "nobody bid for order 1;"),
+        // It publishes free room, but no other order could have held that.
+        (("gpu", "no GPU is free"), Duration::from_secs(600), "nobody bid for order 1;"),
+    ] {
+        let devnet = quick_market().await;
+        let behaviour = Behaviour { bid: None, declines, ..Behaviour::default() };
+        let _provider = FakeProvider::start(&devnet, 1, behaviour).await;
+        let client = funded(&devnet).await;
+        let mut workload = hello();
+        workload.options.timeout = timeout;
+
+        let failure = LeaseKeeper::new(&client).rent(workload).await.unwrap_err();
+        // The limit may also pass while the last order is open.
+        let is_cut_short = declines == BUSY && failure.kind == ErrorKind::Timeout;
+        assert!(is_cut_short || failure.message.contains(expected), "{failure}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_cancel_closes_the_lease_of_an_order_that_was_accepted_meanwhile() {
+    let devnet = quick_market().await;
+    let behaviour = Behaviour { bid: None, matchmaker: false, ..Behaviour::default() };
+    let provider = FakeProvider::start(&devnet, 1, behaviour).await;
+    let client = funded(&devnet).await;
+    let options =
+        OrderOptions { providers: ProviderFilter::Allowed(vec![provider.id]), ..OrderOptions::default() };
+    let order = client.place_order(&Manifest::from_text(HELLO), &options).await.unwrap().id();
+    provider.accept(&devnet, order).await;
+    // A client reads at the newest block that it has heard of.
+    client.chain().block_number().await.unwrap();
+
+    assert_eq!(client.order(order).bids(Duration::from_secs(10)).await.unwrap().winner, Some(provider.id));
+    assert!(client.order(order).cancel().await.unwrap().has_closed_lease());
+    assert_eq!(client.order(order).cancel().await.unwrap_err().kind, ErrorKind::Refused);
+    assert!(client.leases(false).await.unwrap().leases.is_empty());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_direct_order_pays_about_the_listed_price_and_falls_back_to_an_auction() {
+    let devnet = quick_market().await;
+    let behaviour = Behaviour {
+        declined_orders: 1,
+        declines: ("price", "it asks more than it lists"),
+        gpu_prices: &[("a100", "1")],
+        ..Behaviour::default()
+    };
+    let _provider = FakeProvider::start(&devnet, 1, behaviour).await;
+    let client = funded(&devnet).await;
+
+    let deployed = LeaseKeeper::new(&client).rent(hello().selected_by(Selection::Direct)).await.unwrap();
+    assert_eq!(deployed.lease, 2);
+    let max_rate = async |order| Rate(order_words(client.chain(), order).await.unwrap().max_rate);
+    assert!(max_rate(1).await < Rate::from_hourly("0.03").unwrap());
+    assert!(max_rate(2).await > Rate::from_hourly("1.4").unwrap());
+    // The result has what the first order has paid into escrow.
+    assert_eq!(deployed.money.unwrap().deposit.to_string(), "15 DUSD");
+    assert_eq!(deployed.transactions[0].step, "permit_and_create");
+}
