@@ -30,6 +30,8 @@ pub struct OpenOrder {
     pub own_score: Option<u64>,
     /// Whether a bid would leave no room for a second order like this one.
     pub takes_last_room: bool,
+    /// The limit from the budget for lost bids: [`crate::LostBids::max_chance`].
+    pub max_chance: f64,
 }
 
 /// What a choice depends on, besides the orders.
@@ -41,8 +43,6 @@ pub struct Conditions {
     pub reaction_blocks: u64,
     /// How many providers the market has registered.
     pub providers: u32,
-    /// The limit from the budget for lost bids: [`crate::LostBids::max_chance`].
-    pub max_chance: f64,
 }
 
 /// How an order ended.
@@ -132,7 +132,7 @@ impl Bidder {
             return true;
         }
         let chance = if order.named_providers == 0 { self.watch(order, conditions) } else { 1.0 };
-        !order.needs_no_further_bid() && self.lots.draw(order.id.0) < chance.min(conditions.max_chance)
+        !order.needs_no_further_bid() && self.lots.draw(order.id.0) < chance.min(order.max_chance)
     }
 
     /// The present chance for an order, which is noted for [`Bidder::learn`].
@@ -146,11 +146,11 @@ impl Bidder {
                 own_score: order.own_score,
             }
         });
-        if order.bids > 0 {
+        if !order.lacks_competition() {
             return watched.chance.usual;
         }
         let round = order.window.round(conditions.head, conditions.reaction_blocks);
-        watched.highest_chance = watched.chance.without_bids(round);
+        watched.highest_chance = watched.chance.widened(round);
         watched.highest_chance
     }
 
@@ -170,8 +170,18 @@ impl OpenOrder {
         self.named_providers == 1
     }
 
+    /// Whether it has no bid, or a single one that this provider may beat. Otherwise whoever bid first on a rare kind of
+    /// order could ask its highest rate.
+    fn lacks_competition(&self) -> bool {
+        self.bids == 0 || (self.bids == 1 && self.may_beat_best_bid())
+    }
+
+    fn may_beat_best_bid(&self) -> bool {
+        self.own_score.is_none_or(|own| own > self.best_score)
+    }
+
     /// Whether it has enough bids, and one of them is at least as good as this provider's.
     fn needs_no_further_bid(&self) -> bool {
-        self.bids >= TARGET_BIDS && self.own_score.is_some_and(|own| own <= self.best_score)
+        self.bids >= TARGET_BIDS && !self.may_beat_best_bid()
     }
 }

@@ -8,7 +8,7 @@ use crate::{OrderKind, TARGET_BIDS};
 /// The bids that an order of an unknown kind should get in its first round. If none came, the last round would call on all
 /// providers. With ten expected, that happens to one order in 22,000.
 const BIDS_ON_UNKNOWN_KIND: f64 = 10.0;
-/// How many times higher the chance is in the last round, for an order of a known kind that has no bid.
+/// How many times higher the chance is in the last round, for an order of a known kind that lacks competition.
 const MAX_WIDENING: f64 = 8.0;
 /// How many times as often a provider should bid if its offer would have beaten the winner's.
 const BETTER_OFFER_BOOST: f64 = 4.0;
@@ -24,15 +24,15 @@ const MAX_KINDS: usize = 1_000;
 /// The probabilities with which a provider bids on one order.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(crate) struct Chance {
-    /// In the first round, and whenever the order has a bid.
+    /// In the first round, and whenever the order has enough competition.
     pub(crate) usual: f64,
-    /// In the last round, if the order has no bid.
+    /// In the last round, if the order lacks competition.
     widest: f64,
 }
 
 impl Chance {
-    /// The probability for an order that has no bid. It grows by the same factor in each round.
-    pub(crate) fn without_bids(self, round: Round) -> f64 {
+    /// The probability for an order that lacks competition. It grows by the same factor in each round.
+    pub(crate) fn widened(self, round: Round) -> f64 {
         if round.index == 0 && round.count > 1 {
             return self.usual;
         }

@@ -5,7 +5,7 @@
 //!
 //! - Its chance is set so that an order gets about five bids. It is learned from earlier orders of the same kind, and is
 //!   higher for a provider whose offers would have won them.
-//! - The bidding window has rounds. While an order has no bid, the chance grows from round to round.
+//! - The bidding window has rounds. While an order has fewer than two bids, the chance grows from round to round.
 //! - A provider that can serve only one of several orders waits for a random round, and takes the one with the fewest bids.
 //!
 //! No contract enforces this. A provider gains by following it, since it loses fewer bids.

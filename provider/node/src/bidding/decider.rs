@@ -123,7 +123,7 @@ impl Decider {
         }
         selection.note_room(self.room(market, situation));
         for order in &contenders {
-            if !selection.is_assessed(*order) {
+            if !market.orders().get(order).is_some_and(|tracked| selection.is_assessed(tracked)) {
                 let assessment = self.assess(market, *order, pass);
                 selection.add_assessment(*order, assessment);
             }
@@ -132,8 +132,10 @@ impl Decider {
         for order in choice.chosen {
             self.decide(market, selection, order, None, pass);
         }
-        for order in choice.passed_over {
-            record_refusal(market, order, choice.reason.clone(), pass);
+        // The orders that found no room must be assessed again if these reservations end before the next pass.
+        selection.note_room(self.room(market, situation));
+        for (order, reason) in choice.passed_over {
+            record_refusal(market, order, reason, pass);
         }
     }
 
@@ -260,11 +262,12 @@ fn takes_bids(tracked: &TrackedOrder, head: u64) -> bool {
 /// of a fast chain's window, since the bid would be mined too late and still cost gas.
 fn can_be_chosen(tracked: &TrackedOrder, situation: &Situation) -> bool {
     let head = situation.head.number;
+    let window = tracked.order.words.close_block.saturating_sub(tracked.created);
+    // Even the shortest window keeps some blocks of its last round.
+    let margin = (situation.reaction_blocks / 2).min(window / 4);
     match &tracked.decision {
         None => takes_bids(tracked, head),
-        Some(decision) => {
-            is_provisional(decision) && takes_bids(tracked, head + situation.reaction_blocks / 2)
-        }
+        Some(decision) => is_provisional(decision) && takes_bids(tracked, head + margin),
     }
 }
 

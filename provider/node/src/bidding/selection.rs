@@ -47,14 +47,16 @@ pub(super) struct Situation {
 pub(super) struct Choice {
     /// Those to bid on, in this sequence.
     pub(super) chosen: Vec<OrderId>,
-    pub(super) passed_over: Vec<OrderId>,
-    /// Why it passes them over.
-    pub(super) reason: Reason,
+    /// The others, each with the reason.
+    pub(super) passed_over: Vec<(OrderId, Reason)>,
 }
 
 pub(super) struct Selection {
     bidder: Bidder,
     lost_bids: LostBids,
+    /// Orders with an allow list have a budget of their own. With those a rival can make a provider lose at will, which
+    /// must not keep it from all other orders.
+    lost_bids_when_named: LostBids,
     room: Option<Room>,
     assessments: HashMap<OrderId, Assessment>,
     /// The orders from their choice until their refusal or their end.
@@ -69,6 +71,7 @@ impl Selection {
         Self {
             bidder: Bidder::new(seed),
             lost_bids: LostBids::default(),
+            lost_bids_when_named: LostBids::default(),
             room: None,
             assessments: HashMap::new(),
             chosen: HashSet::new(),
@@ -91,7 +94,7 @@ impl Selection {
         tracked.bid != BidStage::None || self.chosen.contains(&tracked.order.id)
     }
 
-    /// The lost bids that count against the budget.
+    /// The lost bids that count against the budget for orders without an allow list.
     pub(super) fn lost_bids(&self, situation: &Situation) -> usize {
         self.lost_bids.count(situation.chain_time())
     }
@@ -104,8 +107,9 @@ impl Selection {
         }
     }
 
-    pub(super) fn is_assessed(&self, order: OrderId) -> bool {
-        self.assessments.contains_key(&order)
+    /// An assessed order has a decision. One without is new, and may have got its number from another through a re-org.
+    pub(super) fn is_assessed(&self, tracked: &TrackedOrder) -> bool {
+        tracked.decision.is_some() && self.assessments.contains_key(&tracked.order.id)
     }
 
     pub(super) fn add_assessment(&mut self, order: OrderId, assessment: Assessment) {
@@ -130,17 +134,16 @@ impl Selection {
     ) -> Choice {
         let tracked = orders.iter().filter_map(|order| market.orders().get(order));
         let open: Vec<OpenOrder> =
-            tracked.filter_map(|tracked| self.open_order(market, tracked, &situation.profile)).collect();
+            tracked.filter_map(|tracked| self.open_order(market, tracked, situation)).collect();
         let conditions = Conditions {
             head: situation.head.number,
             reaction_blocks: situation.reaction_blocks,
             providers: market.newest_provider().0,
-            max_chance: self.lost_bids.max_chance(situation.chain_time(), situation.max_lost_bids),
         };
         let chosen = self.bidder.choose(&open, &conditions);
         self.chosen.extend(&chosen);
-        let passed_over = open.iter().map(|order| order.id).filter(|id| !self.chosen.contains(id)).collect();
-        Choice { chosen, passed_over, reason: reason_for_passing(&conditions) }
+        let others = open.iter().filter(|order| !self.chosen.contains(&order.id));
+        Choice { chosen, passed_over: others.map(|order| (order.id, reason_for_passing(order))).collect() }
     }
 
     /// Learns from the orders that have ended, and counts the provider's bids on them.
@@ -162,11 +165,16 @@ impl Selection {
 
     fn count_bid(&mut self, market: &MarketState, tracked: &TrackedOrder, situation: &Situation) {
         let own_id = ProviderId(situation.profile.id);
+        let lost_bids = self.lost_bids_on(&tracked.order.words);
         if matches!(tracked.outcome, Outcome::Matched { provider, .. } if provider == own_id) {
-            self.lost_bids.record_win();
+            lost_bids.record_win();
         } else if tracked.bid == BidStage::Placed || market.bids(tracked.order.id).of(own_id).is_some() {
-            self.lost_bids.record_loss(situation.chain_time(), situation.max_lost_bids);
+            lost_bids.record_loss(situation.chain_time(), situation.max_lost_bids);
         }
+    }
+
+    fn lost_bids_on(&mut self, order: &OrderWords) -> &mut LostBids {
+        if has_allow_list(order) { &mut self.lost_bids_when_named } else { &mut self.lost_bids }
     }
 
     /// `None` for an order that says nothing about the other providers, such as a cancelled one.
@@ -190,7 +198,7 @@ impl Selection {
         &mut self,
         market: &MarketState,
         tracked: &TrackedOrder,
-        profile: &ProfileWord,
+        situation: &Situation,
     ) -> Option<OpenOrder> {
         let order = &tracked.order;
         let Assessment::Offer { rate, takes_last_room } = *self.assessments.get(&order.id)? else {
@@ -200,17 +208,21 @@ impl Selection {
         if terms.is_none() {
             self.unknown_policies.insert(order.words.policy);
         }
-        let has_allow_list = order.words.flags & order_flags::ALLOW_LIST != 0;
+        let max_chance =
+            self.lost_bids_on(&order.words).max_chance(situation.chain_time(), situation.max_lost_bids);
         let bids = market.bids(order.id);
         Some(OpenOrder {
             id: order.id,
             kind: OrderKind::of(&order.words, &order.spec.resources),
             window: BiddingWindow { created: tracked.created, close_block: order.words.close_block },
-            named_providers: if has_allow_list { order.spec.providers.len() } else { 0 },
+            named_providers: if has_allow_list(&order.words) { order.spec.providers.len() } else { 0 },
             bids: bids.count(),
             best_score: terms.map_or(0, |terms| bids.best_score(&terms)),
-            own_score: terms.zip(rate).map(|(terms, rate)| terms.static_score(&own_bid(profile, rate))),
+            own_score: terms
+                .zip(rate)
+                .map(|(terms, rate)| terms.static_score(&own_bid(&situation.profile, rate))),
             takes_last_room,
+            max_chance,
         })
     }
 
@@ -224,6 +236,10 @@ impl Situation {
     fn chain_time(&self) -> Duration {
         Duration::from_secs(self.head.timestamp)
     }
+}
+
+fn has_allow_list(order: &OrderWords) -> bool {
+    order.flags & order_flags::ALLOW_LIST != 0
 }
 
 fn is_ended_on_chain(tracked: &TrackedOrder) -> bool {
@@ -247,8 +263,8 @@ fn own_bid(profile: &ProfileWord, rate: Rate) -> Bid {
     Bid(packed)
 }
 
-fn reason_for_passing(conditions: &Conditions) -> Reason {
-    let message = if conditions.max_chance < 1.0 {
+fn reason_for_passing(order: &OpenOrder) -> Reason {
+    let message = if order.max_chance < 1.0 {
         "it has lost more bids within a day than bidding.max_lost_bids, and bids less often"
     } else {
         "it leaves this order to other providers, so that bids spread over all orders"

@@ -27,6 +27,21 @@ async fn until_refusal(market: &Market, ordered: &PlacedOrder, dimension: &str) 
     eventually(&format!("the reason `{dimension}`"), TEST_TIMEOUT, has_reason).await.unwrap();
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_full_provider_bids_once_its_lease_is_closed() {
+    let market = market_for_one_lease().await;
+    let _daemon = market.start().await;
+    let first = market.order("first", 1).await;
+    assert!(market.has_bid_within(&first, TEST_TIMEOUT).await);
+    market.devnet.anvil.mine(u64::from(BID_BLOCKS) + 2).await.unwrap();
+    market.activate(&first).await;
+    let second = market.order("second", 1).await;
+    until_refusal(&market, &second, "leases").await;
+
+    market.close(first.lease).await;
+    assert!(market.has_bid_within(&second, TEST_TIMEOUT).await);
+}
+
 mod smoke {
     use super::*;
 

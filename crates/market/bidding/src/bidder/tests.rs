@@ -14,11 +14,12 @@ fn order(id: u64) -> OpenOrder {
         best_score: 0,
         own_score: Some(50),
         takes_last_room: true,
+        max_chance: 1.0,
     }
 }
 
 fn at(head: u64, providers: u32) -> Conditions {
-    Conditions { head, reaction_blocks: 1, providers, max_chance: 1.0 }
+    Conditions { head, reaction_blocks: 1, providers }
 }
 
 fn bidders() -> Vec<Bidder> {
@@ -46,6 +47,13 @@ fn on_a_small_market_everybody_bids_at_once() {
 #[test]
 fn the_only_provider_that_fits_a_new_kind_of_order_bids_by_the_last_round() {
     assert_eq!(count_bids(&mut bidders(), order(1), at(LAST_ROUND, 10_000)), PROVIDERS as usize);
+}
+
+#[test]
+fn a_single_poor_bid_does_not_keep_better_offers_from_a_rare_order() {
+    let with_one_bid = |best_score| OpenOrder { bids: 1, best_score, ..order(1) };
+    assert_eq!(count_bids(&mut bidders(), with_one_bid(49), at(LAST_ROUND, 10_000)), PROVIDERS as usize);
+    assert!(count_bids(&mut bidders(), with_one_bid(50), at(LAST_ROUND, 10_000)) < 10);
 }
 
 #[test]
@@ -107,9 +115,9 @@ fn only_a_provider_that_has_to_choose_waits_for_its_turn() {
 
 #[test]
 fn a_spent_budget_limits_auctions_but_not_direct_orders() {
-    let limited = Conditions { max_chance: 0.125, ..at(LAST_ROUND, 1) };
-    let named = |named_providers| OpenOrder { named_providers, ..order(1) };
-    assert!((90..160).contains(&count_bids(&mut bidders(), named(0), limited)));
-    assert!((90..160).contains(&count_bids(&mut bidders(), named(2), limited)));
-    assert_eq!(count_bids(&mut bidders(), named(1), limited), PROVIDERS as usize);
+    let last_round = at(LAST_ROUND, 1);
+    let named = |named_providers| OpenOrder { named_providers, max_chance: 0.125, ..order(1) };
+    assert!((90..160).contains(&count_bids(&mut bidders(), named(0), last_round)));
+    assert!((90..160).contains(&count_bids(&mut bidders(), named(2), last_round)));
+    assert_eq!(count_bids(&mut bidders(), named(1), last_round), PROVIDERS as usize);
 }

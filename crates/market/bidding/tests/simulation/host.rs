@@ -100,10 +100,11 @@ impl Host {
     }
 
     fn choose(&mut self, orders: &mut [OpenOrder], conditions: Conditions, now: Duration) -> Option<OrderId> {
+        let max_chance = self.lost_bids.max_chance(now, LostBids::DEFAULT_BUDGET);
         for order in orders.iter_mut() {
             order.own_score = Some(self.score);
+            order.max_chance = max_chance;
         }
-        let max_chance = self.lost_bids.max_chance(now, LostBids::DEFAULT_BUDGET);
-        self.bidder.choose(orders, &Conditions { max_chance, ..conditions }).first().copied()
+        self.bidder.choose(orders, &conditions).first().copied()
     }
 }

@@ -120,7 +120,6 @@ impl Market {
             head: self.block,
             reaction_blocks: self.chain.reaction_blocks,
             providers: self.hosts.len() as u32,
-            max_chance: 1.0,
         };
         let now = self.chain.time_of(self.block);
         let first_host = self.block % self.chain.poll_blocks;
@@ -253,6 +252,7 @@ impl Order {
             best_score: self.best_score,
             own_score: None,
             takes_last_room: true,
+            max_chance: 1.0,
         }
     }
 }
