@@ -58,9 +58,9 @@ async fn an_interrupted_rental_is_resumed_with_one_lease() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn ordering_ends_at_the_time_limit_and_at_once_without_a_race() {
+async fn ordering_ends_without_an_open_order_and_at_once_without_a_race() {
     for (declines, timeout, expected) in [
-        (BUSY, Duration::from_secs(10), "the only fitting provider was busy"),
+        (BUSY, Duration::from_secs(30), "nobody bid for order"),
         (("price", "it asks more"), Duration::from_secs(600), "nobody bid for order 1;"),
         // It publishes free room, but no other order could have held that.
         (("gpu", "no GPU is free"), Duration::from_secs(600), "nobody bid for order 1;"),
@@ -73,9 +73,8 @@ async fn ordering_ends_at_the_time_limit_and_at_once_without_a_race() {
         workload.options.timeout = timeout;
 
         let failure = LeaseKeeper::new(&client).rent(workload).await.unwrap_err();
-        // The limit may also pass while the last order is open.
-        let is_cut_short = declines == BUSY && failure.kind == ErrorKind::Timeout;
-        assert!(is_cut_short || failure.message.contains(expected), "{failure}");
+        assert!(failure.message.contains(expected), "{failure}");
+        assert!(client.unfinished().await.unwrap().is_empty());
     }
 }
 

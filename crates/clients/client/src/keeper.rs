@@ -30,8 +30,6 @@ pub enum Selection {
     /// The keeper chooses one of them by their published offers, and lowers the order's highest price to near that
     /// provider's listed one. It holds an auction if it knows no provider with room and a listed price.
     Direct,
-    /// Like [`Selection::Direct`], but the highest price stays, for those who later read it from the order.
-    DirectAtMaxRate,
 }
 
 /// What to rent.
@@ -40,7 +38,7 @@ pub enum Selection {
 pub struct Workload {
     /// What runs.
     pub manifest: Manifest,
-    /// Price, duration, admitted providers and the time limit, which counts over all orders.
+    /// Price, duration, admitted providers and the time limit of each order. None is placed again after that time.
     pub options: OrderOptions,
     /// The most that the lease may cost with its fees, in the token's smallest unit. An order without a bid costs
     /// nothing, so this also bounds all orders together.

@@ -200,8 +200,8 @@ impl ProviderOffer {
         counts.into_iter().flatten().min().unwrap_or(u64::MAX)
     }
 
-    /// Whether open bids may be all that keeps these resources from being free. Providers up to 0.4.0 publish the room of
-    /// their bids as taken, but the chain shows whether they have leases.
+    /// Whether open bids may be all that keeps these resources from being free. Providers publish the room of their bids
+    /// as taken, but the chain shows whether they have leases.
     pub(crate) fn is_held_by_bids(&self, provider: &Provider, wanted: &Resources) -> bool {
         let has_no_leases = provider.profile.free_units == provider.profile.total_units;
         has_no_leases && self.without_leases().missing_capacity(wanted).is_none()

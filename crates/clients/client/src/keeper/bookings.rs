@@ -34,7 +34,6 @@ pub(crate) enum Destination<T> {
 /// What a keeper's direct orders have met at one provider.
 #[derive(Debug, Clone, Copy, Default)]
 struct History {
-    orders: u64,
     open_orders: u64,
     declined_at: Option<Instant>,
 }
@@ -65,9 +64,7 @@ impl Bookings {
         self.0.send_modify(|histories| {
             destination = match choose(histories, best_first, Instant::now()) {
                 Destination::Direct(provider) => {
-                    let history = histories.entry(provider).or_default();
-                    history.orders += 1;
-                    history.open_orders += 1;
+                    histories.entry(provider).or_default().open_orders += 1;
                     Destination::Direct(Booking { bookings: self.clone(), provider })
                 }
                 Destination::AfterOpenOrders => Destination::AfterOpenOrders,
@@ -105,7 +102,7 @@ fn has_open_orders(histories: &Histories) -> bool {
     histories.values().any(|history| history.open_orders > 0)
 }
 
-/// Takes the best of the candidates that have had the fewest orders.
+/// Takes the best of the candidates that have the fewest open orders.
 fn choose(histories: &Histories, best_first: &[Candidate], now: Instant) -> Destination<u32> {
     let recent_declines = histories.values().filter(|history| history.has_declined_lately(now)).count();
     if recent_declines >= MAX_RECENT_DECLINES {
@@ -116,7 +113,7 @@ fn choose(histories: &Histories, best_first: &[Candidate], now: Instant) -> Dest
         let history = history_of(candidate);
         candidate.room > history.open_orders && !history.has_declined_lately(now)
     };
-    match best_first.iter().filter(is_free).min_by_key(|candidate| history_of(candidate).orders) {
+    match best_first.iter().filter(is_free).min_by_key(|candidate| history_of(candidate).open_orders) {
         Some(candidate) => Destination::Direct(candidate.provider),
         None if has_open_orders(histories) => Destination::AfterOpenOrders,
         None => Destination::Auction,

@@ -90,11 +90,6 @@ impl LostRace {
         (race.providers() > 0).then_some(race)
     }
 
-    /// Whether no provider has stated it.
-    pub(super) fn is_inferred(self) -> bool {
-        self.providers() == self.inferred_busy
-    }
-
     fn providers(self) -> usize {
         self.stated_busy + self.inferred_busy + self.left_to_others
     }

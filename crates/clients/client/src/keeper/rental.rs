@@ -12,13 +12,12 @@ use crate::client::Client;
 use crate::error::{Error, ErrorKind, Result};
 use crate::event::Event;
 use crate::leases::order_words;
-use crate::order::{Deployed, DirectChoice, OrderOptions, PendingOrder};
+use crate::order::{Deployed, DirectChoice, PendingOrder};
 use crate::time::format_span;
 use crate::tx::StepReceipt;
 
-/// How often a rental orders again for a race that no provider has stated. The guess may be wrong each time, and each
-/// order costs gas.
-const MAX_INFERRED_RACES: u32 = 10;
+/// How often a rental orders again for a lost race. Each order costs gas, and one provider could claim a race each time.
+const MAX_LOST_RACES: u32 = 10;
 
 /// One lease on its way. [`Rental::run`] repeats three steps: [`Rental::place`], [`PendingOrder::wait`], and after its
 /// failure [`Rental::recover`].
@@ -29,7 +28,7 @@ pub struct Rental {
     /// When the first order was in a block.
     first_placed_at: Option<Instant>,
     latest: Option<PlacedOrder>,
-    inferred_races: u32,
+    lost_races: u32,
     /// The transactions of all its orders so far.
     receipts: Vec<StepReceipt>,
     /// What those have moved into escrow, in the token's smallest unit.
@@ -52,7 +51,7 @@ impl Rental {
             workload,
             first_placed_at: None,
             latest: None,
-            inferred_races: 0,
+            lost_races: 0,
             receipts: Vec::new(),
             deposited: U256::ZERO,
         }
@@ -82,14 +81,12 @@ impl Rental {
 
     /// Sends an order, and returns when it is in a block.
     pub async fn place(&mut self) -> Result<PendingOrder> {
-        let Workload { manifest, max_cost, selection, .. } = &self.workload;
-        let options = OrderOptions { timeout: self.time_left(), ..self.workload.options.clone() };
-        let choice = (*selection != Selection::Auction).then(|| DirectChoice {
-            bookings: &self.keeper.bookings,
-            lowers_max_rate: *selection == Selection::Direct,
-        });
+        // Each order gets the whole time limit. With only a rest of it, the last one would be left open and could be billed.
+        let Workload { manifest, options, max_cost, selection } = &self.workload;
+        let choice =
+            (*selection == Selection::Direct).then_some(DirectChoice { bookings: &self.keeper.bookings });
         let client = self.client_for_next_order();
-        let mut order = Box::pin(client.place_order_with(manifest, &options, *max_cost, choice)).await?;
+        let mut order = Box::pin(client.place_order_with(manifest, options, *max_cost, choice)).await?;
 
         self.first_placed_at.get_or_insert_with(Instant::now);
         self.latest = Some(PlacedOrder {
@@ -147,11 +144,8 @@ impl Rental {
     /// `None` also if the chain does not tell, so that the tenant gets the failure of the order itself.
     async fn lost_race(&mut self, order: &VoidOrder) -> Option<LostRace> {
         let race = race::investigate(&self.keeper.client, order).await.ok()??;
-        if race.is_inferred() {
-            self.inferred_races += 1;
-            return (self.inferred_races <= MAX_INFERRED_RACES).then_some(race);
-        }
-        Some(race)
+        self.lost_races += 1;
+        (self.lost_races <= MAX_LOST_RACES).then_some(race)
     }
 
     fn time_left(&self) -> Duration {

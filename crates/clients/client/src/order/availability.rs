@@ -3,8 +3,9 @@
 
 use alloy::eips::BlockId;
 use futures::{StreamExt as _, stream};
-use iono_bindings::order_flags;
+use iono_bindings::{OrderWords, order_flags};
 use iono_matching::eligibility::why_not_any;
+use iono_primitives::OrderState;
 
 use crate::chain::{CONCURRENT_READS, Chain};
 use crate::draft::{OrderDraft, ProviderFilter};
@@ -17,14 +18,16 @@ use crate::providers::{self, Provider};
 const MAX_REASONS: usize = 5;
 /// Number of the newest orders among which bids are looked for.
 const RECENT_ORDERS: u64 = 16;
-/// For how many blocks after an order's close its bids usually hold room.
-const MATCH_BLOCKS: u64 = 2;
+/// For how many blocks after an order's close its bids may hold room. A quorum on a fast chain has 80 for its match.
+const MAX_MATCH_BLOCKS: u64 = 100;
+/// For how many blocks after its close providers may not have seen that an order is decided.
+const USUAL_MATCH_BLOCKS: u64 = 2;
 
 /// Whether a provider can take the order.
 enum Availability {
     Available,
     Unavailable(String),
-    /// It lacks room although it has no lease.
+    /// It lacks room, although its record on the chain has enough beside its leases.
     PerhapsHeldByBids(String),
     /// It does not answer, so its free capacity is not known.
     Unknown,
@@ -91,7 +94,7 @@ async fn check_provider(chain: &Chain, draft: &OrderDraft, id: u32, may_ask: boo
     match offers::fetch([&provider], offers::ANSWER_TIMEOUT).await.remove(&id) {
         Some(Ok(offer)) => match offer.missing_capacity(resources) {
             None => Ok(Availability::Available),
-            Some(why) if offer.is_held_by_bids(&provider, resources) => {
+            Some(why) if offer.without_leases().missing_capacity(resources).is_none() => {
                 Ok(Availability::PerhapsHeldByBids(format!("provider {id}: {why}")))
             }
             Some(why) => unavailable(why),
@@ -104,5 +107,34 @@ async fn check_provider(chain: &Chain, draft: &OrderDraft, id: u32, may_ask: boo
 async fn has_open_bids(chain: &Chain) -> Result<bool> {
     let (head, count) = tokio::try_join!(chain.block_number(), order_count(chain, BlockId::latest()))?;
     let newest = many_order_words(chain, (count.saturating_sub(RECENT_ORDERS) + 1..=count).collect()).await?;
-    Ok(newest.iter().any(|(_, order)| order.occupancy != 0 && order.close_block + MATCH_BLOCKS >= head))
+    Ok(newest.iter().any(|(_, order)| may_hold_room(order, head)))
+}
+
+/// Providers reserve room for an open order before their bids are mined.
+fn may_hold_room(order: &OrderWords, head: u64) -> bool {
+    if order.order_state() == Some(OrderState::Open) {
+        return head <= order.close_block + MAX_MATCH_BLOCKS;
+    }
+    order.occupancy != 0 && head <= order.close_block + USUAL_MATCH_BLOCKS
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_open_order_holds_room_before_its_first_bid_and_until_its_match() {
+        let order = |state: OrderState, occupancy| OrderWords {
+            state: state as u8,
+            occupancy,
+            close_block: 105,
+            ..OrderWords::default()
+        };
+        assert!(may_hold_room(&order(OrderState::Open, 0), 100));
+        assert!(may_hold_room(&order(OrderState::Open, 1), 130));
+        assert!(!may_hold_room(&order(OrderState::Open, 0), 1_000), "nobody has resolved it");
+        assert!(may_hold_room(&order(OrderState::Matched, 1), 107));
+        assert!(!may_hold_room(&order(OrderState::Matched, 1), 108));
+        assert!(!may_hold_room(&order(OrderState::Cancelled, 0), 101));
+    }
 }

@@ -21,7 +21,7 @@ use crate::screening::Screening;
 
 /// The order pays at most this multiple of the listed rent, since a token's price may move.
 const RENT_MARGIN: f64 = 1.1;
-/// The same for the listed gas. Accepting takes half as much again as a bid does, and the fee may rise.
+/// The same for the listed gas. Accepting takes a quarter more than a bid does, and the fee may rise.
 const GAS_MARGIN: f64 = 2.0;
 /// Added for ports and for a provider's lowest price, which are not in its list.
 const UNLISTED_DOLLARS_PER_HOUR: f64 = 0.02;
@@ -29,8 +29,6 @@ const UNLISTED_DOLLARS_PER_HOUR: f64 = 0.02;
 /// A keeper's wish for a direct order.
 pub(crate) struct DirectChoice<'a> {
     pub(crate) bookings: &'a Bookings,
-    /// Whether the order pays only about the listed price. Without rivals, nothing else holds a provider to its list.
-    pub(crate) lowers_max_rate: bool,
 }
 
 /// A provider's offer as the bid that is to be expected of it.
@@ -67,9 +65,8 @@ impl DirectChoice<'_> {
                 }
             };
             draft.allow_only(booking.provider());
-            if self.lowers_max_rate
-                && let Some(bid) = bids.iter().find(|bid| bid.candidate.provider == booking.provider())
-            {
+            // Without rivals, nothing else holds a provider to its list.
+            if let Some(bid) = bids.iter().find(|bid| bid.candidate.provider == booking.provider()) {
                 draft.rate = draft.rate.min(rate_of_dollars(bid.max_dollars_per_hour, draft.token.price));
             }
             return Ok(Some(booking));
@@ -102,12 +99,14 @@ async fn expected_bids(
         let Some(offer) = offers.get(&provider.id) else { continue };
         let Some(rent) = offer.estimate(resources) else { continue };
         let gas = per_hour(offer.gas_dollars(), draft.duration);
-        let rate = rate_of_dollars(rent + gas, draft.token.price);
+        // The margins count for the score too, or a provider would gain by listing its rent as gas.
+        let with_margins = rent * RENT_MARGIN + gas * GAS_MARGIN;
+        let rate = rate_of_dollars(with_margins, draft.token.price);
         let [profile] = provider.profile.packed();
         bids.push(ExpectedBid {
             candidate: Candidate { provider: provider.id, room: offer.room_for(resources) },
             score: terms.score(&Bid::pack(profile, 0, rate.0), &seed),
-            max_dollars_per_hour: rent * RENT_MARGIN + gas * GAS_MARGIN + UNLISTED_DOLLARS_PER_HOUR,
+            max_dollars_per_hour: with_margins + UNLISTED_DOLLARS_PER_HOUR,
         });
     }
     bids.sort_by_key(|bid| Reverse(bid.score));

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use iono_bindings::LeaseWords;
-use iono_client::keeper::{LeaseKeeper, Selection, Workload};
+use iono_client::keeper::{LeaseKeeper, Workload};
 use iono_client::leases::lease_words;
 use iono_client::order::{Price, ProviderFilter};
 use iono_client::providers::Provider;
@@ -331,8 +331,9 @@ async fn order(rollout: &Rollout<'_>, node: usize, bidders: Vec<u32>) -> Result<
         ..OrderOptions::default()
     };
     let manifest = manifest::for_order(function.id, &plan.definition, &plan.secrets[node]);
-    // A repair reads the owner's highest price from the orders of the nodes.
-    let workload = Workload::new(manifest, order_options).selected_by(Selection::DirectAtMaxRate);
+    // A repair reads the owner's highest price from the orders of the nodes, so that cannot be lowered to a listed one.
+    // Only an auction then keeps a provider from asking all of it.
+    let workload = Workload::new(manifest, order_options);
     // The lists of the nodes have no provider in common, so their orders need not know of each other.
     let mut rental = LeaseKeeper::new(function.client()).rental(workload);
     let (id, record, error) = loop {

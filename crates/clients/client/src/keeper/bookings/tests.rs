@@ -23,6 +23,15 @@ fn orders_go_to_different_providers_first_and_never_beyond_their_room() {
 }
 
 #[test]
+fn orders_that_follow_each_other_all_go_to_the_best_provider() {
+    let bookings = Bookings::default();
+    for _ in 0..3 {
+        let destination = bookings.book(&candidates(&[3, 3]));
+        assert!(matches!(destination, Destination::Direct(booking) if booking.provider() == 1));
+    }
+}
+
+#[test]
 fn an_order_without_room_waits_for_the_open_ones() {
     let bookings = Bookings::default();
     let booked = book_all(&bookings, &candidates(&[1, 1]));

@@ -45,14 +45,12 @@ fn the_message_says_all_only_if_all_have_said_so() {
 
 #[test]
 fn a_race_is_inferred_only_beside_another_order() {
-    let is_inferred = |answers: &[NoBid], had_rivals| {
-        LostRace::from_answers(answers, None, had_rivals).map(LostRace::is_inferred)
-    };
-    assert_eq!(is_inferred(&[], true), None);
-    assert_eq!(is_inferred(&[Other], true), None);
-    assert_eq!(is_inferred(&[PerhapsBusy], false), None);
-    assert_eq!(is_inferred(&[PerhapsBusy], true), Some(true));
-    assert_eq!(is_inferred(&[PerhapsBusy, Busy], false), Some(false));
+    let is_race = |answers: &[NoBid], had_rivals| LostRace::from_answers(answers, None, had_rivals).is_some();
+    assert!(!is_race(&[], true));
+    assert!(!is_race(&[Other], true));
+    assert!(!is_race(&[PerhapsBusy], false));
+    assert!(is_race(&[PerhapsBusy], true));
+    assert!(is_race(&[PerhapsBusy, Busy], false));
 }
 
 #[test]
