@@ -7,18 +7,16 @@
 //! [`Client::resume`] finds that one, and no second lease comes of it. [`Lease::extend`](crate::Lease::extend) pays for
 //! more time, and [`Order::end`](crate::Order::end) ends an order or its lease in any state.
 
-pub(crate) mod bookings;
 mod race;
 mod rental;
 
 use alloy::primitives::U256;
 
-use self::bookings::Bookings;
 pub use self::rental::Rental;
 use crate::client::Client;
 use crate::error::Result;
 use crate::manifest::Manifest;
-use crate::order::{Deployed, OrderOptions};
+use crate::order::{Bookings, Deployed, OrderOptions};
 
 /// How the provider of a lease is found.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]

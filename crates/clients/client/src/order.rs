@@ -4,6 +4,7 @@
 mod addresses;
 mod availability;
 mod bids;
+mod bookings;
 mod checkpoint;
 mod direct;
 mod end;
@@ -26,6 +27,7 @@ use iono_bindings::IOrderBook;
 use serde::Serialize;
 
 pub use self::bids::{Bids, DecliningProvider, ScoredBid};
+pub(crate) use self::bookings::Bookings;
 pub(crate) use self::direct::DirectChoice;
 pub use self::features::Needs;
 pub use self::listed_prices::ListedPrice;

@@ -8,12 +8,12 @@ use iono_bindings::order_flags;
 use iono_matching::{Bid, BidScore};
 use rand::seq::SliceRandom as _;
 
+use super::bookings::{Booking, Bookings, Candidate, Destination};
 use super::features::Wanted;
 use crate::client::Client;
 use crate::draft::OrderDraft;
 use crate::error::Result;
 use crate::event::Event;
-use crate::keeper::bookings::{Booking, Bookings, Candidate, Destination};
 use crate::market::eligibility::eligible_providers;
 use crate::prices::{per_hour, rate_of_dollars};
 use crate::remote::CONCURRENT_REQUESTS;

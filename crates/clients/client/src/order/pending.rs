@@ -8,6 +8,7 @@ use iono_primitives::Region;
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use super::bookings::Booking;
 use super::checkpoint;
 use crate::amount::{Amount, HourlyRate};
 use crate::chain::Chain;
@@ -16,7 +17,6 @@ use crate::error::{Error, ErrorKind, Result};
 use crate::event::{Event, OrderCost};
 use crate::funds::holdings::lock_of;
 use crate::image_fit::ImageNeeds;
-use crate::keeper::bookings::Booking;
 use crate::lease::find_order::order_of;
 use crate::lease::{PublicPort, terms};
 use crate::remote::Permission;

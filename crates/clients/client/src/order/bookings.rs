@@ -80,7 +80,7 @@ impl Bookings {
         drop(changes.wait_for(|histories| !has_open_orders(histories)).await);
     }
 
-    pub(super) fn note_declined(&self, provider: u32) {
+    pub(crate) fn note_declined(&self, provider: u32) {
         let now = Instant::now();
         self.0.send_modify(|histories| histories.entry(provider).or_default().declined_at = Some(now));
     }
