@@ -8,6 +8,7 @@ use alloy::primitives::{B256, U256, keccak256};
 use alloy::providers::Provider as _;
 use alloy::providers::ext::AnvilApi as _;
 use alloy::sol_types::SolValue as _;
+use iono_bindings::{IOrderBook, OrderWords};
 use iono_e2e::cli::{number, text};
 use iono_e2e::storage::StorageNetwork;
 use iono_e2e::workload::{Spec, Workload};
@@ -297,7 +298,28 @@ async fn copy_lease(network: &Network, lease: u64) {
     }
     let new_count = B256::from(U256::from(count + OLD_LEASES));
     chain.anvil_set_storage_at(order_book, count_slot, new_count).await.unwrap();
+    let order = IOrderBook::new(order_book, chain).orderWords(U256::from(lease)).call().await.unwrap();
+    let wallet = OrderWords::read([order.word0, order.word1]).wallet;
+    add_to_list_of_orders(network, wallet, count + 1..=count + OLD_LEASES).await;
     network.anvil.mine(1).await.unwrap();
+}
+
+/// Appends to a wallet's `IdList` in the order book, whose first cell has its length.
+async fn add_to_list_of_orders(network: &Network, wallet: u64, added: impl Iterator<Item = u64>) {
+    const WALLET_ORDERS_SLOT: u64 = 4;
+    const CELL_BITS: usize = 40;
+    const CELLS_PER_SLOT: usize = 6;
+
+    let chain = network.anvil.provider();
+    let order_book = IOrderBook::new(network.book.order_book, chain);
+    let mut cells = order_book.walletOrders(U256::from(wallet), U256::ZERO).call().await.unwrap();
+    cells.extend(added.map(U256::from));
+    cells.insert(0, U256::from(cells.len()));
+    for (index, cells_of_slot) in cells.chunks(CELLS_PER_SLOT).enumerate() {
+        let slot = entry_slot(wallet, WALLET_ORDERS_SLOT) + U256::from(index);
+        let value = cells_of_slot.iter().rfold(U256::ZERO, |packed, cell| (packed << CELL_BITS) | *cell);
+        chain.anvil_set_storage_at(*order_book.address(), slot, B256::from(value)).await.unwrap();
+    }
 }
 
 /// Where Solidity keeps the entry of a mapping.
