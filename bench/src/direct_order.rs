@@ -79,7 +79,8 @@ async fn order_directly(
     let client =
         builder.token(DOLLAR.to_string()).on_event(move |event| _ = sender.send(event)).connect().await?;
     let manifest = Manifest::from_file(hello::manifest(network.dir(), "direct", 1)?)?;
-    let options = OrderOptions { providers: ProviderFilter::Allowed(vec![provider]), ..OrderOptions::default() };
+    let options =
+        OrderOptions { providers: ProviderFilter::Allowed(vec![provider]), ..OrderOptions::default() };
     let deploy = async { anyhow::Ok(client.place_order(&manifest, &options).await?.wait().await?) };
     let block_of_answer = async {
         while !matches!(events.recv().await, Some(Event::Ready { .. }) | None) {}

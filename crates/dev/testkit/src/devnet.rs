@@ -204,7 +204,8 @@ impl Devnet {
         // to settle, which writes to two more ledgers.
         const TWO_NEW_SLOTS_UNDER_AMSTERDAM: u64 = 230_000;
         let gas = provider.estimate_gas(request.clone()).await.map_err(explain)?;
-        let sent = provider.send_transaction(request.gas_limit(gas + gas / 5 + TWO_NEW_SLOTS_UNDER_AMSTERDAM)).await;
+        let sent =
+            provider.send_transaction(request.gas_limit(gas + gas / 5 + TWO_NEW_SLOTS_UNDER_AMSTERDAM)).await;
         let pending = sent.map_err(explain)?;
         let receipt = pending.with_timeout(Some(Duration::from_secs(30))).get_receipt().await?;
         ensure!(receipt.status(), "{} reverted", receipt.transaction_hash);
