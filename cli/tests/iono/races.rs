@@ -3,11 +3,13 @@
 use std::time::Duration;
 
 use alloy::primitives::U256;
+use alloy::providers::ext::AnvilApi as _;
 use iono_client::keeper::{LeaseKeeper, Selection, Workload};
 use iono_client::leases::order_words;
 use iono_client::order::ProviderFilter;
 use iono_client::{Client, ErrorKind, Manifest, OrderOptions};
 use iono_primitives::Rate;
+use iono_testkit::Devnet;
 
 use crate::fake_provider::{Behaviour, FakeProvider};
 use crate::person::{HELLO, Person, quick_market};
@@ -21,6 +23,21 @@ fn hello() -> Workload {
 
 async fn order_count(client: &Client) -> U256 {
     client.chain().order_book().orderCount().call().await.unwrap()
+}
+
+/// Lets the bidding of an order pass, and decides it from another account.
+async fn let_become_void(devnet: &Devnet, order: u64) {
+    let matchmaker = funded(devnet).await;
+    let words = order_words(matchmaker.chain(), order).await.unwrap();
+    while matchmaker.chain().block_number().await.unwrap() <= words.ready_block() {
+        devnet.anvil.provider().evm_mine(None).await.unwrap();
+    }
+    assert!(matchmaker.order(order).resolve().await.unwrap().void);
+}
+
+/// A provider that neither bids nor resolves, and says that it is busy.
+fn busy_and_passive() -> Behaviour {
+    Behaviour { bid: None, matchmaker: false, declines: BUSY, ..Behaviour::default() }
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -48,8 +65,8 @@ async fn an_interrupted_rental_is_resumed_with_one_lease() {
     let _provider = FakeProvider::start(&devnet, 1, behaviour).await;
     let client = funded(&devnet).await;
     let mut rental = LeaseKeeper::new(&client).rental(hello());
-    let failure = rental.place().await.unwrap().wait().await.unwrap_err();
-    rental.recover(failure).await.unwrap();
+    let first = rental.place().await.unwrap();
+    assert!(rental.wait(first).await.unwrap().is_none());
     drop(rental.place().await.unwrap());
 
     let resumed = client.resume(OrderOptions::default().timeout).await.unwrap();
@@ -58,21 +75,62 @@ async fn an_interrupted_rental_is_resumed_with_one_lease() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn ordering_ends_without_an_open_order_and_at_once_without_a_race() {
-    for (declines, timeout, expected) in [
-        (BUSY, Duration::from_secs(30), "nobody bid for order"),
-        (("price", "it asks more"), Duration::from_secs(600), "nobody bid for order 1;"),
+async fn a_void_order_that_a_reorg_gives_a_lease_is_ended() {
+    let devnet = quick_market().await;
+    let chain = devnet.anvil.provider();
+    let provider = FakeProvider::start(&devnet, 1, busy_and_passive()).await;
+    let client = funded(&devnet).await;
+    let mut workload = hello();
+    workload.options.providers = ProviderFilter::Allowed(vec![provider.id]);
+    let mut rental = LeaseKeeper::new(&client).rental(workload);
+    let first = rental.place().await.unwrap();
+    let during_bidding = chain.anvil_snapshot().await.unwrap();
+    let_become_void(&devnet, 1).await;
+    assert!(rental.wait(first).await.unwrap().is_none());
+
+    let old_head = client.chain().block_number().await.unwrap();
+    assert!(chain.anvil_revert(during_bidding).await.unwrap());
+    provider.accept(&devnet, 1).await;
+    chain.anvil_mine(Some(old_head), None).await.unwrap();
+    let second = rental.place().await.unwrap();
+    provider.accept(&devnet, 2).await;
+
+    assert_eq!(rental.wait(second).await.unwrap().unwrap().lease, 2);
+    let open = client.leases(false).await.unwrap().leases;
+    assert_eq!(open.iter().map(|entry| entry.order).collect::<Vec<_>>(), [2]);
+    assert!(!provider.has_manifest(1));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_order_is_placed_again_after_the_time_limit() {
+    let devnet = quick_market().await;
+    let _provider = FakeProvider::start(&devnet, 1, busy_and_passive()).await;
+    let client = funded(&devnet).await;
+    let mut workload = hello();
+    workload.options.timeout = Duration::ZERO;
+    let mut rental = LeaseKeeper::new(&client).rental(workload);
+    let order = rental.place().await.unwrap();
+    let_become_void(&devnet, 1).await;
+
+    let failure = rental.wait(order).await.unwrap_err();
+    assert!(failure.message.contains("the only fitting provider was busy"), "{failure}");
+    assert!(client.unfinished().await.unwrap().is_empty());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn ordering_ends_after_ten_lost_races_and_at_once_without_a_race() {
+    for (declines, expected) in [
+        (BUSY, "nobody bid for order 11;"),
+        (("price", "it asks more"), "nobody bid for order 1;"),
         // It publishes free room, but no other order could have held that.
-        (("gpu", "no GPU is free"), Duration::from_secs(600), "nobody bid for order 1;"),
+        (("gpu", "no GPU is free"), "nobody bid for order 1;"),
     ] {
         let devnet = quick_market().await;
         let behaviour = Behaviour { bid: None, declines, ..Behaviour::default() };
         let _provider = FakeProvider::start(&devnet, 1, behaviour).await;
         let client = funded(&devnet).await;
-        let mut workload = hello();
-        workload.options.timeout = timeout;
 
-        let failure = LeaseKeeper::new(&client).rent(workload).await.unwrap_err();
+        let failure = LeaseKeeper::new(&client).rent(hello()).await.unwrap_err();
         assert!(failure.message.contains(expected), "{failure}");
         assert!(client.unfinished().await.unwrap().is_empty());
     }

@@ -124,6 +124,8 @@ pub enum Event {
     Ready { url: Option<String> },
     /// A re-org has removed the order. It may come back with another number.
     Reorganised { order: u64 },
+    /// A re-org has brought back a void order that was placed again. It has been ended, unless there is an error.
+    OrderRevived { order: u64, error: Option<Error> },
     /// The wait has failed, but the lease has not ended.
     LeaseContinues { lease: u64 },
     /// The market does not let a provider close a lease whose workload has ended.
@@ -255,6 +257,7 @@ impl Event {
             | Self::GpuChecksUnreadable { .. }
             | Self::ServiceBlocked { .. }
             | Self::Reorganised { .. }
+            | Self::OrderRevived { .. }
             | Self::ResumeFailed { .. }
             | Self::SkippedUnmined
             | Self::NoCompletion { .. }

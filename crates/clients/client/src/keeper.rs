@@ -5,7 +5,8 @@
 //!
 //! A rental has at most one order that is not void. Each order is saved before it is sent, so after a kill
 //! [`Client::resume`] finds that one, and no second lease comes of it. [`Lease::extend`](crate::Lease::extend) pays for
-//! more time, and [`Order::end`](crate::Order::end) ends an order or its lease in any state.
+//! more time. [`Order::end`](crate::Order::end) ends an order or its lease in any state, and [`Client::end_deployment`]
+//! does so for a record, whose order a re-org may have given another number.
 
 mod race;
 mod rental;
@@ -95,7 +96,7 @@ impl LeaseKeeper {
     }
 
     /// Notes that a provider has let a direct order become void, so that the next ones go to others. A [`Rental`] does
-    /// this by itself when it recovers.
+    /// this by itself when it waits for the order.
     pub fn note_declined(&self, provider: u32) {
         self.bookings.note_declined(provider);
     }

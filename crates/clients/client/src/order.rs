@@ -28,7 +28,6 @@ use serde::Serialize;
 
 pub use self::bids::{Bids, DecliningProvider, ScoredBid};
 pub(crate) use self::bookings::Bookings;
-pub(crate) use self::direct::DirectChoice;
 pub use self::features::Needs;
 pub use self::listed_prices::ListedPrice;
 pub use self::pending::{Blocks, Deployed, PendingOrder, Seconds};

@@ -181,25 +181,19 @@ async fn step_towards_end(
     record: Option<&DeploymentRecord>,
     order: &mut Option<u64>,
 ) -> Result<Option<Bill>> {
-    // Before the workload has run, a re-org may have given the number to another order, which must not be closed.
-    let mut is_own_order = true;
+    // Before the workload has run, a re-org may have changed the order's number, so only the record finds it.
     if let Some(record) = record.filter(|record| !record.done) {
-        match client.state_of(record).await? {
+        match Box::pin(client.end_deployment(record)).await? {
             Some(Unfinished::Unmined) => return Ok(None),
-            Some(Unfinished::Open { order: id, .. } | Unfinished::Leased { lease: id, .. }) => {
-                *order = Some(id)
-            }
-            None => is_own_order = false,
+            Some(state) => *order = state.order(),
+            None => {}
         }
-    }
-    let Some(lease) = *order else { return Ok(Some(Bill::NOTHING)) };
-    let bill = billing::bill(client, lease).await?;
-    if bill.is_final {
-        return Ok(Some(bill));
-    }
-    if is_own_order {
+    } else if let Some(lease) = *order
+        && !billing::bill(client, lease).await?.is_final
+    {
         client.order(lease).end().await?;
     }
+    let Some(lease) = *order else { return Ok(Some(Bill::NOTHING)) };
     let bill = billing::bill(client, lease).await?;
     Ok(bill.is_final.then_some(bill))
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use iono_client::keeper::{LeaseKeeper, Workload};
 use iono_client::order::{Deployed, Needs};
+use iono_client::store::DeploymentRecord;
 use iono_client::token::Token;
 use iono_client::{Client, Error, ErrorKind, Manifest, OrderOptions, Result, U256};
 use schemars::JsonSchema;
@@ -268,7 +269,7 @@ impl Service {
                     let mut rental = keeper.rental(workload);
                     match Box::pin(rental.run(|_| Ok(()))).await {
                         Ok(deployed) => return Ok(deployed),
-                        Err(failure) if has_cost_nothing(client, rental.order()).await => failure,
+                        Err(failure) if has_cost_nothing(client, rental.record()).await => failure,
                         // A lease has cost a fee, so another one could exceed the budget.
                         Err(failure) => return Err(failure),
                     }
@@ -310,8 +311,8 @@ impl Service {
     }
 }
 
-async fn has_cost_nothing(client: &Client, order: Option<u64>) -> bool {
-    let Some(order) = order else { return true };
+async fn has_cost_nothing(client: &Client, record: Option<&DeploymentRecord>) -> bool {
+    let Some(order) = record.and_then(|record| record.order) else { return true };
     billing::bill(client, order).await.is_ok_and(|bill| bill.is_final && bill.cost.is_zero())
 }
 

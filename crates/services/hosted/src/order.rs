@@ -74,11 +74,9 @@ async fn rent_from(client: &Client, plan: &Plan, providers: ProviderFilter) -> R
     let options = OrderOptions { price: plan.price.clone(), providers, ..OrderOptions::default() };
     let mut rental = LeaseKeeper::new(client).rental(Workload::new(plan.manifest.clone(), options));
     let rented = rental.run(|_| Ok(())).await;
-    if rented.is_err()
-        && let Some(order) = rental.order()
-    {
+    if rented.is_err() {
         // What stays open is closed by the next `up` or `down`.
-        let _ = client.order(order).end().await;
+        let _ = Box::pin(rental.give_up()).await;
     }
     rented.map(|deployed| deployed.lease)
 }

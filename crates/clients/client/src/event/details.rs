@@ -46,6 +46,16 @@ pub enum Unfinished {
     },
 }
 
+impl Unfinished {
+    /// The number of its order and lease; `None` while that is in no block.
+    pub fn order(self) -> Option<u64> {
+        match self {
+            Self::Unmined => None,
+            Self::Open { order, .. } | Self::Leased { lease: order, .. } => Some(order),
+        }
+    }
+}
+
 impl fmt::Display for Unfinished {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {

@@ -180,6 +180,14 @@ impl fmt::Display for Event {
             Self::Reorganised { order } => {
                 write!(f, "the chain was re-organised: order {order} is not ours any more")
             }
+            Self::OrderRevived { order, error: None } => {
+                write!(f, "the chain was re-organised and brought the void order {order} back; it is ended now")
+            }
+            Self::OrderRevived { order, error: Some(error) } => write!(
+                f,
+                "the chain was re-organised and brought the void order {order} back, which may be billed: {error}; \
+                 `iono close {order}` ends it"
+            ),
             Self::LeaseContinues { lease } => write!(
                 f,
                 "lease {lease} goes on: `iono deploy --resume` continues, `iono close {lease}` ends it"

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use alloy::primitives::{B256, U256};
+use alloy::primitives::U256;
 use iono_bindings::OrderWords;
 use iono_primitives::OrderState;
 
@@ -12,15 +12,15 @@ use crate::client::Client;
 use crate::error::{Error, ErrorKind, Result};
 use crate::event::Event;
 use crate::leases::order_words;
-use crate::order::{Deployed, DirectChoice, PendingOrder};
+use crate::order::{Deployed, PendingOrder};
+use crate::store::DeploymentRecord;
 use crate::time::format_span;
 use crate::tx::StepReceipt;
 
 /// How often a rental orders again for a lost race. Each order costs gas, and one provider could claim a race each time.
 const MAX_LOST_RACES: u32 = 10;
 
-/// One lease on its way. [`Rental::run`] repeats three steps: [`Rental::place`], [`PendingOrder::wait`], and after its
-/// failure [`Rental::recover`].
+/// One lease on its way. [`Rental::run`] repeats two steps: [`Rental::place`] and [`Rental::wait`].
 #[must_use]
 pub struct Rental {
     keeper: LeaseKeeper,
@@ -28,6 +28,8 @@ pub struct Rental {
     /// When the first order was in a block.
     first_placed_at: Option<Instant>,
     latest: Option<PlacedOrder>,
+    /// Its earlier orders, which were void when it last saw them.
+    replaced: Vec<DeploymentRecord>,
     lost_races: u32,
     /// The transactions of all its orders so far.
     receipts: Vec<StepReceipt>,
@@ -35,11 +37,11 @@ pub struct Rental {
     deposited: U256,
 }
 
-#[derive(Debug, Clone, Copy)]
+#[derive(Clone)]
 struct PlacedOrder {
     id: u64,
     block: u64,
-    manifest_hash: B256,
+    record: DeploymentRecord,
     /// The provider that the keeper has chosen; `None` in an auction.
     chosen_provider: Option<u32>,
 }
@@ -51,20 +53,22 @@ impl Rental {
             workload,
             first_placed_at: None,
             latest: None,
+            replaced: Vec::new(),
             lost_races: 0,
             receipts: Vec::new(),
             deposited: U256::ZERO,
         }
     }
 
-    /// The number of its order, unless it has placed none since the last one that was void.
-    pub fn order(&self) -> Option<u64> {
-        self.latest.map(|order| order.id)
+    /// The record of its order, unless it has placed none since the last one that was void. The client's store drops the
+    /// record of an order that has ended, but this one stays.
+    pub fn record(&self) -> Option<&DeploymentRecord> {
+        self.latest.as_ref().map(|order| &order.record)
     }
 
     /// The provider that the keeper has chosen for that order; `None` in an auction.
     pub fn chosen_provider(&self) -> Option<u32> {
-        self.latest?.chosen_provider
+        self.latest.as_ref()?.chosen_provider
     }
 
     /// Orders until the workload is ready. `on_order` gets the number of each order once that is in a block.
@@ -72,9 +76,8 @@ impl Rental {
         loop {
             let order = self.place().await?;
             on_order(order.id())?;
-            match Box::pin(order.wait()).await {
-                Ok(deployed) => return Ok(deployed),
-                Err(failure) => self.recover(failure).await?,
+            if let Some(deployed) = self.wait(order).await? {
+                return Ok(deployed);
             }
         }
     }
@@ -83,28 +86,63 @@ impl Rental {
     pub async fn place(&mut self) -> Result<PendingOrder> {
         // Each order gets the whole time limit. With only a rest of it, the last one would be left open and could be billed.
         let Workload { manifest, options, max_cost, selection } = &self.workload;
-        let choice =
-            (*selection == Selection::Direct).then_some(DirectChoice { bookings: &self.keeper.bookings });
+        let bookings = (*selection == Selection::Direct).then_some(&self.keeper.bookings);
         let client = self.client_for_next_order();
-        let mut order = Box::pin(client.place_order_with(manifest, options, *max_cost, choice)).await?;
+        let placed = Box::pin(client.place_order_with(manifest, options, *max_cost, bookings)).await;
+        if placed.is_err() {
+            self.end_revived_orders().await;
+        }
+        let mut order = placed?;
 
         self.first_placed_at.get_or_insert_with(Instant::now);
         self.latest = Some(PlacedOrder {
             id: order.id(),
             block: order.placed_block,
-            manifest_hash: order.record.hash,
+            record: order.record.clone(),
             chosen_provider: order.booking.as_ref().map(|booking| booking.provider()),
         });
         self.carry_payments_over(&mut order);
         Ok(order)
     }
 
-    /// Takes the failure of [`PendingOrder::wait`]. Returns `Ok` if the order is void and another one is worth placing.
-    pub async fn recover(&mut self, failure: Error) -> Result<()> {
-        let Some(order) = self.latest.filter(|_| failure.kind == ErrorKind::NoMatch) else {
+    /// Waits until the order's workload is ready. Returns `None` if the order is void and another one is worth placing.
+    pub async fn wait(&mut self, order: PendingOrder) -> Result<Option<Deployed>> {
+        let outcome = match Box::pin(order.wait()).await {
+            Ok(deployed) => Ok(deployed),
+            Err(failure) => match Box::pin(self.recover(failure)).await {
+                Ok(()) => return Ok(None),
+                Err(failure) => Err(failure),
+            },
+        };
+        self.end_revived_orders().await;
+        outcome.map(Some)
+    }
+
+    /// Ends its order or that order's lease, for a caller that will not resume it after a failure.
+    pub async fn give_up(self) -> Result<()> {
+        let Some(order) = &self.latest else { return Ok(()) };
+        self.keeper.client.end_deployment(&order.record).await.map(drop)
+    }
+
+    /// A re-org that goes back into the bidding of a void order can give it a lease after all. Nobody would send that its
+    /// manifest, but it would be billed beside the one that has replaced it.
+    async fn end_revived_orders(&mut self) {
+        let client = &self.keeper.client;
+        for record in std::mem::take(&mut self.replaced) {
+            // The rental has its result, and a doubt about an earlier order must not change that.
+            let Ok(Some(state)) = client.state_of(&record).await else { continue };
+            let Some(order) = state.order() else { continue };
+            let error = Box::pin(client.end_deployment(&record)).await.err();
+            client.emit(Event::OrderRevived { order, error });
+        }
+    }
+
+    /// Takes the failure of its order. Returns `Ok` if the order is void and another one is worth placing.
+    async fn recover(&mut self, failure: Error) -> Result<()> {
+        let Some(order) = self.latest.clone().filter(|_| failure.kind == ErrorKind::NoMatch) else {
             return Err(failure);
         };
-        let Ok(Some(words)) = self.words_if_without_bids(order).await else { return Err(failure) };
+        let Ok(Some(words)) = self.words_if_without_bids(&order).await else { return Err(failure) };
         let void = VoidOrder { id: order.id, block: order.block, words };
         let race = Box::pin(self.lost_race(&void)).await;
         let reason = match (order.chosen_provider, race) {
@@ -126,14 +164,15 @@ impl Rental {
         }
         self.keeper.client.emit(Event::OrderingAgain { order: order.id, reason });
         self.latest = None;
+        self.replaced.push(order.record);
         Ok(())
     }
 
     /// The order's words if it is void for lack of bids, and nothing is left that could be resumed.
-    async fn words_if_without_bids(&self, order: PlacedOrder) -> Result<Option<OrderWords>> {
+    async fn words_if_without_bids(&self, order: &PlacedOrder) -> Result<Option<OrderWords>> {
         let client = &self.keeper.client;
         // A re-org may have given the number to another order. The record goes only when this one has ended.
-        if client.store().deployment(order.manifest_hash).await?.is_some() {
+        if client.store().deployment(order.record.hash).await?.is_some() {
             return Ok(None);
         }
         let words = order_words(client.chain(), order.id).await?;

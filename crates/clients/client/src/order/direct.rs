@@ -26,11 +26,6 @@ const GAS_MARGIN: f64 = 2.0;
 /// Added for ports and for a provider's lowest price, which are not in its list.
 const UNLISTED_DOLLARS_PER_HOUR: f64 = 0.02;
 
-/// A keeper's wish for a direct order.
-pub(crate) struct DirectChoice<'a> {
-    pub(crate) bookings: &'a Bookings,
-}
-
 /// A provider's offer as the bid that is to be expected of it.
 struct ExpectedBid {
     candidate: Candidate,
@@ -39,38 +34,36 @@ struct ExpectedBid {
     max_dollars_per_hour: f64,
 }
 
-impl DirectChoice<'_> {
-    /// Narrows a draft to one provider. Returns `None`, and leaves it as it is, if the order has to be an auction.
-    pub(super) async fn narrow(
-        &self,
-        client: &Client,
-        draft: &mut OrderDraft,
-        wanted: &Wanted<'_>,
-        screening: &Screening,
-    ) -> Result<Option<Booking>> {
-        // A gateway publishes neither the room nor the prices of its light nodes.
-        if draft.flags & order_flags::FIZZ != 0 {
-            return Ok(None);
-        }
-        loop {
-            let bids = expected_bids(client, draft, wanted, screening).await?;
-            let candidates: Vec<Candidate> = bids.iter().map(|bid| bid.candidate).collect();
-            let booking = match self.bookings.book(&candidates) {
-                Destination::Direct(booking) => booking,
-                Destination::Auction => return Ok(None),
-                Destination::AfterOpenOrders => {
-                    client.emit(Event::WaitingForOwnOrders);
-                    self.bookings.wait_for_open_orders().await;
-                    continue;
-                }
-            };
-            draft.allow_only(booking.provider());
-            // Without rivals, nothing else holds a provider to its list.
-            if let Some(bid) = bids.iter().find(|bid| bid.candidate.provider == booking.provider()) {
-                draft.rate = draft.rate.min(rate_of_dollars(bid.max_dollars_per_hour, draft.token.price));
+/// Narrows a draft to one provider. Returns `None`, and leaves it as it is, if the order has to be an auction.
+pub(super) async fn narrow(
+    client: &Client,
+    bookings: &Bookings,
+    draft: &mut OrderDraft,
+    wanted: &Wanted<'_>,
+    screening: &Screening,
+) -> Result<Option<Booking>> {
+    // A gateway publishes neither the room nor the prices of its light nodes.
+    if draft.flags & order_flags::FIZZ != 0 {
+        return Ok(None);
+    }
+    loop {
+        let bids = expected_bids(client, draft, wanted, screening).await?;
+        let candidates: Vec<Candidate> = bids.iter().map(|bid| bid.candidate).collect();
+        let booking = match bookings.book(&candidates) {
+            Destination::Direct(booking) => booking,
+            Destination::Auction => return Ok(None),
+            Destination::AfterOpenOrders => {
+                client.emit(Event::WaitingForOwnOrders);
+                bookings.wait_for_open_orders().await;
+                continue;
             }
-            return Ok(Some(booking));
+        };
+        draft.allow_only(booking.provider());
+        // Without rivals, nothing else holds a provider to its list.
+        if let Some(bid) = bids.iter().find(|bid| bid.candidate.provider == booking.provider()) {
+            draft.rate = draft.rate.min(rate_of_dollars(bid.max_dollars_per_hour, draft.token.price));
         }
+        return Ok(Some(booking));
     }
 }
 

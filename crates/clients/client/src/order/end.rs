@@ -9,9 +9,12 @@ use iono_primitives::{LeaseState, OrderState};
 use iono_time::Backoff;
 
 use super::{Cancelled, Order};
+use crate::client::Client;
 use crate::error::{Error, ErrorKind, Result};
+use crate::event::Unfinished;
 use crate::lease::Closed;
 use crate::leases::{lease_words, not_found, order_words};
+use crate::store::DeploymentRecord;
 use crate::tx::{Step, StepReceipt};
 
 /// For the blocks between an order's close and its seed: about a minute.
@@ -47,6 +50,26 @@ impl Cancelled {
     /// Whether the provider had accepted the order, so that its lease was closed instead.
     pub fn has_closed_lease(&self) -> bool {
         self.transactions.iter().any(|sent| sent.step == CLOSE_STEP)
+    }
+}
+
+impl Client {
+    /// Ends what remains of a stored deployment, and returns what that was. An order that is in no block yet cannot be
+    /// ended. The record's own number is not trusted, since a re-org may have given that to another order.
+    pub async fn end_deployment(&self, record: &DeploymentRecord) -> Result<Option<Unfinished>> {
+        let state = self.state_of(record).await?;
+        let Some(order) = state.and_then(Unfinished::order) else { return Ok(state) };
+        match self.order(order).end().await {
+            Ok(_) => Ok(state),
+            // Another party was faster.
+            Err(error) if error.kind == ErrorKind::Refused && self.has_ended(record).await => Ok(state),
+            Err(error) => Err(error),
+        }
+    }
+
+    /// It is false also if the RPC does not tell.
+    pub(super) async fn has_ended(&self, record: &DeploymentRecord) -> bool {
+        self.state_of(record).await == Ok(None)
     }
 }
 

@@ -171,7 +171,7 @@ impl PendingOrder {
         let done = self.run_steps().await;
         // An ended order or lease cannot be resumed. An order that a re-org removed may still be mined.
         if done.as_ref().is_err_and(|failure| failure.kind == ErrorKind::NoMatch)
-            && self.client.state_of(&self.record).await == Ok(None)
+            && self.client.has_ended(&self.record).await
         {
             self.client.store().remove_deployment(self.record.hash).await?;
         }

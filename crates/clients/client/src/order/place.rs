@@ -10,8 +10,9 @@ use iono_primitives::Region;
 
 use super::addresses::filter_providers;
 use super::availability::require_provider;
+use super::bookings::Bookings;
 use super::checkpoint::Checkpoint;
-use super::direct::DirectChoice;
+use super::direct;
 use super::features::{self, Needs, Wanted};
 use super::funding::{Funds, Payer, explain_needed};
 use super::pending::{PendingOrder, Placement};
@@ -89,13 +90,13 @@ impl Client {
         Box::pin(self.place_order_with(manifest, options, limit, None)).await
     }
 
-    /// [`Client::place_order_within`] that may turn the order into a direct one.
+    /// [`Client::place_order_within`] that may turn the order into a direct one, if it gets a keeper's bookings.
     pub(crate) async fn place_order_with(
         &self,
         manifest: &Manifest,
         options: &OrderOptions,
         limit: U256,
-        direct: Option<DirectChoice<'_>>,
+        bookings: Option<&Bookings>,
     ) -> Result<PendingOrder> {
         let (chain, tokens) = (self.chain(), self.tokens_at_feed_prices().await?);
         let account = self.account().await?.address();
@@ -140,8 +141,10 @@ impl Client {
         let record = DeploymentRecord::new(chain, account, &salted, deployment.name.as_deref())?;
 
         self.report_unfinished().await?;
-        let booking = match direct {
-            Some(direct) => Box::pin(direct.narrow(self, &mut draft, &wanted, &screening)).await?,
+        let booking = match bookings {
+            Some(bookings) => {
+                Box::pin(direct::narrow(self, bookings, &mut draft, &wanted, &screening)).await?
+            }
             None => None,
         };
         if booking.is_none() {

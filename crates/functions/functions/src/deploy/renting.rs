@@ -8,6 +8,7 @@ use iono_client::keeper::{LeaseKeeper, Workload};
 use iono_client::leases::lease_words;
 use iono_client::order::{Price, ProviderFilter};
 use iono_client::providers::Provider;
+use iono_client::store::DeploymentRecord;
 use iono_client::{Client, Error, ErrorKind, Event, OrderOptions, Result};
 use iono_primitives::LeaseState;
 
@@ -336,31 +337,30 @@ async fn order(rollout: &Rollout<'_>, node: usize, bidders: Vec<u32>) -> Result<
     let workload = Workload::new(manifest, order_options);
     // The lists of the nodes have no provider in common, so their orders need not know of each other.
     let mut rental = LeaseKeeper::new(function.client()).rental(workload);
-    let (id, record, error) = loop {
-        let order = rental.place().await?;
-        let id = order.id();
-        // The client deletes the record of an order that has failed. Only that record tells who has seen its secrets.
-        let mut record = None;
-        if !own_secrets(&plan.secrets, node).is_empty() {
-            let unfinished = function.client().unfinished().await?;
-            record = unfinished.into_iter().rfind(|record| record.order == Some(id));
-        }
-        let failure = match Box::pin(order.wait()).await {
-            Ok(deployed) => return Ok(Rented { lease: deployed.lease, provider: deployed.provider }),
-            Err(failure) => failure,
-        };
-        if let Err(error) = rental.recover(failure).await {
-            break (id, record, error);
-        }
+    let error = match Box::pin(rental.run(|_| Ok(()))).await {
+        Ok(deployed) => return Ok(Rented { lease: deployed.lease, provider: deployed.provider }),
+        Err(error) => error,
     };
-    let Some(mut record) = record else { return Err(error) };
-    let provider = lease_words(function.client().chain(), id).await?.provider;
-    if provider != 0 {
-        record.done = true;
-        function.client().store().save_deployment(&record).await?;
+    if let Some(record) = rental.record()
+        && !own_secrets(&plan.secrets, node).is_empty()
+        && let Some(provider) = keep_if_matched(function.client(), record).await?
+    {
         allow_move(rollout, node, provider, &error.message)?;
     }
     Err(error)
+}
+
+/// Stores the record of a failed order if it had a lease, and returns its provider. The client drops such a record, but
+/// only that tells who has seen the node's secrets.
+async fn keep_if_matched(client: &Client, record: &DeploymentRecord) -> Result<Option<u32>> {
+    let Some(order) = record.order else { return Ok(None) };
+    let provider = lease_words(client.chain(), order).await?.provider;
+    if provider == 0 {
+        return Ok(None);
+    }
+    let finished = DeploymentRecord { done: true, ..record.clone() };
+    client.store().save_deployment(&finished).await?;
+    Ok(Some(provider))
 }
 
 /// Pays a lease for this many seconds from now. A hundredth of that is not worth a transaction.

@@ -67,23 +67,20 @@ impl Operations {
         let reserved = max_cost.saturating_add(renewal_budget.unwrap_or_default());
         let workload = Workload::new(order.manifest, order.options).within(max_cost);
         let mut rental = LeaseKeeper::new(&client).rental(workload);
+        // A lease that waits for its snapshot has no data of its own, and no request could send it again.
+        let closes_failed_lease = is_temporary || origin.is_some();
         let (id, deployed) = loop {
             let pending = Box::pin(self.place(&mut rental, reserved)).await?;
             let id = pending.id();
             if is_temporary {
                 self.temporary_leases.lock().insert(id);
             }
-            let failure = match self.unless_stopped(Box::pin(pending.wait())).await {
-                Ok(deployed) => break (id, deployed),
-                Err(failure) => failure,
-            };
-            if let Err(failure) = self.unless_stopped(Box::pin(rental.recover(failure))).await {
-                // A lease that waits for its snapshot has no data of its own, and no request could send it again.
-                let closes_lease = is_temporary || origin.is_some();
-                return Err(self.clean_up(id, closes_lease, failure).await);
+            match self.unless_stopped(rental.wait(pending)).await {
+                Ok(Some(deployed)) => break (id, deployed),
+                // An order without a bid has cost nothing.
+                Ok(None) => self.note_end(id, Some(U256::ZERO)),
+                Err(failure) => return Err(self.clean_up(id, closes_failed_lease, failure).await),
             }
-            // An order without a bid has cost nothing.
-            self.note_end(id, Some(U256::ZERO));
         };
         let most = deployed.cost_at_end.units + renewal_budget.unwrap_or_default();
         // Other requests may have paid for this lease meanwhile, and that stays counted.
