@@ -1,15 +1,17 @@
 //! Finds the block from which a host follows the chain. From the past it only needs open orders and its own
-//! leases. Both are in the contracts' state, so the first start takes seconds on a chain of any age.
+//! leases. So a new provider's first start takes seconds on a market of any age and size.
 
 use std::time::Duration;
 
 use anyhow::Result;
+use iono_bindings::LeaseWords;
 use iono_database::{Change, SharedStore};
-use iono_primitives::{LeaseId, LeaseState};
+use iono_primitives::LeaseState;
 use iono_time::Backoff;
 use tokio_util::sync::CancellationToken;
 
 use crate::market::host_id::HostId;
+use crate::market::lease_search::LeaseSearch;
 use crate::market::reader::{ChainReader, ReadError};
 use crate::market::state::MarketState;
 use crate::startup::DAEMON_NAMESPACE;
@@ -22,14 +24,6 @@ const RESOLVE_BLOCKS: u64 = 64;
 const RETRY: Backoff = Backoff::constant(Duration::from_secs(2));
 /// Key of a document that exists if the host has had leases before its store began.
 const EARLIER_LEASES: &str = "earlier_leases";
-
-/// What the chain says to a host with an empty store.
-struct Beginning {
-    first: u64,
-    /// The leases that run, or have money to collect.
-    leases: Vec<LeaseId>,
-    has_had_leases: bool,
-}
 
 /// Whether [`find`] has seen leases of this host that are older than its store, ended ones included.
 pub(crate) async fn had_earlier_leases(store: &SharedStore) -> Result<bool> {
@@ -52,36 +46,47 @@ pub async fn find(
         return Ok(Some(oldest.number.max(reader.address_book().start_block)));
     }
     let mut retries = RETRY.start().until(token);
-    loop {
-        match read(reader, host_id).await {
-            Ok(Beginning { first, leases, has_had_leases }) => {
-                if has_had_leases {
-                    store.change(&[Change::put(DAEMON_NAMESPACE, EARLIER_LEASES, &true)?]).await?;
-                }
-                tracing::info!(first, leases = leases.len(), "following the chain from here on");
-                leases.into_iter().for_each(|lease| market.adopt(lease, 0));
-                return Ok(Some(first));
-            }
+    let (first, mut search) = loop {
+        match begin(reader, host_id).await {
+            Ok(begun) => break begun,
             Err(error) => tracing::warn!(%error, "waiting for the chain"),
         }
         if !retries.wait().await {
             return Ok(None);
         }
+    };
+    let mut leases = loop {
+        match token.run_until_cancelled(search.finish(reader)).await {
+            Some(Ok(leases)) => break leases.to_vec(),
+            Some(Err(error)) => tracing::warn!(%error, "waiting for the chain"),
+            None => return Ok(None),
+        }
+        if !retries.wait().await {
+            return Ok(None);
+        }
+    };
+    leases.retain(|(_, words)| host_id.includes(HostId::of(words)));
+    if !leases.is_empty() {
+        store.change(&[Change::put(DAEMON_NAMESPACE, EARLIER_LEASES, &true)?]).await?;
     }
+    leases.retain(|(_, words)| is_unfinished(words));
+    tracing::info!(first, leases = leases.len(), "following the chain from here on");
+    leases.into_iter().for_each(|(lease, _)| market.adopt(lease, 0));
+    Ok(Some(first))
 }
 
-async fn read(reader: &ChainReader, host_id: HostId) -> Result<Beginning, ReadError> {
+/// The block to follow from, and the search for the leases that are older.
+async fn begin(reader: &ChainReader, host_id: HostId) -> Result<(u64, LeaseSearch), ReadError> {
     let newest = reader.at_newest().await?;
-    let head = newest.head().await?.number;
+    let head = newest.block_number().await?;
     let window = u64::from(newest.terms().await?.bid_blocks);
     let first = head.saturating_sub(window + RESOLVE_BLOCKS).max(reader.address_book().start_block);
-    let last = newest.order_count().await?;
-    let leases = newest.lease_range(LeaseId(1), last.into()).await?;
-    let has_had_leases = leases.iter().any(|(_, words)| host_id.includes(HostId::of(words)));
-    let open = leases.into_iter().filter(|(_, words)| {
-        let over = matches!(words.lease_state(), Some(LeaseState::None | LeaseState::Closed) | None);
-        // A closed lease that is not completely settled still has money to collect.
-        host_id.includes(HostId::of(words)) && (!over || words.payable_seconds() > 0)
-    });
-    Ok(Beginning { first, leases: open.map(|(lease, _)| lease).collect(), has_had_leases })
+    // The follower gets the events of all leases that are too new for the search.
+    Ok((first, LeaseSearch::begin(&newest, host_id.provider).await?))
+}
+
+/// Whether a lease runs, or is closed and still has money to collect.
+fn is_unfinished(words: &LeaseWords) -> bool {
+    let is_over = matches!(words.lease_state(), Some(LeaseState::None | LeaseState::Closed) | None);
+    !is_over || words.payable_seconds() > 0
 }

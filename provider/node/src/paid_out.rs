@@ -9,9 +9,10 @@ use alloy::sol_types::SolEvent as _;
 use anyhow::Result;
 use iono_bindings::IEscrow;
 use iono_database::{Change, SharedStore};
-use iono_primitives::{LeaseId, ProviderId};
+use iono_primitives::ProviderId;
 use serde::{Deserialize, Serialize};
 
+use iono_host::market::lease_search::LeaseSearch;
 use iono_host::market::reader::{ChainReader, ReadError};
 use iono_host::program::output;
 
@@ -97,10 +98,8 @@ fn long_read(blocks: u64, range: u64) -> Option<String> {
 
 /// A block before a provider could earn anything; `None` while it had no lease.
 async fn first_lease_block(reader: &ChainReader, me: ProviderId) -> Result<Option<u64>, ReadError> {
-    let leases = reader.lease_range(LeaseId(1), reader.order_count().await?.into()).await?;
-    let Some((lease, _)) = leases.into_iter().find(|(_, words)| words.provider == me.0) else {
-        return Ok(None);
-    };
+    let mut search = LeaseSearch::begin(reader, me).await?;
+    let Some(&(lease, _)) = search.finish(reader).await?.first() else { return Ok(None) };
     Ok(Some(reader.order_words(lease.into()).await?.close_block))
 }
 

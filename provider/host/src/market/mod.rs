@@ -4,6 +4,7 @@ pub mod events;
 pub mod followed_logs;
 pub mod host_id;
 pub mod lease;
+pub mod lease_search;
 pub mod reader;
 pub mod seen_bids;
 pub mod stale_light_nodes;

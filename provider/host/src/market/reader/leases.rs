@@ -2,7 +2,7 @@
 
 use alloy::primitives::{Address, B256, U256};
 use alloy::providers::DynProvider;
-use iono_bindings::{ILeaseAccess, ILeaseBook, LeaseWords, view_range};
+use iono_bindings::{ILeaseAccess, ILeaseBook, LeaseWords, view_many};
 use iono_primitives::{LeaseId, LeaseState, WalletId};
 
 use super::terms::{self, LeaseTerms, TermsChanges};
@@ -69,24 +69,20 @@ impl ChainReader {
         Ok(self.leases().isCompletionAllowed(lease.into()).block(self.block_id()).call().await?)
     }
 
-    /// The packed words of the leases `first` to `last`, read with few calls.
-    ///
-    /// # Errors
-    /// [`ReadError`].
-    pub async fn lease_range(
+    /// The packed words of these leases, read with few calls.
+    pub(crate) async fn many_lease_words(
         &self,
-        first: LeaseId,
-        last: LeaseId,
+        leases: &[LeaseId],
     ) -> Result<Vec<(LeaseId, LeaseWords)>, ReadError> {
-        let lease_book = self.address_book.lease_book;
-        let words = view_range::<ILeaseBook::leaseWordsCall, 2>(
-            &self.provider,
-            lease_book,
-            first.0,
-            last.0,
-            self.block_id(),
-        );
-        Ok((first.0..).map(LeaseId).zip(words.await?.into_iter().map(LeaseWords::read)).collect())
+        let calls: Vec<_> =
+            leases.iter().map(|lease| ILeaseBook::leaseWordsCall { lease: (*lease).into() }).collect();
+        let answers =
+            view_many(&self.provider, self.address_book.lease_book, &calls, self.block_id()).await?;
+        let read = |(lease, answer): (&LeaseId, Option<ILeaseBook::leaseWordsReturn>)| {
+            let words = answer.ok_or_else(|| ReadError::Contract(format!("no answer for lease {lease}")))?;
+            Ok((*lease, LeaseWords::read([words.word0, words.word1])))
+        };
+        leases.iter().zip(answers).map(read).collect()
     }
 
     /// The facts of a lease; `None` when it does not exist. `known` are the terms from events; if their version

@@ -70,4 +70,20 @@ impl ChainReader {
         let words = self.orders().orderWords(order.into()).block(self.block_id()).call().await?;
         Ok(OrderWords::read([words.word0, words.word1]))
     }
+
+    /// The packed words of these orders, read with few calls.
+    pub(crate) async fn many_order_words(
+        &self,
+        orders: &[OrderId],
+    ) -> Result<Vec<(OrderId, OrderWords)>, ReadError> {
+        let calls: Vec<_> =
+            orders.iter().map(|order| IOrderBook::orderWordsCall { order: (*order).into() }).collect();
+        let answers =
+            view_many(&self.provider, self.address_book.order_book, &calls, self.block_id()).await?;
+        let read = |(order, answer): (&OrderId, Option<IOrderBook::orderWordsReturn>)| {
+            let words = answer.ok_or_else(|| ReadError::Contract(format!("no answer for order {order}")))?;
+            Ok((*order, OrderWords::read([words.word0, words.word1])))
+        };
+        orders.iter().zip(answers).map(read).collect()
+    }
 }

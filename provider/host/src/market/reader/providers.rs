@@ -2,7 +2,7 @@
 
 use alloy::primitives::{Address, B256, U256};
 use alloy::providers::DynProvider;
-use iono_bindings::{IEscrow, IProviderRegistry, IStakingManager, ProfileWord, ProviderRecord};
+use iono_bindings::{IEscrow, IProviderRegistry, IStakingManager, ProfileWord, ProviderRecord, view_many};
 use iono_primitives::{ProviderId, TokenId};
 
 use super::{ChainReader, ReadError};
@@ -38,6 +38,14 @@ impl ChainReader {
     /// [`ReadError`].
     pub async fn newest_provider(&self) -> Result<ProviderId, ReadError> {
         Ok(ProviderId(self.registry().providerCount().block(self.block_id()).call().await?.saturating_to()))
+    }
+
+    /// The block of a provider's proposal; `None` on a market that does not store it.
+    pub(crate) async fn first_block_of(&self, provider: ProviderId) -> Result<Option<u64>, ReadError> {
+        let call = [IProviderRegistry::firstBlockOfCall { provider: provider.into() }];
+        let mut answers =
+            view_many(&self.provider, self.address_book.provider_registry, &call, self.block_id()).await?;
+        Ok(answers.pop().flatten().map(|block| block.saturating_to()))
     }
 
     /// The owner of a provider, who holds its stake and account.

@@ -16,7 +16,7 @@ use super::ReadError;
 use crate::order::LeaseSpec;
 
 /// Maximum number of blocks between an order's creation and the end of bidding.
-const MAX_BID_BLOCKS: u64 = 256;
+pub(crate) const MAX_BID_BLOCKS: u64 = 256;
 
 /// A version of a lease's terms.
 #[derive(Debug, Clone, PartialEq, Eq)]
