@@ -17,22 +17,10 @@ const BIDS: u32 = 100_000;
 const RUNS: usize = 15;
 /// All the rest of a score may take a quarter of the time that its hash takes.
 const MIN_RATIO: f64 = 0.8;
-/// Weights with which each part of the score counts.
-pub(crate) const WEIGHTS: Weights = Weights {
-    price: 3_500,
-    region: 1_500,
-    rating: 1_000,
-    availability: 500,
-    slashes: 1_000,
-    tier: 1_000,
-    stake: 1_000,
-    random: 500,
-    stake_cap: 100_000,
-};
 
 /// Measures on the calling thread.
 pub(crate) async fn measure() -> Result<Vec<Figure>> {
-    let terms = ScoringTerms { weights: WEIGHTS, max_rate: Rate(1 << 70), region: Region(0x0503) };
+    let terms = ScoringTerms { weights: Weights::STANDARD, max_rate: Rate(1 << 70), region: Region(0x0503) };
     let bids: Vec<Bid> = (1..=BIDS).map(|id| bid(id, (u128::from(id) << 50) % terms.max_rate.0)).collect();
     let seed = keccak256("seed");
 

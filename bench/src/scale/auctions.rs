@@ -1,14 +1,14 @@
 //! Orders with bids of ten thousand providers, in the state of the order book when bidding closes.
 
 use iono_bindings::OrderWords;
-use iono_matching::{Bid, BidTable, ScoringTerms};
+use iono_matching::{Bid, BidTable, ScoringTerms, Weights};
 use iono_primitives::{OrderId, Rate, Region};
 use iono_quorum::ClosedOrder;
 use rand::rngs::StdRng;
 use rand::{Rng as _, SeedableRng as _};
 
 use super::{CLOSE_BLOCK, ERA};
-use crate::matching::{WEIGHTS, bid};
+use crate::matching::bid;
 
 /// Number of providers that bid for each order.
 pub(super) const PROVIDERS: u32 = 10_000;
@@ -19,7 +19,7 @@ const MAX_RATE: u128 = 1 << 70;
 pub(super) fn closed_orders(count: u64) -> Vec<ClosedOrder> {
     let mut rng = StdRng::seed_from_u64(count);
     let profiles: Vec<Bid> = (1..=PROVIDERS).map(|provider| bid(provider, 0)).collect();
-    let terms = ScoringTerms { weights: WEIGHTS, max_rate: Rate(MAX_RATE), region: Region(0x0503) };
+    let terms = ScoringTerms { weights: Weights::STANDARD, max_rate: Rate(MAX_RATE), region: Region(0x0503) };
     (1..=count)
         .map(|order| {
             let mut table = BidTable::new(order, terms);
@@ -35,7 +35,7 @@ pub(super) fn closed_orders(count: u64) -> Vec<ClosedOrder> {
                 ..OrderWords::default()
             };
             let bids = table.bids().copied().collect();
-            ClosedOrder { order: OrderId(order), words: words.packed(), weights: WEIGHTS, bids }
+            ClosedOrder { order: OrderId(order), words: words.packed(), weights: Weights::STANDARD, bids }
         })
         .collect()
 }

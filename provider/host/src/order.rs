@@ -2,6 +2,7 @@
 //! validated.
 
 use alloy::primitives::B256;
+use iono_bidding::Audience;
 use iono_bindings::{IOrderBook, OrderWords, Spec};
 use iono_primitives::{Group, OrderId, ProviderId, Rate, Resources};
 use serde::{Deserialize, Serialize};
@@ -70,6 +71,12 @@ impl LeaseSpec {
 }
 
 impl Order {
+    /// Who may bid on it.
+    #[must_use]
+    pub fn audience(&self) -> Audience {
+        Audience::of(&self.words, self.spec.providers.len())
+    }
+
     /// Reads and validates the event.
     ///
     /// # Errors

@@ -9,7 +9,7 @@ use iono_primitives::OrderId;
 
 use crate::chance::{Chance, LearnedChances, Observation};
 use crate::lot::Lots;
-use crate::{BiddingWindow, OrderKind, TARGET_BIDS};
+use crate::{Audience, BiddingWindow, OrderKind, TARGET_BIDS};
 
 /// An order that takes bids, and that the provider could serve now.
 #[derive(Debug, Clone, Copy)]
@@ -20,8 +20,8 @@ pub struct OpenOrder {
     pub kind: OrderKind,
     /// The blocks in which it takes bids.
     pub window: BiddingWindow,
-    /// How many providers its allow list names; 0 if it has none.
-    pub named_providers: usize,
+    /// Who may bid on it.
+    pub audience: Audience,
     /// How many bids of other providers it has.
     pub bids: u32,
     /// The highest score among those bids, without the points for chance.
@@ -131,7 +131,7 @@ impl Bidder {
         if order.is_direct() {
             return true;
         }
-        let chance = if order.named_providers == 0 { self.watch(order, conditions) } else { 1.0 };
+        let chance = if order.audience == Audience::Everybody { self.watch(order, conditions) } else { 1.0 };
         !order.needs_no_further_bid() && self.lots.draw(order.id.0) < chance.min(order.max_chance)
     }
 
@@ -167,7 +167,7 @@ impl Bidder {
 
 impl OpenOrder {
     fn is_direct(&self) -> bool {
-        self.named_providers == 1
+        self.audience == Audience::Direct
     }
 
     /// Whether it has no bid, or a single one that this provider may beat. Otherwise whoever bid first on a rare kind of

@@ -10,6 +10,7 @@
 //!
 //! No contract enforces this. A provider gains by following it, since it loses fewer bids.
 
+mod audience;
 mod bidder;
 mod chance;
 mod kind;
@@ -17,6 +18,7 @@ mod lost_bids;
 mod lot;
 mod window;
 
+pub use audience::Audience;
 pub use bidder::{AuctionResult, Bidder, Conditions, OpenOrder};
 pub use kind::OrderKind;
 pub use lost_bids::LostBids;

@@ -34,6 +34,19 @@ pub struct Weights {
 }
 
 impl Weights {
+    /// The weights with which a market is launched, unless its plan names others. Each component counts.
+    pub const STANDARD: Self = Self {
+        price: 3_500,
+        region: 1_500,
+        rating: 1_000,
+        availability: 500,
+        slashes: 1_000,
+        tier: 1_000,
+        stake: 1_000,
+        random: 500,
+        stake_cap: 100_000,
+    };
+
     /// Unpacks the word that `IMatchPolicy.weightsOf` returns.
     #[must_use]
     pub fn from_word(word: U256) -> Self {

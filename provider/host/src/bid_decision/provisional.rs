@@ -1,15 +1,13 @@
 //! Refusals that are not final while their order takes bids.
 
+use iono_lease_api::NoBidReason;
+
 use crate::order::Decision;
 use crate::reason::Reason;
 
-/// The dimension of a refusal by a host whose room is reserved for its bids on other orders. Tenants order again for it.
-pub const BUSY: &str = "busy";
-/// The dimension of a refusal by a provider that has left the order to others. Tenants order again for it too.
-pub const TURN: &str = "turn";
-
 /// The dimensions of refusals for lack of room, which a lost bid or the end of a lease can mend.
-const ROOM: [&str; 8] = [BUSY, "cpu", "memory", "storage", "gpu", "leases", "capacity", "light_node"];
+const ROOM: [&str; 8] =
+    [NoBidReason::BUSY, "cpu", "memory", "storage", "gpu", "leases", "capacity", "light_node"];
 
 /// Whether more free room could change this refusal.
 #[must_use]
@@ -26,11 +24,11 @@ pub fn is_provisional(decision: &Decision) -> bool {
 /// Whether a later block can change this decision, without any event.
 #[must_use]
 pub fn waits_for_turn(decision: &Decision) -> bool {
-    matches!(decision, Decision::Decline { reason } if reason.dimension == TURN)
+    matches!(decision, Decision::Decline { reason } if reason.dimension == NoBidReason::TURN)
 }
 
 /// The refusal of a host that would bid, were it not for its other bids.
 #[must_use]
 pub fn busy(shortage: &Reason) -> Reason {
-    Reason::new(BUSY, format!("its room is reserved for bids on other orders ({shortage})"))
+    Reason::new(NoBidReason::BUSY, format!("its room is reserved for bids on other orders ({shortage})"))
 }

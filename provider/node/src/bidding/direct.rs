@@ -2,12 +2,13 @@
 //! a match and a confirmation. Wherever this provider does not accept, it bids as for any other order.
 
 use alloy::primitives::aliases::U80;
+use iono_bidding::Audience;
 use iono_bindings::IOrderBook;
 use iono_chain::{MinedTransaction, SendError, Sender};
 use iono_host::market::tracked_order::TrackedOrder;
 use iono_host::node::HostNode;
 use iono_host::order::Order;
-use iono_primitives::{LightNodeId, Rate, order_flags};
+use iono_primitives::{LightNodeId, Rate};
 
 use super::outcome::change_order;
 use crate::transactor::send;
@@ -50,8 +51,7 @@ pub(super) async fn accept(
 }
 
 fn may_accept(tracked: &TrackedOrder) -> bool {
-    let order = &tracked.order;
-    let is_direct = order.words.flags & order_flags::ALLOW_LIST != 0 && order.spec.providers.len() == 1;
+    let is_direct = tracked.order.audience() == Audience::Direct;
     // A light node asks for its lease's confirmation itself, so that billing starts only while it is there.
     let is_for_own_machines = tracked.light_node == LightNodeId::default();
     is_direct && is_for_own_machines && !tracked.is_over()

@@ -4,14 +4,17 @@
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::time::Duration;
 
-use iono_bidding::{AuctionResult, Bidder, BiddingWindow, Conditions, LostBids, OpenOrder, OrderKind};
-use iono_bindings::{BidWord, OrderWords, ProfileWord, order_flags};
-use iono_host::bid_decision::provisional::TURN;
+use iono_bidding::{
+    AuctionResult, Audience, Bidder, BiddingWindow, Conditions, LostBids, OpenOrder, OrderKind,
+};
+use iono_bindings::{OrderWords, ProfileWord};
 use iono_host::capacity::FreeCapacity;
 use iono_host::market::reader::Head;
 use iono_host::market::state::MarketState;
 use iono_host::market::tracked_order::{BidStage, Outcome, TrackedOrder};
+use iono_host::order::Order;
 use iono_host::reason::Reason;
+use iono_lease_api::NoBidReason;
 use iono_matching::{Bid, ScoringTerms, Weights};
 use iono_primitives::{OrderId, ProviderId, Rate, Region};
 
@@ -165,7 +168,7 @@ impl Selection {
 
     fn count_bid(&mut self, market: &MarketState, tracked: &TrackedOrder, situation: &Situation) {
         let own_id = ProviderId(situation.profile.id);
-        let lost_bids = self.lost_bids_on(&tracked.order.words);
+        let lost_bids = self.lost_bids_on(&tracked.order);
         if matches!(tracked.outcome, Outcome::Matched { provider, .. } if provider == own_id) {
             lost_bids.record_win();
         } else if tracked.bid == BidStage::Placed || market.bids(tracked.order.id).of(own_id).is_some() {
@@ -173,8 +176,11 @@ impl Selection {
         }
     }
 
-    fn lost_bids_on(&mut self, order: &OrderWords) -> &mut LostBids {
-        if has_allow_list(order) { &mut self.lost_bids_when_named } else { &mut self.lost_bids }
+    fn lost_bids_on(&mut self, order: &Order) -> &mut LostBids {
+        match order.audience() {
+            Audience::Everybody => &mut self.lost_bids,
+            Audience::AllowList | Audience::Direct => &mut self.lost_bids_when_named,
+        }
     }
 
     /// `None` for an order that says nothing about the other providers, such as a cancelled one.
@@ -208,19 +214,19 @@ impl Selection {
         if terms.is_none() {
             self.unknown_policies.insert(order.words.policy);
         }
-        let max_chance =
-            self.lost_bids_on(&order.words).max_chance(situation.chain_time(), situation.max_lost_bids);
+        let max_chance = self.lost_bids_on(order).max_chance(situation.chain_time(), situation.max_lost_bids);
         let bids = market.bids(order.id);
+        let [profile] = situation.profile.packed();
         Some(OpenOrder {
             id: order.id,
             kind: OrderKind::of(&order.words, &order.spec.resources),
             window: BiddingWindow { created: tracked.created, close_block: order.words.close_block },
-            named_providers: if has_allow_list(&order.words) { order.spec.providers.len() } else { 0 },
+            audience: order.audience(),
             bids: bids.count(),
             best_score: terms.map_or(0, |terms| bids.best_score(&terms)),
             own_score: terms
                 .zip(rate)
-                .map(|(terms, rate)| terms.static_score(&own_bid(&situation.profile, rate))),
+                .map(|(terms, rate)| terms.static_score(&Bid::pack(profile, 0, rate.0))),
             takes_last_room,
             max_chance,
         })
@@ -238,29 +244,8 @@ impl Situation {
     }
 }
 
-fn has_allow_list(order: &OrderWords) -> bool {
-    order.flags & order_flags::ALLOW_LIST != 0
-}
-
 fn is_ended_on_chain(tracked: &TrackedOrder) -> bool {
     matches!(tracked.outcome, Outcome::Matched { .. } | Outcome::Ended { .. })
-}
-
-/// The bid that the order book would store for this profile and rate, as far as it is scored.
-fn own_bid(profile: &ProfileWord, rate: Rate) -> Bid {
-    let word = BidWord {
-        provider: profile.id,
-        trust_tier: profile.trust_tier,
-        rating: profile.rating,
-        slashes: profile.slashes,
-        stake: profile.stake,
-        availability: profile.availability,
-        region: profile.region,
-        rate: rate.0,
-        ..BidWord::default()
-    };
-    let [packed] = word.packed();
-    Bid(packed)
 }
 
 fn reason_for_passing(order: &OpenOrder) -> Reason {
@@ -269,5 +254,5 @@ fn reason_for_passing(order: &OpenOrder) -> Reason {
     } else {
         "it leaves this order to other providers, so that bids spread over all orders"
     };
-    Reason::new(TURN, message)
+    Reason::new(NoBidReason::TURN, message)
 }

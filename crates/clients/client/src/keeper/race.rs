@@ -12,7 +12,7 @@ use std::time::Duration;
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
 use iono_bindings::{OrderWords, order_flags};
-use iono_lease_api::{BidAnswer, BidDecision};
+use iono_lease_api::{BidAnswer, BidDecision, NoBidReason};
 use iono_matching::eligibility::why_not_any;
 use iono_primitives::{OrderId, OrderState, Resources};
 use rand::seq::SliceRandom as _;
@@ -40,10 +40,6 @@ const FURTHER_ANSWERS_TIMEOUT: Duration = Duration::from_millis(300);
 /// Number of orders on each side of the void one that are looked at for rivals.
 const NEIGHBOURS: u64 = 64;
 
-/// The dimension of a provider whose room was held by its bids on other orders.
-const BUSY: &str = "busy";
-/// The dimension of a provider that left the order to others, by lot.
-const TURN: &str = "turn";
 /// The dimensions with which a provider up to 0.4.0 declines while bids hold its room, or keep it from deciding in time.
 const SIGNS_OF_RACE: [&str; 6] = ["cpu", "memory", "storage", "gpu", "leases", "time"];
 
@@ -216,9 +212,9 @@ fn classify(answer: &BidAnswer) -> NoBid {
         BidDecision::Unknown => return NoBid::Other,
     }
     let dimensions: Vec<&str> = answer.reasons.iter().map(|reason| reason.dimension.as_str()).collect();
-    if dimensions.contains(&BUSY) {
+    if dimensions.contains(&NoBidReason::BUSY) {
         NoBid::Busy
-    } else if dimensions.contains(&TURN) {
+    } else if dimensions.contains(&NoBidReason::TURN) {
         NoBid::LeftToOthers
     } else if !dimensions.is_empty() && dimensions.iter().all(|dimension| SIGNS_OF_RACE.contains(dimension)) {
         NoBid::PerhapsBusy

@@ -9,7 +9,7 @@ fn order(id: u64) -> OpenOrder {
         id: OrderId(id),
         kind: OrderKind::default(),
         window: WINDOW,
-        named_providers: 0,
+        audience: Audience::Everybody,
         bids: 0,
         best_score: 0,
         own_score: Some(50),
@@ -96,7 +96,8 @@ fn only_a_better_offer_joins_an_order_with_enough_bids() {
 
 #[test]
 fn a_direct_order_comes_first_and_then_the_order_with_the_fewest_bids() {
-    let orders = [OpenOrder { bids: 2, ..order(1) }, order(2), OpenOrder { named_providers: 1, ..order(3) }];
+    let orders =
+        [OpenOrder { bids: 2, ..order(1) }, order(2), OpenOrder { audience: Audience::Direct, ..order(3) }];
     for mut bidder in bidders() {
         assert_eq!(bidder.choose(&orders, &at(LAST_ROUND, 6)), [3, 2, 1].map(OrderId));
     }
@@ -116,8 +117,8 @@ fn only_a_provider_that_has_to_choose_waits_for_its_turn() {
 #[test]
 fn a_spent_budget_limits_auctions_but_not_direct_orders() {
     let last_round = at(LAST_ROUND, 1);
-    let named = |named_providers| OpenOrder { named_providers, max_chance: 0.125, ..order(1) };
-    assert!((90..160).contains(&count_bids(&mut bidders(), named(0), last_round)));
-    assert!((90..160).contains(&count_bids(&mut bidders(), named(2), last_round)));
-    assert_eq!(count_bids(&mut bidders(), named(1), last_round), PROVIDERS as usize);
+    let named = |audience| OpenOrder { audience, max_chance: 0.125, ..order(1) };
+    assert!((90..160).contains(&count_bids(&mut bidders(), named(Audience::Everybody), last_round)));
+    assert!((90..160).contains(&count_bids(&mut bidders(), named(Audience::AllowList), last_round)));
+    assert_eq!(count_bids(&mut bidders(), named(Audience::Direct), last_round), PROVIDERS as usize);
 }

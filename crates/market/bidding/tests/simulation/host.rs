@@ -13,21 +13,8 @@ use rand::Rng;
 pub(crate) const MEDIAN_RATE: u128 = 1_000_000_000_000_000_000 / 3_600;
 
 /// The terms of every order, with the default weights. The highest rate leaves room for the dearest host.
-pub(crate) const TERMS: ScoringTerms = ScoringTerms {
-    weights: Weights {
-        price: 3_500,
-        region: 1_500,
-        rating: 1_000,
-        availability: 500,
-        slashes: 1_000,
-        tier: 1_000,
-        stake: 1_000,
-        random: 500,
-        stake_cap: 100_000,
-    },
-    max_rate: Rate(2 * MEDIAN_RATE),
-    region: Region::ANY,
-};
+pub(crate) const TERMS: ScoringTerms =
+    ScoringTerms { weights: Weights::STANDARD, max_rate: Rate(2 * MEDIAN_RATE), region: Region::ANY };
 
 /// How a host chooses among the open orders.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

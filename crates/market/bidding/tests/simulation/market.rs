@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use alloy::primitives::B256;
-use iono_bidding::{AuctionResult, BiddingWindow, Conditions, LostBids, OpenOrder, OrderKind};
+use iono_bidding::{AuctionResult, Audience, BiddingWindow, Conditions, LostBids, OpenOrder, OrderKind};
 use iono_matching::{Bid, BidOutcome, BidTable, select};
 use iono_primitives::OrderId;
 use rand::rngs::StdRng;
@@ -247,7 +247,7 @@ impl Order {
             id,
             kind: OrderKind::default(),
             window: self.window,
-            named_providers: 0,
+            audience: Audience::Everybody,
             bids: self.bidders.len() as u32,
             best_score: self.best_score,
             own_score: None,

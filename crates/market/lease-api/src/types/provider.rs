@@ -202,3 +202,10 @@ pub struct NoBidReason {
     /// A message with numbers, such as `memory 3 GiB short on the only node with an A100`.
     pub message: String,
 }
+
+impl NoBidReason {
+    /// The dimension of a host whose room is reserved for its bids on other orders. Tenants order again for it.
+    pub const BUSY: &str = "busy";
+    /// The dimension of a provider that has left the order to others, by lot. Tenants order again for it too.
+    pub const TURN: &str = "turn";
+}
