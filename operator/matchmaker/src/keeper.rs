@@ -8,16 +8,18 @@ use alloy::providers::DynProvider;
 use alloy::sol_types::SolCall as _;
 use anyhow::Result;
 use iono_bindings::{AddressBook, ILeaseBook, IOrderBook, LeaseWords};
-use iono_chain::{SendError, Sender};
+use iono_chain::SendError;
 use iono_daemon::drand::Drand;
 use iono_daemon::wait_random;
 use iono_primitives::{LeaseId, LeaseState, OrderId};
 use iono_telemetry::fail_point;
 
+use crate::pruning_sender::PruningSender;
+
 /// Sends with the daemon's key; cheap to clone.
 #[derive(Clone)]
 pub(crate) struct Keeper {
-    pub(crate) sender: Sender,
+    pub(crate) sender: PruningSender,
     pub(crate) provider: DynProvider,
     pub(crate) book: AddressBook,
     pub(crate) jitter: Duration,

@@ -14,6 +14,7 @@ mod leases;
 mod market;
 mod operator;
 mod peers;
+mod pruning_sender;
 mod reader;
 mod roster;
 mod run;

@@ -10,7 +10,6 @@ use alloy::primitives::{Address, Bytes};
 use alloy::sol_types::SolCall as _;
 use anyhow::{Context as _, Result};
 use iono_bls::SecretKey;
-use iono_chain::Sender;
 use iono_daemon::own_endpoint::Announced;
 use iono_daemon::peers::Peers;
 use iono_database::SharedStore;
@@ -23,6 +22,7 @@ use tokio::task::JoinSet;
 use crate::config::OperatorConfig;
 use crate::journal;
 use crate::peers::send_share;
+use crate::pruning_sender::PruningSender;
 use crate::task::{Task, TaskId, TaskStatus};
 use crate::view::ChainView;
 
@@ -67,7 +67,7 @@ pub(crate) struct Operator {
     pub(crate) secret: SecretKey,
     pub(crate) config: OperatorConfig,
     pub(crate) domain: Domain,
-    pub(crate) sender: Sender,
+    pub(crate) sender: PruningSender,
     pub(crate) store: SharedStore,
     pub(crate) check: Check,
     pub(crate) peers: Peers,
@@ -336,7 +336,7 @@ impl Operator {
 
 /// Sends one batch; returns whether it was mined.
 async fn submit(
-    sender: &Sender,
+    sender: &PruningSender,
     tasks: Address,
     (close_block, era): TaskId,
     call: &iono_bindings::IMatchTaskManager::respondBatchCall,

@@ -24,6 +24,7 @@ use crate::leases::Leases;
 use crate::market::Market;
 use crate::operator::Operator;
 use crate::peers::REQUEST_TIMEOUT;
+use crate::pruning_sender::PruningSender;
 use crate::reader::Reader;
 use crate::stake_sync::StakeSync;
 use crate::state::MatchmakerState;
@@ -35,7 +36,9 @@ const INBOX_CAPACITY: usize = 1024;
 /// Runs until SIGTERM or SIGINT.
 pub(crate) async fn run(config: Config) -> Result<()> {
     let daemon = Daemon::start(&config, FAIL_POINTS).await?;
-    let Daemon { book, store, rpc, sender, shutdown, .. } = &daemon;
+    let Daemon { book, store, rpc, shutdown, .. } = &daemon;
+    let sender = PruningSender::new(daemon.sender.clone(), store).await?;
+    shutdown.spawn("journal", sender.clone().prune_regularly(shutdown.token()));
     let relay = config.keeper.drand.as_deref();
     let drand = Drand::configured(rpc.provider(), book.randomness, relay, DRAND_SETTING).await?;
     let mut contracts =
@@ -45,7 +48,7 @@ pub(crate) async fn run(config: Config) -> Result<()> {
     let leases = Leases::load(store).await?;
     let auctions = Auctions::load(store, book.order_book, &market).await?;
     let roster = roster::load(store, book.operator_registry).await?;
-    let operator = start_operator(&config, &daemon).await?;
+    let operator = start_operator(&config, &daemon, &sender).await?;
     if let Some(operator) = &operator {
         let stake_sync = StakeSync {
             key: operator.secret.public_key(),
@@ -94,8 +97,12 @@ pub(crate) async fn run(config: Config) -> Result<()> {
 }
 
 /// Creates the operator and starts its HTTP interface; `None` when the configuration has no BLS key.
-async fn start_operator(config: &Config, daemon: &Daemon) -> Result<Option<Operator>> {
-    let Daemon { book, store, sender, health, shutdown, .. } = daemon;
+async fn start_operator(
+    config: &Config,
+    daemon: &Daemon,
+    sender: &PruningSender,
+) -> Result<Option<Operator>> {
+    let Daemon { book, store, health, shutdown, .. } = daemon;
     let Some(secret) = config.open_operator_key().await? else { return Ok(None) };
     let (shares, inbox) = mpsc::channel(INBOX_CAPACITY);
     let (statuses, status_receiver) = watch::channel(Arc::default());

@@ -8,10 +8,12 @@ use alloy::sol_types::SolCall as _;
 use anyhow::Result;
 use iono_bindings::{AddressBook, IOperatorRegistry, IStakingManager};
 use iono_bls::PublicKey;
-use iono_chain::{Rpc, Sender};
+use iono_chain::Rpc;
 use iono_database::{Change, Document, SharedStore};
 use iono_time::Periodic;
 use tokio_util::sync::CancellationToken;
+
+use crate::pruning_sender::PruningSender;
 
 /// Least time and blocks between two checks.
 const CHECK_INTERVAL: (Duration, u32) = (Duration::from_secs(60), 60);
@@ -23,7 +25,7 @@ pub(crate) struct StakeSync {
     pub(crate) key: PublicKey,
     pub(crate) rpc: Rpc,
     pub(crate) book: AddressBook,
-    pub(crate) sender: Sender,
+    pub(crate) sender: PruningSender,
     pub(crate) store: SharedStore,
 }
 

@@ -1,5 +1,7 @@
 //! A keeper in normal operation, during outages, and beside other keepers.
 
+use std::time::Duration;
+
 use alloy::primitives::{Bytes, address};
 use alloy::providers::ext::AnvilApi as _;
 use iono_primitives::{OrderState, Rate};
@@ -16,6 +18,28 @@ async fn an_order_without_bids_is_refunded() {
         market.net.order(&market.tenant, market.wallet, Rate::from_hourly("0.1").unwrap()).await.unwrap();
     market.mine_until_resolved(order).await;
     assert_eq!(market.order_state(order).await, OrderState::Void);
+}
+
+#[tokio::test]
+async fn a_transaction_leaves_the_journal_once_it_is_final_also_after_a_restart() {
+    let market = KeeperMarket::new().await;
+    let keeper = market.keeper(10, None, "").await;
+    let store_url = format!("sqlite:{}", keeper.instance.dir.join("journal.db").display());
+    keeper.instance.configure(&format!("store = '{store_url}'")).unwrap();
+    let mut daemon = keeper.run().await;
+    let before_restart = market.order().await;
+    market.mine_until_resolved(before_restart).await;
+    daemon.kill().await.unwrap();
+    let _daemon = keeper.run().await;
+    let after_restart = market.order().await;
+    market.mine_until_resolved(after_restart).await;
+
+    let store = iono_database::connect(&store_url, "matchmaker").await.unwrap();
+    let is_in_journal = async |order| store.intent(&format!("resolve:{order}")).await.unwrap().is_some();
+    assert!(is_in_journal(after_restart).await);
+    market.net.anvil.mine(64).await.unwrap();
+    let are_deleted = async || !is_in_journal(before_restart).await && !is_in_journal(after_restart).await;
+    market.mine_until("both intents are deleted", Duration::from_secs(1), are_deleted).await;
 }
 
 #[tokio::test]
