@@ -190,6 +190,8 @@ contract OrderBook is IOrderBook, Eras {
     /// @inheritdoc IOrderBook
     function amend(uint256 order, Bid bid) external returns (bool stands) {
         _onlyTaskManager();
+        // The task manager's code may be added later. Any other bid could have a rate above the order's highest.
+        if (!_isStored(order, bid)) revert OrderBook_NoSuchBid(order, bid);
         Order storage o = _orders[order];
         delete o.hash;
         emit OrderAmended(order, bid.provider(), bid);

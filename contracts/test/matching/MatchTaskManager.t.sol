@@ -161,6 +161,16 @@ contract MatchTaskManagerTest is TaskBase {
         orders.amend(1, Bid.wrap(1));
     }
 
+    function test_amend_RevertIf_TheBidIsNotStored() public {
+        uint256 order = _orders(1)[0];
+        Bid stored = orders.bidsOf(order)[0];
+        Bid invented = Bid.wrap(Bid.unwrap(stored) ^ (1 << 100));
+        vm.startPrank(address(tasks));
+        orders.award(order, stored, 0, 0);
+        vm.expectRevert(abi.encodeWithSelector(IOrderBook.OrderBook_NoSuchBid.selector, order, invented));
+        orders.amend(order, invented);
+    }
+
     // ---------------------------------------------------------------- limit
 
     /// 7,000 SPON at a dollar, of which half can be slashed: at most 3,500 dollars per window. `resolve` matches the
