@@ -50,15 +50,6 @@ library ResourcesWord {
         return (Resources.unwrap(r) >> 112) & 0xff;
     }
 
-    function endpoints(Resources r) internal pure returns (uint256) {
-        return (Resources.unwrap(r) >> 120) & 0xff;
-    }
-
-    /// @return ASCII, left-aligned, zero-padded
-    function gpuModel(Resources r) internal pure returns (bytes16) {
-        return bytes16(uint128(Resources.unwrap(r) >> 128));
-    }
-
     /// @notice Size in capacity units, the coarse measure that contracts use: the largest of the units needed for CPU,
     ///         memory and storage, at least 1.
     function units(Resources r) internal pure returns (uint256) {
