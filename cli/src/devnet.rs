@@ -71,7 +71,11 @@ fn show(output: &Output) -> impl Fn(Progress<'_>) {
 
 async fn start(home: &Home, output: &Output, args: &Args) -> Result<Report> {
     let devnet = home.devnet();
-    let options = StartOptions { services: args.with.iter().copied().collect(), chain_port: args.port };
+    let options = StartOptions {
+        services: args.with.iter().copied().collect(),
+        chain_port: args.port,
+        stages: args.stages.clone(),
+    };
     if args.fresh {
         devnet.start_fresh(&options, &show(output)).await?;
     } else {

@@ -4,11 +4,10 @@ pragma solidity ^0.8.37;
 import {IERC20Metadata} from "@openzeppelin/contracts/token/ERC20/extensions/IERC20Metadata.sol";
 
 import {PaymentTokens} from "../src/payment/PaymentTokens.sol";
-import {Deployer} from "./Deployer.sol";
-import {Parameters} from "./Parameters.sol";
+import {DeployStages} from "./DeployStages.sol";
 
 /// @title  AddressBook: writes the JSON file with the addresses of the contracts
-abstract contract AddressBook is Deployer, Parameters {
+abstract contract AddressBook is DeployStages {
     /// @param wasBegun whether an earlier run deployed something: then the start block of the present file is kept.
     ///        Without one it is 0, for which programs look up the true one.
     function _writeAddressBook(bool wasBegun) internal {
@@ -18,7 +17,8 @@ abstract contract AddressBook is Deployer, Parameters {
         string memory book = "book";
         vm.serializeUint(book, "chainId", block.chainid);
         vm.serializeUint(book, "startBlock", startBlock);
-        vm.serializeAddress(book, "deployer", _deployer);
+        vm.serializeAddress(book, "deployer", _origin);
+        if (_isStaged()) _writeStages(book);
         string[58] memory names = [
             "AccessManager",
             "Spon",
@@ -86,6 +86,16 @@ abstract contract AddressBook is Deployer, Parameters {
         string memory json = vm.serializeString(book, "tokens", _tokensJson());
         vm.createDir(_folderOf(path), true);
         vm.writeJson(json, path);
+    }
+
+    /// @dev Programs cannot read a book without these five keys, so it has their addresses before they have code.
+    function _writeStages(string memory book) private {
+        vm.serializeAddress(book, "launcher", _deployer);
+        vm.serializeString(book, "missingStages", _missingStages());
+        string[5] memory needed = ["Ratings", "BlsVerifier", "OperatorRegistry", "OperatorStaking", "MatchTaskManager"];
+        for (uint256 i; i < needed.length; ++i) {
+            vm.serializeAddress(book, _lowerFirst(needed[i]), _addr(needed[i]));
+        }
     }
 
     /// @dev An address book of an earlier chain with the same id may have a start block that does not exist yet.

@@ -3,6 +3,7 @@ pragma solidity ^0.8.37;
 
 import {AccessManager} from "@openzeppelin/contracts/access/manager/AccessManager.sol";
 import {TimelockController} from "@openzeppelin/contracts/governance/TimelockController.sol";
+import {LibString} from "solady/utils/LibString.sol";
 
 import {FizzRegistry} from "../src/fizz/FizzRegistry.sol";
 import {SubnetGovernor} from "../src/fizz/SubnetGovernor.sol";
@@ -42,40 +43,82 @@ import {DeployFunctions} from "./DeployFunctions.sol";
 import {DeploySlark} from "./DeploySlark.sol";
 import {DeployUsage} from "./DeployUsage.sol";
 
-/// @title  Deploy: deploys the whole market, and skips contracts that exist already
+/// @title  Deploy: deploys the market or its first stages, and skips contracts that exist already
 /// @notice forge script contracts/script/Deploy.s.sol --rpc-url URL --private-key KEY --broadcast
 ///         Addresses are the same on every chain for one deployer key (CREATE3 through the usual CREATE2 factory) and
 ///         do not depend on code or parameters. Parameters come from the environment (Parameters.sol). Writes the
 ///         address book to ADDRESS_BOOK, by default target/deployments/<chain id>.json.
 contract Deploy is DeploySlark, DeployEconomy, DeployEras, DeployUsage, DeployFunctions, AddressBook {
+    using LibString for string;
+
     function run() external {
         vm.startBroadcast();
-        _setUpDeployer();
-        bool wasBegun = _addr("AccessManager").code.length != 0;
+        _setUpDeployer(launchedStages().length != 0);
+        bool wasBegun = _exists("AccessManager");
+        if (bytes(announcedStage()).length == 0) _deployMarket();
+        else _rehearse(announcedStage());
+        _printRoles();
+        _writeAddressBook(wasBegun);
+    }
+
+    function _deployMarket() private {
         // A market of the first release has no Guardian either, but gets no further contracts.
         if (!_exists("Guardian") && _canSeize()) {
             _requireSameRelease();
             _keepDeployedDelays();
             checkDelays();
+            _checkStages();
         }
-        _deployAll();
-        _deployUsage();
-        _deploySpendingKeys();
+        _deployLeases();
         _setUpDevnet();
+        string[6] memory stages = _laterStages();
+        for (uint256 i; i < stages.length; ++i) {
+            if (_launches(stages[i])) _deployStage(stages[i]);
+        }
         if (_canSeize()) {
-            _deploySlark(_addr("AccessManager"));
-            _deployFunctions();
             _launch();
-            _deployRewards();
-            _deployClassRewards();
             _scheduleEmission();
+            _reservePowers();
             _deployGovernance();
-            _deployEconomy();
+            if (!_isStaged()) _deployEconomy();
         }
         _transferRoles();
         vm.stopBroadcast();
-        _printRoles();
-        _writeAddressBook(wasBegun);
+    }
+
+    /// @dev The constructors run on the chain's state, so that wrong parameters show before the notice and not after it.
+    function _rehearse(string memory stage) private {
+        vm.stopBroadcast();
+        require(_isStaged() && _exists("Guardian"), "only a market that is launched in stages takes announcements");
+        _isRehearsal = true;
+        _keepDeployedDelays();
+        checkDelays();
+        _deployStage(stage);
+    }
+
+    function _deployStage(string memory stage) private {
+        if (stage.eq("subnets")) return _deploySubnets();
+        if (stage.eq("quorum")) return _deployQuorum(_addr("AccessManager"));
+        if (stage.eq("usage")) return _deployUsage();
+        if (stage.eq("keys")) return _deployKeys();
+        if (!_canSeize()) return;
+        if (stage.eq("functions")) return _deployFunctions();
+        if (stage.eq("optional")) return _deployEconomy();
+        require(stage.eq("slark"), string.concat("there is no stage ", stage));
+        _deploySlark(_addr("AccessManager"));
+        _deployRewards();
+        _deployClassRewards();
+    }
+
+    /// @dev The addresses of missing stages get their powers with the launch, since they can get code only after a
+    ///      notice that is as long as a new judge's. So an announcement is all that governance has to decide.
+    function _reservePowers() private {
+        if (!_isStaged() || _exists("Guardian")) return;
+        if (!_launches("slark")) {
+            _appoint("ChallengeManager");
+            _empowerRewards();
+        }
+        if (!_launches("functions")) _appoint("FunctionJudge");
     }
 
     /// @dev Guardian and others call functions that the contracts of earlier releases lack, and would fail only when
@@ -106,16 +149,22 @@ contract Deploy is DeploySlark, DeployEconomy, DeployEras, DeployUsage, DeployFu
         }
     }
 
-    function _exists(string memory name) private view returns (bool) {
-        return _addr(name).code.length != 0;
-    }
-
     /// @dev Contracts whose constructors call others are deployed after them. The rest only need addresses.
-    function _deployAll() private {
+    function _deployLeases() private {
         address authority = _addr("AccessManager");
         _deployTokens(authority);
         _deployProviders(authority);
         _deployBooks();
+        _deployOnce("LeaseAccess", type(LeaseAccess).name, abi.encode(_addr("Escrow")));
+        // A LeaseBook with another arbiter is from a release that lacks functions which Arbiter and MarketLens call.
+        if (ILeaseBook(_addr("LeaseBook")).wiring().arbiter == _addr("Arbiter")) {
+            _deployArbiter(authority);
+            _deployLens();
+        }
+    }
+
+    /// @dev Spending keys need no role and work with the books of every release, so they can be added to a running market.
+    function _deployKeys() private {
         _deployOnce(
             "Ratings",
             type(Ratings).name,
@@ -128,19 +177,6 @@ contract Deploy is DeploySlark, DeployEconomy, DeployEras, DeployUsage, DeployFu
                 ratingCents()
             )
         );
-        _deployOnce("LeaseAccess", type(LeaseAccess).name, abi.encode(_addr("Escrow")));
-        _deployOnce("BlsVerifier", type(BlsVerifier).name, "");
-        // A LeaseBook with another arbiter is from a release that lacks functions which Arbiter and MarketLens call.
-        if (ILeaseBook(_addr("LeaseBook")).wiring().arbiter == _addr("Arbiter")) {
-            _deployArbiter(authority);
-            _deployLens();
-        }
-        _deploySubnets();
-        _deployQuorum(authority);
-    }
-
-    /// @dev It needs no role and works with the books of every release, so it can be added to a running market.
-    function _deploySpendingKeys() private {
         bytes memory wiring =
             abi.encode(_addr("Escrow"), _addr("OrderBook"), _addr("LeaseBook"), _addr("LeaseAccess"), _addr("Ratings"));
         _deployOnce("SpendingKeys", type(SpendingKeys).name, wiring);
@@ -265,6 +301,7 @@ contract Deploy is DeploySlark, DeployEconomy, DeployEras, DeployUsage, DeployFu
 
     /// @dev Matching by a quorum: operators, their stakes and the task manager.
     function _deployQuorum(address authority) private {
+        _deployOnce("BlsVerifier", type(BlsVerifier).name, "");
         _deployOnce(
             "OperatorRegistry",
             type(OperatorRegistry).name,

@@ -38,13 +38,18 @@ abstract contract DeployEras is DeployRoles {
             "LicenseRewards", type(LicenseRewards).name, abi.encode(_addr("Spon"), _addr("StakingManager"), eras)
         );
         _deployOnce("Penalties", type(Penalties).name, abi.encode(authority, _penaltyWiring()));
-        IArbiter(_addr("Arbiter")).appoint(_addr("Penalties"));
+        if (!_isRehearsal) _empowerRewards();
+        _deployOnce("EraManager", type(EraManager).name, abi.encode(_eraWiring()));
+    }
+
+    function _empowerRewards() internal {
+        address eras = _addr("EraManager");
+        _appoint("Penalties");
         _createRole(MINTER, eras);
         _allow(MINTER, "Spon", SPON.mint.selector);
         _createRole(TIER_SETTER, eras);
         _allow(TIER_SETTER, "ProviderRegistry", IProviderRegistry.setTrustTier.selector);
         _allow(TIER_SETTER, "SlarkRegistry", ISlarkRegistry.setTier.selector);
-        _deployOnce("EraManager", type(EraManager).name, abi.encode(_eraWiring()));
     }
 
     /// @dev It needs no role, and does nothing until somebody sends it SPON.

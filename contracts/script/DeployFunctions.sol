@@ -5,13 +5,11 @@ import {CallFees} from "../src/exchange/CallFees.sol";
 import {FunctionBook} from "../src/functions/FunctionBook.sol";
 import {FunctionJudge} from "../src/functions/FunctionJudge.sol";
 import {IProviderRegistry} from "../src/interfaces/IProviderRegistry.sol";
-import {Arbiter} from "../src/market/Arbiter.sol";
 import {DeployRoles} from "./DeployRoles.sol";
 
 /// @title  DeployFunctions: the contracts of trusted functions
 abstract contract DeployFunctions is DeployRoles {
-    /// @dev The judge is appointed only when it is deployed, so that a repetition does not undo a dismissal. Where the
-    ///      deployer has given its role away, governance appoints it.
+    /// @dev The judge is appointed only when it is deployed, so that a repetition does not undo a dismissal.
     function _deployFunctions() internal {
         if (_addr("UsageBook").code.length == 0) return;
         (address registry, address judge) = (_addr("ProviderRegistry"), _addr("FunctionJudge"));
@@ -25,7 +23,7 @@ abstract contract DeployFunctions is DeployRoles {
         // An earlier release may have begun this market, with a registry that forgets replaced keys.
         (bool knowsKeys,) = registry.staticcall(abi.encodeCall(IProviderRegistry.keyReplacedAt, (0, address(0))));
         if (!knowsKeys) return;
-        if (_governs()) Arbiter(arbiter).appoint(judge);
+        _appoint("FunctionJudge");
         bytes memory wiring = abi.encode(
             authority, _addr("FunctionBook"), arbiter, _addr("StakingManager"), registry, _addr("Penalties")
         );

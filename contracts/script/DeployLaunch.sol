@@ -58,7 +58,7 @@ abstract contract DeployLaunch is DeployRoles {
         bytes memory encoded = vm.envOr("LAUNCH", bytes(""));
         if (_addr("Guardian").code.length != 0 || encoded.length == 0) return;
         (Launch memory launch, IRewardRules rules) = (abi.decode(encoded, (Launch)), IRewardRules(_addr("RewardRules")));
-        if (launch.emission.length == 0) return;
+        if (launch.emission.length == 0 || !_launches("slark")) return;
         require(address(rules).code.length != 0, "[supply] needs an ERA_LENGTH that 24 divides");
         if (rules.emission().length != 1) return;
         uint32 first = uint32(EraClock(_addr("EraClock")).current() + 1);
@@ -88,6 +88,7 @@ abstract contract DeployLaunch is DeployRoles {
         for (uint256 i; i < launch.tokens.length; ++i) {
             _enable(launch.tokens[i], launch.prices[i]);
         }
+        if (!_launches("slark")) return;
         ISlarkLicense licenses = ISlarkLicense(_addr("SlarkLicense"));
         for (uint256 i; i < launch.tiers.length; ++i) {
             require(address(licenses).code.length != 0, "licenses need an ERA_LENGTH that 24 divides");

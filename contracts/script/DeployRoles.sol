@@ -4,12 +4,12 @@ pragma solidity ^0.8.37;
 import {AccessManager} from "@openzeppelin/contracts/access/manager/AccessManager.sol";
 import {console} from "forge-std/console.sol";
 
+import {IArbiter} from "../src/interfaces/IArbiter.sol";
 import {IGuardian} from "../src/interfaces/IGuardian.sol";
-import {Deployer} from "./Deployer.sol";
-import {Parameters} from "./Parameters.sol";
+import {DeployStages} from "./DeployStages.sol";
 
 /// @title  DeployRoles: creates the roles of the AccessManager, and moves the deployer's to ADMIN
-abstract contract DeployRoles is Deployer, Parameters {
+abstract contract DeployRoles is DeployStages {
     /// `ROLES` in crates/clients/client has the same numbers and names.
     uint64 private constant ADMINISTRATOR = 0;
     /// Suspends and bars providers, and sets their measured attributes.
@@ -24,6 +24,11 @@ abstract contract DeployRoles is Deployer, Parameters {
         manager.labelRole(role, _nameOf(role));
         manager.grantRole(role, holder, 0);
         manager.grantRole(role, _deployer, 0);
+    }
+
+    /// @dev Where the deployer has given its role away, governance appoints the judge.
+    function _appoint(string memory judge) internal {
+        if (_governs()) IArbiter(_addr("Arbiter")).appoint(_addr(judge));
     }
 
     function _allow(uint64 role, string memory target, bytes4 selector) internal {
@@ -78,7 +83,7 @@ abstract contract DeployRoles is Deployer, Parameters {
     }
 
     function _governs() internal view returns (bool) {
-        return _has(ADMINISTRATOR, _deployer);
+        return !_isRehearsal && _has(ADMINISTRATOR, _deployer);
     }
 
     function _has(uint64 role, address account) internal view returns (bool held) {

@@ -5,7 +5,6 @@ import {SafeCast} from "@openzeppelin/contracts/utils/math/SafeCast.sol";
 
 import {IChallengeManager} from "../src/interfaces/IChallengeManager.sol";
 import {ISlarkRegistry} from "../src/interfaces/ISlarkRegistry.sol";
-import {Arbiter} from "../src/market/Arbiter.sol";
 import {ChallengeManager} from "../src/slark/ChallengeManager.sol";
 import {ChallengeRules} from "../src/slark/ChallengeRules.sol";
 import {Measurements} from "../src/slark/Measurements.sol";
@@ -13,11 +12,10 @@ import {SlarkLicense} from "../src/slark/SlarkLicense.sol";
 import {SlarkRegistry} from "../src/slark/SlarkRegistry.sol";
 import {Slots} from "../src/slark/Slots.sol";
 import {EraClock} from "../src/staking/EraClock.sol";
-import {Deployer} from "./Deployer.sol";
-import {Parameters} from "./Parameters.sol";
+import {DeployRoles} from "./DeployRoles.sol";
 
 /// @title  DeploySlark: the contracts by which Slark operators check providers
-abstract contract DeploySlark is Deployer, Parameters {
+abstract contract DeploySlark is DeployRoles {
     uint32 private constant RULES_VERSION = 3;
 
     /// @dev Does nothing in a market without slots. ChallengeManager is appointed as a judge only when it is deployed,
@@ -29,7 +27,7 @@ abstract contract DeploySlark is Deployer, Parameters {
         // Operators of a running market need time to upgrade, so governance schedules its next rules.
         _deployRules(authority, manager.code.length == 0 ? RULES_VERSION : 0);
         if (manager.code.length != 0) return;
-        if (requiresSpeed()) _requireSpeed();
+        if (_governs() && requiresSpeed()) _requireSpeed();
         _deployOnce(
             "SlarkLicense",
             type(SlarkLicense).name,
@@ -50,7 +48,7 @@ abstract contract DeploySlark is Deployer, Parameters {
                 slarkMinWeight()
             )
         );
-        Arbiter(_addr("Arbiter")).appoint(manager);
+        _appoint("ChallengeManager");
         _deployOnce("ChallengeManager", type(ChallengeManager).name, abi.encode(_challengeWiring()));
     }
 

@@ -62,6 +62,17 @@ abstract contract Parameters is CommonBase {
         return vm.envOr("ADDRESS_BOOK", byChain);
     }
 
+    /// @notice The stages with which a market begins. If none is named it gets all, and has no `Stages`.
+    function launchedStages() internal view returns (string[] memory) {
+        string memory list = vm.envOr("STAGES", string(""));
+        return bytes(list).length == 0 ? new string[](0) : vm.split(list, ",");
+    }
+
+    /// @notice The stage whose contracts are listed for an announcement; empty for a deployment.
+    function announcedStage() internal view returns (string memory) {
+        return vm.envOr("ANNOUNCED_STAGE", string(""));
+    }
+
     function admin(address deployer) internal view returns (address) {
         return _account("ADMIN", deployer);
     }

@@ -4,6 +4,7 @@ mod deploy;
 mod foundation;
 mod judges;
 mod policies;
+mod stages;
 mod terms;
 mod tokens;
 
@@ -16,6 +17,7 @@ pub(crate) use self::deploy::{Deploy, Verify};
 pub(crate) use self::foundation::Foundation;
 pub(crate) use self::judges::Judge;
 pub(crate) use self::policies::{Policy, Weights};
+pub(crate) use self::stages::{Stage, StageCode};
 pub(crate) use self::terms::{Change, Terms};
 pub(crate) use self::tokens::{Feed, Token};
 use super::committees::{AdminCommittee, AdminCouncil};
@@ -40,6 +42,8 @@ pub(crate) enum Admin {
     #[command(after_help = "Examples:\n  iono admin check\n  iono admin check --json")]
     Check,
     Verify(Verify),
+    #[command(subcommand)]
+    Stage(Stage),
     /// Create SPON, within the mint limit (minter, or a vote)
     #[command(after_help = "\
 Examples:

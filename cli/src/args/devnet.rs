@@ -27,6 +27,9 @@ pub(crate) struct Devnet {
     /// Port of a new devnet's chain; with another than 8545, all other ports are taken from the free ones
     #[arg(long, env = "IONO_DEVNET_PORT", hide_env_values = true)]
     pub(crate) port: Option<u16>,
+    /// Launch a new devnet's market with only these stages, such as leases; it needs forge
+    #[arg(long, env = "IONO_DEVNET_STAGES", hide_env_values = true, value_delimiter = ',')]
+    pub(crate) stages: Vec<String>,
     /// Delete the devnet with its chain, leases and data first
     #[arg(long)]
     pub(crate) fresh: bool,

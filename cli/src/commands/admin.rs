@@ -14,6 +14,7 @@ mod policies;
 mod providers;
 mod roles;
 mod rules;
+mod stages;
 mod terms;
 mod tokens;
 
@@ -32,6 +33,7 @@ pub(crate) async fn run(context: &Context, args: Admin) -> Result<Report> {
         Admin::Deploy(args) => deploy::run(context, &args).await,
         Admin::Check => check::check(context).await,
         Admin::Verify(args) => check::verify(context, &args).await,
+        Admin::Stage(args) => stages::run(context, args).await,
         Admin::Mint { amount, to } => limits::mint(context, &amount, to).await,
         Admin::Token(args) => tokens::run(context, &args).await,
         Admin::Feed(args) => feeds::run(context, args).await,

@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, missing_docs)]
 
 mod admin_deploy;
+mod admin_stages;
 mod bills;
 mod chain;
 mod clock;

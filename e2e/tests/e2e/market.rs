@@ -18,6 +18,7 @@ mod quorum;
 mod released;
 mod reorgs;
 mod rpc_costs;
+mod stages;
 mod tenant_guide;
 mod tutorial_operators;
 mod tutorials;

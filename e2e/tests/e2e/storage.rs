@@ -12,7 +12,7 @@ mod merging;
 mod money;
 mod s3;
 mod sharing;
-mod tutorials;
+pub(crate) mod tutorials;
 mod undo;
 mod vaults;
 

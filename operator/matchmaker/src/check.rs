@@ -1,8 +1,8 @@
 //! `matchmaker check`: checks everything that the daemon needs, and says what to do about each problem.
 
-use alloy::primitives::{Address, U256, keccak256};
+use alloy::primitives::{U256, keccak256};
 use anyhow::{Result, ensure};
-use iono_bindings::IOperatorRegistry;
+use iono_bindings::{AddressBook, IOperatorRegistry, Stage};
 use iono_bls::SecretKey;
 use iono_chain::Rpc;
 use iono_daemon::check::{Connected, Findings};
@@ -21,7 +21,10 @@ pub(crate) async fn run(config: &Config, findings: &mut Findings) {
         ("operators", book.operator_registry),
         ("match tasks", book.match_task_manager),
     ] {
-        findings.check_contract(&rpc, name, address).await;
+        // A market without a quorum needs only keepers.
+        if book.require_stage_of(address).is_ok() {
+            findings.check_contract(&rpc, name, address).await;
+        }
     }
     let relay = config.keeper.drand.as_deref();
     let seeds = drand::check_source(rpc.provider(), book.randomness, relay, DRAND_SETTING).await;
@@ -36,15 +39,16 @@ pub(crate) async fn run(config: &Config, findings: &mut Findings) {
             None => "none".to_owned(),
         };
         if let Some(Some(secret)) = findings.record("operator key", secret, describe) {
-            let operator = check_operator(&secret, &rpc, book.operator_registry).await;
+            let operator = check_operator(&secret, &rpc, &book).await;
             findings.record("operator", operator, Clone::clone);
         }
     }
 }
 
 /// Checks that the key's operator is in the set of this era or the next.
-async fn check_operator(secret: &SecretKey, rpc: &Rpc, registry: Address) -> Result<String> {
-    let registry = IOperatorRegistry::new(registry, rpc.provider());
+async fn check_operator(secret: &SecretKey, rpc: &Rpc, book: &AddressBook) -> Result<String> {
+    book.require(Stage::Quorum)?;
+    let registry = IOperatorRegistry::new(book.operator_registry, rpc.provider());
     let key_hash = keccak256(secret.public_key().to_bytes());
     let number = registry.operatorOf(key_hash).call().await?;
     ensure!(!number.is_zero(), "the key is not registered: iono operator register");

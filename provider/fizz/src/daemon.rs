@@ -61,6 +61,7 @@ pub async fn run(config: Config, source: reload::ConfigSource) -> Result<()> {
     let was_folder_used = DataFolder::of(&config).was_used(&store).await?;
     let rpc = Rpc::connect(&config.chain, book.chain_id, health.check("rpc"))?;
     iono_slots::verify_start_block(rpc.provider(), rpc.logs(), &mut book).await;
+    book.add_installed_stages(rpc.provider()).await.context("cannot look for the market's stages")?;
     let reader = ChainReader::new(&rpc, book.clone());
     process.serve_health().await?;
 

@@ -1,9 +1,13 @@
 //! `provider run`: starts the parts of the daemon and stops them again. Workloads keep running after it ends.
 
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::SeqCst;
 use std::time::Duration;
 
+use alloy::providers::DynProvider;
 use anyhow::{Context as _, Result};
+use iono_bindings::AddressBook;
 use iono_chain::{Follower, Rpc, Sender};
 use iono_database::SharedStore;
 use iono_host::challenge::light_nodes::LightNodeSolvers;
@@ -36,7 +40,8 @@ use crate::hot_key::HotKeys;
 use crate::speed::Registration;
 use crate::transactor::HotKeyTransactor;
 use crate::{
-    backend, feed_checkpoints, gas, hot_key, notice, pins, registration, renewal, settlement, stake, version,
+    backend, feed_checkpoints, gas, hot_key, notice, pins, registration, renewal, settlement, stages, stake,
+    version,
 };
 
 /// Time for open requests and pending transactions when the daemon shuts down.
@@ -72,6 +77,7 @@ pub async fn run(config: Config, source: reload::ConfigSource) -> Result<()> {
     // The key's lock comes first, so that a second daemon reports the lock and not an address in use.
     process.serve_health().await?;
     iono_slots::verify_start_block(rpc.provider(), rpc.logs(), &mut book).await;
+    book.add_installed_stages(rpc.provider()).await.context("cannot look for the market's stages")?;
     let reader = ChainReader::new(&rpc, book.clone());
     let Some(me) = registration::find_provider(
         &store,
@@ -112,6 +118,7 @@ pub async fn run(config: Config, source: reload::ConfigSource) -> Result<()> {
     let challenges =
         Challenges::open(&node, Arc::clone(&engine), light_nodes, hot_key.clone(), shutdown.token()).await?;
     let (chain, book) = (rpc.provider().clone(), node.reader.address_book().clone());
+    let new_stage = watch_stages(&chain, &book, &shutdown);
     shutdown.spawn("version", version::run(chain, book, me, sender.clone(), shutdown.token()));
     let functions = start_functions(&node, &rpc, &sender, &keys, &shutdown);
     shutdown.spawn_cancellable("hot-key", hot_key::watch::run(Arc::clone(&node), keys, shutdown.clone()));
@@ -134,7 +141,23 @@ pub async fn run(config: Config, source: reload::ConfigSource) -> Result<()> {
     }
     node.save().await?;
     tracing::info!("ended; workloads run on");
-    Ok(shutdown.outcome()?)
+    shutdown.outcome()?;
+    if new_stage.load(SeqCst) { stages::start_again() } else { Ok(()) }
+}
+
+/// When the market gets a stage that the book lacks, the returned flag is set and the shutdown begins.
+fn watch_stages(chain: &DynProvider, book: &AddressBook, shutdown: &Shutdown) -> Arc<AtomicBool> {
+    let has_new_stage = Arc::new(AtomicBool::new(false));
+    if !book.missing_stages.is_empty() {
+        let waiting = stages::wait_for_new_stage(chain.clone(), book.clone());
+        let (flag, stop) = (Arc::clone(&has_new_stage), shutdown.token());
+        shutdown.spawn_cancellable("stages", async move {
+            waiting.await;
+            flag.store(true, SeqCst);
+            stop.cancel();
+        });
+    }
+    has_new_stage
 }
 
 /// The health checks in `/readyz`, besides those of the sender.

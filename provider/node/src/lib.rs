@@ -33,6 +33,7 @@ mod renewal;
 pub mod requests;
 pub mod settlement;
 mod speed;
+mod stages;
 pub mod stake;
 mod tokens;
 pub mod transactor;

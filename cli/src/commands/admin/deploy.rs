@@ -7,7 +7,7 @@ use alloy::primitives::utils::format_ether;
 use alloy::primitives::{Address, U256};
 use iono_client::{AddressBook, Client, Error, ErrorContext, ErrorKind, LocalAccount, Result};
 use iono_identity::keystore;
-use iono_launch::{Contracts, Cost, Deployment, Options, Origin, Plan, PlannedValue, book_before_deployment};
+use iono_launch::{Contracts, Cost, Deployment, Options, Origin, Plan, PlannedValue, book_for_launch};
 use serde::Serialize;
 
 use crate::args::admin::Deploy;
@@ -31,7 +31,7 @@ pub(super) async fn run(context: &Context, args: &Deploy) -> Result<Report> {
     let dry_run = context.global.dry_run;
     let plan = args.plan.as_deref().map(Plan::read).transpose()?;
     let out = book_file(context, args)?;
-    let client = deployer_client(context, args.private_key_file.as_deref()).await?;
+    let client = deployer_client(context, args.private_key_file.as_deref(), plan.as_ref()).await?;
     let deployer = client.address().await?;
     let has_named_file = args.out.is_some() || context.global.address_book.is_some();
     if !has_named_file {
@@ -108,7 +108,7 @@ fn refuse_book_of_other_market(file: &Path, market: &AddressBook) -> Result<()> 
 }
 
 /// A client that signs as the deployer, for a market whose contracts may not exist yet.
-async fn deployer_client(context: &Context, key_file: Option<&Path>) -> Result<Client> {
+async fn deployer_client(context: &Context, key_file: Option<&Path>, plan: Option<&Plan>) -> Result<Client> {
     let signer = match key_file {
         Some(path) => {
             let key = keystore::parse_key(&keys::read_secret(path, "the deployer's private key")?);
@@ -116,7 +116,7 @@ async fn deployer_client(context: &Context, key_file: Option<&Path>) -> Result<C
         }
         None => context.signer().await?,
     };
-    let book = book_before_deployment(context.rpc(), signer.address()).await?;
+    let book = book_for_launch(context.rpc(), signer.address(), plan).await?;
     let account = LocalAccount::new(signer).max_tip_gwei(context.global.max_tip_gwei);
     let builder = Client::builder(context.rpc().to_vec(), book).account(Arc::new(account));
     builder.receipt_timeout(context.global.receipt_timeout).connect().await
@@ -147,13 +147,19 @@ fn origin_name(origin: Origin) -> &'static str {
 
 fn describe_market(book: &AddressBook, deployer: Address, file: &Path) -> String {
     let symbols: Vec<&str> = book.tokens.keys().map(String::as_str).collect();
-    format_pairs(&[
+    let market = book.deployer.unwrap_or(deployer);
+    let mut pairs = vec![
         ("chain", book.chain_id.to_string()),
         ("deployer", deployer.to_string()),
         ("tokens", symbols.join(", ")),
         ("address book", file.display().to_string()),
-        ("users join with", format!("iono init --rpc URL --address-book {deployer}")),
-    ])
+        ("users join with", format!("iono init --rpc URL --address-book {market}")),
+    ];
+    let lacking: Vec<&str> = book.lacking().map(iono_bindings::Stage::name).collect();
+    if !lacking.is_empty() {
+        pairs.push(("missing stages", lacking.join(", ")));
+    }
+    format_pairs(&pairs)
 }
 
 fn describe_cost(Cost { transactions, gas, wei, balance }: Cost) -> String {

@@ -8,7 +8,7 @@ use iono_client::governance::Call;
 use iono_client::tx::PlannedStep;
 use iono_client::{Error, ErrorKind, Result};
 
-use crate::args::admin::Admin;
+use crate::args::admin::{Admin, Stage};
 use crate::args::provider::Provider;
 use crate::args::{Cli, Command, Global, Program};
 use crate::commands::{admin, provider};
@@ -35,7 +35,9 @@ pub(super) async fn calls(context: &Context, executor: Executor, commands: &[Str
 /// The transactions that a command would send.
 async fn plan(dry_run: &Context, command: &str) -> Result<Vec<PlannedStep>> {
     let ended = match parse(command)? {
-        Program::Command(Command::Admin(Admin::Deploy(_) | Admin::Verify(_) | Admin::HandOver { .. })) => {
+        Program::Command(Command::Admin(
+            Admin::Deploy(_) | Admin::Verify(_) | Admin::HandOver { .. } | Admin::Stage(Stage::Install(_)),
+        )) => {
             return Err(not_by_vote());
         }
         Program::Command(Command::Admin(args)) => admin::run(dry_run, args).await,

@@ -1,6 +1,6 @@
 //! Addresses of the contracts, from the JSON file that `contracts/script/Deploy.s.sol` writes for each chain.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use alloy::primitives::Address;
@@ -50,9 +50,15 @@ pub struct AddressBook {
     pub era_clock: Address,
     /// Permissions for functions of governance.
     pub access_manager: Address,
-    /// The account that deployed the contracts; on a devnet it received the supply of SPON.
+    /// The account from which the contracts' addresses derive. With a `launcher` it is the contract `Stages`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deployer: Option<Address>,
+    /// The account that has launched the market in stages; a market that was launched whole has none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub launcher: Option<Address>,
+    /// The names of the stages that such a market lacks. Their contracts have no code, even if the book has their addresses.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub missing_stages: BTreeSet<String>,
     /// Delegations of the foundation; older deployments have none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub foundation_delegation: Option<Address>,
@@ -348,6 +354,7 @@ impl AddressBook {
             ("teamLock", self.team_lock),
             ("investorsLock", self.investors_lock),
             ("spendingKeys", self.spending_keys()),
+            ("stages", self.stages()),
         ];
         all.into_iter().filter_map(|(name, address)| Some((name, address?)))
     }

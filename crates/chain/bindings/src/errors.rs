@@ -26,7 +26,7 @@ use crate::interfaces::{
     IGuardian, ILeaseAccess, ILeaseBook, ILicenseRewards, ILimitOrders, IMatchPolicy, IMatchTaskManager,
     IMeasurements, IMintLimit, INominalPrice, IOperatorRegistry, IOrderBook, IPaymentTokens, IPenalties,
     IPool, IPriceFeeds, IProviderAccount, IProviderRegistry, IRandomness, IRatings, IRewardRules,
-    ISlarkLicense, ISlarkRegistry, ISpendingKey, ISpendingKeys, IStakeRewards, IStakingManager,
+    ISlarkLicense, ISlarkRegistry, ISpendingKey, ISpendingKeys, IStages, IStakeRewards, IStakingManager,
     ISubnetGovernor, ISwapReserve, ITrafficPool, IUsageBook,
 };
 use crate::tokens::{IERC20, IERC721, IMintable};
@@ -175,6 +175,7 @@ fn decode_custom(data: &[u8]) -> Option<DecodedRevert> {
         IMintLimit::IMintLimitErrors => eras::mint_limit,
         IMintable::IMintableErrors => eras::cap,
         IFaucet::IFaucetErrors => |_| None,
+        IStages::IStagesErrors => |_| None,
         IGuardian::IGuardianErrors => eras::guardian,
         INetworkGovernor::INetworkGovernorErrors => eras::governor,
         IAccessManager::IAccessManagerErrors => eras::roles,

@@ -9,6 +9,7 @@ mod event_blocks;
 mod governance;
 pub mod light_nodes;
 pub mod price_feeds;
+mod stages;
 mod view_many;
 pub mod view_range;
 pub mod words;
@@ -20,6 +21,7 @@ pub use errors::{Explained, revert_in, revert_of};
 pub use event_blocks::{LIST_PAGE, event_blocks};
 pub use governance::{IAccessManager, INetworkGovernor, ITimelock};
 pub use light_nodes::light_nodes;
+pub use stages::{MissingStage, Stage, pending_announcements};
 pub use view_many::view_many;
 pub use view_range::view_range;
 pub use words::{

@@ -1,7 +1,7 @@
 //! The version of the rules by which Slark nodes check providers, and from when providers need a speed.
 
 use alloy::primitives::Address;
-use iono_bindings::IChallengeRules;
+use iono_bindings::{IChallengeRules, Stage};
 use iono_client::chain::{CallContext as _, Chain};
 use iono_client::tx::{Step, StepReceipt};
 use iono_client::{Client, Error, ErrorKind, Result};
@@ -48,6 +48,7 @@ pub async fn require_speed(client: &Client, from_era: u32) -> Result<StepReceipt
 }
 
 fn contract(chain: &Chain) -> Result<Address> {
+    chain.book.require(Stage::Slark)?;
     chain.book.challenge_rules.ok_or_else(|| {
         Error::new(ErrorKind::Setup, "the address book names no contract ChallengeRules")
             .hint("`iono admin deploy` adds it")

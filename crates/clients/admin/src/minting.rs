@@ -4,7 +4,7 @@
 mod tests;
 
 use alloy::primitives::{Address, U256};
-use iono_bindings::{EmissionStep, IERC20, IEraClock, IMintLimit, IMintable};
+use iono_bindings::{EmissionStep, IERC20, IEraClock, IMintLimit, IMintable, Stage};
 use iono_client::chain::{CallContext as _, Chain};
 use iono_client::eras::Eras;
 use iono_client::spon::Spon;
@@ -80,11 +80,15 @@ pub(crate) async fn first_limit_step(chain: &Chain) -> Result<Option<Step>> {
     }
     let unread = "cannot read supply and emission";
     let supply = IERC20::new(chain.book.spon, &chain.rpc).totalSupply().call().await.or_call(unread)?;
-    let eras = Eras::of(chain.clone()).await?;
-    let schedule = eras.rules.emission().call().await.or_call(unread)?;
+    let per_era = if chain.book.lacks(Stage::Slark) {
+        U256::ZERO
+    } else {
+        let eras = Eras::of(chain.clone()).await?;
+        let schedule = eras.rules.emission().call().await.or_call(unread)?;
+        highest_coming_emission(&schedule, eras.era)
+    };
     let era_seconds =
         IEraClock::new(chain.book.era_clock, &chain.rpc).LENGTH().call().await.or_call(unread)?;
-    let per_era = highest_coming_emission(&schedule, eras.era);
     Ok(Some(limit_step(chain, first_limit(per_era, era_seconds, supply))))
 }
 

@@ -1,7 +1,7 @@
 //! Slashes a provider for misconduct that governance has found (SP-5, SP-52).
 
 use alloy::primitives::{Address, U256};
-use iono_bindings::{Harm, IPenalties};
+use iono_bindings::{Harm, IPenalties, Stage};
 use iono_client::chain::CallContext as _;
 use iono_client::eras::deployed;
 use iono_client::leases::lease_words;
@@ -66,6 +66,7 @@ pub async fn punish(client: &Client, punishment: Punishment) -> Result<Punished>
         evidence: punishment.evidence,
     };
     let doing = format!("slash provider {provider}");
+    chain.book.require(Stage::Slark)?;
     let judge = deployed(chain.book.penalties)?;
     let start = chain.arbiter()?.judgeFrom(judge).call().await.or_call("cannot read who judges")?;
     let (_, now) = chain.head().await?;

@@ -1,7 +1,7 @@
 //! The rules by which eras pay rewards, and what a provider has to show for them (SP-5, SP-51).
 
 use alloy::primitives::U256;
-use iono_bindings::{EraRules, IRewardRules};
+use iono_bindings::{EraRules, IRewardRules, Stage};
 use iono_client::chain::{CallContext as _, Chain};
 use iono_client::eras::{Eras, deployed};
 use iono_client::governance::era_rules::{self, Rule};
@@ -69,11 +69,13 @@ pub async fn attest(client: &Client, provider: u32, tiers: &Attributes) -> Resul
     let provider = Provider::load(chain, provider).await?.id;
     let call = IRewardRules::attestCall { provider: U256::from(provider), attributes: tiers.packed() as u16 };
     let doing = format!("attest provider {provider}");
+    chain.book.require(Stage::Slark)?;
     client.send(Step::new("attest", doing, deployed(chain.book.reward_rules)?, &call)).await
 }
 
 /// The oldest version of the providers' software that earns rewards.
 pub async fn min_version(chain: &Chain) -> Result<Limit<u32>> {
+    chain.book.require(Stage::Slark)?;
     let contract = IRewardRules::new(deployed(chain.book.reward_rules)?, &chain.rpc);
     let minimum = contract.minVersion().call().await.or_lacking("minimum version")?;
     Ok(Limit {

@@ -21,7 +21,7 @@ use alloy::sol_types::SolError;
 use futures::future::try_join_all;
 use iono_bindings::{
     AddressBook, IArbiter, IEscrow, IFoundationDelegation, ILeaseAccess, ILeaseBook, IMatchPolicy,
-    IOrderBook, IPaymentTokens, IProviderRegistry, IStakingManager, errors,
+    IOrderBook, IPaymentTokens, IProviderRegistry, IStakingManager, MissingStage, errors,
 };
 use iono_chain::{ChainConfig, LogReader, Rpc, pinned_provider};
 pub use iono_chain::{GasCosts, GasUse};
@@ -82,7 +82,15 @@ pub(crate) struct Progress {
 impl Chain {
     /// Connects to the address book's chain. All HTTP URLs are used together, and each replaces another that
     /// fails; without an HTTP URL, the first URL that answers is used.
+    /// The book gets the stages that governance has added since it was written.
     pub async fn connect(urls: &[Url], book: AddressBook) -> Result<Self> {
+        let mut chain = Self::open(urls, book).await?;
+        let added = chain.book.add_installed_stages(&chain.rpc).await;
+        added.or_fail(ErrorKind::Rpc, "cannot look for the market's stages")?;
+        Ok(chain)
+    }
+
+    async fn open(urls: &[Url], book: AddressBook) -> Result<Self> {
         // rustls panics at first use when two crypto providers are linked in. The program's own choice stays.
         let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
         let http: Vec<Url> =
@@ -224,7 +232,7 @@ impl Chain {
         let reads = contracts.iter().map(|(_, address)| self.rpc.get_code_at(*address).into_future());
         let codes = try_join_all(reads).await.or_fail(ErrorKind::Rpc, "cannot look for the contracts")?;
         for ((name, address), code) in contracts.iter().zip(codes) {
-            if code.is_empty() {
+            if code.is_empty() && self.book.require_stage_of(*address).is_ok() {
                 let why =
                     format!("the chain has no contract at {address}, which the address book calls {name}");
                 return Err(Error::new(ErrorKind::Setup, why)
@@ -354,6 +362,13 @@ pub fn revert_failure(doing: &str, explained: &errors::DecodedRevert) -> Error {
     };
     let failure = Error::new(kind, format!("{doing}: {} [{}]", explained.what, explained.code));
     if explained.hint.is_empty() { failure } else { failure.hint(&explained.hint) }
+}
+
+impl From<MissingStage> for Error {
+    fn from(missing: MissingStage) -> Self {
+        Self::new(ErrorKind::Setup, missing)
+            .hint("its governance can add it; `iono admin stage list` shows what is announced")
+    }
 }
 
 impl Error {

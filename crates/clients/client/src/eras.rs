@@ -9,7 +9,7 @@ use iono_bindings::ILicenseRewards::ILicenseRewardsInstance;
 use iono_bindings::IRewardRules::IRewardRulesInstance;
 use iono_bindings::IStakeRewards::IStakeRewardsInstance;
 use iono_bindings::IStakingManager::poolOfCall;
-use iono_bindings::{EraRules, IProviderRegistry, ProviderEra};
+use iono_bindings::{EraRules, IProviderRegistry, ProviderEra, Stage};
 use iono_challenge::SLOTS_PER_ERA;
 use iono_primitives::money::format_decimal;
 use iono_rewards::math::{self, SPON};
@@ -59,6 +59,7 @@ pub(crate) struct Forecast {
 impl Eras {
     /// Finds them; an error if the market has none.
     pub async fn of(chain: Chain) -> Result<Self> {
+        chain.book.require(Stage::Slark)?;
         let (book, rpc) = (&chain.book, || chain.rpc.clone());
         Ok(Self {
             manager: IEraManagerInstance::new(deployed(book.era_manager)?, rpc()),

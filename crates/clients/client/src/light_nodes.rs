@@ -7,7 +7,7 @@ use alloy::primitives::{Address, U256};
 use alloy::providers::DynProvider;
 use alloy::sol_types::SolCall;
 use iono_bindings::enums::fizz_state;
-use iono_bindings::{Fizz, FizzOffer, IFizzRegistry};
+use iono_bindings::{Fizz, FizzOffer, IFizzRegistry, Stage};
 use iono_identity::Pin;
 use serde::Serialize;
 
@@ -142,6 +142,7 @@ impl LightNodes {
 
 /// The registry of light nodes; an error if the deployment has none.
 pub(crate) fn registry(chain: &Chain) -> Result<IFizzRegistry::IFizzRegistryInstance<DynProvider>> {
+    chain.book.require(Stage::Subnets)?;
     let at = chain.book.fizz_registry.ok_or_else(|| {
         Error::new(ErrorKind::Setup, "the address book names no registry of light nodes")
             .hint("contracts that were deployed without it cannot be extended; another deployment has it")

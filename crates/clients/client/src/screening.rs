@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use alloy::primitives::U256;
 use iono_bindings::IRewardRules::attestedCall;
+use iono_bindings::Stage;
 use iono_manifest::{Deployment, Mode};
 use iono_primitives::Attributes;
 use iono_primitives::attributes::ORDINAL;
@@ -159,6 +160,7 @@ async fn unattested(chain: &Chain, deployment: &Deployment) -> Result<Vec<u32>> 
     if deployment.mode == Mode::Fizz {
         return Err(refusal("light nodes have no attestations"));
     }
+    chain.book.require(Stage::Slark)?;
     let rules = chain.book.reward_rules.ok_or_else(|| refusal("this market has no attestations"))?;
     let count = U256::from(providers::count(chain).await?);
     let attestations = chain.view_each::<attestedCall, 1>(rules, count).await?;

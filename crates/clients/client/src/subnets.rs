@@ -6,7 +6,7 @@ use alloy::providers::DynProvider;
 use alloy::sol_types::SolCall;
 use futures::stream::{self, StreamExt, TryStreamExt};
 use iono_bindings::enums::subnet_action;
-use iono_bindings::{IFizzRegistry, ISubnetGovernor, SubnetTerms};
+use iono_bindings::{IFizzRegistry, ISubnetGovernor, Stage, SubnetTerms};
 use schemars::JsonSchema;
 use serde::{Serialize, Serializer};
 
@@ -220,6 +220,7 @@ impl Subnets {
 
     fn governor(&self) -> Result<Governor> {
         let chain = self.client.chain();
+        chain.book.require(Stage::Subnets)?;
         let at = chain.book.subnet_governor.ok_or_else(|| {
             Error::new(ErrorKind::Setup, "the address book names no governor of subnets")
                 .hint("contracts that were deployed without it cannot be extended; another deployment has it")

@@ -148,6 +148,7 @@ impl Sender {
     /// Simulates, signs and sends a transaction and waits for the receipt. `None` in a dry run: the step is
     /// only recorded.
     pub async fn send(&self, step: Step) -> Result<Option<StepReceipt>> {
+        self.chain.book.require_stage_of(step.to)?;
         if self.dry_run {
             return self.plan_step(step).await;
         }

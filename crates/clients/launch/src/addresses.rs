@@ -6,13 +6,15 @@ use std::time::Duration;
 use alloy::primitives::Address;
 use alloy::providers::{Provider as _, ProviderBuilder};
 use futures::{StreamExt as _, TryStreamExt as _, stream};
-use iono_bindings::AddressBook;
 use iono_bindings::create3::address_of;
-use iono_client::chain::{CONCURRENT_READS, Chain, redacted};
+use iono_bindings::{AddressBook, IStages, Stage};
+use iono_client::chain::{CONCURRENT_READS, CallContext as _, Chain, redacted};
 use iono_client::token::Tokens;
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use serde_json::{Map, Value, json};
 use url::Url;
+
+use crate::plan::Plan;
 
 /// Contracts in an address book, as `contracts/script/AddressBook.sol` has them.
 const IN_BOOK: &str = "AccessManager Spon PaymentTokens MatchPolicy EraClock ProviderRegistry StakingManager \
@@ -27,6 +29,11 @@ const OPTIONAL: &str = "Faucet Stb SwapReserve LimitOrders Committees Complaints
     SupportFund AppMining Amendments Council DepositsLock EcosystemLock TeamLock InvestorsLock";
 /// Contracts that the script deploys, and that an address book does not name.
 const NOT_IN_BOOK: &str = "FirstBalances TestDollar DevDollar RestakingSource SpendingKeys";
+/// The contract that owns the addresses of a market that is launched in stages. Its own address derives from the key.
+pub(crate) const STAGES: &str = "Stages";
+/// Contracts of later stages without whose addresses programs cannot read a book.
+const ALWAYS_IN_BOOK: [&str; 5] =
+    ["Ratings", "BlsVerifier", "OperatorRegistry", "OperatorStaking", "MatchTaskManager"];
 const MAX_BOOK_BYTES: usize = 64 << 10;
 const TIMEOUT: Duration = Duration::from_secs(20);
 
@@ -37,7 +44,7 @@ pub(crate) fn names_in_book() -> impl Iterator<Item = &'static str> {
 
 /// Names of all contracts that the script deploys.
 pub(crate) fn names() -> impl Iterator<Item = &'static str> {
-    names_in_book().chain(NOT_IN_BOOK.split_whitespace())
+    names_in_book().chain(NOT_IN_BOOK.split_whitespace()).chain([STAGES])
 }
 
 /// Whether a market has this contract only if its plan says so.
@@ -55,6 +62,29 @@ pub async fn book_before_deployment(rpc: &[Url], deployer: Address) -> Result<Ad
     let id = chain_id(rpc).await?;
     // With 0 a client would look for a start that there may not be yet.
     Ok(AddressBook { start_block: 1, ..book_with(id, deployer, names_in_book())? })
+}
+
+/// The book with all that a launch by this key can deploy. If the plan or the environment names stages, or the key has
+/// begun such a launch, the addresses are those of its `Stages`.
+pub async fn book_for_launch(rpc: &[Url], key: Address, plan: Option<&Plan>) -> Result<AddressBook> {
+    let whole = book_before_deployment(rpc, key).await?;
+    let wants_stages = match plan {
+        Some(plan) => plan.stages.is_some(),
+        None => std::env::var("STAGES").is_ok_and(|stages| !stages.is_empty()),
+    };
+    let chain = Chain::connect(rpc, whole.clone()).await?;
+    let begun = deployed(&chain, key, ["AccessManager", STAGES].into_iter()).await?;
+    if !wants_stages && begun != [STAGES] {
+        return Ok(whole);
+    }
+    Ok(AddressBook { launcher: Some(key), ..book_before_deployment(rpc, address_of(key, STAGES)).await? })
+}
+
+/// The book of a market with the contracts that it has now.
+pub async fn present_book(chain: &Chain) -> Result<AddressBook> {
+    let Some(deployer) = chain.book.deployer else { return Ok(chain.book.clone()) };
+    let book = contracts_on_chain(chain, deployer, chain.book.launcher).await?;
+    Ok(AddressBook { start_block: chain.book.start_block, tokens: chain.book.tokens.clone(), ..book })
 }
 
 /// The id of the chain of the first RPC that answers.
@@ -101,20 +131,62 @@ pub(crate) async fn deployed(
     Ok(found.into_iter().flatten().collect())
 }
 
-async fn read_book(rpc: &[Url], deployer: Address) -> Result<AddressBook> {
-    let chain = Chain::connect(rpc, book_before_deployment(rpc, deployer).await?).await?;
-    let id = chain.book.chain_id;
-    let names = deployed(&chain, deployer, names_in_book()).await?;
-    let mut book = book_with(id, deployer, names.into_iter()).map_err(|_| {
-        Error::new(
-            ErrorKind::NotFound,
-            format!("{deployer} has deployed no market on chain {id}, or only a part"),
-        )
-        .hint("a market is named by the account that deployed it; is the RPC that of its chain?")
-    })?;
+/// `named` is the key that has launched the market, or its `Stages`.
+async fn read_book(rpc: &[Url], named: Address) -> Result<AddressBook> {
+    let mut chain = Chain::connect(rpc, book_before_deployment(rpc, named).await?).await?;
+    let deployer = match deployed(&chain, named, ["AccessManager", STAGES].into_iter()).await?[..] {
+        [STAGES] => address_of(named, STAGES),
+        // A key must not lead the users of its market to another one.
+        [_, _] => {
+            let why = format!("{named} has begun two markets, and one of them in stages");
+            return Err(Error::new(ErrorKind::Refused, why).hint("name the market by its address book"));
+        }
+        _ => named,
+    };
+    let launcher = launcher_of(&chain, deployer).await?;
+    chain.book = contracts_on_chain(&chain, deployer, launcher).await?;
     let tokens = Tokens::load(&chain).await?;
-    book.tokens = tokens.0.into_iter().map(|token| (token.symbol, token.asset)).collect();
-    Ok(book)
+    chain.book.tokens = tokens.0.into_iter().map(|token| (token.symbol, token.asset)).collect();
+    Ok(chain.book)
+}
+
+/// The key whose `Stages` the deployer is; `None` for any other account.
+async fn launcher_of(chain: &Chain, deployer: Address) -> Result<Option<Address>> {
+    match IStages::new(deployer, &chain.rpc).launcher().call().await.or_call("cannot look for the market") {
+        Ok(launcher) => Ok(Some(launcher).filter(|launcher| address_of(*launcher, STAGES) == deployer)),
+        Err(error) if error.kind == ErrorKind::Refused => Ok(None),
+        Err(error) => Err(error),
+    }
+}
+
+/// A book without tokens and start block.
+async fn contracts_on_chain(
+    chain: &Chain,
+    deployer: Address,
+    launcher: Option<Address>,
+) -> Result<AddressBook> {
+    let id = chain.book.chain_id;
+    let unfinished = || {
+        let why = format!("{deployer} has deployed no market on chain {id}, or only a part");
+        Error::new(ErrorKind::NotFound, why)
+            .hint("a market is named by the account that deployed it; is the RPC that of its chain?")
+    };
+    let mut names = deployed(chain, deployer, names_in_book()).await?;
+    if launcher.is_none() {
+        return book_with(id, deployer, names.into_iter()).map_err(|_| unfinished());
+    }
+    // Until there is a Guardian, the key can deploy any code without notice.
+    if !names.contains(&"Guardian") {
+        return Err(unfinished());
+    }
+    let last_contracts = deployed(chain, deployer, Stage::ALL.map(Stage::last_contract).into_iter()).await?;
+    let mut missing = Stage::ALL.to_vec();
+    missing.retain(|stage| !last_contracts.contains(&stage.last_contract()));
+    // Programs must not use a stage that is partly installed.
+    names.retain(|name| !missing.iter().any(|stage| stage.contracts().contains(name)));
+    let book = book_with(id, deployer, names.into_iter().chain(ALWAYS_IN_BOOK)).map_err(|_| unfinished())?;
+    let missing_stages = missing.iter().map(Stage::to_string).collect();
+    Ok(AddressBook { launcher, missing_stages, ..book })
 }
 
 async fn download_book(url: Url) -> Result<AddressBook> {

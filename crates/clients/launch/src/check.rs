@@ -2,6 +2,7 @@
 
 mod challenges;
 mod rights;
+mod stages;
 
 use std::time::Duration;
 
@@ -15,6 +16,7 @@ use serde::Serialize;
 
 use self::challenges::{judges, licenses, speeds};
 use self::rights::rights;
+use self::stages::stages;
 use crate::addresses::{deployed, is_optional, key_of, names_in_book};
 use crate::preflight;
 use crate::roles::{self, ADMINISTRATOR, Role};
@@ -62,6 +64,7 @@ pub async fn check(chain: &Chain) -> Result<MarketCheck> {
     let mut findings = vec![contracts];
     let mut roles = Vec::new();
     if has_contracts {
+        findings.extend(stages(chain).await?);
         roles = roles::read(chain).await?;
         let block_time = preflight::block_time(chain).await?;
         findings.extend([supply(chain).await?, tokens(chain).await?, bid_window(chain, block_time).await?]);
@@ -99,13 +102,17 @@ async fn contracts(chain: &Chain) -> Result<Finding> {
     let is_on_chain = |name: &str| present.contains(&name);
     let is_in_book = |name: &str| chain.book.name_of(address_of(deployer, name)).is_some();
 
-    let gone = list_contracts(|name| is_in_book(name) && !is_on_chain(name));
+    // The contracts of missing stages have a finding of their own.
+    let is_expected = |name: &&str| chain.book.require_stage_of(address_of(deployer, name)).is_ok();
+    let expected: Vec<&str> = names_in_book().filter(is_expected).collect();
+
+    let gone = list_contracts(&expected, |name| is_in_book(name) && !is_on_chain(name));
     if !gone.is_empty() {
         let detail =
             format!("the chain has no {gone}: is this its address book? `iono admin deploy` continues");
         return found(State::Lacks, detail);
     }
-    let unlisted = list_contracts(|name| !is_in_book(name) && is_on_chain(name));
+    let unlisted = list_contracts(&expected, |name| !is_in_book(name) && is_on_chain(name));
     if !unlisted.is_empty() {
         let detail =
             format!("the address book lacks {unlisted}: `iono init --address-book {deployer}` has all");
@@ -117,20 +124,22 @@ async fn contracts(chain: &Chain) -> Result<Finding> {
             format!("the market began in block {first}, before the address book's start block: {advice}");
         return found(State::Lacks, detail);
     }
-    let missing = list_contracts(|name| !is_optional(name) && !is_on_chain(name));
+    let missing = list_contracts(&expected, |name| !is_optional(name) && !is_on_chain(name));
     if !missing.is_empty() {
         let detail = format!("there is no {missing}: `iono admin deploy` adds what this market can have");
         return found(State::Later, detail);
     }
-    if deployed(chain, deployer, std::iter::once("SpendingKeys")).await?.is_empty() {
+    if chain.book.stages().is_none()
+        && deployed(chain, deployer, std::iter::once("SpendingKeys")).await?.is_empty()
+    {
         return found(State::Later, "there are no spending keys: `iono admin deploy` adds them".to_owned());
     }
     found(State::Ok, format!("{} since block {}", present.len(), chain.book.start_block))
 }
 
 /// The address book's keys for the contracts that meet a condition, with commas between them.
-fn list_contracts(condition: impl Fn(&str) -> bool) -> String {
-    let keys: Vec<String> = names_in_book().filter(|name| condition(name)).map(key_of).collect();
+fn list_contracts(names: &[&str], condition: impl Fn(&str) -> bool) -> String {
+    let keys: Vec<String> = names.iter().copied().filter(|name| condition(name)).map(key_of).collect();
     keys.join(", ")
 }
 

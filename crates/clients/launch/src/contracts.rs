@@ -45,6 +45,11 @@ impl Contracts {
         }
     }
 
+    /// The contracts that are built into this program.
+    pub fn built_in() -> Result<Self> {
+        Ok(Self { location: Location::BuiltIn(Box::new(BuiltIn::unpack()?)), forge: find_program(None) })
+    }
+
     fn in_checkout(folder: &Path) -> Result<Self> {
         let root = std::path::absolute(folder).or_fail(ErrorKind::Setup, "cannot find the repository")?;
         if !root.join(SCRIPT).is_file() {

@@ -24,7 +24,7 @@ use crate::artifacts::{arguments_file, read_arguments};
 use crate::book_file::{write_book, write_json};
 use crate::contracts::Contracts;
 use crate::first_state::FirstState;
-use crate::parameters::{self, Parameters, Stage};
+use crate::parameters::{self, Parameters, Phase};
 use crate::plan::{Plan, wrong};
 use crate::script::{Simulation, Transaction, simulate};
 use crate::unfinished::UnfinishedLaunch;
@@ -93,41 +93,49 @@ pub struct Deployment<'a> {
 
 impl<'a> Deployment<'a> {
     /// Checks the chain and finds what is missing. The client's account is the deployer, and its book that of
-    /// [`book_before_deployment`](crate::book_before_deployment).
+    /// [`book_for_launch`](crate::book_for_launch).
     pub async fn plan(client: &'a Client, options: Options<'a>) -> Result<Self> {
         let chain = client.chain();
         let deployer = client.address().await?;
-        let (mut parameters, first_state) = parameters_of(&options, chain, deployer).await?;
+        let origin = chain.book.deployer.unwrap_or(deployer);
+        let (mut parameters, first_state) = parameters_of(&options, chain, deployer, origin).await?;
         preflight::check_chain(chain).await?;
         wait_for_pending(chain, deployer).await?;
 
-        let stage = stage_of(chain, deployer).await?;
-        if stage == Stage::Begun && options.plan.is_none() {
+        let phase = phase_of(chain, origin).await?;
+        if phase == Phase::Begun && options.plan.is_none() {
             UnfinishedLaunch::beside(options.out).refuse_run_without_plan(&chain.book)?;
         }
-        if stage == Stage::Launched && parameters.is_devnet() {
-            require_devnet(chain, deployer).await?;
+        if phase == Phase::Launched && parameters.is_devnet() {
+            require_devnet(chain, origin).await?;
         }
-        let foundation_warning = parameters::check_foundation(&parameters, stage)?;
-        let mut notes = Vec::from_iter(note_on_stage(stage, options.plan.is_some()).map(str::to_owned));
+        let foundation_warning = parameters::check_foundation(&parameters, phase)?;
+        let mut notes = Vec::from_iter(
+            note_on_phase(phase, options.plan.is_some(), chain.book.stages().is_some()).map(str::to_owned),
+        );
         let mut warnings = options.plan.map(parameters::doubts).unwrap_or_default();
-        if stage != Stage::Launched {
+        if phase != Phase::Launched {
             check_sequencer_feed(chain, &parameters).await?;
         }
-        if stage != Stage::Launched && !parameters.is_devnet() {
+        if phase != Phase::Launched && !parameters.is_devnet() {
             preflight::wait_for_sample(chain).await?;
             let block_time = preflight::block_time(chain).await?;
             notes.push(follow_block_time(&mut parameters, block_time)?);
             warnings.extend(block_time.and_then(|time| doubt_about_block_time(&parameters, time)));
         }
         let simulation = simulate(options.contracts, chain, deployer, &parameters).await?;
+        // The first balances were made for the addresses of the client's book.
+        if !simulation.book.is_same_market(&chain.book) {
+            let why = "the client has the address book of another market than this launch makes";
+            return Err(Error::new(ErrorKind::Setup, why).hint("nothing was sent; use `book_for_launch`"));
+        }
         let cost = cost_of(chain, deployer, &simulation.transactions).await?;
 
-        let mut values = if stage == Stage::Launched { Vec::new() } else { first_state.values };
-        values.extend(parameters::resulting_values(&parameters, &simulation.used, stage));
+        let mut values = if phase == Phase::Launched { Vec::new() } else { first_state.values };
+        values.extend(parameters::resulting_values(&parameters, &simulation.used, phase));
         warnings.extend(first_state.warnings);
         warnings.extend(foundation_warning.map(str::to_owned));
-        warnings.extend(parameters::consequences(&parameters, &simulation.used, stage));
+        warnings.extend(parameters::consequences(&parameters, &simulation.used, phase));
         Ok(Self {
             client,
             contracts: options.contracts,
@@ -201,7 +209,7 @@ impl<'a> Deployment<'a> {
 
     fn step(&self, transaction: &Transaction) -> Step {
         let Transaction { to, input, .. } = transaction;
-        let doing = match (creation(transaction), self.book().name_of(*to)) {
+        let doing = match (self.creation(transaction), self.book().name_of(*to)) {
             (Some((name, _)), _) => format!("deploy {name}"),
             (None, Some(contract)) => format!("set up {contract}"),
             (None, None) => "deploy the factory of addresses".to_owned(),
@@ -209,13 +217,25 @@ impl<'a> Deployment<'a> {
         Step { name: "deploy", doing, to: *to, input: input.clone(), function: "" }
     }
 
+    /// The name of the contract that a transaction deploys, and its code with the arguments.
+    fn creation(&self, transaction: &Transaction) -> Option<(&'static str, Bytes)> {
+        if transaction.to != FACTORY && Some(transaction.to) != self.book().stages() {
+            return None;
+        }
+        let call = deployCall::abi_decode(&transaction.input).ok()?;
+        let name = names().find(|name| keccak256(name) == call.name)?;
+        Some((name, call.initCode))
+    }
+
     /// Writes the constructors' arguments beside the address book. That happens before anything is sent, so that no interruption loses them.
     fn keep_arguments(&self, deployer: Address) -> Result<()> {
         let mut all = read_arguments(&self.out)?;
-        for (name, code) in self.simulation.transactions.iter().filter_map(creation) {
+        for transaction in &self.simulation.transactions {
+            let Some((name, code)) = self.creation(transaction) else { continue };
+            let origin = if transaction.to == FACTORY { deployer } else { transaction.to };
             let artifacts = self.contracts.artifacts(name)?;
             if let Some(arguments) = artifacts.iter().find_map(|artifact| artifact.arguments(&code)) {
-                all.insert(address_of(deployer, name), Bytes::copy_from_slice(arguments));
+                all.insert(address_of(origin, name), Bytes::copy_from_slice(arguments));
             }
         }
         if all.is_empty() { Ok(()) } else { write_json(&arguments_file(&self.out), &all) }
@@ -237,6 +257,7 @@ async fn parameters_of(
     options: &Options<'_>,
     chain: &Chain,
     deployer: Address,
+    origin: Address,
 ) -> Result<(Parameters, FirstState)> {
     let id = chain.book.chain_id;
     let Some(plan) = options.plan else {
@@ -249,21 +270,21 @@ async fn parameters_of(
         return Err(wrong("chain_id", format!("it is {planned}, but the RPC serves chain {id}")));
     }
     let mut parameters = Parameters::from_plan(plan, deployer)?;
-    let first_state = first_state::read(plan, chain, deployer).await?;
+    let first_state = first_state::read(plan, chain, deployer, origin).await?;
     parameters.set("LAUNCH", &first_state.encoded, Origin::Plan);
     parameters.set_devnet(options.is_devnet);
     Ok((parameters, first_state))
 }
 
 /// `AccessManager` is a market's first contract, and `Guardian` the last that every market has.
-async fn stage_of(chain: &Chain, deployer: Address) -> Result<Stage> {
+async fn phase_of(chain: &Chain, deployer: Address) -> Result<Phase> {
     let present = deployed(chain, deployer, ["AccessManager", "Guardian"].into_iter()).await?;
     Ok(if present.contains(&"Guardian") {
-        Stage::Launched
+        Phase::Launched
     } else if present.is_empty() {
-        Stage::New
+        Phase::New
     } else {
-        Stage::Begun
+        Phase::Begun
     })
 }
 
@@ -279,15 +300,18 @@ async fn require_devnet(chain: &Chain, deployer: Address) -> Result<()> {
 }
 
 /// Says which values come too late.
-fn note_on_stage(stage: Stage, has_plan: bool) -> Option<&'static str> {
-    match stage {
-        Stage::Begun => {
+fn note_on_phase(phase: Phase, has_plan: bool, is_staged: bool) -> Option<&'static str> {
+    match phase {
+        Phase::Begun => {
             Some("an earlier run has deployed some contracts, and they keep the values of that run")
         }
-        Stage::Launched if has_plan => Some(
+        Phase::Launched if is_staged => {
+            Some("the market is launched in stages: only `iono admin stage announce` adds contracts to it")
+        }
+        Phase::Launched if has_plan => Some(
             "the market is launched: of the plan only `roles.admin`, `roles.guardian` and optional parts that it lacks still count",
         ),
-        Stage::New | Stage::Launched => None,
+        Phase::New | Phase::Launched => None,
     }
 }
 
@@ -367,16 +391,6 @@ async fn cost_of(chain: &Chain, deployer: Address, transactions: &[Transaction])
     let costs = GasCosts { price, new_slot_gas: 0, l1_fee_wei: data };
     let wei = costs.expected_wei(GasUse { transactions: 1, gas, new_slots: 0 });
     Ok(Cost { transactions: transactions.len(), gas, wei, balance: ether(chain, deployer).await? })
-}
-
-/// The name of the contract that a transaction deploys, and its code with the arguments.
-fn creation(transaction: &Transaction) -> Option<(&'static str, Bytes)> {
-    if transaction.to != FACTORY {
-        return None;
-    }
-    let call = deployCall::abi_decode(&transaction.input).ok()?;
-    let name = names().find(|name| keccak256(name) == call.name)?;
-    Some((name, call.initCode))
 }
 
 fn decimal<S: serde::Serializer>(wei: &U256, serializer: S) -> Result<S::Ok, S::Error> {

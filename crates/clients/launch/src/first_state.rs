@@ -9,8 +9,8 @@ use std::collections::BTreeSet;
 use alloy::primitives::aliases::U96;
 use alloy::primitives::{Address, Bytes, U256};
 use alloy::sol_types::SolValue as _;
-use iono_bindings::IERC20;
 use iono_bindings::create3::address_of;
+use iono_bindings::{IERC20, Stage};
 use iono_client::Result;
 use iono_client::chain::Chain;
 use iono_client::governance::PRICE_DECIMALS;
@@ -76,9 +76,15 @@ pub(crate) struct FirstState {
     pub(crate) warnings: Vec<String>,
 }
 
-pub(crate) async fn read(plan: &Plan, chain: &Chain, deployer: Address) -> Result<FirstState> {
-    let mut launch = balances(plan, deployer)?;
-    supply::add(plan, deployer, &mut launch)?;
+/// `deployer` is the key's account, and `origin` that from which the market's addresses derive.
+pub(crate) async fn read(
+    plan: &Plan,
+    chain: &Chain,
+    deployer: Address,
+    origin: Address,
+) -> Result<FirstState> {
+    let mut launch = balances(plan, deployer, origin)?;
+    supply::add(plan, deployer, origin, &mut launch)?;
     for token in &plan.tokens {
         let asset = address(&token.address, "tokens.address")?;
         // Only a token answers this.
@@ -87,15 +93,36 @@ pub(crate) async fn read(plan: &Plan, chain: &Chain, deployer: Address) -> Resul
         launch.prices.push(price(&token.price, PRICE_DECIMALS, "tokens.price")?);
     }
     for sale in &plan.licenses {
-        add_sale(sale, chain, deployer, &mut launch).await?;
+        add_sale(sale, chain, origin, &mut launch).await?;
     }
-    earlier_locks::require_same_durations(chain, deployer, &launch.locks).await?;
-    let own_tokens = [chain.book.spon, address_of(deployer, "TestDollar")];
+    earlier_locks::require_same_durations(chain, origin, &launch.locks).await?;
+    let own_tokens = [chain.book.spon, address_of(origin, "TestDollar")];
     Ok(FirstState {
         encoded: launch.abi_encode().into(),
         values: describe::values(plan, &launch),
-        warnings: warnings_about_sales(&launch, &own_tokens),
+        warnings: [warnings_about_sales(&launch, &own_tokens), warnings_about_slark(plan)].concat(),
     })
+}
+
+/// Licenses and the emission belong to contracts that a launch can leave out.
+fn warnings_about_slark(plan: &Plan) -> Vec<String> {
+    let mut warnings = Vec::new();
+    if !plan.leaves_out(Stage::Slark) {
+        return warnings;
+    }
+    if !plan.licenses.is_empty() {
+        warnings.push(
+            "`licenses`: none are sold without the stage slark; after it, use `iono admin slark sale`"
+                .to_owned(),
+        );
+    }
+    if plan.supply.is_some() {
+        warnings.push(
+            "`supply`: there is no emission without the stage slark; after it, use `iono admin emission`"
+                .to_owned(),
+        );
+    }
+    warnings
 }
 
 /// The contract sells licenses for any token, but the programs know only the market's payment tokens.
@@ -111,13 +138,13 @@ fn warnings_about_sales(launch: &Launch, own_tokens: &[Address]) -> Vec<String> 
     warnings
 }
 
-async fn add_sale(sale: &plan::Sale, chain: &Chain, deployer: Address, launch: &mut Launch) -> Result<()> {
+async fn add_sale(sale: &plan::Sale, chain: &Chain, origin: Address, launch: &mut Launch) -> Result<()> {
     let (asset, decimals) = match sale.token.trim().to_uppercase().as_str() {
         "SPON" => (chain.book.spon, SPON_DECIMALS),
         "TESTUSD" if launch.testDollars.is_zero() => {
             return Err(wrong("licenses.token", "TESTUSD exists only with `faucet.dollars`"));
         }
-        "TESTUSD" => (address_of(deployer, "TestDollar"), DOLLAR_DECIMALS),
+        "TESTUSD" => (address_of(origin, "TestDollar"), DOLLAR_DECIMALS),
         _ => {
             let asset = address(&sale.token, "licenses.token")?;
             (asset, decimals_of(chain, asset, "licenses.token").await?)
@@ -137,7 +164,7 @@ async fn add_sale(sale: &plan::Sale, chain: &Chain, deployer: Address, launch: &
 }
 
 /// The first balances, with that of the faucet.
-fn balances(plan: &Plan, deployer: Address) -> Result<Launch> {
+fn balances(plan: &Plan, deployer: Address, origin: Address) -> Result<Launch> {
     if plan.balances.len() > MAX_BALANCES {
         return Err(wrong(
             "balances",
@@ -156,7 +183,7 @@ fn balances(plan: &Plan, deployer: Address) -> Result<Launch> {
         launch.balances.push(amount.units(SPON_DECIMALS, &key)?);
     }
     if let Some(faucet) = &plan.faucet {
-        add_faucet(faucet, deployer, &mut launch)?;
+        add_faucet(faucet, origin, &mut launch)?;
     }
     let supply = launch.balances.iter().fold(U256::ZERO, |sum, balance| sum.saturating_add(*balance));
     if supply > U256::from(CAP) {
@@ -169,7 +196,7 @@ fn balances(plan: &Plan, deployer: Address) -> Result<Launch> {
 }
 
 /// Fills the faucet for as many days as the plan says, on each of which all gifts are taken.
-fn add_faucet(faucet: &Faucet, deployer: Address, launch: &mut Launch) -> Result<()> {
+fn add_faucet(faucet: &Faucet, origin: Address, launch: &mut Launch) -> Result<()> {
     let spon_per_gift = faucet.spon.units(SPON_DECIMALS, "faucet.spon")?;
     let dollars_per_gift = faucet.dollars.units(DOLLAR_DECIMALS, "faucet.dollars")?;
     let gifts = U256::from(faucet.accounts_per_day) * U256::from(faucet.days);
@@ -182,7 +209,7 @@ fn add_faucet(faucet: &Faucet, deployer: Address, launch: &mut Launch) -> Result
     launch.faucetLimits = [spon_per_gift, dollars_per_gift];
     launch.faucetAccounts = U256::from(faucet.accounts_per_day);
     launch.testDollars = dollars;
-    launch.accounts.push(address_of(deployer, "Faucet"));
+    launch.accounts.push(address_of(origin, "Faucet"));
     launch.balances.push(spon);
     Ok(())
 }
@@ -203,7 +230,7 @@ mod tests {
     use super::*;
 
     fn read(text: &str) -> Result<Launch> {
-        balances(&toml::from_str(text).unwrap(), Address::repeat_byte(0xab))
+        balances(&toml::from_str(text).unwrap(), Address::repeat_byte(0xab), Address::ZERO)
     }
 
     #[test]

@@ -2,7 +2,7 @@
 //! (docs/operating/deploy.md). The Foundry script `Deploy.s.sol` decides which transactions are missing; they are sent from
 //! here, with the gas that the chain's node estimates. The compiled script is built in, so forge runs it without a compiler.
 //!
-//! The client signs as the deployer, and has the address book of [`book_before_deployment`]:
+//! The client signs as the deployer, and has the address book of [`book_for_launch`]:
 //!
 //! ```no_run
 //! use std::path::Path;
@@ -40,13 +40,14 @@ mod preflight;
 mod replay;
 mod roles;
 mod script;
+pub mod stages;
 mod standard_json;
 mod unfinished;
 mod units;
 mod value;
 mod verify;
 
-pub use addresses::{book_before_deployment, chain_id, find_book};
+pub use addresses::{book_before_deployment, book_for_launch, chain_id, find_book, present_book};
 pub use book_file::{set_start_block, write_book};
 pub use check::{Finding, MarketCheck, State, check};
 pub use contracts::Contracts;

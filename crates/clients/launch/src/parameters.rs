@@ -13,15 +13,16 @@ use iono_client::Result;
 use toml::Value;
 
 pub(crate) use self::review::{
-    Stage, UsedValues, check_foundation, consequences, explain_refusal, resulting_values,
+    Phase, UsedValues, check_foundation, consequences, explain_refusal, resulting_values,
 };
 pub(crate) use self::table::MAX_BID_BLOCKS;
 use self::table::{Parameter, Table};
 use crate::plan::{Plan, account, wrong};
 use crate::value::Origin;
 
-/// The script's variables that no key of a plan sets.
-const OTHER_VARIABLES: [&str; 4] = ["ADDRESS_BOOK", "DEVNET", "LAUNCH", "SHOW_PARAMETERS"];
+/// The script's variables that are in no table of a plan.
+const OTHER_VARIABLES: [&str; 6] =
+    ["ADDRESS_BOOK", "ANNOUNCED_STAGE", "DEVNET", "LAUNCH", "SHOW_PARAMETERS", "STAGES"];
 
 /// The variables that the script gets.
 #[derive(Debug, Default)]
@@ -50,6 +51,9 @@ impl Parameters {
     /// Checks every value, since forge would silently take the default for one that it cannot read.
     pub(crate) fn from_plan(plan: &Plan, deployer: Address) -> Result<Self> {
         let mut parameters = Self { has_plan: true, ..Self::default() };
+        if let Some(stages) = plan.checked_stages()? {
+            parameters.set("STAGES", stages.join(","), Origin::Plan);
+        }
         let roles = &plan.roles;
         for (role, owner) in
             [("admin", &roles.admin), ("guardian", &roles.guardian), ("foundation", &roles.foundation)]

@@ -6,6 +6,7 @@ use std::ops::RangeInclusive;
 use std::path::Path;
 
 use alloy::primitives::{Address, U256};
+use iono_bindings::Stage;
 use iono_client::{Error, ErrorKind, Result, files};
 use iono_primitives::money::parse_decimal;
 use iono_primitives::parse_address;
@@ -26,6 +27,8 @@ pub(crate) const LICENSE_TIERS: RangeInclusive<u8> = 1..=6;
 pub struct Plan {
     /// Any chain if left out.
     pub(crate) chain_id: Option<u64>,
+    /// The stages with which the market begins. If left out, it is launched whole.
+    pub(crate) stages: Option<Vec<String>>,
     pub(crate) roles: Roles,
     /// Whole SPON by account.
     pub(crate) balances: BTreeMap<String, Amount>,
@@ -151,6 +154,35 @@ impl Plan {
         text
     }
 
+    /// A plan with these stages, and the defaults for all else.
+    #[must_use]
+    pub fn with_stages(stages: Vec<String>) -> Self {
+        Self { stages: Some(stages), ..Self::default() }
+    }
+
+    /// Whether the launch leaves this stage out.
+    pub(crate) fn leaves_out(&self, stage: Stage) -> bool {
+        self.stages.as_ref().is_some_and(|named| !named.iter().any(|name| name == stage.name()))
+    }
+
+    /// The stages, if they exist and make a market that works.
+    pub(crate) fn checked_stages(&self) -> Result<Option<&[String]>> {
+        let Some(named) = &self.stages else { return Ok(None) };
+        if !named.iter().any(|name| name == Stage::FIRST) {
+            return Err(wrong("stages", format!("every market begins with \"{}\"", Stage::FIRST)));
+        }
+        for name in named.iter().filter(|name| *name != Stage::FIRST) {
+            let Some(stage) = Stage::named(name) else {
+                let known = Stage::ALL.map(Stage::name).join(", ");
+                return Err(wrong("stages", format!("{name} is none of {}, {known}", Stage::FIRST)));
+            };
+            if let Some(needed) = stage.prerequisites().iter().find(|needed| self.leaves_out(**needed)) {
+                return Err(wrong("stages", format!("{stage} needs {needed}")));
+            }
+        }
+        Ok(Some(named))
+    }
+
     /// Reads a file.
     pub fn read(path: &Path) -> Result<Self> {
         let text = files::read_text(path, ErrorKind::Usage)?;
@@ -186,6 +218,26 @@ pub(crate) fn wrong(key: &str, why: impl fmt::Display) -> Error {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn stages_must_exist_and_have_their_prerequisites() {
+        for (stages, refusal) in [
+            ("leases", None),
+            ("quorum leases", None),
+            ("leases slark keys usage functions", None),
+            ("", Some("begins with")),
+            ("keys", Some("begins with")),
+            ("leases optional", Some("optional is none of leases, slark")),
+            ("leases slark usage functions", Some("functions needs keys")),
+        ] {
+            let plan = Plan::with_stages(stages.split_whitespace().map(str::to_owned).collect());
+            match (plan.checked_stages(), refusal) {
+                (Ok(_), None) => {}
+                (Err(error), Some(why)) => assert!(error.message.contains(why), "{error}"),
+                (outcome, _) => panic!("{stages}: {outcome:?}"),
+            }
+        }
+    }
 
     #[test]
     fn no_example_adds_an_optional_part() {

@@ -45,7 +45,9 @@ pub(crate) async fn read(chain: &Chain) -> Result<Vec<Role>> {
     let book = &chain.book;
     let unread = "cannot read the roles";
     let holder = |address| {
-        let name = book.name_of(address).or((book.deployer == Some(address)).then_some("deployer"));
+        let name =
+            book.name_of(address).or((book.launching_account() == Some(address)).then_some("deployer"));
+        let name = name.or(book.require_stage_of(address).is_err().then_some("reserved for a stage"));
         Holder { address, name: name.map(str::to_owned) }
     };
     // The `AccessManager` lists no members, so the candidates come from its logs.

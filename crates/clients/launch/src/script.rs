@@ -2,6 +2,7 @@
 
 use alloy::primitives::{Address, Bytes, U64};
 use iono_bindings::AddressBook;
+use iono_bindings::StagePart;
 use iono_client::chain::{Chain, load_book, redacted};
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use serde::Deserialize;
@@ -20,6 +21,8 @@ pub(crate) struct Simulation {
     /// A line for each role.
     pub(crate) roles: Vec<String>,
     pub(crate) used: UsedValues,
+    /// The contracts of an announced stage.
+    pub(crate) parts: Vec<StagePart>,
 }
 
 #[derive(Deserialize)]
@@ -89,7 +92,24 @@ pub(crate) async fn simulate(
         transactions: entries.into_iter().map(|entry| entry.transaction).collect(),
         roles: roles.map(str::to_owned).collect(),
         used,
+        parts: parts(&output.printed)?,
     })
+}
+
+/// Reads the lines `part NAME HASH ARGUMENTS` that the script prints in a rehearsal.
+fn parts(printed: &str) -> Result<Vec<StagePart>> {
+    let read = |line: &str| {
+        let mut words = line.split(' ');
+        let name = words.next()?.to_owned();
+        Some(StagePart {
+            name,
+            codeHash: words.next()?.parse().ok()?,
+            arguments: words.next()?.parse().ok()?,
+        })
+    };
+    let lines = printed.lines().filter_map(|line| line.trim().strip_prefix("part "));
+    let parts: Option<Vec<StagePart>> = lines.map(read).collect();
+    parts.ok_or_else(|| Error::new(ErrorKind::Setup, "cannot read the contracts that forge has listed"))
 }
 
 /// Reads the lines `parameter NAME VALUE` that the script prints, also before it fails.

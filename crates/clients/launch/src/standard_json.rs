@@ -44,6 +44,11 @@ impl Metadata {
         Some(format!("{path}:{}", name.as_str()?))
     }
 
+    /// The paths of the contract's source and of all that it imports.
+    pub(crate) fn source_paths(&self) -> impl Iterator<Item = &str> {
+        self.sources.keys().map(String::as_str)
+    }
+
     /// The rules of the EVM for which the contract is compiled, such as `osaka`.
     pub(crate) fn evm_version(&self) -> &str {
         self.settings.get("evmVersion").and_then(Value::as_str).unwrap_or_default()
@@ -54,9 +59,9 @@ impl Metadata {
         let pad = format!("{PAD_START}{});", ",uint".repeat(PAD_PARAMETERS));
         let mut sources = Map::new();
         sources.insert(PAD_PATH.to_owned(), json!({ "content": pad }));
-        for path in self.sources.keys() {
+        for path in self.source_paths() {
             let content = source(path)?;
-            sources.insert(path.clone(), json!({ "content": content }));
+            sources.insert(path.to_owned(), json!({ "content": content }));
         }
         let mut settings = self.settings.clone();
         settings.remove("compilationTarget");

@@ -9,7 +9,7 @@ use iono_client::chain::Chain;
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use serde::Serialize;
 
-use crate::addresses::{deployed, key_of, names};
+use crate::addresses::{STAGES, deployed, key_of, names};
 use crate::artifacts::read_arguments;
 use crate::book_file::write_json;
 use crate::contracts::Contracts;
@@ -54,21 +54,23 @@ pub async fn write_sources(
         Error::new(ErrorKind::Setup, "the address book names no deployer")
             .hint("`iono admin deploy` writes one that does")
     })?;
-    let present = deployed(chain, deployer, names()).await?;
+    let key = chain.book.launching_account().unwrap_or(deployer);
+    let mut present = deployed(chain, deployer, names()).await?;
+    present.extend(chain.book.stages().map(|_| STAGES));
     let chosen = choose(present, wanted)?;
     if contracts.reason_to_compile().is_some() {
         progress("compiling the contracts");
         // Forge compiles for a script in another way than for a build, so this has the code that a deployment sends.
         let mut parameters = Parameters::default();
         parameters.set_devnet(false);
-        simulate(contracts, chain, deployer, &parameters).await?;
+        simulate(contracts, chain, key, &parameters).await?;
     }
 
     let mut arguments = read_arguments(book)?;
     let mut sources = Vec::new();
     for name in chosen {
         progress(&format!("the sources of {name}"));
-        let address = address_of(deployer, name);
+        let address = address_of(if name == STAGES { key } else { deployer }, name);
         let code = chain.rpc.get_code_at(address).await;
         let code = code.or_fail(ErrorKind::Rpc, format_args!("cannot read {name}"))?;
         let artifacts = contracts.artifacts(name)?;

@@ -3,7 +3,7 @@
 mod fees;
 
 use alloy::primitives::{Address, B256, U256, keccak256};
-use iono_bindings::IOperatorRegistry;
+use iono_bindings::{IOperatorRegistry, Stage};
 use iono_client::chain::{CallContext as _, Chain};
 use iono_client::spon::Spon;
 use iono_client::staking::{Staked, StakingPools, UnbondingRequest};
@@ -127,6 +127,7 @@ pub async fn status(client: &Client, number: u32) -> Result<Status> {
 
 /// The operator of an account that owns exactly one.
 pub async fn only_operator_of(chain: &Chain, owner: Address) -> Result<u32> {
+    chain.book.require(Stage::Quorum)?;
     // An operator's owner never changes, so the registrations tell.
     let topics = [None, Some(owner.into_word()), None];
     let registered = chain
@@ -147,6 +148,7 @@ pub async fn only_operator_of(chain: &Chain, owner: Address) -> Result<u32> {
 
 /// The weight that an operator needs for a seat, in wei of SPON.
 pub async fn least_weight(chain: &Chain) -> Result<U256> {
+    chain.book.require(Stage::Quorum)?;
     let registry = IOperatorRegistry::new(chain.book.operator_registry, &chain.rpc);
     let wiring = registry.wiring().call().await.or_call("cannot read the least weight of an operator")?;
     Ok(U256::from(wiring.minWeight))
@@ -172,6 +174,7 @@ pub async fn sync(client: &Client, operator: u32) -> Result<StepReceipt> {
 }
 
 async fn owner_of(chain: &Chain, operator: u32) -> Result<Address> {
+    chain.book.require(Stage::Quorum)?;
     let registry = IOperatorRegistry::new(chain.book.operator_registry, &chain.rpc);
     registry.ownerOf(U256::from(operator)).call().await.or_call("cannot read the operator's owner")
 }

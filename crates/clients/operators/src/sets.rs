@@ -7,6 +7,7 @@ mod tests;
 use alloy::primitives::{Address, U256};
 use alloy::providers::DynProvider;
 use iono_bindings::IOperatorSets::{self, IOperatorSetsInstance};
+use iono_bindings::Stage;
 use iono_client::chain::{CallContext as _, Chain};
 use iono_client::spon::Spon;
 use iono_client::{Client, Error, ErrorKind, Result, slark};
@@ -68,7 +69,10 @@ impl<'a> OperatorSets<'a> {
     pub fn of(client: &'a Client, kind: OperatorKind) -> Result<Self> {
         let chain = client.chain();
         let address = match kind {
-            OperatorKind::Matching => chain.book.operator_registry,
+            OperatorKind::Matching => {
+                chain.book.require(Stage::Quorum)?;
+                chain.book.operator_registry
+            }
             OperatorKind::Slark => *slark::registry(chain)?.address(),
         };
         Ok(Self { client, kind, contract: IOperatorSets::new(address, chain.rpc.clone()) })

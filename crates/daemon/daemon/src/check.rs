@@ -83,11 +83,14 @@ impl Findings {
         let key = self.record("key", settings.keys().open().await, |key| key.address().to_string());
         let chain = settings.chain();
         let book = chain.address_book().map_err(Into::into);
-        let book = self.record("address book", book, |book| format!("chain {}", book.chain_id))?;
+        let mut book = self.record("address book", book, |book| format!("chain {}", book.chain_id))?;
         let rpc = Rpc::for_command(chain, book.chain_id, Health::default().check("rpc")).map_err(Into::into);
         let rpc = self.record("endpoints", rpc, |_| chain.rpc.len().to_string())?;
         let head = rpc.provider().get_block_number().await.map_err(Into::into);
         self.record("rpc", head, |head| format!("block {head}"))?;
+        if let Err(error) = book.add_installed_stages(rpc.provider()).await {
+            self.0.push(Finding { name: "stages", ok: false, detail: error.to_string() });
+        }
         if let Some(problem) = follower_problem(settings.telemetry()).await {
             self.0.push(Finding { name: "follower", ok: false, detail: problem });
         }

@@ -82,6 +82,7 @@ impl Daemon {
         // The sender has locked the key by now. That comes first, since its error names the other process.
         store.claim().await?;
         iono_slots::verify_start_block(rpc.provider(), rpc.logs(), &mut book).await;
+        book.add_installed_stages(rpc.provider()).await.context("cannot look for the market's stages")?;
         let daemon =
             Self { book, store, rpc, sender, key, health, follower_check, shutdown, chain, has_lost_folder };
         if folder.is_some() {

@@ -80,7 +80,8 @@ impl Display for StartAgain {
 }
 
 /// Replaces the process by a new start of its command line. It returns only if that fails.
-fn start_again() -> anyhow::Error {
+#[must_use]
+pub fn start_again() -> anyhow::Error {
     let error = match std::env::current_exe() {
         Ok(program) => Command::new(program).args(std::env::args_os().skip(1)).exec(),
         Err(error) => error,

@@ -47,6 +47,8 @@ pub struct StartOptions {
     pub services: Services,
     /// The port of the chain. With another than 8545, the devnet runs beside those of other homes.
     pub chain_port: Option<u16>,
+    /// The stages with which a new devnet's market is launched. Without any it is launched whole.
+    pub stages: Vec<String>,
 }
 
 /// The devnet of one home of `iono`. It need not exist.
@@ -102,6 +104,7 @@ impl Devnet {
     pub async fn start(&self, options: &StartOptions, progress: &impl Fn(Progress<'_>)) -> Result<()> {
         let _turn = self.wait_for_turn(progress).await?;
         self.require_chain_port(options.chain_port)?;
+        self.require_stages(&options.stages)?;
         let mut services = State::read(&self.folder)?.map(|state| state.services).unwrap_or_default();
         services.extend(&options.services);
         check_machine(&services, progress).await?;
@@ -120,7 +123,7 @@ impl Devnet {
             None => {
                 let chain_port = ports::for_new_chain(options.chain_port, None)?;
                 ports::require_free_for_new_chain(chain_port, ports::is_free)?;
-                self.create(chain_port).await?;
+                self.create(chain_port, &options.stages).await?;
             }
         }
         self.start_stopped(services, progress).await
@@ -141,7 +144,7 @@ impl Devnet {
             progress(Progress::Step("deleting the former devnet"));
             self.delete_stopped().await?;
         }
-        self.create(chain_port).await?;
+        self.create(chain_port, &options.stages).await?;
         self.start_stopped(options.services.clone(), progress).await
     }
 
@@ -248,15 +251,28 @@ impl Devnet {
         exists.then_some(state.chain_port)
     }
 
+    /// A market's stages are chosen at its launch, so another choice would be ignored.
+    fn require_stages(&self, named: &[String]) -> Result<()> {
+        let launched = State::read(&self.folder)?.filter(|_| self.chain_port().is_some());
+        if named.is_empty() || launched.is_none_or(|state| state.stages == named) {
+            return Ok(());
+        }
+        Err(Error::new(ErrorKind::Usage, "this devnet was launched with other stages")
+            .hint("--fresh replaces it, and `iono admin stage` adds a stage to it"))
+    }
+
     /// Writes the state of a new devnet.
-    async fn create(&self, chain_port: u16) -> Result<()> {
+    async fn create(&self, chain_port: u16, stages: &[String]) -> Result<()> {
         files::private_dir(self.folder.root())?;
+        let write = |slot| {
+            State { stages: stages.to_vec(), ..State::for_new_devnet(chain_port, slot) }.write(&self.folder)
+        };
         if chain_port == USUAL_CHAIN_PORT {
-            return State::for_new_devnet(chain_port, Slot::Usual).write(&self.folder);
+            return write(Slot::Usual);
         }
         let registry = SlotRegistry::new(MachineLock::take().await?);
         let slot = registry.claim(&self.folder, chain_port, ports::is_free)?;
-        State::for_new_devnet(chain_port, slot).write(&self.folder)
+        write(slot)
     }
 
     async fn start_stopped(&self, services: Services, progress: &impl Fn(Progress<'_>)) -> Result<()> {

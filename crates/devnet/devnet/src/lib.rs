@@ -35,6 +35,7 @@ mod running_daemons;
 mod services;
 mod slot;
 mod slot_registry;
+mod staged_launch;
 mod state;
 mod status;
 mod summary;

@@ -25,6 +25,9 @@ pub(crate) struct State {
     pub(crate) slot: Slot,
     /// The Unix time of block 0. With the same time Anvil makes the same block at each start.
     pub(crate) genesis_time: u64,
+    /// The stages with which its market is launched; none for a whole market.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) stages: Vec<String>,
     /// The services that have run. They are started again without being asked for.
     pub(crate) services: Services,
     /// The daemons' ports by their purpose. The chain's records name some of them, so they cannot change.
@@ -44,6 +47,7 @@ impl State {
             chain_port,
             slot,
             genesis_time: iono_time::machine_unix_now(),
+            stages: Vec::new(),
             services: Services::new(),
             ports: BTreeMap::new(),
             providers: BTreeMap::new(),

@@ -20,7 +20,7 @@ use crate::process::Process;
 use crate::request::{Request, Services};
 use crate::state::State;
 use crate::status::{Answer, Failure, StatusFile, log};
-use crate::{image, json_file, keys, providers, services, tenant};
+use crate::{image, json_file, keys, providers, services, staged_launch, tenant};
 
 const MATCHMAKER: &str = "matchmaker";
 const REQUEST_POLL_PAUSE: Duration = Duration::from_millis(250);
@@ -82,7 +82,7 @@ async fn start_chain(folder: &Folder, status: &StatusFile, request: &Request) ->
     let is_new = !folder.saved_chain().exists();
     if is_new {
         status.begin_step("starting a new chain, and deploying the contracts");
-        let book = deploy(&anvil.rpc, state.chain_id).await?;
+        let book = deploy(&anvil.rpc, folder, &state).await?;
         json_file::write(&folder.address_book(), &book)?;
     } else {
         status.begin_step("loading the saved chain");
@@ -100,17 +100,24 @@ async fn start_chain(folder: &Folder, status: &StatusFile, request: &Request) ->
     Ok(Started { anvil, miner, market: Market { network, engine, status: status.clone() } })
 }
 
-async fn deploy(rpc: &Rpc, chain_id: u64) -> Result<AddressBook> {
-    let send = |contract, data| async move { Ok(rpc.send_as_deployer(contract, data).await?) };
-    let book = deployment::replay(rpc.now().await?, send).await.map_err(|error| {
-        Error::new(ErrorKind::Setup, format!("cannot deploy the contracts: {error:#}"))
-            .hint("the devnet needs the Anvil of Foundry 1.7 or later; `foundryup` updates it")
-    })?;
-
+async fn deploy(rpc: &Rpc, folder: &Folder, state: &State) -> Result<AddressBook> {
+    let book = if state.stages.is_empty() {
+        replay_whole_market(rpc).await?
+    } else {
+        staged_launch::launch(folder, state).await?
+    };
     let default_terms = rpc.read(book.payment_tokens, IPaymentTokens::termsWordCall {}).await?;
     let [terms] = TermsWord { bid_blocks: BID_BLOCKS, ..TermsWord::read([default_terms]) }.packed();
     rpc.send_as_deployer(book.payment_tokens, IPaymentTokens::setTermsCall { terms }.abi_encode()).await?;
-    Ok(AddressBook { chain_id, ..book })
+    Ok(AddressBook { chain_id: state.chain_id, ..book })
+}
+
+async fn replay_whole_market(rpc: &Rpc) -> Result<AddressBook> {
+    let send = |contract, data| async move { Ok(rpc.send_as_deployer(contract, data).await?) };
+    deployment::replay(rpc.now().await?, send).await.map_err(|error| {
+        Error::new(ErrorKind::Setup, format!("cannot deploy the contracts: {error:#}"))
+            .hint("the devnet needs the Anvil of Foundry 1.7 or later; `foundryup` updates it")
+    })
 }
 
 fn provider_count(services: &Services) -> u32 {

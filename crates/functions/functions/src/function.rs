@@ -3,7 +3,7 @@
 use alloy::primitives::{Address, B256, keccak256};
 use alloy::providers::DynProvider;
 use alloy::sol_types::{SolCall, SolEvent, SolValue as _};
-use iono_bindings::{FunctionInfo, FunctionVersion, IFunctionBook};
+use iono_bindings::{FunctionInfo, FunctionVersion, IFunctionBook, Stage};
 use iono_client::chain::CallContext as _;
 use iono_client::token::Token;
 use iono_client::tx::Step;
@@ -53,6 +53,7 @@ pub(crate) struct Logged<E> {
 impl Functions {
     /// The functions of the client's market. Fails if the market has no contract for them.
     pub fn of(client: &Client) -> Result<Self> {
+        client.chain().book.require(Stage::Functions)?;
         let at = client.chain().book.function_book.ok_or_else(|| {
             Error::new(ErrorKind::Setup, "functions are unavailable: the address book names no FunctionBook")
                 .hint("the market's deployer adds it with `iono admin deploy`, which writes the book anew")

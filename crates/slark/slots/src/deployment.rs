@@ -3,7 +3,7 @@
 use alloy::primitives::{Address, U256};
 use alloy::providers::DynProvider;
 use anyhow::{Context as _, Result};
-use iono_bindings::{AddressBook, IChallengeManager, IEraClock, ILeaseBook};
+use iono_bindings::{AddressBook, IChallengeManager, IEraClock, ILeaseBook, Stage};
 use iono_challenge::{Domain, Slots};
 
 /// Contracts and rules of a deployment.
@@ -33,6 +33,7 @@ impl Deployment {
     /// # Errors
     /// When the address book has no Slark contracts, or the chain cannot be read.
     pub async fn read(book: AddressBook, provider: &DynProvider) -> Result<Self> {
+        book.require(Stage::Slark)?;
         let missing = "this market has no challenges: its address book names no Slark contracts";
         let registry = book.slark_registry.context(missing)?;
         let manager = book.challenge_manager.context(missing)?;

@@ -29,7 +29,7 @@ pub async fn find_start_block(
     logs: &LogReader,
     book: &AddressBook,
 ) -> Result<Option<u64>> {
-    let Some(deployer) = book.deployer else { return Ok(None) };
+    let Some(deployer) = book.launching_account() else { return Ok(None) };
     let genesis = IEraClock::new(book.era_clock, provider).GENESIS().call().await?.saturating_to();
     let head = provider.get_block_number().await?;
     let near = first_block_since(provider, genesis, 0, head).await?.unwrap_or(head);

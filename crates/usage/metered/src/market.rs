@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use alloy::primitives::{Address, B256, U256};
 use anyhow::Context as _;
-use iono_bindings::INominalPrice;
+use iono_bindings::{INominalPrice, Stage};
 use iono_chain::ChainConfig;
 use iono_client::chain::CallContext as _;
 use iono_client::providers::Provider;
@@ -56,6 +56,9 @@ impl Market {
     /// Prepares the market of a daemon. It asks providers at private addresses only if the dialer allows these.
     pub fn for_daemon(chain: &ChainConfig, dialer: &Dialer) -> anyhow::Result<Self> {
         let address_book = chain.address_book()?;
+        address_book.require(Stage::Usage).context(
+            "the address book has no UsageBook; if governance has added it, `iono init --out FILE` writes a new book",
+        )?;
         let usage_book = address_book.usage_book.context(
             "the address book names no UsageBook: the market's deployer adds it with `iono admin deploy`",
         )?;

@@ -4,7 +4,7 @@ use alloy::primitives::aliases::U96;
 use alloy::primitives::{Address, B256, Bytes, U256, keccak256};
 use alloy::providers::DynProvider;
 use alloy::sol_types::{SolCall, SolValue as _};
-use iono_bindings::{Channel, ChannelKey, Fund, FundSettings, IUsageBook, SignedVoucher};
+use iono_bindings::{Channel, ChannelKey, Fund, FundSettings, IUsageBook, SignedVoucher, Stage};
 use iono_client::chain::CallContext as _;
 use iono_client::token::Token;
 use iono_client::tx::{Step, StepReceipt};
@@ -34,6 +34,7 @@ impl UsageBook {
     /// Finds the contract in the client's address book. Fails if the market has none.
     pub fn of(client: &Client) -> Result<Self> {
         let chain = client.chain();
+        chain.book.require(Stage::Usage)?;
         let Some(address) = chain.book.usage_book else {
             let message = "billing by use is unavailable: the address book names no UsageBook";
             let hint = "the market's deployer adds it with `iono admin deploy`, which writes the book anew; \

@@ -39,8 +39,8 @@ async fn launch(anvil: &Anvil, editor: &str) -> AddressBook {
     AddressBook::load(guide.folder().join("addresses.json")).unwrap()
 }
 
-/// Lets the nodes report a slot of the next era, and then close that era.
-async fn close_an_era(network: &Network, clock: &SlotClock, nodes: &[GuideMachine]) {
+/// Lets the nodes report a slot of the next era, and then close that era. Returns its number.
+pub(super) async fn close_an_era(network: &Network, clock: &SlotClock, nodes: &[GuideMachine]) -> u64 {
     let (chain, book) = (network.anvil.provider(), &network.book);
     let logs = || nodes.iter().map(GuideMachine::log).collect::<Vec<_>>().join("\n----\n");
     let (reports, eras) = (book.challenge_manager.unwrap(), book.era_manager.unwrap());
@@ -58,7 +58,7 @@ async fn close_an_era(network: &Network, clock: &SlotClock, nodes: &[GuideMachin
     };
     let era =
         eventually("a closed era", REPORT_TIMEOUT, paid).await.unwrap_or_else(|e| panic!("{e}\n{}", logs()));
-    assert_eq!(era.to::<u64>(), 2);
+    era.to()
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -91,7 +91,7 @@ async fn a_testnet_is_launched_and_serves_a_url() {
     assert!(http::answers(deployed["urls"][0].as_str().unwrap(), "launched").await);
     tenant.json(&["close", "1"]).await.unwrap();
     if is_long {
-        close_an_era(&network, &clock, &nodes).await;
+        assert_eq!(close_an_era(&network, &clock, &nodes).await, 2);
     } else {
         // A testnet's faucet is another contract than a devnet's.
         any_wallet::rent_with_cast_and_viem(&network, "TESTUSD").await;

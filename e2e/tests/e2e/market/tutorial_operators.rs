@@ -24,7 +24,7 @@ const HTTP_PORT: u16 = 8080;
 const TELEMETRY_PORT: u16 = 9464;
 
 /// Opens a page whose daemons have free ports in place of the shipped ones. Without a chain, they use the page's devnet.
-fn open(page: &str, chain: Option<&Anvil>) -> Guide {
+pub(super) fn open(page: &str, chain: Option<&Anvil>) -> Guide {
     let mut guide = Guide::open(page).unwrap();
     let home = guide.folder().to_owned();
     guide.env("HOME", home);
@@ -54,7 +54,10 @@ async fn has_earned(guide: &mut Guide) -> bool {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_provider_joins_the_devnet_and_earns_as_written() {
-    let mut guide = open("docs/start/provider.md", None);
+    follow_provider(open("docs/start/provider.md", None)).await;
+}
+
+pub(super) async fn follow_provider(mut guide: Guide) {
     guide.run_section("Start a devnet").await.unwrap();
     let book = AddressBook::load(guide.home().join("devnet/addresses.json")).unwrap();
     let _objects = ProviderObjects::of(&book, READERS_PROVIDER, guide.folder());

@@ -9,7 +9,7 @@ fn value_of<'a>(label: &str, printed: &'a str) -> &'a str {
     value.unwrap_or_else(|| panic!("no line begins with {label:?} in\n{printed}")).trim()
 }
 
-async fn follow_web_service(guide: &mut Guide) {
+pub(super) async fn follow_web_service(guide: &mut Guide) {
     guide.run_section("Start a network").await.unwrap();
     guide.run_section("Describe the service").await.unwrap();
     let deployed = guide.run_section("Deploy it").await.unwrap();
@@ -33,7 +33,10 @@ async fn a_tenant_needs_no_proc() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_service_replaces_a_replica_and_is_updated() {
-    let mut guide = Guide::open("docs/start/service.md").unwrap();
+    follow_service(Guide::open("docs/start/service.md").unwrap()).await;
+}
+
+pub(super) async fn follow_service(mut guide: Guide) {
     guide.run_section("Start a network").await.unwrap();
     let started = guide.run_section("Start the service").await.unwrap();
     guide.value("YOUR_URL", value_of("url", &started)).unwrap();
@@ -42,7 +45,10 @@ async fn a_service_replaces_a_replica_and_is_updated() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_training_job_brings_back_its_model() {
-    let mut guide = Guide::open("docs/start/training-job.md").unwrap();
+    follow_training_job(Guide::open("docs/start/training-job.md").unwrap()).await;
+}
+
+pub(super) async fn follow_training_job(mut guide: Guide) {
     guide.run_all().await.unwrap();
 
     // The comparison with the page lets numbers differ, but these are what the job has learnt.

@@ -13,6 +13,11 @@ fn word_after<'a>(printed: &'a str, before: &str) -> &'a str {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_tutorial_of_a_vault_works_as_written() {
     let mut guide = Guide::open("docs/start/vault.md").unwrap();
+    follow_vault(&mut guide).await;
+    a_lock_ends_sites_and_uploads(&mut guide).await;
+}
+
+pub(crate) async fn follow_vault(guide: &mut Guide) {
     let started = guide.run_section("Start a network with storage").await.unwrap();
     guide.value("YOUR_INDEXER", word_after(&started, "--indexer")).unwrap();
 
@@ -22,7 +27,6 @@ async fn the_tutorial_of_a_vault_works_as_written() {
     for expected in ["stored 2 objects", "3 of 3", "fetched 2 objects", "sent 32 B", "order 2"] {
         assert!(printed.contains(expected), "no {expected:?} in\n{printed}");
     }
-    a_lock_ends_sites_and_uploads(&mut guide).await;
 }
 
 async fn a_lock_ends_sites_and_uploads(guide: &mut Guide) {
@@ -92,22 +96,25 @@ async fn services_join_a_running_devnet_work_as_written_and_outlast_a_stop() {
     assert!(closed.contains("the pass has cost"), "{closed}");
 }
 
+pub(crate) async fn follow_function(mut guide: Guide) {
+    // `tools/setup` installs Go there if the machine has none.
+    let go = cache_dir().unwrap().join("go/bin/go");
+    if go.exists() {
+        guide.program("go", &go).unwrap();
+    }
+
+    let printed = guide.run_all().await.unwrap();
+
+    for expected in ["all 4 runs agree", "has 4 nodes", " of 4 nodes agree"] {
+        assert!(printed.contains(expected), "no {expected:?} in\n{printed}");
+    }
+}
+
 mod heavy {
     use super::*;
 
     #[tokio::test(flavor = "multi_thread")]
     async fn the_tutorial_of_a_function_works_as_written() {
-        let mut guide = Guide::open("docs/start/function.md").unwrap();
-        // `tools/setup` installs Go there if the machine has none.
-        let go = cache_dir().unwrap().join("go/bin/go");
-        if go.exists() {
-            guide.program("go", &go).unwrap();
-        }
-
-        let printed = guide.run_all().await.unwrap();
-
-        for expected in ["all 4 runs agree", "has 4 nodes", " of 4 nodes agree"] {
-            assert!(printed.contains(expected), "no {expected:?} in\n{printed}");
-        }
+        follow_function(Guide::open("docs/start/function.md").unwrap()).await;
     }
 }

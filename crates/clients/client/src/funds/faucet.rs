@@ -128,7 +128,7 @@ async fn from_faucet(chain: &Chain, account: Address, token: &Token, amount: U25
 
 /// The deployer, who holds a devnet's SPON.
 fn deployer(chain: &Chain) -> Result<Address> {
-    chain.book.deployer.ok_or_else(|| {
+    chain.book.launching_account().ok_or_else(|| {
         Error::new(
             ErrorKind::Setup,
             "the address book does not say who deployed this market and holds its SPON",

@@ -17,6 +17,7 @@ use iono_bindings::IProviderRegistry::{IProviderRegistryCalls as Providers, Prov
 use iono_bindings::IRewardRules::{IRewardRulesCalls as Rules, RulesSet, setRulesCall};
 use iono_bindings::ISlarkLicense::ISlarkLicenseCalls as Licenses;
 use iono_bindings::ISlarkRegistry::ISlarkRegistryCalls as LicenseTiers;
+use iono_bindings::IStages::IStagesCalls as Stages;
 use iono_bindings::price_feeds::NATIVE_TOKEN;
 use iono_bindings::{
     AddressBook, IMatchPolicy, IMintLimit, IMintable, IPenalties, IStakingManager, TermsWord,
@@ -101,6 +102,7 @@ impl Changes {
                 Ok(call) => self.feeds(&call)?,
                 Err(_) => self.payments(Payments::abi_decode(data).ok()?, block)?,
             },
+            "stages" => stages(Stages::abi_decode(data).ok()?)?,
             "escrow" => format!(
                 "make {} the foundation, which gets the fees and a part of the emission",
                 setFoundationCall::abi_decode(data).ok()?.account
@@ -299,6 +301,18 @@ fn challenge_rules(call: &ChallengeRules) -> Option<String> {
         ChallengeRules::requireSpeed(c) => {
             format!("suspend providers without a speed from era {} on", c.fromEra)
         }
+        _ => return None,
+    })
+}
+
+fn stages(call: Stages) -> Option<String> {
+    Some(match call {
+        Stages::announce(c) => format!(
+            "announce the stage {}, whose code gets the powers of: {}",
+            c.stage,
+            list(c.parts.into_iter().map(|part| part.name))
+        ),
+        Stages::cancel(c) => format!("cancel announcement {} of a stage", c.number),
         _ => return None,
     })
 }

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 
 use alloy::primitives::U256;
 use iono_bindings::IRatings::{FalseEndMarked, markFalseEndCall, uncountedFeesOfCall};
-use iono_bindings::LeaseWords;
+use iono_bindings::{LeaseWords, Stage};
 use iono_primitives::CloseReason;
 use serde::Serialize;
 
@@ -50,6 +50,7 @@ impl Lease {
     pub async fn mark_false_end(&self) -> Result<Marked> {
         let chain = self.client.chain();
         let LeaseWords { provider, wallet, .. } = existing_lease(chain, self.id).await?;
+        chain.book.require(Stage::Keys)?;
         if !market_has_marks(chain).await? {
             return Err(Error::new(ErrorKind::Setup, "this market's contracts have no marks of false ends")
                 .hint(format!("--deny {provider} keeps the provider out of an order")));

@@ -8,7 +8,7 @@
 use std::time::{Duration, Instant};
 
 use alloy::primitives::U256;
-use iono_bindings::{ILeaseBook, IOperatorRegistry, LeaseWords, OrderWords};
+use iono_bindings::{ILeaseBook, IOperatorRegistry, LeaseWords, OrderWords, Stage};
 use iono_primitives::{LeaseState, OrderState};
 use tokio::time::{Interval, MissedTickBehavior};
 
@@ -119,6 +119,9 @@ impl PendingOrder {
 
     async fn grace_period(&self, order: &OrderWords) -> Result<GracePeriod> {
         let chain = self.client.chain();
+        if chain.book.lacks(Stage::Quorum) {
+            return Ok(MATCHMAKER_GRACE);
+        }
         let registry = IOperatorRegistry::new(chain.book.operator_registry, &chain.rpc);
         let set = registry.setAt(U256::from(order.set_era)).call().await;
         let is_for_quorum = !set.or_call("cannot read the operators")?.size.is_zero();

@@ -4,7 +4,7 @@ use alloy::primitives::{Address, B256, U256};
 use alloy::sol_types::SolCall;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use iono_bindings::ISpendingKeys::{KeyCreated, createCall, keyNamedCall, keyOfCall, keysOfCall};
-use iono_bindings::{IEscrow, LIST_PAGE};
+use iono_bindings::{IEscrow, LIST_PAGE, Stage};
 
 use super::groups::{group_id, group_name};
 use super::{Limits, SpendingKey, read_info};
@@ -125,6 +125,7 @@ impl Client {
 
     /// The address of `SpendingKeys`.
     pub(crate) async fn factory(&self) -> Result<Address> {
+        self.chain().book.require(Stage::Keys)?;
         match self.chain().book.spending_keys() {
             Some(factory) if self.has_spending_keys().await? => Ok(factory),
             _ => Err(Error::new(ErrorKind::Setup, "this market has no spending keys, and so no renewals")

@@ -44,8 +44,8 @@ fn missing_roles(book: &AddressBook, roles: &[Role]) -> Vec<String> {
 }
 
 fn unexpected_holders(book: &AddressBook, roles: &[Role]) -> Vec<String> {
-    let is_expected =
-        |holder: Address| roles[ADMINISTRATOR].is_held_by(Some(holder)) || book.name_of(holder).is_some();
+    let is_contract = |holder| book.name_of(holder).is_some() || book.require_stage_of(holder).is_err();
+    let is_expected = |holder: Address| roles[ADMINISTRATOR].is_held_by(Some(holder)) || is_contract(holder);
     let mut unexpected = Vec::new();
     for role in &roles[ADMINISTRATOR + 1..ROLES.len()] {
         for holder in &role.holders {

@@ -32,7 +32,7 @@ struct LockedShare<'a> {
 }
 
 /// Adds the emission, and the allocations if the plan has some. `launch` has the plan's other balances.
-pub(super) fn add(plan: &Plan, deployer: Address, launch: &mut Launch) -> Result<()> {
+pub(super) fn add(plan: &Plan, deployer: Address, origin: Address, launch: &mut Launch) -> Result<()> {
     let Some(supply) = &plan.supply else { return Ok(()) };
     let first: U256 = launch.balances.iter().sum();
     let preset = match supply {
@@ -56,13 +56,13 @@ pub(super) fn add(plan: &Plan, deployer: Address, launch: &mut Launch) -> Result
     let splits = preset.splits(0, era_length).into_iter();
     launch.splits = splits.map(|step| Split { fromEra: step.fromEra, split: step.split }).collect();
     if let Supply::Spacebook(allocations) = supply {
-        allocate(allocations, deployer, launch)?;
+        allocate(allocations, deployer, origin, launch)?;
     }
     Ok(())
 }
 
 /// Shares out the SPON as the Spacebook paper does.
-fn allocate(all: &Allocations, deployer: Address, launch: &mut Launch) -> Result<()> {
+fn allocate(all: &Allocations, deployer: Address, origin: Address, launch: &mut Launch) -> Result<()> {
     if all.liquidity_percent > LIQUIDITY_AND_DEPOSITS_PERCENT {
         return Err(wrong(
             "supply.liquidity_percent",
@@ -78,7 +78,7 @@ fn allocate(all: &Allocations, deployer: Address, launch: &mut Launch) -> Result
     for LockedShare { name, owner, percent, cliff, duration } in locked_shares(all, investors_over) {
         let beneficiary = account(owner, deployer, &format!("supply.{}", name.to_lowercase()))?;
         let name = format!("{name}Lock");
-        launch.accounts.push(address_of(deployer, &name));
+        launch.accounts.push(address_of(origin, &name));
         launch.balances.push(share_of_cap(percent));
         launch.locks.push(Lock { name, beneficiary, cliff, duration });
     }
@@ -150,7 +150,7 @@ mod tests {
         let plan: Plan =
             toml::from_str(&format!("{more}\n[supply]\npreset = 'spacebook'\n{owners}{rest}")).unwrap();
         let mut launch = crate::first_state::balances(&plan, Address::ZERO)?;
-        add(&plan, Address::repeat_byte(1), &mut launch).map(|()| launch)
+        add(&plan, Address::repeat_byte(1), Address::repeat_byte(1), &mut launch).map(|()| launch)
     }
 
     /// The paper has ten billion tokens, and SPON one.

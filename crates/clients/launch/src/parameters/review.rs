@@ -27,7 +27,7 @@ pub(crate) type UsedValues = BTreeMap<String, String>;
 
 /// How much of a market exists before a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Stage {
+pub(crate) enum Phase {
     New,
     Begun,
     Launched,
@@ -37,9 +37,9 @@ pub(crate) enum Stage {
 pub(crate) fn resulting_values(
     parameters: &Parameters,
     used: &UsedValues,
-    stage: Stage,
+    phase: Phase,
 ) -> Vec<PlannedValue> {
-    let counts = |parameter: &Parameter| stage != Stage::Launched || parameter.counts_after_launch();
+    let counts = |parameter: &Parameter| phase != Phase::Launched || parameter.counts_after_launch();
     let describe = |parameter: Parameter| {
         let value = used.get(&parameter.variable())?;
         Some(PlannedValue {
@@ -54,10 +54,10 @@ pub(crate) fn resulting_values(
 }
 
 /// Warnings about what the values do to a new market.
-pub(crate) fn consequences(parameters: &Parameters, used: &UsedValues, stage: Stage) -> Vec<String> {
+pub(crate) fn consequences(parameters: &Parameters, used: &UsedValues, phase: Phase) -> Vec<String> {
     let mut warnings = Vec::new();
     // The script of a checkout may be one that prints no values.
-    if stage != Stage::New || used.is_empty() {
+    if phase != Phase::New || used.is_empty() {
         return warnings;
     }
     let review = Review { parameters, used };
@@ -79,19 +79,19 @@ pub(crate) fn consequences(parameters: &Parameters, used: &UsedValues, stage: St
 
 /// Refuses a new market whose plan names no foundation, since the default is a key that its owner may destroy. A launch
 /// that has begun, or that has no plan, goes on with the returned warning.
-pub(crate) fn check_foundation(parameters: &Parameters, stage: Stage) -> Result<Option<&'static str>> {
+pub(crate) fn check_foundation(parameters: &Parameters, phase: Phase) -> Result<Option<&'static str>> {
     if parameters.get("FOUNDATION").is_some() || parameters.is_devnet() {
         return Ok(None);
     }
-    match stage {
-        Stage::New if parameters.has_plan => Err(wrong(
+    match phase {
+        Phase::New if parameters.has_plan => Err(wrong(
             "roles.foundation",
             "it is missing; name the account that earns the market's fees, or write \"deployer\" and keep that key",
         )),
-        Stage::New | Stage::Begun => Ok(Some(
+        Phase::New | Phase::Begun => Ok(Some(
             "no foundation is named, and the default is the deployer: keep its key while `iono admin check` shows it in that role",
         )),
-        Stage::Launched => Ok(None),
+        Phase::Launched => Ok(None),
     }
 }
 

@@ -117,16 +117,16 @@ fn a_unit_that_may_not_be_meant_is_doubted() {
 fn resulting_values_have_their_unit_and_their_origin() {
     let parameters = read("delays.holdback = '4h'").unwrap();
     let used = used(&[("HOLDBACK", "14400"), ("MATCH_FEE", "5"), ("COUNCIL", "false"), ("DEVNET", "false")]);
-    let rows = |stage| -> Vec<String> {
-        let values = resulting_values(&parameters, &used, stage).into_iter();
+    let rows = |phase| -> Vec<String> {
+        let values = resulting_values(&parameters, &used, phase).into_iter();
         values.map(|value| format!("{}: {}, {:?}", value.key, value.text, value.from)).collect()
     };
     let council = "parameters.council: false, Default";
     assert_eq!(
-        rows(Stage::New),
+        rows(Phase::New),
         ["delays.holdback: 4 hours, Plan", "parameters.match_fee: $0.05, Default", council]
     );
-    assert_eq!(rows(Stage::Launched), [council]);
+    assert_eq!(rows(Phase::Launched), [council]);
 }
 
 #[test]
@@ -134,14 +134,14 @@ fn a_new_market_is_warned_of_eras_without_slots_and_of_keys_without_effect() {
     let parameters = read("delays.era_length = 100\nparameters.pool_limit = '5 SPON'").unwrap();
     let used = used(&[("ERA_LENGTH", "100")]);
     assert_eq!(
-        consequences(&parameters, &used, Stage::New),
+        consequences(&parameters, &used, Phase::New),
         [
             "`delays.era_length` is 1 minute 40 seconds, which is no multiple of 24 seconds: the market will have no \
              challenges and no rewards",
             "`parameters.pool_limit` has no effect: no part of this market uses it",
         ]
     );
-    assert!(consequences(&parameters, &used, Stage::Launched).is_empty());
+    assert!(consequences(&parameters, &used, Phase::Launched).is_empty());
 }
 
 #[test]
@@ -151,20 +151,20 @@ fn only_a_new_market_needs_a_foundation_in_its_plan() {
     let without_plan = Parameters::default();
     let mut devnet = read("chain_id = 1").unwrap();
     devnet.set_devnet(true);
-    for (parameters, stage, expected) in [
-        (&named, Stage::New, "accepted"),
-        (&unnamed, Stage::New, "refused"),
-        (&unnamed, Stage::Begun, "warned"),
-        (&unnamed, Stage::Launched, "accepted"),
-        (&without_plan, Stage::New, "warned"),
-        (&devnet, Stage::New, "accepted"),
+    for (parameters, phase, expected) in [
+        (&named, Phase::New, "accepted"),
+        (&unnamed, Phase::New, "refused"),
+        (&unnamed, Phase::Begun, "warned"),
+        (&unnamed, Phase::Launched, "accepted"),
+        (&without_plan, Phase::New, "warned"),
+        (&devnet, Phase::New, "accepted"),
     ] {
-        let outcome = match check_foundation(parameters, stage) {
+        let outcome = match check_foundation(parameters, phase) {
             Ok(None) => "accepted",
             Ok(Some(_)) => "warned",
             Err(_) => "refused",
         };
-        assert_eq!(outcome, expected, "{parameters:?}, {stage:?}");
+        assert_eq!(outcome, expected, "{parameters:?}, {phase:?}");
     }
 }
 

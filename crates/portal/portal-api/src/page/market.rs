@@ -7,7 +7,7 @@ use axum::extract::{Path, State};
 use axum::routing::{get, post};
 use axum::{Json, Router};
 use futures::future::try_join_all;
-use iono_bindings::IRatings;
+use iono_bindings::{IRatings, Stage};
 use iono_client::Result;
 use iono_client::chain::{CallContext as _, Chain};
 use iono_client::cpu_speeds::CpuSpeed;
@@ -124,8 +124,12 @@ async fn details(Reader(client): Reader, Path(id): Path<u32>) -> Answered<Provid
     }
     let number = U256::from(id);
     let owner = chain.registry().ownerOf(number).call().await.or_call("cannot read the provider's owner")?;
-    let rated = IRatings::new(chain.book.ratings, &chain.rpc).averageOf(number).call().await;
-    let ratings = rated.or_call("cannot read the provider's ratings")?.count.saturating_to();
+    let ratings = if chain.book.lacks(Stage::Keys) {
+        0
+    } else {
+        let rated = IRatings::new(chain.book.ratings, &chain.rpc).averageOf(number).call().await;
+        rated.or_call("cannot read the provider's ratings")?.count.saturating_to()
+    };
     Ok(Json(ProviderDetails { listing, owner, ratings }))
 }
 
