@@ -304,6 +304,9 @@ pub(crate) struct Extend {
     pub(crate) duration: Option<u32>,
     #[command(flatten)]
     pub(crate) renewal: LeaseRenewal,
+    /// The highest price that you accept, in tokens an hour; needed if a spending key's signer has raised it
+    #[arg(long, value_name = "PER_HOUR", conflicts_with_all = ["renew", "no_renew"])]
+    pub(crate) max_rate: Option<String>,
     /// End its renewal; the time that is paid for remains
     #[arg(long, conflicts_with_all = ["duration", "renew"])]
     pub(crate) no_renew: bool,

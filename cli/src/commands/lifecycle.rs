@@ -54,7 +54,10 @@ pub(crate) async fn extend(context: &Context, args: &Extend) -> Result<Report> {
         return start_renewal(&lease, &plan, args.duration).await;
     }
     let Some(seconds) = args.duration.filter(|_| !args.no_renew) else { return end_renewal(&lease).await };
-    let extended = lease.extend(seconds).await?;
+    let extended = match &args.max_rate {
+        Some(max_rate) => lease.extend_at_most(seconds, max_rate).await?,
+        None => lease.extend(seconds).await?,
+    };
     let text = format!(
         "lease {} runs for {} more; the added time costs {} with fees",
         args.lease,

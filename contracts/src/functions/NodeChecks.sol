@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 pragma solidity ^0.8.37;
 
+import {IArbiter} from "../interfaces/IArbiter.sol";
 import {IEscrow} from "../interfaces/IEscrow.sol";
 import {IFunctionBook} from "../interfaces/IFunctionBook.sol";
 import {ILeaseBook} from "../interfaces/ILeaseBook.sol";
@@ -17,11 +18,13 @@ contract NodeChecks {
     IEscrow private immutable ESCROW;
     ILeaseBook private immutable LEASES;
     IProviderRegistry private immutable REGISTRY;
+    IArbiter private immutable ARBITER;
 
     constructor(IEscrow escrow, ILeaseBook leases, IProviderRegistry registry) {
         ESCROW = escrow;
         LEASES = leases;
         REGISTRY = registry;
+        ARBITER = IArbiter(leases.wiring().arbiter);
     }
 
     /// @notice Reverts unless the key's provider may join with this lease.
@@ -38,7 +41,7 @@ contract NodeChecks {
         Profile profile = REGISTRY.profileOf(key);
         provider = profile.id();
         if (
-            !_isActiveLease(lease, provider, tenant) || profile.stake() < minStake || profile.trustTier() > trustTier
+            !_isActiveLease(lease, provider, tenant) || !_risks(profile, minStake) || profile.trustTier() > trustTier
                 || _sharesOwner(provider, joined)
         ) revert IFunctionBook.FunctionBook_NotEligible(provider);
     }
@@ -53,10 +56,29 @@ contract NodeChecks {
         (, Lease1 word1) = LEASES.leaseWords(lease);
         uint256 leaseEnd = word1.isIn(LeaseState.Closed) ? word1.stoppedAt() : word1.end();
         if (provider == 0 || block.timestamp > leaseEnd + graceSecs) return false;
+        if (minStake == 0) return true;
         // FunctionJudge soon stops slashing for a key that was replaced, so no stake stands behind such a key.
         Profile profile = REGISTRY.profileOf(key);
-        uint256 stake = profile.id() == provider ? profile.stake() : 0;
-        return stake >= minStake;
+        return profile.id() == provider && _risks(profile, minStake);
+    }
+
+    /// @dev Whether judges can take as much from the provider now as from an untouched stake of `minStake`. The slash
+    ///      limit counts fractions, so a provider could use it up while its stake is small, and then stake for free.
+    /// @param minStake whole SPON
+    function _risks(Profile profile, uint256 minStake) private view returns (bool) {
+        if (minStake == 0) return true;
+        (uint256 left, uint256 limit) = _limitLeftOf(profile.id());
+        return profile.stake() >= minStake && profile.stake() * left >= minStake * limit;
+    }
+
+    /// @dev An earlier release may have begun this market, with an Arbiter that does not tell. All stake then counts.
+    function _limitLeftOf(uint256 provider) private view returns (uint256, uint256) {
+        if (address(ARBITER).code.length == 0) return (0, 0);
+        try ARBITER.limitLeftOf(provider) returns (uint256 left, uint256 limit) {
+            return (left, limit);
+        } catch {
+            return (0, 0);
+        }
     }
 
     function _isActiveLease(uint256 lease, uint256 provider, address tenant) private view returns (bool) {

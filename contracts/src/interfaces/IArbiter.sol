@@ -88,6 +88,10 @@ interface IArbiter {
     function slashLimit() external view returns (uint256 bp, uint256 nextBp, uint256 from);
     /// @return wei that judges can take from the provider now
     function slashableNow(uint256 provider) external view returns (uint256);
+    /// @notice The same as a part of the stake, which costs less gas to read. Both are in 1e-8 of a stake.
+    /// @return left what judges can take from the provider now
+    /// @return limit what they could take if none had slashed it within the window
+    function limitLeftOf(uint256 provider) external view returns (uint256 left, uint256 limit);
     /// @notice Seizures are numbered from 1.
     function seizureCount() external view returns (uint256);
     function latestSeizureOf(uint256 provider) external view returns (uint256);

@@ -155,6 +155,8 @@ interface ILeaseBook {
     function paidSeconds(uint256 lease) external view returns (uint256);
     /// @notice Whether `allowCompletion` was called for the lease's present manifest.
     function isCompletionAllowed(uint256 lease) external view returns (bool);
+    /// @notice Whether the lease was closed before its provider had confirmed it.
+    function isClosedUnconfirmed(uint256 lease) external view returns (bool);
     /// @return updatedIn block of the lease's latest `LeaseUpdated`; 0 for none
     /// @return manifestChangedIn block of its latest `ManifestChanged`; 0 for none
     /// @return paidBefore price of the seconds before that update, with the payer's fee. Payments round otherwise, so

@@ -27,7 +27,8 @@ interface IPriceFeeds {
     error PriceFeeds_TooEarly(uint256 from);
 
     /// @notice Governance only. A payment token's checkpoint begins at its voted price, and that of the native token at
-    ///         its first answer. A feed that replaces another keeps the checkpoint.
+    ///         its first answer. A feed that replaces another keeps the checkpoint. So does a feed of the native token
+    ///         that is set less than three days after the removal of the last one.
     /// @param aggregator has Chainlink's interface and answers in dollars; zero removes the feed
     /// @param maxAge seconds, from a minute to two days; it has to exceed the aggregator's heartbeat
     function setFeed(uint256 token, address aggregator, uint32 maxAge) external;

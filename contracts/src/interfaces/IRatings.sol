@@ -31,9 +31,9 @@ interface IRatings {
     function praiseOf(uint256 provider) external view returns (uint256 cents);
 
     /// @notice The tenant only: says that the provider lied when it closed the lease as completed or as the tenant's
-    ///         fault, or that it did not serve a lease which the tenant closed or which expired. The mark moves no
-    ///         money, and counts for 30 to 60 days. Until then the caller cannot mark that provider again. It takes
-    ///         half of the caller's unused fees as its weight.
+    ///         fault, or that it did not serve a lease which has ended in any other way. The lease must have been
+    ///         confirmed. The mark moves no money, and counts for 30 to 60 days. Until then the caller cannot mark
+    ///         that provider again. It takes half of the caller's unused fees as its weight.
     /// @param paidLeases any leases of the caller, whose uncounted fees are first added to its unused fees
     function markFalseEnd(uint256 lease, uint256[] calldata paidLeases) external;
     /// @notice The number and the weight of a provider's marks that have not expired.

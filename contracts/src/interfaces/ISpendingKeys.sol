@@ -42,9 +42,9 @@ struct Renewal {
 /// Whether a lease can be renewed now, or why not.
 enum RenewalState {
     None, // the lease is not marked as renewing
-    Waiting, // half a period or more is left
+    Waiting, // half a period or more is left, the provider drains, or the lease would become too long
     Due,
-    NotActive, // the lease is pending, paused, closed or past its end
+    NotActive, // the lease is pending, paused, closed or past its end, or its provider is suspended or lacks stake
     Finished, // the renewal has reached its last time or has used its budget
     KeyEnded, // the key was revoked, replaced or has expired, or it does not hold its wallet
     OverLimit, // the next period would exceed the key's daily limit or highest rate
@@ -95,7 +95,8 @@ interface ISpendingKeys {
 /// @notice The functions for orders and leases have the signatures of those in OrderBook, LeaseBook and Ratings, and
 ///         `withdraw` that of Escrow. So a program sends the same call to the wallet's owner instead.
 ///         What a call of the signer or a renewal locks counts against the limit for 24 to 25 hours. What comes back
-///         unspent, after a match below the highest rate or after a close, stops counting. The owner has no limit.
+///         unspent, after a match below the highest rate or after a close, stops counting. Of a close by somebody else
+///         the key learns only for the last 16 leases that began to count. The owner has no limit.
 interface ISpendingKey {
     event SignerSet(address indexed signer);
     event LimitsSet(KeyLimits limits);
@@ -116,6 +117,8 @@ interface ISpendingKey {
     error SpendingKey_OtherToken(uint256 token, uint256 own);
     error SpendingKey_RateTooHigh(uint256 rate, uint256 maxRate);
     error SpendingKey_OverLimit(uint256 needed, uint256 left);
+    error SpendingKey_AboveNamedRate(uint256 lease, uint256 rate, uint256 maxRate);
+    error SpendingKey_AboveNamedAmount(uint256 lease, uint256 amount, uint256 maxAmount);
     error SpendingKey_NotRenewable(uint256 lease, RenewalState state);
     error SpendingKey_OtherController(bytes32 group, bytes32 controller);
 
@@ -138,7 +141,14 @@ interface ISpendingKey {
     function createOrder(Terms calldata terms, Spec calldata spec) external returns (uint256 order);
     function cancel(uint256 order) external;
     function extend(uint256 lease, uint32 secs) external;
+    /// @notice `extend` that reverts if the lease's rate is above `maxRate`. An owner should use it, since the signer
+    ///         can raise the rate just before. It also accepts that rate for the owner: see `acceptedRateOf`.
+    function extendCapped(uint256 lease, uint32 secs, uint256 maxRate) external;
     function update(Quote calldata quote, Spec calldata spec, bytes calldata signature) external;
+    /// @notice `update` that reverts if it locks more than `maxAmount`. An owner should use it, since the signer can
+    ///         add time just before, for which the new rate would be locked too.
+    function updateCapped(Quote calldata quote, Spec calldata spec, bytes calldata signature, uint256 maxAmount)
+        external;
     function setManifestHash(uint256 lease, bytes32 manifestHash) external;
     function allowCompletion(uint256 lease) external;
     function close(uint256 lease) external;
@@ -158,6 +168,11 @@ interface ISpendingKey {
 
     function info() external view returns (KeyInfo memory);
     function renewalOf(uint256 lease) external view returns (RenewalInfo memory);
+    /// @return rate that the lease had before a signer first raised it; 0 if none has since the owner's last
+    ///         `extendCapped`
+    function acceptedRateOf(uint256 lease) external view returns (uint256 rate);
+    /// @return account the owner or the signer that made the key's latest mark against the provider; zero for none
+    function markerOf(uint256 provider) external view returns (address account);
     /// @return controller of the latest claim; zero for a group that nobody has claimed
     /// @return orderCount number of all orders that were ever placed in the group
     function groupOf(bytes32 group) external view returns (bytes32 controller, uint256 orderCount);

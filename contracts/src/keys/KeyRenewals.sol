@@ -8,11 +8,13 @@ import {ISpendingKey, Renewal, RenewalInfo, RenewalState} from "../interfaces/IS
 import {Bill} from "../lib/Bill.sol";
 import {Lease0, Lease1} from "../lib/LeaseWord.sol";
 import {Order0} from "../lib/OrderWord.sol";
-import {LeaseState} from "../lib/Types.sol";
+import {ProfileWord} from "../lib/ProfileWord.sol";
+import {LeaseState, MAX_DURATION, Profile, ProfileFlags} from "../lib/Types.sol";
 import {KeySpending} from "./KeySpending.sol";
 
 /// @title  KeyRenewals: leases of a spending key that anybody may extend, one period at a time
 abstract contract KeyRenewals is KeySpending {
+    using ProfileWord for Profile;
     using SafeCast for uint256;
 
     /// By rounding, an extension may lock this many units more than the price of its seconds.
@@ -58,7 +60,7 @@ abstract contract KeyRenewals is KeySpending {
         next.renewal = Renewal(mark.period, mark.until, mark.budget);
         next.dueAt = Math.saturatingSub(word1.end(), mark.period / 2);
         (next.secs, next.amount) = _nextExtension(mark, word0, word1);
-        next.state = _stateOf(mark, word1, next);
+        next.state = _stateOf(mark, word0, word1, next);
     }
 
     /// @dev A whole period, or the part of one that the last time and the budget leave.
@@ -80,13 +82,23 @@ abstract contract KeyRenewals is KeySpending {
         return Bill.lockOf(word1.rate(), secs, word0.decimals(), word0.payerFee()) + MAX_ROUNDING;
     }
 
-    function _stateOf(Mark memory mark, Lease1 word1, RenewalInfo memory next) private view returns (RenewalState) {
+    function _stateOf(Mark memory mark, Lease0 word0, Lease1 word1, RenewalInfo memory next)
+        private
+        view
+        returns (RenewalState)
+    {
         if (!_holds(mark)) return RenewalState.KeyEnded;
         if (!word1.isIn(LeaseState.Active) || block.timestamp >= word1.end()) return RenewalState.NotActive;
         if (next.secs == 0) return RenewalState.Finished;
+        uint256 flags = REGISTRY.profile(word0.provider()).flags();
+        // Proven downtime suspends a provider. It would otherwise go on renewing, also after taking its stake away.
+        if (flags & ProfileFlags.SUSPENDED != 0 || flags & ProfileFlags.STAKED == 0) return RenewalState.NotActive;
         if (word1.rate() > _limits.maxRate) return RenewalState.OverLimit;
-        if (_used() + next.amount > _limits.dailyLimit) return RenewalState.OverLimit;
+        if (!_isWithinLimit(next.amount)) return RenewalState.OverLimit;
         if (_freeBalance() < next.amount) return RenewalState.NoFunds;
+        // The book would refuse these two. They get no state of their own, which released programs would not know.
+        if (flags & ProfileFlags.DRAINING != 0) return RenewalState.Waiting;
+        if (word1.end() + next.secs - word1.settledTo() > MAX_DURATION) return RenewalState.Waiting;
         return block.timestamp < next.dueAt ? RenewalState.Waiting : RenewalState.Due;
     }
 

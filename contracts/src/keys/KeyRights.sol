@@ -8,6 +8,7 @@ import {IEscrow} from "../interfaces/IEscrow.sol";
 import {ILeaseAccess} from "../interfaces/ILeaseAccess.sol";
 import {ILeaseBook} from "../interfaces/ILeaseBook.sol";
 import {IOrderBook} from "../interfaces/IOrderBook.sol";
+import {IProviderRegistry} from "../interfaces/IProviderRegistry.sol";
 import {IRatings} from "../interfaces/IRatings.sol";
 import {ISpendingKey, KeyLimits} from "../interfaces/ISpendingKeys.sol";
 import {Order0} from "../lib/OrderWord.sol";
@@ -29,6 +30,7 @@ abstract contract KeyRights is ISpendingKey {
     IEscrow internal immutable ESCROW;
     IOrderBook internal immutable ORDERS;
     ILeaseBook internal immutable LEASES;
+    IProviderRegistry internal immutable REGISTRY;
     ILeaseAccess private immutable ACCESS;
     IRatings internal immutable RATINGS;
     /// Spending keys can be added to a market of an older release, whose orders forfeit nothing.
@@ -57,6 +59,7 @@ abstract contract KeyRights is ISpendingKey {
         ESCROW = wiring.escrow;
         ORDERS = wiring.orderBook;
         LEASES = wiring.leaseBook;
+        REGISTRY = IProviderRegistry(LEASES.wiring().registry);
         ACCESS = wiring.leaseAccess;
         RATINGS = wiring.ratings;
         // slither-disable-next-line low-level-calls

@@ -19,6 +19,8 @@ abstract contract KeySpending is KeyRights {
 
     /// Largest number of orders whose match one call looks at, which bounds its gas.
     uint256 private constant MATCHES_PER_CALL = 8;
+    /// Number of leases whose close by somebody else the key notices. It bounds the gas of a call at the limit.
+    uint256 private constant WATCHED_LEASES = 16;
 
     /// What was counted for a lease in the latest hour in which it locked money.
     struct Charge {
@@ -28,6 +30,8 @@ abstract contract KeySpending is KeyRights {
         bool awaitsMatch;
         /// The order that the signer placed after this one; 0 for none yet.
         uint64 nextOrder;
+        /// The lease's place in `_watched`, unless a later one has taken it.
+        uint8 place;
     }
 
     DailySum private _counted;
@@ -35,6 +39,9 @@ abstract contract KeySpending is KeyRights {
     /// The signer's orders form a queue. This is the oldest one whose match may still free money; 0 for none.
     uint64 private _oldestOrder;
     uint64 private _newestOrder;
+    uint8 private _nextPlace;
+    /// A ring of the latest leases that were counted. The books do not tell the key when a provider closes one.
+    uint64[WATCHED_LEASES] private _watched;
 
     /// @dev Counts an order's whole reserve, and remembers to look at its match later.
     function _countOrder(uint256 order, uint256 reserve) internal {
@@ -48,13 +55,16 @@ abstract contract KeySpending is KeyRights {
     /// @dev Reverts if the amount exceeds what is left of the daily limit.
     function _count(uint256 lease, uint256 amount) internal {
         _uncountMatches();
-        uint256 left = Math.saturatingSub(_limits.dailyLimit, _counted.sum());
-        if (amount > left) revert SpendingKey_OverLimit(amount, left);
+        if (amount > _left()) {
+            _uncountCloses();
+            if (amount > _left()) revert SpendingKey_OverLimit(amount, _left());
+        }
         uint32 hour = _counted.add(amount);
         Charge storage charge = _charges[lease];
         if (charge.hour != hour) charge.amount = 0;
         charge.hour = hour;
         charge.amount += amount.toUint128();
+        if (_watched[charge.place] != lease) _watch(lease);
         emit Counted(lease, amount);
     }
 
@@ -66,6 +76,12 @@ abstract contract KeySpending is KeyRights {
         charge.amount -= amount.toUint128();
         _counted.takeBack(charge.hour, amount);
         emit Uncounted(lease, amount);
+    }
+
+    /// @dev What is left of the lease's charge was spent. It goes on counting, and cannot be taken back again.
+    function _uncountClose(uint256 lease, uint256 freed) internal {
+        _uncount(lease, freed);
+        _charges[lease].amount = 0;
     }
 
     /// @dev Has to run before a lease's charge or rate changes, since it compares the reserve with the first rate.
@@ -88,6 +104,48 @@ abstract contract KeySpending is KeyRights {
             if (DailySums.stillCounts(_charges[order].hour)) amount -= freed;
             order = _charges[order].nextOrder;
         }
+        for (uint256 place; place < WATCHED_LEASES; ++place) {
+            amount -= _freedByClose(_watched[place]);
+        }
+    }
+
+    /// @dev Whether `_count` would take the amount now. It reads other leases only if that can change the answer.
+    function _isWithinLimit(uint256 amount) internal view returns (bool) {
+        return amount <= _left() || _used() + amount <= _limits.dailyLimit;
+    }
+
+    function _left() private view returns (uint256) {
+        return Math.saturatingSub(_limits.dailyLimit, _counted.sum());
+    }
+
+    function _watch(uint256 lease) private {
+        uint8 place = _nextPlace;
+        _watched[place] = lease.toUint64();
+        _charges[lease].place = place;
+        _nextPlace = ((place + 1) % WATCHED_LEASES).toUint8();
+    }
+
+    function _uncountCloses() private {
+        for (uint256 place; place < WATCHED_LEASES; ++place) {
+            uint256 lease = _watched[place];
+            uint256 freed = _freedByClose(lease);
+            if (freed == 0) continue;
+            _uncountMatch(lease);
+            _uncountClose(lease, freed);
+        }
+    }
+
+    /// @return part of the lease's charge that its close has freed and that still counts, without what its match has
+    // slither-disable-next-line unused-return,calls-loop
+    function _freedByClose(uint256 lease) private view returns (uint256) {
+        Charge storage charge = _charges[lease];
+        if (charge.amount == 0 || !DailySums.stillCounts(charge.hour)) return 0;
+        (Lease0 word0, Lease1 word1) = LEASES.leaseWords(lease);
+        if (!word1.isIn(LeaseState.Closed)) return 0;
+        uint256 unusedSeconds = word1.end() - word1.stoppedAt();
+        uint256 refund = Bill.lockOf(word1.rate(), unusedSeconds, word0.decimals(), word0.payerFee());
+        (, uint256 freedByMatch) = _freedByMatch(lease);
+        return Math.min(refund, charge.amount - freedByMatch);
     }
 
     function _uncountMatches() private {

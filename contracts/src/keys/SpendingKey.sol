@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 pragma solidity ^0.8.37;
 
+import {Math} from "@openzeppelin/contracts/utils/math/Math.sol";
 import {SafeCast} from "@openzeppelin/contracts/utils/math/SafeCast.sol";
 
 import {Quote} from "../interfaces/ILeaseBook.sol";
 import {ISpendingKey, KeyInfo} from "../interfaces/ISpendingKeys.sol";
-import {Lease1} from "../lib/LeaseWord.sol";
+import {Lease0, Lease1} from "../lib/LeaseWord.sol";
 import {Order0} from "../lib/OrderWord.sol";
 import {Spec, Terms} from "../lib/Types.sol";
 import {KeyGroups} from "./KeyGroups.sol";
@@ -20,6 +21,11 @@ import {KeyRights, KeyWiring} from "./KeyRights.sol";
 // slither-disable-start reentrancy-no-eth
 contract SpendingKey is KeyRenewals, KeyGroups {
     using SafeCast for uint256;
+
+    /// @inheritdoc ISpendingKey
+    mapping(uint256 lease => uint256 rate) public acceptedRateOf;
+    /// @inheritdoc ISpendingKey
+    mapping(uint256 provider => address account) public markerOf;
 
     constructor(KeyWiring memory wiring) KeyRights(wiring) {}
 
@@ -50,24 +56,31 @@ contract SpendingKey is KeyRenewals, KeyGroups {
 
     /// @inheritdoc ISpendingKey
     function extend(uint256 lease, uint32 secs) external onlySignerOrOwner {
-        Order0 order = _requireOwnOrder(lease);
-        // slither-disable-next-line unused-return
-        (, Lease1 word1) = LEASES.leaseWords(lease);
-        _requireAllowed(order.token(), word1.rate());
-        _uncountMatch(lease);
-        uint256 freeBefore = _freeBalance();
-        LEASES.extend(lease, secs);
-        _countChange(lease, freeBefore);
+        _extend(lease, secs, type(uint256).max);
+    }
+
+    /// @inheritdoc ISpendingKey
+    function extendCapped(uint256 lease, uint32 secs, uint256 maxRate) external onlySignerOrOwner {
+        if (msg.sender == _owner) delete acceptedRateOf[lease];
+        _extend(lease, secs, maxRate);
     }
 
     /// @inheritdoc ISpendingKey
     function update(Quote calldata quote, Spec calldata spec, bytes calldata signature) external onlySignerOrOwner {
-        Order0 order = _requireOwnOrder(quote.lease);
-        _requireAllowed(order.token(), quote.rate);
-        _uncountMatch(quote.lease);
-        uint256 freeBefore = _freeBalance();
-        LEASES.update(quote, spec, signature);
-        _countChange(quote.lease, freeBefore);
+        _update(quote, spec, signature);
+    }
+
+    /// @inheritdoc ISpendingKey
+    function updateCapped(Quote calldata quote, Spec calldata spec, bytes calldata signature, uint256 maxAmount)
+        external
+        onlySignerOrOwner
+    {
+        // The lease may be paid in another token than the key's.
+        uint256 token = _requireOwnOrder(quote.lease).token();
+        uint256 freeBefore = ESCROW.balanceOf(_wallet, token);
+        _update(quote, spec, signature);
+        uint256 locked = Math.saturatingSub(freeBefore, ESCROW.balanceOf(_wallet, token));
+        if (locked > maxAmount) revert SpendingKey_AboveNamedAmount(quote.lease, locked, maxAmount);
     }
 
     /// @inheritdoc ISpendingKey
@@ -77,7 +90,7 @@ contract SpendingKey is KeyRenewals, KeyGroups {
         LEASES.close(lease);
         // The price of a pending lease is final only now.
         _uncountMatch(lease);
-        _countChange(lease, freeBefore);
+        _uncountClose(lease, _freeBalance() - freeBefore);
     }
 
     /// @inheritdoc ISpendingKey
@@ -101,6 +114,9 @@ contract SpendingKey is KeyRenewals, KeyGroups {
     /// @inheritdoc ISpendingKey
     function markFalseEnd(uint256 lease, uint256[] calldata paidLeases) external onlySignerOrOwner {
         _requireOwnOrder(lease);
+        // slither-disable-next-line unused-return
+        (Lease0 word0,) = LEASES.leaseWords(lease);
+        markerOf[word0.provider()] = msg.sender;
         RATINGS.markFalseEnd(lease, paidLeases);
     }
 
@@ -116,6 +132,30 @@ contract SpendingKey is KeyRenewals, KeyGroups {
             used: _used(),
             free: _freeBalance()
         });
+    }
+
+    function _extend(uint256 lease, uint32 secs, uint256 maxRate) private {
+        Order0 order = _requireOwnOrder(lease);
+        // slither-disable-next-line unused-return
+        (, Lease1 word1) = LEASES.leaseWords(lease);
+        if (word1.rate() > maxRate) revert SpendingKey_AboveNamedRate(lease, word1.rate(), maxRate);
+        _requireAllowed(order.token(), word1.rate());
+        _uncountMatch(lease);
+        uint256 freeBefore = _freeBalance();
+        LEASES.extend(lease, secs);
+        _countChange(lease, freeBefore);
+    }
+
+    function _update(Quote calldata quote, Spec calldata spec, bytes calldata signature) private {
+        Order0 order = _requireOwnOrder(quote.lease);
+        _requireAllowed(order.token(), quote.rate);
+        // The book refuses a quote whose old rate is not the lease's.
+        bool isSignersRaise = msg.sender != _owner && quote.rate > quote.oldRate;
+        if (isSignersRaise && acceptedRateOf[quote.lease] == 0) acceptedRateOf[quote.lease] = quote.oldRate;
+        _uncountMatch(quote.lease);
+        uint256 freeBefore = _freeBalance();
+        LEASES.update(quote, spec, signature);
+        _countChange(quote.lease, freeBefore);
     }
 
     /// @dev Counts what the signer's call has locked, and gives back to the limit what anybody's call has freed.

@@ -8,7 +8,7 @@ import {LibBitmap} from "solady/utils/LibBitmap.sol";
 import {IRatings} from "../interfaces/IRatings.sol";
 import {BP, Bill} from "../lib/Bill.sol";
 import {Lease0, Lease1} from "../lib/LeaseWord.sol";
-import {CloseReason} from "../lib/Types.sol";
+import {LeaseState} from "../lib/Types.sol";
 import {TenantLeases} from "./TenantLeases.sol";
 
 /// @title  FalseEnds: tenants' marks on leases that a provider has ended for a false reason (SP-9)
@@ -41,7 +41,7 @@ abstract contract FalseEnds is TenantLeases {
     /// @inheritdoc IRatings
     function markFalseEnd(uint256 lease, uint256[] calldata paidLeases) external {
         (Lease0 w0, Lease1 w1) = _ownLease(lease);
-        if (!_isFreeForProvider(w1.reason())) revert Ratings_NotMarkable(lease);
+        if (!_hasEndedAfterItsStart(lease, w1)) revert Ratings_NotMarkable(lease);
         if (_markedLeases.get(lease)) revert Ratings_AlreadyMarked(lease);
         uint256 provider = w0.provider();
         uint256 until = markedUntil[msg.sender][provider];
@@ -119,11 +119,9 @@ abstract contract FalseEnds is TenantLeases {
         return block.timestamp / PERIOD;
     }
 
-    /// @dev The tenant's own close and an expiry are included, or a provider would escape by running nothing and waiting.
-    function _isFreeForProvider(CloseReason reason) private pure returns (bool) {
-        return reason == CloseReason.Completed || reason == CloseReason.ImageUnavailable
-            || reason == CloseReason.CrashLoop || reason == CloseReason.ManifestMissing
-            || reason == CloseReason.PolicyViolation || reason == CloseReason.TenantClosed
-            || reason == CloseReason.Expired;
+    /// @dev The reason does not matter. Otherwise a provider that has run nothing would wait for the tenant's close, or
+    ///      buy an end that cannot be marked for the small penalty of giving up.
+    function _hasEndedAfterItsStart(uint256 lease, Lease1 w1) private view returns (bool) {
+        return w1.isIn(LeaseState.Closed) && !LEASE_BOOK.isClosedUnconfirmed(lease);
     }
 }

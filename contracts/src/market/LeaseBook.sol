@@ -38,6 +38,8 @@ contract LeaseBook is ChainOutages, LeaseDowntime, LeaseQuotes {
         /// Only for `changesOf`.
         uint40 updatedIn;
         bool isCompletionAllowed;
+        /// Its words cannot tell such a lease from one that its provider has paused from the start.
+        bool isClosedUnconfirmed;
         uint40 manifestChangedIn;
         uint216 paidBefore;
     }
@@ -346,6 +348,11 @@ contract LeaseBook is ChainOutages, LeaseDowntime, LeaseQuotes {
     }
 
     /// @inheritdoc ILeaseBook
+    function isClosedUnconfirmed(uint256 lease) external view returns (bool) {
+        return _leases[lease].isClosedUnconfirmed;
+    }
+
+    /// @inheritdoc ILeaseBook
     function changesOf(uint256 lease) external view returns (uint256, uint256, uint256) {
         Lease storage l = _leases[lease];
         return (l.updatedIn, l.manifestChangedIn, l.paidBefore);
@@ -554,6 +561,7 @@ contract LeaseBook is ChainOutages, LeaseDowntime, LeaseQuotes {
         uint256 matchedAt;
         if (state == LeaseState.Pending) {
             matchedAt = w1.end() - CONFIRM_WINDOW;
+            _leases[lease].isClosedUnconfirmed = true;
             // The lease never ran. With a start now no seconds are payable.
             w1 = w1.withEnd(until + w0.duration()).withSettled(until, 0);
         } else {

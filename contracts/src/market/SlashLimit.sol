@@ -63,6 +63,11 @@ abstract contract SlashLimit is IArbiter, AccessManaged {
         return STAKING.slashableOf(provider) * _left(_byJudges[provider]) / RateLimit.WHOLE;
     }
 
+    /// @inheritdoc IArbiter
+    function limitLeftOf(uint256 provider) external view returns (uint256 left, uint256 limit) {
+        return (_left(_byJudges[provider]), _limit.present());
+    }
+
     /// @dev Counts a slash that is about to happen. A provider that has little left to lose gets no new leases until
     ///      all that counts has left the window: otherwise a slash of a small stake would buy a window without any.
     /// @return tokens that it may take

@@ -16,6 +16,7 @@ library PriceFeed {
         address aggregator;
         uint8 decimals;
         uint32 maxAge;
+        uint40 removedAt;
         uint80 checkpoint;
         uint40 checkpointFrom;
     }
@@ -24,6 +25,9 @@ library PriceFeed {
     /// factor of two by which governance can change a price in a day.
     uint256 private constant STEP_PERCENT = 140;
     uint256 private constant STEP_PERIOD = 1 days;
+    /// For this long the native token has to be without a feed before a new one may begin at any price. So payers of
+    /// gas can notice it a day late, the chain can halt for a day, and they still have a day to react.
+    uint256 private constant RESTART_NOTICE = 3 days;
     uint256 private constant SHORTEST_MAX_AGE = 1 minutes;
     /// Leaves room for an aggregator that writes an unchanged price only once a day.
     uint256 private constant LONGEST_MAX_AGE = 2 days;
@@ -36,7 +40,10 @@ library PriceFeed {
     function set(Feed storage feed, address aggregator, uint32 maxAge, uint256 votedPrice) internal {
         bool isReplacement = feed.aggregator != address(0);
         feed.aggregator = aggregator;
-        if (aggregator == address(0)) return;
+        if (aggregator == address(0)) {
+            if (isReplacement) feed.removedAt = block.timestamp.toUint40();
+            return;
+        }
         if (maxAge < SHORTEST_MAX_AGE || maxAge > LONGEST_MAX_AGE) revert IPriceFeeds.PriceFeeds_BadMaxAge(maxAge);
         if (aggregator.code.length == 0) revert IPriceFeeds.PriceFeeds_NoAnswer(aggregator);
         feed.decimals = IAggregatorV3(aggregator).decimals();
@@ -47,7 +54,7 @@ library PriceFeed {
         // If each new feed began at its own answer, governance could set any price at once.
         if (isReplacement) return;
         if (votedPrice != 0) _setCheckpoint(feed, votedPrice.toUint80());
-        else if (feed.checkpoint == 0) _setCheckpoint(feed, answer);
+        else if (block.timestamp >= feed.removedAt + RESTART_NOTICE) _setCheckpoint(feed, answer);
     }
 
     function moveCheckpoint(Feed storage feed) internal returns (uint256 price) {

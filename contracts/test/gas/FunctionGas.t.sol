@@ -4,11 +4,13 @@ pragma solidity ^0.8.37;
 import {CallReport, FunctionCall, IFunctionBook} from "../../src/interfaces/IFunctionBook.sol";
 import {NATIVE_TOKEN} from "../../src/interfaces/IPriceFeeds.sol";
 import {FunctionBase} from "../functions/FunctionBase.sol";
+import {Judged} from "../market/Judged.sol";
+import {MarketBase} from "../market/MarketBase.sol";
 
 /// @title  FunctionGas: gas of trusted functions as whole transactions, and what a node is repaid of it
 /// @notice Runs isolated, like GasTest; stored in snapshots/functions.json. The nodes and the owner have earned before.
 /// forge-config: default.isolate = true
-contract FunctionGas is FunctionBase {
+contract FunctionGas is Judged, FunctionBase {
     /// The most that a node is repaid above its cost.
     uint256 private constant SURPLUS = 10_000;
 
@@ -16,8 +18,9 @@ contract FunctionGas is FunctionBase {
     uint16 private signers;
     CallReport private report;
 
-    function setUp() public override {
+    function setUp() public override(MarketBase, FunctionBase) {
         super.setUp();
+        _deployArbiter();
         _priceGasByTheClock(address(book));
         _priceGasByTheClock(book.gasMeter());
         vm.etch(client, hex"00");
@@ -98,7 +101,7 @@ contract FunctionGas is FunctionBase {
     function test_join() public {
         terms.joinFee = 1000;
         _join(_publish(nodeLeases), 0, 4);
-        assertLe(vm.snapshotGasLastCall("functions", "join"), 140_000);
+        assertLe(vm.snapshotGasLastCall("functions", "join"), 150_000);
     }
 
     function test_settle() public {
@@ -134,7 +137,7 @@ contract FunctionGas is FunctionBase {
         skip(1 days);
         _send(_request(client));
         // The cap on gas is twice what `report_gas` of iono-functions expects, which is 140,000 without a callback.
-        assertLe(vm.snapshotGasLastCall("functions", "fulfil_4_first_of_a_day"), 150_000);
+        assertLe(vm.snapshotGasLastCall("functions", "fulfil_4_first_of_a_day"), 170_000);
     }
 
     function test_aCallbackIsRepaid() public {

@@ -3,6 +3,7 @@ pragma solidity ^0.8.37;
 
 import {IEscrow} from "../../src/interfaces/IEscrow.sol";
 import {ISpendingKey, ISpendingKeys, KeyLimits, Renewal, RenewalState} from "../../src/interfaces/ISpendingKeys.sol";
+import {CloseReason} from "../../src/lib/Types.sol";
 import {KeysBase} from "./KeysBase.sol";
 
 /// @title  SpendingKey: leases that anybody may extend
@@ -108,6 +109,55 @@ contract KeyRenewalsTest is KeysBase {
         vm.prank(hotKey);
         leases.pause(lease, vm.getBlockTimestamp());
         _assertRefused(RenewalState.NotActive);
+    }
+
+    function test_aSuspendedProviderRenewsNothingUntilThatIsLifted() public {
+        skip(40 minutes);
+        vm.prank(governor);
+        registry.setSuspended(1, true);
+        _assertRefused(RenewalState.NotActive);
+        vm.prank(governor);
+        registry.setSuspended(1, false);
+        _renewWhenDue();
+    }
+
+    function test_aProviderWithoutStakeRenewsNothing() public {
+        skip(40 minutes);
+        vm.startPrank(_owner(1));
+        staking.unstake(1, staking.sharesOf(1, _owner(1)));
+        vm.stopPrank();
+        _assertRefused(RenewalState.NotActive);
+    }
+
+    function test_aRenewalWaitsWhileItsProviderDrains() public {
+        skip(40 minutes);
+        vm.prank(_owner(1));
+        registry.setDraining(1, true);
+        _assertRefused(RenewalState.Waiting);
+    }
+
+    function test_aRenewalWaitsWhileTheLeaseWouldBecomeTooLong() public {
+        _updateBy(signer, lease, 1e12);
+        vm.startPrank(signer);
+        key.extend(lease, 50 days);
+        key.setRenewal(lease, Renewal(140 days, expiresAt, uint128(FUNDS)));
+        vm.stopPrank();
+        skip(11 days);
+        _assertRefused(RenewalState.Waiting);
+        leases.settle(lease);
+        _renewWhenDue();
+    }
+
+    function test_aProviderThatDropsALeaseStopsNoOtherRenewal() public {
+        uint256 dropped = _signersLease();
+        vm.prank(signer);
+        key.extend(dropped, 110 minutes);
+        skip(30 minutes);
+        _assertRefused(RenewalState.OverLimit);
+        address hotKey = _hotKey(1);
+        vm.prank(hotKey);
+        leases.closeByProvider(dropped, CloseReason.CrashLoop);
+        _renewWhenDue();
     }
 
     function test_aLeaseThatHasRunOutIsNotRenewed() public {

@@ -3,7 +3,7 @@ pragma solidity ^0.8.37;
 
 import {Quote} from "../../src/interfaces/ILeaseBook.sol";
 import {ISpendingKey, ISpendingKeys, KeyLimits} from "../../src/interfaces/ISpendingKeys.sol";
-import {Spec, Terms} from "../../src/lib/Types.sol";
+import {CloseReason, Spec, Terms} from "../../src/lib/Types.sol";
 import {Built} from "../Built.sol";
 import {KeysBase} from "./KeysBase.sol";
 
@@ -196,6 +196,43 @@ contract KeySpendingTest is KeysBase {
         assertEq(_used(), MATCH_FEE);
     }
 
+    function test_aCloseByTheProviderLeavesWhatWasSpent() public {
+        uint256 lease = _signersLease();
+        skip(FAULT_DELAY);
+        _drop(lease);
+        uint256 spent = FUNDS - _free();
+        assertApproxEqAbs(_used(), spent, 2);
+
+        // The second of these orders needs that room, and the close frees it only once.
+        _setLimits(_limits(uint128(_used() + 2 * _reserve())));
+        _orderBy(signer);
+        _orderBy(signer);
+        assertApproxEqAbs(_used(), spent + 2 * _reserve(), 2);
+        vm.expectRevert(abi.encodeWithSelector(ISpendingKey.SpendingKey_OverLimit.selector, _reserve(), 0));
+        _orderBy(signer);
+    }
+
+    function test_aMissedConfirmationLeavesTheMatchFee() public {
+        uint256 lease = _matched(_orderBy(signer));
+        _mine(CONFIRM_WINDOW + 1);
+        leases.expire(lease);
+        assertEq(_used(), MATCH_FEE);
+    }
+
+    function test_aCloseByTheProviderIsNoticedForTheLastSixteenLeases() public {
+        uint256 lease = _signersLease();
+        skip(FAULT_DELAY);
+        _drop(lease);
+        uint256 spent = _used();
+        for (uint256 i; i < 16; ++i) {
+            assertEq(_used(), spent);
+            uint256 order = _orderBy(signer);
+            vm.prank(signer);
+            key.cancel(order);
+        }
+        assertEq(_used(), _lock(RATE, 1 hours) + MATCH_FEE);
+    }
+
     /// Otherwise a thief could close the owner's long leases, and spend their money beyond the limit.
     function test_closingWhatWasNotCountedFreesNoLimit() public {
         uint256 lease = _matched(_orderBy(tenant));
@@ -216,5 +253,11 @@ contract KeySpendingTest is KeysBase {
         key.extend(lease, 60);
         key.close(lease);
         assertEq(_used(), firstHour);
+    }
+
+    function _drop(uint256 lease) private {
+        address hotKey = _hotKey(1);
+        vm.prank(hotKey);
+        leases.closeByProvider(lease, CloseReason.CrashLoop);
     }
 }

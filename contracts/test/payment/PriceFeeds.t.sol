@@ -95,6 +95,24 @@ contract PriceFeedsTest is MarketBase {
         assertEq(tokens.readFeed(NATIVE_TOKEN).price, 2000e8);
     }
 
+    function test_feed_ofTheNativeTokenBeginsAnewAfterThreeDaysWithoutOne() public {
+        _setFeed(NATIVE_TOKEN, address(aggregator));
+        skip(90 days);
+        _setFeed(NATIVE_TOKEN, address(0));
+        skip(3 days - 1);
+        _setFeed(NATIVE_TOKEN, address(0));
+        uint256 beforeTheThirdDay = vm.snapshotState();
+        _setFeed(NATIVE_TOKEN, address(new MockAggregator(8, 2000e8)));
+        assertEq(tokens.readFeed(NATIVE_TOKEN).price, 1.4e8);
+
+        vm.revertToState(beforeTheThirdDay);
+        skip(1);
+        _setFeed(NATIVE_TOKEN, address(new MockAggregator(8, 2000e8)));
+        assertEq(tokens.readFeed(NATIVE_TOKEN).price, 2000e8);
+        _setFeed(NATIVE_TOKEN, address(new MockAggregator(8, 1_000_000e8)));
+        assertEq(tokens.readFeed(NATIVE_TOKEN).price, 2800e8, "a replacement still takes steps");
+    }
+
     function test_feed_refusals() public {
         vm.expectPartialRevert(IAccessManaged.AccessManagedUnauthorized.selector);
         tokens.setFeed(DOLLAR, address(aggregator), MAX_AGE);

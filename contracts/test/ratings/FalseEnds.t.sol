@@ -32,13 +32,32 @@ contract FalseEndsTest is MarksBase {
         _assertMarks(1, 1, 0);
     }
 
-    function test_mark_needsAnEndWithoutAPenalty() public {
-        bool[12] memory isMarkable = [false, true, true, false, false, true, true, true, false, true, false, true];
-        for (uint256 reason; reason <= uint256(type(CloseReason).max); ++reason) {
-            _mockEnd(reason + 1, CloseReason(reason));
-            if (isMarkable[reason]) _markEnd(reason + 1);
-            else _expectRefusal(reason + 1, IRatings.Ratings_NotMarkable.selector);
-        }
+    function test_mark_isNotAvoidedByPayingThePenalty() public {
+        uint256 lease = _running(1, RATE);
+        vm.warp(_w1(lease).end() - 1);
+        vm.prank(_hotKey(1));
+        leases.closeByProvider(lease, CloseReason.ProviderClosed);
+        _markEnd(lease);
+        _assertMarks(1, 1, 0);
+    }
+
+    function test_mark_isNotAvoidedByAPauseFromTheStart() public {
+        uint256 lease = _running(1, RATE);
+        vm.prank(_hotKey(1));
+        leases.pause(lease, vm.getBlockTimestamp());
+        skip(1 hours);
+        vm.prank(tenant);
+        leases.close(lease);
+        _markEnd(lease);
+        _assertMarks(1, 1, 0);
+    }
+
+    function test_mark_needsALeaseThatWasConfirmed() public {
+        uint256 lease = _pending();
+        vm.prank(tenant);
+        leases.close(lease);
+        assertTrue(leases.isClosedUnconfirmed(lease));
+        _expectRefusal(lease, IRatings.Ratings_NotMarkable.selector);
     }
 
     function test_mark_needsOwnLeases() public {

@@ -28,6 +28,7 @@ pub(crate) fn summary(renewal: &RenewalStatus) -> String {
         RenewalState::Waiting | RenewalState::Due => return end(renewal),
         RenewalState::Overdue => "overdue",
         RenewalState::ProviderDrains => "no: provider drains",
+        RenewalState::ProviderUnfit => "no: provider unfit",
         RenewalState::Finished => "no: finished",
         RenewalState::KeyEnded => "no: key ended",
         RenewalState::OverLimit => "no: over the limit",

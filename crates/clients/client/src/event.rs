@@ -41,6 +41,8 @@ pub enum Event {
     RenewalsLackFunds { key: String, missing: Amount },
     /// At its new rate, a lease's budget for renewals lasts only until this time in unix seconds.
     RenewalEndsEarly { lease: u64, ends_at: u64 },
+    /// Somebody raised a lease's rate while its extension was on its way, which has locked this much.
+    RateRaisedMeanwhile { lease: u64, locked: Amount },
     /// A lease has a higher rate, and it is unknown whether that shortens a renewal.
     RenewalNotReviewed { lease: u64, error: Error },
     /// A lease will renew, but each period may pay the provider's gas many times.
@@ -266,6 +268,7 @@ impl Event {
             | Self::RateNotLowered { .. }
             | Self::RenewalsLackFunds { .. }
             | Self::RenewalEndsEarly { .. }
+            | Self::RateRaisedMeanwhile { .. }
             | Self::RenewalNotReviewed { .. }
             | Self::RenewalKeepsRate { .. }
             | Self::SecretMoves { .. }

@@ -1,5 +1,6 @@
 //! Leases: status, logs, usage, shell, ports, files, update, extension and close.
 
+mod caps;
 mod check;
 mod close_all;
 pub(crate) mod completion;

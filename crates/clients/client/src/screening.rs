@@ -18,7 +18,7 @@ use crate::client::Client;
 use crate::draft::ProviderFilter;
 use crate::error::{Error, ErrorKind, Result};
 use crate::event::Event;
-use crate::false_ends::{self, FalseEnds};
+use crate::false_ends::FalseEnds;
 use crate::image_fit::{LeftOut, Misfit};
 use crate::manifest::Manifest;
 use crate::measurements::Measurements;
@@ -119,16 +119,10 @@ async fn marked(client: &Client) -> Result<BTreeMap<u32, Objection>> {
     let marks = FalseEnds::all(client.chain()).await?;
     let mut objections = draw(&marks, &mut rand::rng());
     // A quote needs no account.
-    if !marks.is_empty()
-        && let Ok(owner) = client.address().await
-    {
-        // A mark belongs to the owner of the lease's wallet, which may be a spending key.
-        let mut markers = vec![owner];
-        markers.extend(client.usable_spending_keys().await?.iter().map(|key| key.contract()));
-        for marker in markers {
-            let own = false_ends::marked_by(client.chain(), marker, marks.keys().copied().collect()).await?;
-            objections.extend(own.into_iter().map(|id| (id, Objection::OwnMark)));
-        }
+    if !marks.is_empty() && client.address().await.is_ok() {
+        let providers: Vec<u32> = marks.into_keys().collect();
+        let own = client.marked_providers(&providers).await?;
+        objections.extend(own.into_iter().map(|id| (id, Objection::OwnMark)));
     }
     Ok(objections)
 }

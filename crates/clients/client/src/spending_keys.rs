@@ -8,6 +8,7 @@ mod directory;
 mod gas;
 mod groups;
 pub(crate) mod limits;
+mod marks;
 mod money;
 mod refusal;
 mod renewal;

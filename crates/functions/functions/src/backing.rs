@@ -3,11 +3,13 @@
 use alloy::eips::BlockId;
 use alloy::primitives::{B256, U256};
 use futures::future::try_join_all;
-use iono_bindings::{FunctionVersion, IFunctionBook, IFunctionJudge};
-use iono_client::chain::CallContext as _;
+use iono_bindings::{FunctionVersion, IArbiter, IFunctionBook, IFunctionJudge};
+use iono_client::chain::{CallContext as _, Chain};
+use iono_client::providers::Provider;
 use iono_client::{Error, ErrorKind, Result};
 use iono_rounds::quorum;
 
+use crate::contract::BP;
 use crate::function::{Function, Version};
 
 /// Whether a provider's stake answers for false reveals.
@@ -16,6 +18,27 @@ pub(crate) enum Pledge {
     NeverMade,
     Stands,
     Withdrawn,
+}
+
+/// Whether judges can take as much from a provider now as from an untouched stake of `min_stake` whole SPON. This is
+/// the rule of `NodeChecks.sol`, read by functions that the arbiters of earlier releases have too.
+pub(crate) async fn risks_stake(chain: &Chain, provider: &Provider, min_stake: u32) -> Result<bool> {
+    let stake = provider.profile.stake;
+    if stake < min_stake {
+        return Ok(false);
+    }
+    let Some(arbiter) = chain.book.arbiter.filter(|_| min_stake != 0) else { return Ok(true) };
+    let limit = chain.view_if_present(arbiter, IArbiter::slashLimitCall {}, BlockId::latest()).await?;
+    let Some(limit) = limit else { return Ok(true) };
+
+    // Rewards add to both amounts with each second, so they are read in one block.
+    let (block, _) = chain.head().await?;
+    let id = U256::from(provider.id);
+    let slashable = chain.staking().slashableOf(id).block(block.into()).call().await;
+    let whole_limit = slashable.or_call("cannot read a provider's stake")? * limit.bp / U256::from(BP);
+    let limit_left = chain.arbiter()?.slashableNow(id).block(block.into()).call().await;
+    let limit_left = limit_left.or_call("cannot read a provider's slash limit")?;
+    Ok(U256::from(stake) * limit_left >= U256::from(min_stake) * whole_limit)
 }
 
 impl Function {

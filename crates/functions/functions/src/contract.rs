@@ -11,7 +11,7 @@ use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_rounds::{Account, Call, Kind, NodeSet, Outcome, Signatures};
 
 /// The basis points of a whole.
-const BP: u64 = 10_000;
+pub(crate) const BP: u64 = 10_000;
 pub(crate) const WEI_PER_NATIVE_TOKEN: u64 = 10_u64.pow(18);
 /// The most gas of a report's transaction besides its callback, its signatures and its output.
 const REPORT_BASE_GAS: u64 = 100_000;

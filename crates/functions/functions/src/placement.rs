@@ -12,7 +12,7 @@ use iono_client::{Error, ErrorKind, Result};
 use iono_lease_api::Hosting;
 use iono_primitives::attributes::VERIFIED_SHIFT;
 
-use crate::backing::Pledge;
+use crate::backing::{Pledge, risks_stake};
 use crate::definition::Definition;
 use crate::function::Function;
 use crate::nodes::{ANSWER_TIMEOUT, api_of};
@@ -59,6 +59,9 @@ pub(crate) async fn draw_providers(
                 continue;
             }
             if needs_pledge && function.pledge_of(provider.id).await? != Pledge::Stands {
+                continue;
+            }
+            if !risks_stake(function.client().chain(), provider, terms.minStake.to()).await? {
                 continue;
             }
             let is_new_owner = owners.insert(owner_of(function, provider.id).await?);

@@ -65,6 +65,7 @@ enum Outcome {
     /// `None` if the provider has not answered.
     Asked(u64, Option<ProviderReport>),
     MarketAsked(bool),
+    HostProlonged(Result<()>),
     Data(Box<DataOutcome>),
     /// Files were written or deleted.
     Stored(Result<()>),
@@ -330,7 +331,10 @@ impl Controller {
                 }
             }
             Outcome::MarketAsked(true) => self.market_answered = Some(Instant::now()),
-            Outcome::MarketAsked(false) => {}
+            Outcome::MarketAsked(false) | Outcome::HostProlonged(Ok(())) => {}
+            Outcome::HostProlonged(Err(error)) => {
+                tracing::warn!(error = error.message, "the renewal of the host's lease was not prolonged");
+            }
             Outcome::Data(outcome) => self.data.end_task(*outcome),
             Outcome::Stored(stored) => note(&mut self.causes.disk, stored),
         }

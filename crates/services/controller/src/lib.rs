@@ -14,6 +14,7 @@ mod elsewhere;
 mod ending;
 pub mod folder;
 pub mod groups;
+mod host_renewal;
 mod listing;
 mod logs;
 mod orders;
@@ -36,6 +37,7 @@ pub use self::description::{
 };
 pub use self::ending::Ended;
 pub use self::folder::Folder;
+pub use self::host_renewal::{HOST_RENEWAL_SECS, renew_host_for};
 pub use self::listing::list;
 pub use self::logs::ReplicaLine;
 pub use self::service_key::ServiceKey;

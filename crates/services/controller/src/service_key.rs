@@ -55,6 +55,9 @@ impl ServiceKey {
             }
         }
         if live.len() > 1 {
+            live = likeliest(live, name).await?;
+        }
+        if live.len() > 1 {
             let wallets: Vec<String> = live.iter().map(|key| key.wallet().to_string()).collect();
             let why = format!("the escrow accounts {} each have a service {name}", wallets.join(" and "));
             return Err(Error::new(ErrorKind::Usage, why).hint("say which with --wallet"));
@@ -144,6 +147,18 @@ impl ServiceKey {
             }
         }
     }
+}
+
+/// Any signer can claim any name in its key. So that a thief cannot hide another service by that, the key of the service's
+/// own name comes first, and a revoked one last.
+async fn likeliest(keys: Vec<SpendingKey>, name: &str) -> Result<Vec<SpendingKey>> {
+    let mut ranked = Vec::new();
+    for key in keys {
+        let has_signer = key.info().await?.signer.is_some();
+        ranked.push(((key.name() == name, has_signer), key));
+    }
+    let best = ranked.iter().map(|(rank, _)| *rank).max();
+    Ok(ranked.into_iter().filter(|(rank, _)| Some(*rank) == best).map(|(_, key)| key).collect())
 }
 
 async fn usable_keys(client: &Client, wallet: Option<u64>) -> Result<Vec<SpendingKey>> {

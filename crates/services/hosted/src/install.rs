@@ -7,12 +7,13 @@ use std::fs::File;
 use std::time::{Duration, SystemTime};
 
 use iono_client::leases::existing_lease;
-use iono_client::spending_keys::{RenewalState, RenewalTerms};
 use iono_client::token::ether;
 use iono_client::{Client, Error, ErrorContext as _, ErrorKind, PrivateKeySigner, Result, U256};
 use iono_controller::folder::{IMAGES_FOLDER, SIGNER_FILE};
-use iono_controller::{Description, ServiceKey, SignerSecret, Signers, groups};
-use iono_time::Backoff;
+use iono_controller::{
+    Description, HOST_RENEWAL_SECS, ServiceKey, SignerSecret, Signers, groups, renew_host_for,
+};
+use iono_time::{Backoff, DAY};
 
 use crate::host::{self, Host};
 use crate::owned::OwnedHost;
@@ -23,6 +24,8 @@ use crate::{Progress, budget, order};
 
 /// A controller needs some seconds for its first status, and longer on a busy machine.
 const START_RETRY: Backoff = Backoff::constant(Duration::from_secs(1)).attempts(180);
+/// The controller in a published image may be of a release that does not move the last time of its host's renewal on.
+const PUBLISHED_IMAGE_RENEWAL_SECS: u64 = 365 * DAY;
 
 /// The owner's side of a service whose spending key exists and has its deposit.
 pub struct Owner<'a> {
@@ -85,7 +88,7 @@ impl Plan {
             complete(description, host, period_seconds, progress).await?;
             owned.write(description, &self.wanted, &[]).await?;
             wait_for_controller(host).await?;
-            mark_as_renewing(host, period_seconds).await
+            self.mark_as_renewing(host, period_seconds).await
         };
         match installed.await {
             Ok(()) => Ok(owned),
@@ -144,11 +147,15 @@ impl Plan {
             progress("restarting the host with the new settings");
             host.lease.restart(None).await?;
         }
-        if host.lease.renewal().await?.is_none_or(|renewal| renewal.state == RenewalState::Finished) {
-            mark_as_renewing(host, period_seconds).await?;
-        }
+        self.mark_as_renewing(host, period_seconds).await?;
         end_other_hosts(host, progress).await?;
         Ok(owned)
+    }
+
+    async fn mark_as_renewing(&self, host: &Host, period_seconds: u32) -> Result<()> {
+        let is_packed = self.wanted.program.packed_release.is_some();
+        let span_secs = if is_packed { HOST_RENEWAL_SECS } else { PUBLISHED_IMAGE_RENEWAL_SECS };
+        renew_host_for(&self.client, host.lease.id(), period_seconds, span_secs).await
     }
 
     /// The signer sends this, so that the new price counts against the daily limit. The owner has no limit, and the
@@ -238,10 +245,4 @@ async fn wait_for_controller(host: &Host) -> Result<()> {
         }
     }
     Ok(())
-}
-
-/// A host renews until `down`, within the key's daily limit.
-async fn mark_as_renewing(host: &Host, period_seconds: u32) -> Result<()> {
-    let terms = RenewalTerms { period_seconds, until: u64::MAX, budget: U256::MAX };
-    host.lease.set_renewal(Some(terms)).await.map(drop)
 }

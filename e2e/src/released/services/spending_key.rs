@@ -38,6 +38,8 @@ pub(super) async fn replay(market: &SavedMarket, lease: u64, documents: &mut Doc
 
     let signer = signer(market.dir())?;
     signer.json(&["extend", &lease.to_string(), "1h"]).await?;
+    // A released key has no record of rates, so the owner's extension goes by the winning bid.
+    owner.json(&["extend", &lease.to_string(), "1h"]).await?;
     signer.json(&["close", &lease.to_string()]).await?;
 
     documents.run_with(&owner, "spending-key set", &[NAME, "--daily-limit", "4"]).await?;

@@ -126,7 +126,15 @@ impl Scene {
         providers.sort_unstable();
         providers.dedup();
         assert_eq!(providers.len(), 3, "the host and each replica have a provider of their own");
-        number(&started, "/host_lease").unwrap()
+
+        let host = number(&started, "/host_lease").unwrap();
+        let status = owner.json(&["status", &host.to_string()]).await.unwrap();
+        let renewed_seconds =
+            number(&status, "/renewal/until").unwrap() - number(&status, "/renewal/due_at").unwrap();
+        assert_eq!(renewed_seconds / iono_time::DAY, 30, "{status:#}");
+        let budget: f64 = text(&status, "/renewal/budget").unwrap().parse().unwrap();
+        assert!(budget < 1_000.0, "{status:#}");
+        host
     }
 
     async fn the_host_lacks_the_owners_key(&self, owner: &Iono, host: u64) {

@@ -4,10 +4,10 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 use std::process::Stdio;
 
-use alloy::primitives::U256;
+use alloy::primitives::{B256, U256};
 use iono_bindings::IERC20;
 use iono_bindings::ISpendingKey::{self, SpendingKey_NotRenewable};
-use iono_client::spending_keys::Credential;
+use iono_client::spending_keys::{Credential, group_id};
 use iono_client::{Client, ErrorKind};
 use iono_e2e::cli::{number, text};
 use iono_e2e::jobs::{dollars, ended, leases_left, run};
@@ -101,6 +101,64 @@ async fn an_interrupted_deployment_renews_after_resume_and_returns_its_money() {
     assert_eq!(leases_left(owner).await.unwrap(), 0);
     let left = dollars(owner).await.unwrap();
     assert!((99.0..100.0).contains(&left), "{left}");
+}
+
+async fn eligible_providers(user: &Iono, manifest: &str) -> u64 {
+    number(&user.json(&["quote", manifest]).await.unwrap(), "/providers/eligible").unwrap()
+}
+
+/// Lets a key's signer claim the service `chat`, as a controller does.
+async fn claim_chat(market: &Market, key: &serde_json::Value) {
+    let secret = std::fs::read_to_string(text(key, "/secret_file").unwrap()).unwrap();
+    let signer = market.network.anvil.signing(secret.parse::<Credential>().unwrap().signer());
+    let contract = ISpendingKey::new(text(key, "/contract").unwrap().parse().unwrap(), signer);
+    let claim = contract.claimGroup(group_id("service:chat").unwrap(), B256::repeat_byte(7));
+    assert!(claim.send().await.unwrap().get_receipt().await.unwrap().status());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_signer_chooses_neither_its_owners_price_nor_its_providers_nor_its_service() {
+    let market = Market::open().await.unwrap();
+    let owner = &market.tenant;
+    let folder = market.network.dir();
+    let key = owner.json(&["spending-key", "add", "ci", "--daily-limit", "2"]).await.unwrap();
+    let signer = signers_computer(&market.network, "ci", &text(&key, "/secret_file").unwrap()).await;
+    let [small, medium, large] =
+        [1, 2, 3].map(|replicas| hello::manifest(folder, "hello", replicas).unwrap());
+    let id = number(&signer.json(&["deploy", &small]).await.unwrap(), "/lease").unwrap().to_string();
+
+    signer.json(&["update", &id, &medium]).await.unwrap();
+    assert_refused(owner, &["extend", &id, "1h"], ErrorKind::Refused, "has risen from").await;
+    let too_low = ["extend", &id, "1h", "--max-rate", "0.00001"];
+    assert_refused(owner, &too_low, ErrorKind::Refused, "more than you pay").await;
+    owner.json(&["extend", &id, "1h", "--max-rate", "1"]).await.unwrap();
+    owner.json(&["extend", &id, "1h"]).await.unwrap();
+
+    signer.json(&["extend", &id, "2d"]).await.unwrap();
+    owner.json(&["spending-key", "set", "ci", "--daily-limit", "0.001"]).await.unwrap();
+    assert_refused(owner, &["update", &id, &large], ErrorKind::Refused, "can have added that time").await;
+    owner.json(&["update", &id, &large, "--max-rate", "1"]).await.unwrap();
+
+    let all = eligible_providers(owner, &small).await;
+    signer.json(&["close", &id]).await.unwrap();
+    signer.json(&["mark", &id]).await.unwrap();
+    assert_eq!(eligible_providers(&signer, &small).await, all - 1);
+    assert_eq!(eligible_providers(owner, &small).await, all);
+    let key = owner.json(&["spending-key", "set", "ci", "--new-signer"]).await.unwrap();
+    let successor = signers_computer(&market.network, "next", &text(&key, "/secret_file").unwrap()).await;
+    assert_eq!(eligible_providers(&successor, &small).await, all);
+
+    let own = number(&owner.json(&["deploy", &small]).await.unwrap(), "/lease").unwrap().to_string();
+    owner.json(&["close", &own]).await.unwrap();
+    owner.json(&["mark", &own]).await.unwrap();
+    assert_eq!(eligible_providers(&successor, &small).await, all - 1);
+
+    let chat = owner.json(&["spending-key", "add", "chat", "--daily-limit", "2"]).await.unwrap();
+    claim_chat(&market, &chat).await;
+    claim_chat(&market, &key).await;
+    owner.json(&["service", "down", "chat"]).await.unwrap();
+    let ended = owner.json(&["service", "status", "chat", "--wallet", &chat["wallet"].to_string()]).await;
+    assert_eq!(ended.unwrap()["state"], "ended");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -54,7 +54,7 @@ pub(super) fn ratings(error: &IRatings::IRatingsErrors) -> Option<Message> {
             "use the key of its owner",
         ),
         E::Ratings_NotMarkable(e) => (
-            format!("lease {} has not ended, or the contracts have dealt with its end", e.lease),
+            format!("lease {} has not ended, or its end cannot be marked, as when it never began", e.lease),
             "if it still runs, close it first",
         ),
         E::Ratings_AlreadyMarked(e) => (format!("the end of lease {} is marked already", e.lease), ""),

@@ -45,6 +45,14 @@ pub(super) fn key(error: &ISpendingKey::ISpendingKeyErrors) -> Option<Message> {
             ),
             "wait, or have its owner raise the limit with `iono spending-key set`",
         ),
+        E::SpendingKey_AboveNamedRate(e) => (
+            format!("the price of lease {} was raised meanwhile", e.lease),
+            "look at it with `iono status`, and revoke the spending key if you distrust its signer",
+        ),
+        E::SpendingKey_AboveNamedAmount(e) => (
+            format!("lease {} was extended meanwhile, so the update would cost more", e.lease),
+            "look at its paid time with `iono status`, and repeat the update",
+        ),
         E::SpendingKey_NotRenewable(e) => {
             (format!("lease {} cannot be renewed: {}", e.lease, why_not_renewable(e.state)), "")
         }
@@ -57,8 +65,8 @@ pub(super) fn key(error: &ISpendingKey::ISpendingKeyErrors) -> Option<Message> {
 
 fn why_not_renewable(state: u8) -> &'static str {
     match state {
-        renewal_state::WAITING => "half a period or more is left",
-        renewal_state::NOT_ACTIVE => "it is not active",
+        renewal_state::WAITING => "half a period or more is left, or it cannot be extended now",
+        renewal_state::NOT_ACTIVE => "it is not active, or its provider is suspended or lacks stake",
         renewal_state::FINISHED => "its renewal has reached its last time or has used its budget",
         renewal_state::KEY_ENDED => "its spending key was revoked or has expired",
         renewal_state::OVER_LIMIT => "that would exceed the limits of its spending key",

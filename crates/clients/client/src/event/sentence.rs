@@ -47,6 +47,11 @@ impl fmt::Display for Event {
                  new one",
                 time::format_timestamp(ends_at.saturating_mul(1_000))
             ),
+            Self::RateRaisedMeanwhile { lease, locked } => write!(
+                f,
+                "the price of lease {lease} was raised just before its extension, which has locked {locked}; if you \
+                 did not want that, run `iono close {lease}` at once and revoke its spending key"
+            ),
             Self::RenewalNotReviewed { lease, error } => write!(
                 f,
                 "if lease {lease} renews, its money may not last at the new price; see `iono status {lease}`: {error}"

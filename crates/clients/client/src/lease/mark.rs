@@ -45,8 +45,8 @@ struct PaidLease {
 
 impl Lease {
     /// Says in public that the provider lied when it closed the lease as completed or as the tenant's fault, or that
-    /// it ran nothing until the lease ended. Until the mark expires, this account's orders leave the provider out.
-    /// It moves no money.
+    /// it ran nothing until the lease ended. Until the mark expires, the orders of this account and of its
+    /// spending keys leave the provider out. It moves no money.
     pub async fn mark_false_end(&self) -> Result<Marked> {
         let chain = self.client.chain();
         let LeaseWords { provider, wallet, .. } = existing_lease(chain, self.id).await?;
@@ -112,7 +112,7 @@ fn worth_counting(mut leases: Vec<PaidLease>) -> Vec<U256> {
     leases.iter().take(MAX_COUNTED_LEASES).map(|paid| U256::from(paid.lease)).collect()
 }
 
-/// A tenant's own close and an expiry can be marked too, but are too usual for advice.
+/// Other ends can be marked too, but are too usual for advice, or have cost the provider a penalty.
 fn rests_on_providers_word(reason: CloseReason) -> bool {
     use CloseReason::{Completed, CrashLoop, ImageUnavailable, ManifestMissing, PolicyViolation};
     matches!(reason, Completed | ImageUnavailable | CrashLoop | ManifestMissing | PolicyViolation)

@@ -14,11 +14,10 @@ use crate::funds::free_balance;
 use crate::funds::holdings::lock_of;
 use crate::leases::{self, existing_lease, order_words};
 use crate::remote::{Permission, RemoteContext as _};
-use crate::spending_keys::route;
 use crate::tx::{Sender, Step, StepReceipt};
 
 /// By rounding, an extension may cost this many units more than the lock for the added seconds.
-const MAX_ROUNDING: U256 = U256::from_limbs([3, 0, 0, 0]);
+pub(super) const MAX_ROUNDING: U256 = U256::from_limbs([3, 0, 0, 0]);
 
 /// An extended lease.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
@@ -75,26 +74,34 @@ pub struct Rated {
 
 impl Lease {
     /// Pays for more time, and deposits what the wallet lacks for it. If the added time would pay the provider's gas
-    /// again, the lease also gets a lower rate.
+    /// again, the lease also gets a lower rate. The owner of a spending key is refused if the key's signer has raised the
+    /// rate.
     pub async fn extend(&self, seconds: u32) -> Result<Extended> {
         self.extend_expecting(seconds, 0).await
+    }
+
+    /// [`Lease::extend`] at any rate of up to `max_rate` whole tokens an hour, whoever has set it.
+    pub async fn extend_at_most(&self, seconds: u32, max_rate: &str) -> Result<Extended> {
+        let max_rate = Rate::from_hourly(max_rate).map_err(|error| Error::new(ErrorKind::Usage, error))?;
+        self.pay_for_time(seconds, 0, Some(max_rate), &|_, _| Ok(())).await
     }
 
     /// [`Lease::extend`] for a lease that will probably run for `expected_seconds` more, by further extensions. A lower
     /// rate is then worth its transaction sooner.
     pub async fn extend_expecting(&self, seconds: u32, expected_seconds: u64) -> Result<Extended> {
-        self.pay_for_time(seconds, expected_seconds, &|_, _| Ok(())).await
+        self.pay_for_time(seconds, expected_seconds, None, &|_, _| Ok(())).await
     }
 
     /// [`Lease::extend`] that sends nothing unless `approve` accepts the most that the added time can cost.
     pub async fn extend_approved(&self, seconds: u32, approve: Approval<'_>) -> Result<Extended> {
-        self.pay_for_time(seconds, 0, approve).await
+        self.pay_for_time(seconds, 0, None, approve).await
     }
 
     async fn pay_for_time(
         &self,
         seconds: u32,
         expected_seconds: u64,
+        max_rate: Option<Rate>,
         approve: Approval<'_>,
     ) -> Result<Extended> {
         let chain = self.client.chain();
@@ -106,25 +113,34 @@ impl Lease {
         let price = words.rate().extension_cost(payable, payable + added, words.decimals, words.payer_fee);
         // A settlement in the meantime changes the rounding by at most this much.
         let most = lock_of(words.rate(), added, words.decimals, words.payer_fee) + MAX_ROUNDING;
+        let paying = self.key_with_record(&words).await?;
+        match (max_rate, &paying) {
+            (Some(max_rate), _) if words.rate() > max_rate => return Err(self.too_dear(token, words.rate())),
+            (None, Some(paying)) => self.check_accepted_rate(paying, &words, token).await?,
+            _ => {}
+        }
         approve(token, most)?;
         let _funds = self.client.lock_funds().await;
-        let key = self.client.spending_key_of(words.wallet).await?;
-        if let Some(key) = &key {
-            key.check_spending(words.rate(), price).await?;
+        if let Some(paying) = &paying {
+            paying.key.check_spending(words.rate(), price).await?;
         }
         let free = free_balance(chain, words.wallet, token).await?;
-        let call = ILeaseBook::extendCall { lease: U256::from(self.id), secs: seconds };
-        let step = Step::new("extend", format!("extend lease {}", self.id), chain.book.lease_book, &call);
+        let step = self.extension_step(paying.as_ref(), &words, seconds);
         let mut sent = Vec::new();
         if free < price {
             check_extendable(&sender, &step).await?;
             self.client.top_up(&sender, token, words.wallet, most - free, &mut sent).await?;
         }
-        let extended = sender.send_last(route(key.as_ref(), step)).await?;
+        let extended = sender.send_last(step).await?;
         let event = extended
             .event::<ILeaseBook::LeaseExtended>()
             .ok_or_else(|| Error::new(ErrorKind::Rpc, "the receipt shows no extension"))?;
         sent.push(extended);
+        // Only a key without caps lets this happen.
+        if event.amount > most {
+            self.client
+                .emit(Event::RateRaisedMeanwhile { lease: self.id, locked: token.amount(event.amount) });
+        }
         // It is paid: an error would make the caller pay again.
         let now = chain.head().await.map_or_else(|_| iono_time::unix_now(), |(_, now)| now);
         let ends_at: u64 = event.end.saturating_to();
@@ -143,6 +159,13 @@ impl Lease {
             token: token.symbol.clone(),
             transactions: sent,
         })
+    }
+
+    fn too_dear(&self, token: &Token, rate: Rate) -> Error {
+        let why =
+            format!("lease {} costs {}, which is more than you pay at most", self.id, token.hourly(rate));
+        Error::new(ErrorKind::Refused, why)
+            .hint("nothing was sent; name a higher --max-rate, or close the lease")
     }
 
     /// Ends the lease. The provider removes the workload with its data, also the volumes that it has kept of an ended one.

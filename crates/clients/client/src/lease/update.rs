@@ -11,6 +11,7 @@ use iono_primitives::{LeaseState, Rate, Resources};
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use super::payment::MAX_ROUNDING;
 use super::terms::{self, LeaseTerms};
 use super::{Approval, Lease, rollout, signed_quote};
 use crate::amount::HourlyRate;
@@ -160,14 +161,21 @@ impl Lease {
             let quote = signed_quote::request(chain, &remote, &spec, draft.rate).await?;
             let rate = quote.rate();
             self.client.emit(price_change(&remote.words, rate, token));
-            approve(token, added_cost(&remote.words, rate))?;
+            let added = added_cost(&remote.words, rate);
+            let paying = self.key_with_record(&remote.words).await?;
+            if let Some(paying) = paying.as_ref().filter(|_| max_rate.is_none()) {
+                paying.check_update(self.id, added, token).await?;
+            }
+            approve(token, added)?;
             let funds = self.client.lock_funds().await;
             let missing = missing_deposit(chain, &remote.words, rate, &draft.plan.resources, token).await?;
             if !missing.is_zero() {
                 let wallet = remote.words.wallet;
                 self.client.top_up(&sender, token, wallet, missing, &mut sent).await?;
             }
-            (quote.accept_step(chain, spec), rate, Some(funds))
+            // The locks at the old rate and at the new one are each rounded.
+            let max_amount = added + MAX_ROUNDING * U256::from(2);
+            (quote.accept_step(chain, spec, paying.as_ref(), max_amount), rate, Some(funds))
         };
         let step = self.client.route_for(remote.words.wallet, step).await?;
         // Saved before the transaction is sent, so that the manifest can always be sent again after it.

@@ -217,7 +217,7 @@ pub(crate) async fn wallets_open_to(chain: &Chain, account: Address) -> Result<V
     Ok(with_key.map(|(wallet, _)| wallet).collect())
 }
 
-async fn contracts_of(chain: &Chain, owner: Address) -> Result<Vec<Address>> {
+pub(super) async fn contracts_of(chain: &Chain, owner: Address) -> Result<Vec<Address>> {
     let mut contracts = Vec::new();
     loop {
         let page =

@@ -1,12 +1,13 @@
 //! Leases of spending keys that their providers extend, while no program of the tenant runs.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use alloy::primitives::U256;
 use iono_bindings::IProviderRegistry::profileCall;
 use iono_bindings::ISpendingKeys::renewalOfCall;
 use iono_bindings::enums::renewal_state;
-use iono_bindings::{LeaseWords, ProfileWord, RenewalInfo};
+use iono_bindings::{LeaseWords, ProfileWord, RenewalInfo, profile_flags};
+use iono_primitives::LeaseState;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -60,6 +61,15 @@ pub enum RenewalState {
     OverLimit,
     /// The wallet's free balance does not pay for the next period.
     NoFunds,
+    /// Its provider is suspended, as after proven downtime, or lacks its stake.
+    ProviderUnfit,
+}
+
+/// What keeps the provider of a running lease from renewing it.
+#[derive(Debug, Clone, Copy)]
+enum Hindrance {
+    Drains,
+    Unfit,
 }
 
 /// The renewal of a lease that is marked as renewing.
@@ -78,6 +88,14 @@ pub struct RenewalStatus {
     pub due_at: u64,
     /// The most that it costs.
     pub next_cost: Amount,
+}
+
+impl RenewalTerms {
+    /// Terms whose budget pays for the time up to `until`, in unix seconds, at the lease's present rate.
+    #[must_use]
+    pub fn at_present_rate(lease: &LeaseWords, period_seconds: u32, until: u64) -> Self {
+        Self { period_seconds, until, budget: price_until(lease, until, period_seconds) }
+    }
 }
 
 impl RenewalPlan {
@@ -108,10 +126,18 @@ fn price_until(lease: &LeaseWords, until: u64, period_seconds: u32) -> U256 {
 
 impl RenewalState {
     /// `None` for a lease that is not marked.
-    fn of(info: &RenewalInfo, provider_drains: bool, now: u64) -> Option<Self> {
+    fn of(info: &RenewalInfo, hindrance: Option<Hindrance>, now: u64) -> Option<Self> {
         let overdue_at = info.dueAt.saturating_to::<u64>().saturating_add(u64::from(info.renewal.period / 4));
+        let is_possible = matches!(info.state, renewal_state::WAITING | renewal_state::DUE);
+        match hindrance {
+            Some(Hindrance::Drains) if is_possible => return Some(Self::ProviderDrains),
+            // The contract has no state of its own for this, and that of an earlier release does not look at it.
+            Some(Hindrance::Unfit) if is_possible || info.state == renewal_state::NOT_ACTIVE => {
+                return Some(Self::ProviderUnfit);
+            }
+            _ => {}
+        }
         Some(match info.state {
-            renewal_state::WAITING | renewal_state::DUE if provider_drains => Self::ProviderDrains,
             renewal_state::WAITING => Self::Waiting,
             renewal_state::DUE if now > overdue_at => Self::Overdue,
             renewal_state::DUE => Self::Due,
@@ -126,6 +152,11 @@ impl RenewalState {
 }
 
 impl RenewalStatus {
+    /// Its period and last time, and what is left of its budget.
+    pub fn terms(&self) -> RenewalTerms {
+        RenewalTerms { period_seconds: self.period_seconds, until: self.until, budget: self.budget.units }
+    }
+
     /// Whether nothing is known to stand in the way of the next renewal.
     pub fn will_renew(&self) -> bool {
         self.problem().is_none()
@@ -137,6 +168,9 @@ impl RenewalStatus {
             RenewalState::Waiting | RenewalState::Due => return None,
             RenewalState::Overdue => "its provider has not renewed it yet; `iono extend` pays for more time",
             RenewalState::ProviderDrains => "its provider drains, and no lease can be extended meanwhile",
+            RenewalState::ProviderUnfit => {
+                "its provider is suspended or lacks stake; close the lease if it does not answer, or extend it by hand"
+            }
             RenewalState::NotActive => "it renews only while it is active",
             RenewalState::Finished => {
                 "its renewal has reached its end or has used its budget; `iono extend --renew` starts another"
@@ -185,10 +219,10 @@ impl Client {
         let tokens = self.tokens().await?;
         let (_, now) = chain.head().await?;
         let numbers: Vec<u64> = marked.keys().copied().collect();
-        let drained = at_draining_providers(chain, numbers.clone()).await?;
+        let hindrances = hindrances(chain, numbers.clone(), now).await?;
         for (lease, order) in many_order_words(chain, numbers).await? {
             let info = &marked[&lease];
-            let Some(state) = RenewalState::of(info, drained.contains(&lease), now) else { continue };
+            let Some(state) = RenewalState::of(info, hindrances.get(&lease).copied(), now) else { continue };
             let token = tokens.by_id(order.token)?;
             let status = RenewalStatus {
                 state,
@@ -204,14 +238,21 @@ impl Client {
     }
 }
 
-/// Those of some leases whose provider drains.
-async fn at_draining_providers(chain: &Chain, leases: Vec<u64>) -> Result<BTreeSet<u64>> {
-    let leases = many_lease_words(chain, leases).await?;
+/// The hindrances of those of some leases that run and have one.
+async fn hindrances(chain: &Chain, leases: Vec<u64>, now: u64) -> Result<BTreeMap<u64, Hindrance>> {
+    let mut leases = many_lease_words(chain, leases).await?;
+    leases.retain(|(_, words)| words.lease_state() == Some(LeaseState::Active) && now < words.end);
     let calls = leases.iter().map(|(_, words)| profileCall { id: U256::from(words.provider) }).collect();
     let profiles = chain.view_all(chain.book.provider_registry, calls).await?;
-    let drained =
-        leases.iter().zip(profiles).filter(|(_, profile)| is_draining(&ProfileWord::read([*profile])));
-    Ok(drained.map(|((lease, _), _)| *lease).collect())
+    let found = profiles.into_iter().map(|profile| hindrance_of(&ProfileWord::read([profile])));
+    Ok(leases.iter().zip(found).filter_map(|((lease, _), hindrance)| Some((*lease, hindrance?))).collect())
+}
+
+fn hindrance_of(profile: &ProfileWord) -> Option<Hindrance> {
+    if profile.flags & profile_flags::SUSPENDED != 0 || profile.flags & profile_flags::STAKED == 0 {
+        return Some(Hindrance::Unfit);
+    }
+    is_draining(profile).then_some(Hindrance::Drains)
 }
 
 impl SpendingKey {
@@ -277,12 +318,25 @@ mod tests {
             (renewal_state::NO_FUNDS, 1_101, Some(RenewalState::NoFunds)),
         ];
         for (state, now, expected) in cases {
-            assert_eq!(RenewalState::of(&info(state), false, now), expected, "state {state} at {now}");
+            assert_eq!(RenewalState::of(&info(state), None, now), expected, "state {state} at {now}");
         }
-        assert_eq!(
-            RenewalState::of(&info(renewal_state::WAITING), true, 0),
-            Some(RenewalState::ProviderDrains)
-        );
+    }
+
+    #[test]
+    fn a_provider_that_drains_is_suspended_or_lacks_stake_is_named_as_the_cause() {
+        use profile_flags::{DRAINING, STAKED, SUSPENDED};
+        for (flags, state, expected) in [
+            (STAKED, renewal_state::WAITING, RenewalState::Waiting),
+            (STAKED | DRAINING, renewal_state::WAITING, RenewalState::ProviderDrains),
+            (STAKED | SUSPENDED, renewal_state::NOT_ACTIVE, RenewalState::ProviderUnfit),
+            (STAKED | SUSPENDED, renewal_state::DUE, RenewalState::ProviderUnfit),
+            (0, renewal_state::NOT_ACTIVE, RenewalState::ProviderUnfit),
+            (0, renewal_state::FINISHED, RenewalState::Finished),
+        ] {
+            let hindrance = hindrance_of(&ProfileWord { flags, ..ProfileWord::default() });
+            let info = RenewalInfo { state, ..RenewalInfo::default() };
+            assert_eq!(RenewalState::of(&info, hindrance, 0), Some(expected), "flags {flags}, state {state}");
+        }
     }
 
     #[test]

@@ -14,7 +14,7 @@ use iono_primitives::LeaseState;
 
 use super::secrets::{Place, own_secrets, place_of, stays_with};
 use super::{Rollout, start};
-use crate::backing::Pledge;
+use crate::backing::{Pledge, risks_stake};
 use crate::leases::OpenLease;
 use crate::life::is_paid;
 use crate::manifest;
@@ -381,7 +381,7 @@ async fn can_serve(client: &Client, lease: &LeaseWords, min_stake_spon: u32) -> 
         return false;
     }
     let Ok(provider) = Provider::load(client.chain(), lease.provider).await else { return false };
-    if provider.profile.stake < min_stake_spon {
+    if risks_stake(client.chain(), &provider, min_stake_spon).await == Ok(false) {
         return false;
     }
     let Some(api) = api_of(&provider) else { return false };

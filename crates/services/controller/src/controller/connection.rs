@@ -13,6 +13,8 @@ use parking_lot::Mutex;
 use crate::description::Description;
 use crate::folder::Folder;
 use crate::groups;
+use crate::host_renewal::{HOST_RENEWAL_SECS, renew_host_for};
+use crate::orders::{self, Order};
 use crate::service_key::key_of;
 use crate::signers::SignerSecret;
 
@@ -27,7 +29,7 @@ pub(super) struct Connection {
     /// The group of the service's replicas.
     pub(super) group: B256,
     /// The group of the leases in which its controller runs.
-    pub(super) host_group: B256,
+    host_group: B256,
     pub(super) newest_block: Mutex<NewestBlock>,
 }
 
@@ -52,6 +54,21 @@ impl Connection {
             host_group: groups::host(name),
             newest_block,
         })
+    }
+
+    /// The open lease in which the controller itself runs, if it is hosted.
+    pub(super) async fn host(&self) -> Result<Option<Order>> {
+        // The latest order can be that of a command which has failed to replace this host.
+        let ids = self.key.orders_of(self.host_group, 0).await?;
+        let hosts = orders::read(self.client.chain(), self.key.wallet(), &ids).await?;
+        Ok(hosts.into_iter().rfind(Order::is_open))
+    }
+
+    /// Moves the last time of the host's renewal on. A host that is not marked as renewing stays so.
+    pub(super) async fn prolong_host(&self) -> Result<()> {
+        let Some(host) = self.host().await? else { return Ok(()) };
+        let Some(renewal) = self.client.lease(host.id).renewal().await? else { return Ok(()) };
+        renew_host_for(&self.client, host.id, renewal.period_seconds, HOST_RENEWAL_SECS).await
     }
 }
 

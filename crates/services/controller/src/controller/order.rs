@@ -18,7 +18,7 @@ use super::connection::Connection;
 use super::releases::Release;
 use super::view::profiles;
 use crate::description::order_price;
-use crate::orders::{self, Order};
+use crate::orders::Order;
 use crate::setup::market::quote;
 
 /// The number of providers that are asked to see whether the controller's own link works.
@@ -144,10 +144,7 @@ fn eligibilities(suitable: &[SuitableProvider], plan: &OrderPlan) -> Vec<(u32, E
 
 /// The provider at which the controller itself runs, if it is hosted.
 async fn host_provider(connection: &Connection) -> Result<Option<u32>> {
-    let Connection { client, key, host_group, .. } = connection;
-    let Some(last) = key.group(*host_group).await?.order_count.checked_sub(1) else { return Ok(None) };
-    let hosts = orders::read(client.chain(), key.wallet(), &key.orders_of(*host_group, last).await?).await?;
-    Ok(hosts.iter().filter(|order| order.is_open()).find_map(Order::provider))
+    Ok(connection.host().await?.as_ref().and_then(Order::provider))
 }
 
 /// The loss of one provider should not take the controller and a replica at once. So the host's provider gets a replica

@@ -36,6 +36,8 @@ const SILENT_ROUTE_PAUSE: Duration = Duration::from_secs(MINUTE / 2);
 /// A quote reads all providers, and the market's fees seldom change.
 const QUOTE_PAUSE: Duration = Duration::from_secs(6 * HOUR);
 const TIDY_PAUSE: Duration = Duration::from_secs(HOUR);
+/// The last time of a host's renewal is weeks ahead, so many attempts may fail.
+const PROLONG_PAUSE: Duration = Duration::from_secs(6 * HOUR);
 /// A replica that is extended is expected to run this much longer, which decides whether a lower rate is worth its gas.
 const EXPECTED_LIFE_SECS: u64 = 3 * DAY;
 /// How long a provider's answer shows that the controller's link works.
@@ -54,6 +56,7 @@ pub(super) enum Job {
     WriteStatus,
     WriteState,
     Tidy,
+    ProlongHost,
     Data,
     LookUp(u64),
     Route(u64),
@@ -230,6 +233,18 @@ impl Controller {
             let ask =
                 async move { Outcome::MarketAsked(order::reaches_market(&connection).await == Ok(true)) };
             self.jobs.start(Job::AskMarket, ask);
+        }
+
+        // Only a hosted controller leaves a reserve.
+        let is_hosted = !self.description.terms.reserve.is_zero();
+        if is_hosted
+            && self.claim.standing() == Standing::Ours
+            && self.jobs.is_due(Job::ProlongHost, PROLONG_PAUSE)
+        {
+            let connection = Arc::clone(connection);
+            self.jobs.start(Job::ProlongHost, async move {
+                Outcome::HostProlonged(connection.prolong_host().await)
+            });
         }
 
         if self.jobs.is_due(Job::Tidy, TIDY_PAUSE) {

@@ -1,0 +1,128 @@
+//! Keeps the signer of a spending key from deciding what its owner pays. The owner has no daily limit, and the signer
+//! can raise a lease's rate before the owner's extension, or add time before the owner's update.
+
+use alloy::eips::BlockId;
+use alloy::primitives::U256;
+use iono_bindings::ISpendingKey::{acceptedRateOfCall, extendCappedCall};
+use iono_bindings::{ILeaseBook, LeaseWords};
+use iono_matching::Bid;
+use iono_primitives::Rate;
+
+use super::Lease;
+use crate::chain::CallContext as _;
+use crate::error::{Error, ErrorKind, Result};
+use crate::spending_keys::{KeyState, SpendingKey, route};
+use crate::token::Token;
+use crate::tx::Step;
+
+/// The spending key of a lease, with what it has recorded about the lease's rate.
+pub(super) struct PayingKey {
+    pub(super) key: SpendingKey,
+    record: RateRecord,
+}
+
+enum RateRecord {
+    /// The key is of an earlier release, which has neither the record nor calls with a cap.
+    Missing,
+    NotRaised,
+    RaisedFrom(Rate),
+}
+
+impl PayingKey {
+    /// Whether its contract has `extendCapped` and `updateCapped`.
+    pub(super) fn has_caps(&self) -> bool {
+        !matches!(self.record, RateRecord::Missing)
+    }
+
+    /// Its state, if the account is its owner and somebody else is or was its signer.
+    async fn state_if_lent(&self) -> Result<Option<KeyState>> {
+        if !self.key.is_used_by_owner().await? {
+            return Ok(None);
+        }
+        let state = self.key.info().await?;
+        Ok((state.signer != Some(self.key.owner())).then_some(state))
+    }
+
+    /// Refuses an owner's update that adds more than the daily limit to a lease whose length the signer can choose.
+    pub(super) async fn check_update(&self, lease: u64, added: U256, token: &Token) -> Result<()> {
+        if self.state_if_lent().await?.is_none_or(|state| added <= state.limits.daily) {
+            return Ok(());
+        }
+        let why = format!(
+            "the paid time of lease {lease} would cost {} more, which is above the daily limit of spending key {}; its \
+             signer can have added that time",
+            token.show(added),
+            self.key.name()
+        );
+        Err(Error::new(ErrorKind::Refused, why).hint(format!(
+            "nothing was sent; if `iono status {lease}` shows the time that you want, name --max-rate"
+        )))
+    }
+}
+
+impl Lease {
+    /// `None` if no spending key owns the lease's wallet.
+    pub(super) async fn key_with_record(&self, words: &LeaseWords) -> Result<Option<PayingKey>> {
+        let Some(key) = self.client.spending_key_of(words.wallet).await? else { return Ok(None) };
+        let call = acceptedRateOfCall { lease: U256::from(self.id) };
+        let record =
+            match self.client.chain().view_if_present(key.contract(), call, BlockId::latest()).await? {
+                None => RateRecord::Missing,
+                Some(U256::ZERO) => RateRecord::NotRaised,
+                Some(rate) => RateRecord::RaisedFrom(Rate(rate.saturating_to())),
+            };
+        Ok(Some(PayingKey { key, record }))
+    }
+
+    /// Refuses an owner's extension at a rate that the key's signer has raised.
+    pub(super) async fn check_accepted_rate(
+        &self,
+        paying: &PayingKey,
+        words: &LeaseWords,
+        token: &Token,
+    ) -> Result<()> {
+        let accepted = match paying.record {
+            RateRecord::RaisedFrom(rate) if paying.key.is_used_by_owner().await? => rate,
+            // Such a key does not tell who has changed the rate.
+            RateRecord::Missing if paying.state_if_lent().await?.is_some() => {
+                self.winning_rate(words).await?
+            }
+            _ => return Ok(()),
+        };
+        if words.rate() <= accepted {
+            return Ok(());
+        }
+        let why = format!(
+            "the price of lease {} has risen from {} to {}, and the signer of spending key {} can have raised it",
+            self.id,
+            token.hourly(accepted),
+            token.hourly(words.rate()),
+            paying.key.name()
+        );
+        Err(Error::new(ErrorKind::Refused, why).hint(format!(
+            "nothing was sent; `iono extend {} TIME --max-rate PER_HOUR` accepts that price, and `iono close {0}` ends it",
+            self.id
+        )))
+    }
+
+    /// The transaction that adds time at the rate in `words`, and at no higher one if the key can ensure that.
+    pub(super) fn extension_step(&self, paying: Option<&PayingKey>, words: &LeaseWords, secs: u32) -> Step {
+        let lease = U256::from(self.id);
+        let doing = format!("extend lease {}", self.id);
+        if let Some(paying) = paying.filter(|paying| paying.has_caps()) {
+            let call = extendCappedCall { lease, secs, maxRate: U256::from(words.rate) };
+            return Step::new("extend", doing, paying.key.contract(), &call);
+        }
+        let call = ILeaseBook::extendCall { lease, secs };
+        let step = Step::new("extend", doing, self.client.chain().book.lease_book, &call);
+        route(paying.map(|paying| &paying.key), step)
+    }
+
+    /// The rate with which the lease began. Markets whose keys keep no record have no orders without bids.
+    async fn winning_rate(&self, words: &LeaseWords) -> Result<Rate> {
+        let book = self.client.chain().order_book();
+        let bids = book.bidsOf(U256::from(self.id)).call().await.or_call("cannot read the bids")?;
+        let winner = bids.into_iter().map(Bid).find(|bid| bid.provider() == words.provider);
+        Ok(Rate(winner.map_or(0, |bid| bid.rate())))
+    }
+}

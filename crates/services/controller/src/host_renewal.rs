@@ -1,0 +1,61 @@
+//! The renewal of a hosted controller's own lease. It has a last time and a budget, which the controller moves on while
+//! it runs. So the provider of a lost host cannot go on renewing that for ever.
+
+use iono_bindings::LeaseWords;
+use iono_client::leases::existing_lease;
+use iono_client::spending_keys::RenewalTerms;
+use iono_client::{Client, Result};
+use iono_time::{DAY, WEEK};
+
+/// For how long a host renews beyond its next two periods, unless somebody moves that on.
+pub const HOST_RENEWAL_SECS: u64 = 30 * DAY;
+/// The last time is moved by at least this much, since that costs gas.
+const MIN_STEP_SECS: u64 = WEEK;
+/// Earlier releases named a last time beyond this, in place of none.
+const ENDLESS_SECS: u64 = 100 * 365 * DAY;
+
+/// Lets a host's lease renew for `span_secs` from now. It sends nothing if its renewal reaches about as far already.
+pub async fn renew_host_for(client: &Client, lease: u64, period_seconds: u32, span_secs: u64) -> Result<()> {
+    let host = client.lease(lease);
+    let present = host.renewal().await?.map(|status| status.terms());
+    let words = existing_lease(client.chain(), lease).await?;
+    let (_, now) = client.chain().head().await?;
+    let until = now + span_secs + 2 * u64::from(period_seconds);
+    if present.is_none_or(|present| needs_new_terms(&present, &words, until)) {
+        host.set_renewal(Some(RenewalTerms::at_present_rate(&words, period_seconds, until))).await?;
+    }
+    Ok(())
+}
+
+fn needs_new_terms(present: &RenewalTerms, lease: &LeaseWords, wanted_until: u64) -> bool {
+    let ends_soon = present.until + MIN_STEP_SECS < wanted_until;
+    let is_endless = present.until > wanted_until + ENDLESS_SECS;
+    // An update can have raised the rate.
+    let paid_until = present.until.min(wanted_until);
+    let lacks_budget =
+        present.budget < RenewalTerms::at_present_rate(lease, present.period_seconds, paid_until).budget;
+    ends_soon || is_endless || lacks_budget
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_hosts_renewal_is_set_anew_weekly_and_when_it_is_endless_or_its_rate_has_risen() {
+        let lease =
+            LeaseWords { rate: 1_000_000_000_000, decimals: 6, end: 3 * DAY, ..LeaseWords::default() };
+        let dearer = LeaseWords { rate: 2 * lease.rate, ..lease };
+        for (until, lease_now, expected) in [
+            (36 * DAY, lease, false),
+            (29 * DAY, lease, false),
+            (29 * DAY - 1, lease, true),
+            (365 * DAY, lease, false),
+            ((1 << 40) - 1, lease, true),
+            (36 * DAY, dearer, true),
+        ] {
+            let present = RenewalTerms::at_present_rate(&lease, 3 * DAY as u32, until);
+            assert_eq!(needs_new_terms(&present, &lease_now, 36 * DAY), expected, "until {until}");
+        }
+    }
+}
