@@ -154,6 +154,7 @@ pub(crate) enum Command {
     Wallets(money::Wallets),
     Costs(money::Costs),
     Transfer(money::Transfer),
+    Move(money::Move),
     Send(money::Send),
     CashOut(money::CashOut),
     #[command(subcommand)]

@@ -28,6 +28,7 @@ mod lifecycle;
 mod logs;
 mod manifest;
 mod market;
+mod move_funds;
 mod network;
 mod operator;
 mod port_forward;
@@ -85,6 +86,7 @@ pub(crate) async fn run(context: &Context, command: Command) -> Result<Report> {
         Command::Wallets(_) => escrow::wallets(context).await,
         Command::Costs(args) => costs::run(context, &args).await,
         Command::Transfer(args) => escrow::transfer(context, &args).await,
+        Command::Move(args) => move_funds::run(context, &args).await,
         Command::Send(args) => send::run(context, &args).await,
         Command::CashOut(args) => cash_out::account(context, &args).await,
         Command::SpendingKey(args) => spending_key::run(context, args).await,

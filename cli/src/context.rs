@@ -102,11 +102,7 @@ impl Context {
         #[cfg(feature = "devnet")]
         self.join_if_devnet(book.chain_id)?;
         let configured_wallet = self.configured_wallet(&book);
-        let mut builder = Client::builder(urls.to_vec(), book)
-            .store(self.home.store())
-            .cache(self.home.cache())
-            .receipt_timeout(self.global.receipt_timeout)
-            .dry_run(self.global.dry_run);
+        let mut builder = self.builder_of_market(urls, book);
         if let Some(token) = &self.config.token {
             builder = builder.token(token);
         }
@@ -114,6 +110,21 @@ impl Context {
             builder = builder.wallet(wallet);
         }
         Ok(builder)
+    }
+
+    fn builder_of_market(&self, rpc: &[Url], book: AddressBook) -> ClientBuilder {
+        Client::builder(rpc.to_vec(), book)
+            .store(self.home.store())
+            .cache(self.home.cache())
+            .receipt_timeout(self.global.receipt_timeout)
+            .dry_run(self.global.dry_run)
+    }
+
+    /// A client of any market with the key that signs. The configured token and escrow account do not apply to it.
+    pub(crate) async fn client_of_market(&self, rpc: &[Url], book: AddressBook) -> Result<Client> {
+        let output = self.output.clone();
+        let builder = self.builder_of_market(rpc, book).account_source(self.key.clone());
+        builder.on_event(move |event| output.event(&event)).connect().await
     }
 
     /// The configured escrow account, if it is one of this market. On another market its number is a stranger's.
@@ -141,8 +152,15 @@ impl Context {
 
     /// The client, which connects at its first use.
     pub(crate) async fn client(&self) -> Result<&Client> {
-        let output = self.output.clone();
-        self.client.get_or_try_init(|| self.client_with(move |event| output.event(&event))).await
+        let connect = || async {
+            let output = self.output.clone();
+            let client = self.client_with(move |event| output.event(&event)).await?;
+            if let Some(succession) = client.succession_to_announce().await {
+                self.output.warn(&succession.to_string());
+            }
+            Ok(client)
+        };
+        self.client.get_or_try_init(connect).await
     }
 
     /// A new client with its own handler of progress.

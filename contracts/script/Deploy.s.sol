@@ -40,6 +40,7 @@ import {AddressBook} from "./AddressBook.sol";
 import {DeployEconomy} from "./DeployEconomy.sol";
 import {DeployEras} from "./DeployEras.sol";
 import {DeployFunctions} from "./DeployFunctions.sol";
+import {DeployPredecessor} from "./DeployPredecessor.sol";
 import {DeploySlark} from "./DeploySlark.sol";
 import {DeployUsage} from "./DeployUsage.sol";
 
@@ -48,12 +49,21 @@ import {DeployUsage} from "./DeployUsage.sol";
 ///         Addresses are the same on every chain for one deployer key (CREATE3 through the usual CREATE2 factory) and
 ///         do not depend on code or parameters. Parameters come from the environment (Parameters.sol). Writes the
 ///         address book to ADDRESS_BOOK, by default target/deployments/<chain id>.json.
-contract Deploy is DeploySlark, DeployEconomy, DeployEras, DeployUsage, DeployFunctions, AddressBook {
+contract Deploy is
+    DeploySlark,
+    DeployEconomy,
+    DeployEras,
+    DeployUsage,
+    DeployFunctions,
+    DeployPredecessor,
+    AddressBook
+{
     using LibString for string;
 
     function run() external {
         vm.startBroadcast();
         _setUpDeployer(launchedStages().length != 0);
+        _chooseSpon();
         bool wasBegun = _exists("AccessManager");
         if (bytes(announcedStage()).length == 0) _deployMarket();
         else _rehearse(announcedStage());
@@ -79,6 +89,7 @@ contract Deploy is DeploySlark, DeployEconomy, DeployEras, DeployUsage, DeployFu
             _launch();
             _scheduleEmission();
             _reservePowers();
+            _keepPredecessorMinting();
             _deployGovernance();
             if (!_isStaged()) _deployEconomy();
         }

@@ -15,6 +15,8 @@ abstract contract Deployer is Script {
     address internal _origin;
     /// In a rehearsal nothing is sent: the contracts are created only in the simulation, and listed for an announcement.
     bool internal _isRehearsal;
+    /// The market's SPON once that is known. It is the only contract that can be another market's.
+    address internal _spon;
     Create3Factory private _factory;
 
     /// @dev During the broadcast, whose sender is the deployer.
@@ -43,7 +45,13 @@ abstract contract Deployer is Script {
 
     /// @dev The contract's address, whether it is deployed or not.
     function _addr(string memory name) internal view returns (address) {
-        return _factory.addressOf(_origin, keccak256(bytes(name)));
+        if (_spon != address(0) && keccak256(bytes(name)) == keccak256("Spon")) return _spon;
+        return _addressIn(_origin, name);
+    }
+
+    /// @dev The address of a contract in the market of any deployer.
+    function _addressIn(address origin, string memory name) internal view returns (address) {
+        return _factory.addressOf(origin, keccak256(bytes(name)));
     }
 
     function _exists(string memory name) internal view returns (bool) {

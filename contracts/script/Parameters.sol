@@ -33,6 +33,11 @@ abstract contract Parameters is CommonBase {
         return _flag("DEVNET", block.chainid == ANVIL);
     }
 
+    /// @notice The deployer in the address book of the market whose SPON this one uses; zero for a new SPON.
+    function predecessor() internal view returns (address) {
+        return _account("PREDECESSOR", address(0));
+    }
+
     /// @notice Refuses delays that contradict each other. A devnet's judges and payments need not wait.
     function checkDelays() internal view {
         NetworkGovernor.Settings memory v = voting();

@@ -7,6 +7,7 @@ pub mod contracts;
 pub mod documents;
 pub mod interface;
 pub mod manifests;
+pub mod next_market;
 pub mod public_items;
 pub mod requests;
 pub mod saved_market;

@@ -5,6 +5,7 @@ mod foundation;
 mod judges;
 mod policies;
 mod stages;
+mod successor;
 mod terms;
 mod tokens;
 
@@ -18,6 +19,7 @@ pub(crate) use self::foundation::Foundation;
 pub(crate) use self::judges::Judge;
 pub(crate) use self::policies::{Policy, Weights};
 pub(crate) use self::stages::{Stage, StageCode};
+pub(crate) use self::successor::Successor;
 pub(crate) use self::terms::{Change, Terms};
 pub(crate) use self::tokens::{Feed, Token};
 use super::committees::{AdminCommittee, AdminCouncil};
@@ -102,6 +104,8 @@ Examples:
     Emission(Emission),
     #[command(subcommand)]
     Guardian(Guardian),
+    #[command(subcommand)]
+    Successor(Successor),
     /// SPON that all minters together can create in 30 days; a raise counts after 30 days
     #[command(after_help = "Examples:\n  iono admin mint-limit\n  iono admin mint-limit 2500000")]
     MintLimit {

@@ -15,7 +15,7 @@ const GROUPS: [(&str, &str); 9] = [
     ("Store", "storage snapshot"),
     ("Call", "fn db"),
     ("Connect", "vpn"),
-    ("Pay", "deposit withdraw wallets spending-key costs watch transfer send usage swap cash-out"),
+    ("Pay", "deposit withdraw wallets spending-key costs watch transfer move send usage swap cash-out"),
     ("Earn", "provider stake rewards tier fizz subnet operator slark"),
     ("Govern", "gov admin"),
 ];

@@ -51,6 +51,18 @@ pub(crate) struct Withdraw {
     pub(crate) wallet: Option<u64>,
 }
 
+/// Move your free money to the market that succeeds this one
+///
+/// Leases, spending keys, vaults and functions stay where they are, with their money. So does your configuration, until
+/// you run `iono init` for the next market.
+#[derive(Debug, Args)]
+#[command(after_help = "Examples:\n  iono move\n  iono move --wallet 7 --json")]
+pub(crate) struct Move {
+    /// Escrow account; yours if left out
+    #[arg(long, value_name = "N")]
+    pub(crate) wallet: Option<u64>,
+}
+
 /// Your escrow accounts with what is free and what leases hold; also `iono escrow`
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:\n  iono wallets\n  iono wallets --json")]

@@ -41,6 +41,7 @@ pub(crate) enum Service {
         #[arg(long)]
         no_snapshot: bool,
     },
+    Move(Move),
     Run(Run),
     /// The API keys that a service's gateway accepts
     #[command(subcommand)]
@@ -54,6 +55,23 @@ pub(crate) struct Named {
     /// Escrow account of its spending key, if that is not found by itself
     #[arg(long, value_name = "N")]
     pub(crate) wallet: Option<u64>,
+}
+
+/// Move a service to the market that succeeds its own, without a failed request
+///
+/// It keeps its address, its API keys and its daily limit. Its replicas start in the next market with a new spending key.
+/// When they serve, the former ones are closed, and their key's money comes back. It can be repeated after an interruption.
+#[derive(Debug, Args)]
+#[command(after_help = "Examples:\n  iono service move chat\n  iono service move chat --deposit 40")]
+pub(crate) struct Move {
+    /// The service, whose controller runs on this machine
+    pub(crate) name: String,
+    /// Whole tokens for the new spending key, from your account [default: as for `iono service up`]
+    #[arg(long, value_name = "AMOUNT")]
+    pub(crate) deposit: Option<String>,
+    /// How long to wait for the new replicas [default: as long as they may take to start]
+    #[arg(long, value_name = "TIME", value_parser = humantime::parse_duration)]
+    pub(crate) timeout: Option<Duration>,
 }
 
 /// What the replicas print, or what the controller has done

@@ -15,6 +15,7 @@ mod providers;
 mod roles;
 mod rules;
 mod stages;
+mod successor;
 mod terms;
 mod tokens;
 
@@ -55,6 +56,7 @@ pub(crate) async fn run(context: &Context, args: Admin) -> Result<Report> {
         Admin::Rules(args) => rules::run(context, args).await,
         Admin::Emission(args) => emission::run(context, args).await,
         Admin::Guardian(args) => roles::guardian(context, args).await,
+        Admin::Successor(args) => successor::run(context, args).await,
         Admin::MintLimit { amount } => limits::mint_limit(context, amount.as_deref()).await,
         Admin::MinVersion { minimum } => limits::min_version(context, minimum).await,
         Admin::ChallengeRules(args) => challenge_rules::run(context, args).await,

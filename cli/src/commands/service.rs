@@ -2,6 +2,7 @@
 
 mod changes;
 mod logs;
+mod relocate;
 mod request;
 mod show;
 mod up;
@@ -35,6 +36,7 @@ pub(super) async fn run(context: &Context, args: Service) -> Result<Report> {
         Service::Logs(args) => logs::run(context, &args).await,
         Service::Scale(args) => changes::scale(context, &args).await,
         Service::Down { service, no_snapshot } => Box::pin(down(context, &service, no_snapshot)).await,
+        Service::Move(args) => Box::pin(relocate::run(context, args)).await,
         Service::Run(args) => Box::pin(run_controller(context, args)).await,
         Service::ApiKey(args) => changes::api_key(context, args).await,
     }

@@ -15,7 +15,7 @@ const PLAN: &str = "stages = ['leases']\nparameters.amendments = true";
 const NOTICE: u64 = 10 * DAY;
 
 /// Runs a command that needs forge outside the checkout, as an installed `iono` does.
-fn with_forge(person: &Person, args: &[&str]) -> Run {
+pub(crate) fn with_forge(person: &Person, args: &[&str]) -> Run {
     let mut command = person.command(args);
     let forge = paths::foundry("forge").unwrap();
     let path = std::env::join_paths([forge.parent().unwrap(), Path::new("/usr/bin"), Path::new("/bin")]);

@@ -4,6 +4,7 @@
 
 mod admin_deploy;
 mod admin_stages;
+mod admin_successor;
 mod bills;
 mod chain;
 mod clock;

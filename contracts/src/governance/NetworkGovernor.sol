@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 pragma solidity ^0.8.37;
 
+import {IAccessManaged} from "@openzeppelin/contracts/access/manager/IAccessManaged.sol";
 import {IAccessManager} from "@openzeppelin/contracts/access/manager/IAccessManager.sol";
 import {Governor} from "@openzeppelin/contracts/governance/Governor.sol";
 import {TimelockController} from "@openzeppelin/contracts/governance/TimelockController.sol";
@@ -146,7 +147,9 @@ contract NetworkGovernor is IEventBlocks, ObjectionPeriod, GovernorTimelockContr
     }
 
     function _validateCancel(uint256 id, address caller) internal view override returns (bool) {
-        (bool isAdmin,) = IAccessManager(TOKEN.authority()).hasRole(ADMIN_ROLE, caller);
+        // SPON's authority is another market's before this one succeeds it, and after it has a successor.
+        address authority = IAccessManaged(address(STAKING)).authority();
+        (bool isAdmin,) = IAccessManager(authority).hasRole(ADMIN_ROLE, caller);
         return isAdmin || super._validateCancel(id, caller);
     }
 

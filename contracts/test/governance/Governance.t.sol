@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 pragma solidity ^0.8.37;
 
+import {AccessManager} from "@openzeppelin/contracts/access/manager/AccessManager.sol";
 import {IGovernor} from "@openzeppelin/contracts/governance/IGovernor.sol";
 import {TimelockController} from "@openzeppelin/contracts/governance/TimelockController.sol";
 
@@ -186,6 +187,16 @@ contract GovernanceTest is EraBase {
         _cancel(governor);
         vm.expectPartialRevert(IGovernor.GovernorUnexpectedProposalState.selector);
         _execute();
+    }
+
+    function test_theAdministratorOfAnotherMarketWithTheSameSponCannotCancel() public {
+        address otherManager = address(new AccessManager(keeper));
+        vm.prank(governor);
+        manager.updateAuthority(address(spon), otherManager);
+        _propose();
+        vm.expectPartialRevert(IGovernor.GovernorUnableToCancel.selector);
+        _cancel(keeper);
+        _cancel(governor);
     }
 
     function test_theProposerCancelsBeforeTheVote() public {

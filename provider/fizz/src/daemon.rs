@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result};
 use iono_bindings::AddressBook;
+use iono_chain::succession::warn_of_successor;
 use iono_chain::{Follower, Rpc};
 use iono_database::SharedStore;
 use iono_host::config::{Config, Gateway};
@@ -62,6 +63,7 @@ pub async fn run(config: Config, source: reload::ConfigSource) -> Result<()> {
     let rpc = Rpc::connect(&config.chain, book.chain_id, health.check("rpc"))?;
     iono_slots::verify_start_block(rpc.provider(), rpc.logs(), &mut book).await;
     book.add_installed_stages(rpc.provider()).await.context("cannot look for the market's stages")?;
+    shutdown.spawn_cancellable("successor", warn_of_successor(rpc.provider().clone(), book.clone()));
     let reader = ChainReader::new(&rpc, book.clone());
     process.serve_health().await?;
 

@@ -201,6 +201,12 @@ A new configuration also gets the values of --set. One that is there stays as it
     /// Gives up what data_dir and runtime.data_dir have lost, so that the provider bids again.
     #[command(after_help = "Example:\n  systemctl stop provider\n  provider accept-loss")]
     AcceptLoss,
+    /// Moves to the market that succeeds this one: drains, unbonds, and registers and stakes there. Each run does what
+    /// is possible by then, and says what it waits for.
+    #[command(
+        after_help = "Example:\n  provider move --owner-key owner.json --owner-passphrase-file owner.passphrase"
+    )]
+    Move(Box<MoveArgs>),
     /// Takes the provider off this machine once no lease and no money needs it; keys and configuration stay.
     #[command(
         after_help = "Example:\n  systemctl disable --now provider provider-remove-ended.timer\n  provider uninstall"
@@ -226,6 +232,20 @@ pub struct ProviderSetupArgs {
     /// Stakes until the provider has so many SPON; the least that lets it bid when left out.
     #[arg(long, value_name = "SPON")]
     pub stake: Option<Dollars>,
+}
+
+/// Options of `provider move`.
+#[derive(Debug, Args)]
+pub struct MoveArgs {
+    /// Stakes so many SPON in the next market, without waiting for the former stake; that stake when left out.
+    #[arg(long, value_name = "SPON")]
+    pub stake: Option<Dollars>,
+    /// An empty Postgres database for the next market, if store.url names one for this market.
+    #[arg(long, value_name = "URL", env = "IONO_NEXT_STORE_URL", hide_env_values = true)]
+    pub store_url: Option<String>,
+    /// Who signs.
+    #[command(flatten)]
+    pub owner: OwnerArgs,
 }
 
 /// Options of `provider replace-hot-key`.

@@ -8,6 +8,7 @@ use std::time::Duration;
 use alloy::providers::DynProvider;
 use anyhow::{Context as _, Result};
 use iono_bindings::AddressBook;
+use iono_chain::succession::warn_of_successor;
 use iono_chain::{Follower, Rpc, Sender};
 use iono_database::SharedStore;
 use iono_host::challenge::light_nodes::LightNodeSolvers;
@@ -78,6 +79,7 @@ pub async fn run(config: Config, source: reload::ConfigSource) -> Result<()> {
     process.serve_health().await?;
     iono_slots::verify_start_block(rpc.provider(), rpc.logs(), &mut book).await;
     book.add_installed_stages(rpc.provider()).await.context("cannot look for the market's stages")?;
+    shutdown.spawn_cancellable("successor", warn_of_successor(rpc.provider().clone(), book.clone()));
     let reader = ChainReader::new(&rpc, book.clone());
     let Some(me) = registration::find_provider(
         &store,

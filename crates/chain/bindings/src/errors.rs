@@ -29,6 +29,7 @@ use crate::interfaces::{
     ISlarkLicense, ISlarkRegistry, ISpendingKey, ISpendingKeys, IStages, IStakeRewards, IStakingManager,
     ISubnetGovernor, ISwapReserve, ITrafficPool, IUsageBook,
 };
+use crate::successions::ISuccessions;
 use crate::tokens::{IERC20, IERC721, IMintable};
 
 /// A decoded revert.
@@ -179,6 +180,7 @@ fn decode_custom(data: &[u8]) -> Option<DecodedRevert> {
         IGuardian::IGuardianErrors => eras::guardian,
         INetworkGovernor::INetworkGovernorErrors => eras::governor,
         IAccessManager::IAccessManagerErrors => eras::roles,
+        ISuccessions::ISuccessionsErrors => other::successions,
         IERC20::IERC20Errors => other::tokens,
         IERC721::IERC721Errors => slark::token,
         IRandomness::IRandomnessErrors => other::randomness,

@@ -10,6 +10,7 @@ mod governance;
 pub mod light_nodes;
 pub mod price_feeds;
 mod stages;
+pub mod successions;
 mod view_many;
 pub mod view_range;
 pub mod words;

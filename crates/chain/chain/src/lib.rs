@@ -55,6 +55,7 @@ mod rpc_log;
 mod selection;
 mod sender;
 mod store_binding;
+pub mod succession;
 
 pub use announced_offer::announced_offer;
 pub use backlog::Backlog;

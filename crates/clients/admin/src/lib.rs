@@ -25,6 +25,7 @@ pub mod price_feeds;
 pub mod proposals;
 pub mod reward_rules;
 pub mod roles;
+pub mod successor;
 pub mod terms;
 pub mod trust;
 

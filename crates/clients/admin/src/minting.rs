@@ -4,6 +4,7 @@
 mod tests;
 
 use alloy::primitives::{Address, U256};
+use iono_bindings::successions::IAccessManaged;
 use iono_bindings::{EmissionStep, IERC20, IEraClock, IMintLimit, IMintable, Stage};
 use iono_client::chain::{CallContext as _, Chain};
 use iono_client::eras::Eras;
@@ -68,8 +69,17 @@ pub async fn set_limit(client: &Client, spon: &str) -> Result<MintLimitSet> {
     Ok(MintLimitSet { next: wei.into(), is_raise: wei > before.present, receipt })
 }
 
+/// Whether this market's governance has the authority over SPON, which can also be its predecessor's or its successor's.
+pub(crate) async fn governs_spon(chain: &Chain) -> Result<bool> {
+    let authority = IAccessManaged::new(chain.book.spon, &chain.rpc).authority().call().await;
+    Ok(authority.or_call("cannot read who governs SPON")? == chain.book.access_manager)
+}
+
 /// The step that sets the first mint limit; `None` if there is one, or the market cannot have one.
 pub(crate) async fn first_limit_step(chain: &Chain) -> Result<Option<Step>> {
+    if !governs_spon(chain).await? {
+        return Ok(None);
+    }
     let limit = match IMintLimit::new(chain.book.spon, &chain.rpc).mintLimit().call().await {
         Err(error) if iono_bindings::revert_from_call(&error).is_some() => return Ok(None),
         limit => limit.or_call("cannot read the mint limit")?,

@@ -18,6 +18,7 @@ pub struct Role(u64);
 
 impl Role {
     pub(crate) const ADMINISTRATOR: Self = Self(0);
+    pub(crate) const MINTER: Self = Self(2);
 
     /// The role with this name, in any case of letters.
     pub fn named(name: &str) -> Option<Self> {
@@ -91,7 +92,12 @@ pub async fn hand_over(client: &Client, options: HandOver) -> Result<HandedOver>
 }
 
 pub(crate) async fn has(chain: &Chain, role: Role, account: Address) -> Result<bool> {
-    let manager = IAccessManager::new(chain.book.access_manager, &chain.rpc);
+    has_in(chain, chain.book.access_manager, role, account).await
+}
+
+/// Whether an account has a role in the market of this access manager.
+pub(crate) async fn has_in(chain: &Chain, manager: Address, role: Role, account: Address) -> Result<bool> {
+    let manager = IAccessManager::new(manager, &chain.rpc);
     let membership = manager.hasRole(role.0, account).call().await.or_call("cannot read the roles")?;
     Ok(membership.isMember)
 }
@@ -107,7 +113,7 @@ async fn refuse_open_proposals(client: &Client) -> Result<()> {
     Err(Error::new(ErrorKind::Refused, why).hint(hint))
 }
 
-fn grant_step(chain: &Chain, role: Role, account: Address, doing: String) -> Step {
+pub(crate) fn grant_step(chain: &Chain, role: Role, account: Address, doing: String) -> Step {
     let call = IAccessManager::grantRoleCall { role: role.0, account, delay: 0 };
     Step::new("grant_role", doing, chain.book.access_manager, &call)
 }

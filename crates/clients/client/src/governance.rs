@@ -5,6 +5,7 @@ mod description;
 mod economy_changes;
 pub mod era_rules;
 mod proposals;
+mod successor_changes;
 pub mod terms;
 
 use alloy::primitives::{Address, B256, Bytes, U256, keccak256};

@@ -65,6 +65,7 @@ pub mod staking;
 mod step;
 pub mod store;
 pub mod subnets;
+pub mod succession;
 pub mod time;
 pub mod token;
 pub mod tx;

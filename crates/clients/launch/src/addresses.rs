@@ -9,6 +9,7 @@ use futures::{StreamExt as _, TryStreamExt as _, stream};
 use iono_bindings::create3::address_of;
 use iono_bindings::{AddressBook, IStages, Stage};
 use iono_client::chain::{CONCURRENT_READS, CallContext as _, Chain, redacted};
+use iono_client::succession::spon_of_market;
 use iono_client::token::Tokens;
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use serde_json::{Map, Value, json};
@@ -24,8 +25,8 @@ const IN_BOOK: &str = "AccessManager Spon PaymentTokens MatchPolicy EraClock Pro
     NetworkGovernor Guardian Faucet TrafficPool UsageBook NominalPrice FunctionBook FunctionJudge \
     ClassRewards CallFees Stb SwapReserve LimitOrders Committees Complaints FunctionFlags InsuranceFund SupportFund \
     AppMining Amendments Council DepositsLock EcosystemLock TeamLock InvestorsLock";
-/// Those of them that a market has only if its plan says so.
-const OPTIONAL: &str = "Faucet Stb SwapReserve LimitOrders Committees Complaints FunctionFlags InsuranceFund \
+/// Those of them that a market deploys only if its plan says so. One with a predecessor uses that one's SPON.
+const OPTIONAL: &str = "Spon Faucet Stb SwapReserve LimitOrders Committees Complaints FunctionFlags InsuranceFund \
     SupportFund AppMining Amendments Council DepositsLock EcosystemLock TeamLock InvestorsLock";
 /// Contracts that the script deploys, and that an address book does not name.
 const NOT_IN_BOOK: &str = "FirstBalances TestDollar DevDollar RestakingSource SpendingKeys";
@@ -131,8 +132,8 @@ pub(crate) async fn deployed(
     Ok(found.into_iter().flatten().collect())
 }
 
-/// `named` is the key that has launched the market, or its `Stages`.
-async fn read_book(rpc: &[Url], named: Address) -> Result<AddressBook> {
+/// The book of a market. `named` is the key that has launched it, or its `Stages`.
+pub async fn read_book(rpc: &[Url], named: Address) -> Result<AddressBook> {
     let mut chain = Chain::connect(rpc, book_before_deployment(rpc, named).await?).await?;
     let deployer = match deployed(&chain, named, ["AccessManager", STAGES].into_iter()).await?[..] {
         [STAGES] => address_of(named, STAGES),
@@ -172,8 +173,13 @@ async fn contracts_on_chain(
             .hint("a market is named by the account that deployed it; is the RPC that of its chain?")
     };
     let mut names = deployed(chain, deployer, names_in_book()).await?;
+    // It is the predecessor's in a market that has one, so its address does not follow from the deployer's.
+    let spon = spon_of_market(&chain.rpc, deployer).await.or_call("cannot read the market's SPON")?;
+    let spon = spon.ok_or_else(unfinished)?;
+    names.push("Spon");
     if launcher.is_none() {
-        return book_with(id, deployer, names.into_iter()).map_err(|_| unfinished());
+        let book = book_with(id, deployer, names.into_iter()).map_err(|_| unfinished())?;
+        return Ok(AddressBook { spon, ..book });
     }
     // Until there is a Guardian, the key can deploy any code without notice.
     if !names.contains(&"Guardian") {
@@ -186,7 +192,7 @@ async fn contracts_on_chain(
     names.retain(|name| !missing.iter().any(|stage| stage.contracts().contains(name)));
     let book = book_with(id, deployer, names.into_iter().chain(ALWAYS_IN_BOOK)).map_err(|_| unfinished())?;
     let missing_stages = missing.iter().map(Stage::to_string).collect();
-    Ok(AddressBook { launcher, missing_stages, ..book })
+    Ok(AddressBook { spon, launcher, missing_stages, ..book })
 }
 
 async fn download_book(url: Url) -> Result<AddressBook> {

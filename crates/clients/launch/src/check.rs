@@ -7,6 +7,7 @@ mod stages;
 use std::time::Duration;
 
 use iono_bindings::create3::address_of;
+use iono_bindings::successions::IAccessManaged;
 use iono_bindings::{IERC20, IGuardian, ILeaseBook, IMintLimit, TermsWord};
 use iono_client::chain::{CallContext as _, Chain};
 use iono_client::spon::Spon;
@@ -145,8 +146,14 @@ fn list_contracts(names: &[&str], condition: impl Fn(&str) -> bool) -> String {
 
 async fn supply(chain: &Chain) -> Result<Finding> {
     let supply = IERC20::new(chain.book.spon, &chain.rpc).totalSupply().call().await.or_call(UNREAD)?;
+    let authority =
+        IAccessManaged::new(chain.book.spon, &chain.rpc).authority().call().await.or_call(UNREAD)?;
     Ok(if supply.is_zero() {
         finding("spon", State::Lacks, "there is none, so nobody can stake: `iono admin mint`")
+    } else if authority != chain.book.access_manager {
+        let detail =
+            format!("its authority is {authority}, the AccessManager of a predecessor or a successor");
+        finding("spon", State::Later, detail)
     } else {
         finding("spon", State::Ok, format!("{} exist", Spon::from(supply)))
     })

@@ -17,6 +17,7 @@ use iono_client::governance::PRICE_DECIMALS;
 use iono_client::spon::Spon;
 
 use crate::plan::{self, Faucet, LICENSE_TIERS, Plan, account, address, wrong};
+use crate::predecessor;
 use crate::units::{CAP, SPON_DECIMALS};
 use crate::value::PlannedValue;
 
@@ -83,6 +84,7 @@ pub(crate) async fn read(
     deployer: Address,
     origin: Address,
 ) -> Result<FirstState> {
+    let spon = predecessor::spon(plan, chain).await?.unwrap_or(chain.book.spon);
     let mut launch = balances(plan, deployer, origin)?;
     supply::add(plan, deployer, origin, &mut launch)?;
     for token in &plan.tokens {
@@ -93,10 +95,10 @@ pub(crate) async fn read(
         launch.prices.push(price(&token.price, PRICE_DECIMALS, "tokens.price")?);
     }
     for sale in &plan.licenses {
-        add_sale(sale, chain, origin, &mut launch).await?;
+        add_sale(sale, chain, origin, spon, &mut launch).await?;
     }
     earlier_locks::require_same_durations(chain, origin, &launch.locks).await?;
-    let own_tokens = [chain.book.spon, address_of(origin, "TestDollar")];
+    let own_tokens = [spon, address_of(origin, "TestDollar")];
     Ok(FirstState {
         encoded: launch.abi_encode().into(),
         values: describe::values(plan, &launch),
@@ -138,9 +140,15 @@ fn warnings_about_sales(launch: &Launch, own_tokens: &[Address]) -> Vec<String> 
     warnings
 }
 
-async fn add_sale(sale: &plan::Sale, chain: &Chain, origin: Address, launch: &mut Launch) -> Result<()> {
+async fn add_sale(
+    sale: &plan::Sale,
+    chain: &Chain,
+    origin: Address,
+    spon: Address,
+    launch: &mut Launch,
+) -> Result<()> {
     let (asset, decimals) = match sale.token.trim().to_uppercase().as_str() {
-        "SPON" => (chain.book.spon, SPON_DECIMALS),
+        "SPON" => (spon, SPON_DECIMALS),
         "TESTUSD" if launch.testDollars.is_zero() => {
             return Err(wrong("licenses.token", "TESTUSD exists only with `faucet.dollars`"));
         }

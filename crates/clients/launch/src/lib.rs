@@ -36,6 +36,7 @@ mod first_state;
 mod forge;
 mod parameters;
 mod plan;
+mod predecessor;
 mod preflight;
 mod replay;
 mod roles;
@@ -47,7 +48,7 @@ mod units;
 mod value;
 mod verify;
 
-pub use addresses::{book_before_deployment, book_for_launch, chain_id, find_book, present_book};
+pub use addresses::{book_before_deployment, book_for_launch, chain_id, find_book, present_book, read_book};
 pub use book_file::{set_start_block, write_book};
 pub use check::{Finding, MarketCheck, State, check};
 pub use contracts::Contracts;

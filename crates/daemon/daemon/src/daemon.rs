@@ -9,6 +9,7 @@ use alloy::primitives::Address;
 use alloy::signers::local::PrivateKeySigner;
 use anyhow::{Context as _, Result, ensure};
 use iono_bindings::AddressBook;
+use iono_chain::succession::warn_of_successor;
 use iono_chain::{ChainConfig, Follower, Rpc, Sender};
 use iono_database::SharedStore;
 use iono_telemetry::{Check, Health, Process, Shutdown};
@@ -83,6 +84,7 @@ impl Daemon {
         store.claim().await?;
         iono_slots::verify_start_block(rpc.provider(), rpc.logs(), &mut book).await;
         book.add_installed_stages(rpc.provider()).await.context("cannot look for the market's stages")?;
+        shutdown.spawn_cancellable("successor", warn_of_successor(rpc.provider().clone(), book.clone()));
         let daemon =
             Self { book, store, rpc, sender, key, health, follower_check, shutdown, chain, has_lost_folder };
         if folder.is_some() {

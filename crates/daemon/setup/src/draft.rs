@@ -16,7 +16,9 @@ pub struct Draft {
 }
 
 impl Draft {
-    pub(crate) fn new(template: &str) -> Self {
+    /// Begins with the text of a template, or of a configuration.
+    #[must_use]
+    pub fn new(template: &str) -> Self {
         Self { lines: template.lines().map(str::to_owned).collect(), chosen: BTreeSet::new() }
     }
 
@@ -54,8 +56,9 @@ impl Draft {
             return;
         };
         let assignment = format!("{name} = ");
-        let mut body = self.lines[start..].iter().take_while(|line| !is_header(line));
-        match body.position(|line| uncommented(line).starts_with(&assignment)) {
+        let body = || self.lines[start..].iter().take_while(|line| !is_header(line));
+        let in_force = body().position(|line| line.starts_with(&assignment));
+        match in_force.or_else(|| body().position(|line| uncommented(line).starts_with(&assignment))) {
             Some(offset) => self.lines[start + offset] = setting,
             None => self.lines.insert(start, setting),
         }

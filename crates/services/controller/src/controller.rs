@@ -5,6 +5,7 @@ mod claim;
 mod connection;
 mod data;
 mod data_steps;
+mod former_replicas;
 mod jobs;
 mod link;
 mod order;
@@ -33,6 +34,7 @@ use self::claim::{Claim, Standing};
 use self::connection::Connection;
 use self::data::Data;
 use self::data_steps::DataOutcome;
+use self::former_replicas::{FormerReplicas, former_id};
 use self::jobs::Jobs;
 use self::order::{OrderCost, OrderFailure, PlacedOrder};
 use self::releases::Releases;
@@ -98,7 +100,7 @@ struct Controller {
     folder: Folder,
     secret: SignerSecret,
     description: Description,
-    gateway: Gateway,
+    gateway: Arc<Gateway>,
     jobs: Jobs<Job, Outcome>,
     connection: Option<Arc<Connection>>,
     claim: Claim,
@@ -109,6 +111,7 @@ struct Controller {
     /// The value of `changes` at the beginning of the latest read.
     changes_read: Option<u64>,
     replicas: Replicas,
+    former_replicas: FormerReplicas,
     releases: Releases,
     /// It stays empty unless the description has snapshots.
     data: Data,
@@ -129,7 +132,7 @@ impl Controller {
         folder: Folder,
         secret: SignerSecret,
         description: Description,
-        gateway: Gateway,
+        gateway: Arc<Gateway>,
         claim: Claim,
     ) -> Self {
         let Saved { memory, mut releases, orders_read, replicas, .. } =
@@ -137,6 +140,7 @@ impl Controller {
         releases.follow(&description);
         Self {
             replicas: Replicas::new(replicas, orders_read),
+            former_replicas: FormerReplicas::default(),
             load: gateway.take_load(),
             folder,
             secret,
@@ -176,6 +180,16 @@ impl Controller {
         self.changes += 1;
     }
 
+    /// Becomes the controller of the same service in another market, from the state in its folder. The gateway goes on.
+    fn change_market(&mut self, secret: SignerSecret, description: Description) {
+        tracing::info!(wallet = description.wallet, "the service moves to the next market");
+        let former_replicas = FormerReplicas::new(self.replicas.for_gateway(&self.draining()));
+        self.gateway.rename_replicas(former_id);
+        let gateway = Arc::clone(&self.gateway);
+        *self = Self::new(self.folder.clone(), secret, description, gateway, Claim::new(false));
+        self.former_replicas = former_replicas;
+    }
+
     /// Observes, decides, and starts the jobs that are due. It never waits.
     fn step(&mut self) {
         self.replicas.renew_links(&self.description, &self.secret);
@@ -203,7 +217,11 @@ impl Controller {
             self.decision = Some(decision);
         }
         self.schedule();
-        self.gateway.set_replicas(self.replicas.for_gateway(&self.draining()));
+        let mut replicas = self.replicas.for_gateway(&self.draining());
+        let max_drain = Duration::from_secs(self.description.replicas.times.drain_secs);
+        let former = self.former_replicas.update(&self.gateway.replicas(), max_drain, Instant::now());
+        replicas.extend_from_slice(former);
+        self.gateway.set_replicas(replicas);
     }
 
     /// The replicas that get no new requests.

@@ -101,6 +101,11 @@ impl ServiceKey {
         Ok(self.open_orders(groups::host(&self.name)).await?.pop().map(|order| order.id))
     }
 
+    /// Whether the service is funded or runs, and has not ended.
+    pub async fn is_live(&self) -> Result<bool> {
+        Ok(groups::is_live(self.claim().await?))
+    }
+
     /// Ends a group's claim, so that no further order can join it, and then all its orders and leases. Returns their
     /// numbers.
     pub async fn end_group(&self, group: B256) -> Result<Vec<u64>> {

@@ -180,7 +180,7 @@ impl<'a> Delivery<'a> {
             return Ok(());
         }
         let mut tried = self.failed_at.clone();
-        tried.extend(self.running.iter().map(|running| running.slot.member.id));
+        tried.extend(self.running.iter().map(|running| running.slot.member.id()));
         let now = Instant::now();
         if let Some(slot) = self.rotation.pick(&tried, Tolerance::default(), now) {
             self.start_again(slot);
@@ -193,7 +193,7 @@ impl<'a> Delivery<'a> {
 
     fn record_failure(&mut self, slot: &Slot, reason: &str) {
         slot.record_failure(reason);
-        self.failed_at.push(slot.member.id);
+        self.failed_at.push(slot.member.id());
     }
 
     /// The same request was served, so its failures were the fault of those replicas.
@@ -202,7 +202,7 @@ impl<'a> Delivery<'a> {
         for slower in self.running.drain(..) {
             if is_outrun(slower.started.elapsed(), served.started.elapsed()) {
                 slower.slot.record_failure(NO_ANSWER);
-                self.failed_at.push(slower.slot.member.id);
+                self.failed_at.push(slower.slot.member.id());
             }
         }
         for id in &self.failed_at {

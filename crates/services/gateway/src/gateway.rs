@@ -27,7 +27,7 @@ use crate::load::{Load, LoadMeter};
 use crate::pool::WorkerId;
 use crate::probe::Prober;
 use crate::redirect::Redirect;
-use crate::replica::Replica;
+use crate::replica::{Replica, ReplicaId};
 use crate::rotation::Rotation;
 use crate::standing::ReplicaStatus;
 
@@ -163,6 +163,11 @@ impl Gateway {
             self.workers
                 .spawn(|front| Prober { member, rotation, worker: front.worker, host: host.clone() }.run());
         }
+    }
+
+    /// Gives the replicas other names, so that new ones can take theirs. They keep their requests and their health.
+    pub fn rename_replicas(&self, new_id: impl Fn(ReplicaId) -> ReplicaId) {
+        self.shared.rotation.rename(new_id);
     }
 
     /// Changes who may send requests, from the next one on.

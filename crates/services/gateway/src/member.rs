@@ -1,6 +1,6 @@
 //! A replica as the gateway's requests and probes share it.
 
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::SeqCst};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering::SeqCst};
 
 use iono_proxy::activity::Activity;
 use tokio_util::sync::CancellationToken;
@@ -10,7 +10,7 @@ use crate::replica::{ProbePath, Replica, ReplicaHeader, ReplicaId};
 
 /// A replica that was given to the gateway.
 pub(crate) struct Member {
-    pub(crate) id: ReplicaId,
+    id: AtomicU64,
     pub(crate) probe_path: Option<ProbePath>,
     pub(crate) header: Option<ReplicaHeader>,
     pub(crate) pool: Pool,
@@ -26,7 +26,7 @@ impl Member {
     pub(crate) fn new(replica: Replica) -> Self {
         let removed = CancellationToken::new();
         Self {
-            id: replica.id,
+            id: AtomicU64::new(replica.id.0),
             probe_path: replica.probe_path,
             header: replica.header,
             pool: Pool::new(replica.connector, removed.clone()),
@@ -35,6 +35,14 @@ impl Member {
             in_flight: AtomicUsize::new(0),
             passes_probes: AtomicBool::new(false),
         }
+    }
+
+    pub(crate) fn id(&self) -> ReplicaId {
+        ReplicaId(self.id.load(SeqCst))
+    }
+
+    pub(crate) fn rename(&self, id: ReplicaId) {
+        self.id.store(id.0, SeqCst);
     }
 
     pub(crate) fn passes_probes(&self) -> bool {

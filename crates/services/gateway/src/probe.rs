@@ -67,7 +67,7 @@ impl Prober {
                 }
                 Err(reason) => (ProbeResult::Failed(reason), None),
             };
-            let Some(pause) = self.rotation.record_probe(self.member.id, result) else { return };
+            let Some(pause) = self.rotation.record_probe(self.member.id(), result) else { return };
             tokio::join!(sleep(pause), self.keep_connection(answer));
         }
     }
@@ -112,7 +112,7 @@ impl Prober {
             waited += TICK;
             // A replica that sends answers to visitors is busy, and does not hang.
             if waited >= limit && self.member.activity.idle_time() >= limit {
-                self.rotation.record_probe(self.member.id, ProbeResult::Late(waited));
+                self.rotation.record_probe(self.member.id(), ProbeResult::Late(waited));
             }
         }
     }

@@ -56,17 +56,17 @@ impl Drop for Slot {
 impl Slot {
     /// Records that the replica has served the request.
     pub(crate) fn record_success(&self) {
-        self.rotation.update(self.member.id, |standing| standing.evidence.acquit());
-        if let Some(suspect) = self.suspect.filter(|suspect| *suspect != self.member.id) {
+        self.rotation.update(self.member.id(), |standing| standing.evidence.acquit());
+        if let Some(suspect) = self.suspect.filter(|suspect| *suspect != self.member.id()) {
             self.rotation.record_comparison(suspect, Comparison::ServedElsewhere);
         }
     }
 
     /// Records that the replica has failed the request.
     pub(crate) fn record_failure(&self, reason: &str) {
-        self.rotation.update(self.member.id, |standing| standing.evidence.record_failure(reason));
+        self.rotation.update(self.member.id(), |standing| standing.evidence.record_failure(reason));
         if let Some(suspect) = self.suspect {
-            let is_here = suspect == self.member.id;
+            let is_here = suspect == self.member.id();
             let comparison = if is_here { Comparison::FailedHere } else { Comparison::FailedElsewhere };
             self.rotation.record_comparison(suspect, comparison);
         }
@@ -88,14 +88,14 @@ impl Rotation {
     /// Replaces the replicas, and returns the new ones. Those that are left out lose their connections.
     pub(crate) fn set_replicas(&self, wanted: Vec<Replica>) -> Vec<Arc<Member>> {
         let mut replicas = self.replicas.lock();
-        let is_left_out = |known: &mut Standing| wanted.iter().all(|replica| replica.id != known.member.id);
+        let is_left_out = |known: &mut Standing| wanted.iter().all(|replica| replica.id != known.member.id());
         for left_out in replicas.all.extract_if(.., is_left_out) {
             left_out.member.removed.cancel();
         }
         let mut added = Vec::new();
         for replica in wanted {
             let is_draining = replica.is_draining;
-            match replicas.all.iter_mut().find(|known| known.member.id == replica.id) {
+            match replicas.all.iter_mut().find(|known| known.member.id() == replica.id) {
                 Some(known) => known.is_draining = is_draining,
                 None => {
                     let member = Arc::new(Member::new(replica));
@@ -106,6 +106,12 @@ impl Rotation {
         }
         self.available.notify_waiters();
         added
+    }
+
+    pub(crate) fn rename(&self, new_id: impl Fn(ReplicaId) -> ReplicaId) {
+        for standing in &self.replicas.lock().all {
+            standing.member.rename(new_id(standing.member.id()));
+        }
     }
 
     pub(crate) fn statuses(&self) -> Vec<ReplicaStatus> {
@@ -125,12 +131,12 @@ impl Rotation {
         let candidate = |index: usize| {
             let standing = &replicas.all[index];
             let in_flight = standing.member.in_flight.load(SeqCst);
-            let is_available = in_flight < self.max_in_flight && !tried.contains(&standing.member.id);
+            let is_available = in_flight < self.max_in_flight && !tried.contains(&standing.member.id());
             Some(Candidate { index, rank: standing.rank(now)?, in_flight, is_available })
         };
         let in_turn = (replicas.turn..count).chain(0..replicas.turn);
         let choice = choose(in_turn.filter_map(candidate), tolerance, rand::random)?;
-        let suspect = choice.suspect.map(|index| replicas.all[index].member.id);
+        let suspect = choice.suspect.map(|index| replicas.all[index].member.id());
         let chosen = &mut replicas.all[choice.replica.index];
         if choice.replica.rank == Rank::DueForTrial {
             chosen.evidence.begin_trial(now);
@@ -182,7 +188,7 @@ impl Rotation {
 
     fn update<T>(&self, id: ReplicaId, change: impl FnOnce(&mut Standing) -> T) -> Option<T> {
         let mut replicas = self.replicas.lock();
-        let standing = replicas.all.iter_mut().find(|standing| standing.member.id == id)?;
+        let standing = replicas.all.iter_mut().find(|standing| standing.member.id() == id)?;
         let result = change(standing);
         if standing.review() {
             self.available.notify_waiters();

@@ -65,7 +65,7 @@ impl Standing {
         if health.name() == self.health_name {
             return false;
         }
-        tracing::debug!(replica = %self.member.id, ?health, "a replica's health has changed");
+        tracing::debug!(replica = %self.member.id(), ?health, "a replica's health has changed");
         self.health_name = health.name();
         self.health_since = Instant::now();
         true
@@ -87,7 +87,7 @@ impl Standing {
 
     pub(crate) fn status(&self) -> ReplicaStatus {
         ReplicaStatus {
-            id: self.member.id,
+            id: self.member.id(),
             health: self.health(),
             health_age: self.health_since.elapsed(),
             in_flight: self.member.in_flight.load(SeqCst),

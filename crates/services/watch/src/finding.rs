@@ -41,7 +41,7 @@ pub enum Kind {
     Down,
     /// A provider does not answer.
     Provider,
-    /// A provider has given notice.
+    /// A provider has given notice, or the market has a successor.
     Notice,
     /// A service is in a bad state, or has no controller.
     Service,

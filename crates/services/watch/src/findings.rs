@@ -6,6 +6,7 @@ mod providers;
 mod services;
 mod vaults;
 
+use iono_client::succession::{Succession, SuccessionStatus};
 use iono_time::{DAY, HOUR};
 
 pub(crate) use self::leases::of_end;
@@ -28,6 +29,7 @@ pub(crate) fn of(observation: &Observation, history: &History, now: u64) -> Vec<
         findings.extend(leases::of(lease, history, market.now));
     }
     findings.extend(providers::of(market));
+    findings.extend(market.succession.map(successor));
     findings.extend(services::of(&observation.services, market.now));
     findings.extend(vaults::of(&observation.vaults, now));
     findings
@@ -38,6 +40,14 @@ fn unreadable_chain(reason: &str) -> Finding {
     let remedy = "Check this computer's connection, or name another RPC with --rpc".to_owned();
     let finding = Finding::new("chain".to_owned(), Kind::Chain, Subject::Chain, text, remedy);
     finding.with_severity(Severity::Critical).once_it_has_lasted()
+}
+
+/// It is reported again when users can move, since providers leave from then on.
+fn successor(succession: Succession) -> Finding {
+    let remedy = "docs/guides/next-market.md says what to move, and how".to_owned();
+    let name = "market:successor".to_owned();
+    let finding = Finding::new(name, Kind::Notice, Subject::Chain, succession.to_string(), remedy);
+    finding.with_level(u64::from(succession.status == SuccessionStatus::Open))
 }
 
 /// The level of a finding with a deadline: the number of stages that it has passed.

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use iono_client::lease::{Notice, ServiceSummary};
+use iono_client::succession::Succession;
 use iono_client::token::Token;
 use iono_client::{Address, B256, U256};
 use iono_primitives::CloseReason;
@@ -45,6 +46,7 @@ pub(crate) struct Market {
     pub(crate) gas_payers: Vec<GasPayer>,
     /// The ether that an account needs for the transactions of one lease.
     pub(crate) wei_per_lease: U256,
+    pub(crate) succession: Option<Succession>,
 }
 
 /// A lease that is active or paused.

@@ -112,6 +112,7 @@ async fn read_market(client: &Client, history: &History) -> Result<Market> {
     let mut market = Market { now, clock_offset: clock_offset(), ..Market::default() };
     let own_wallets = leases::read(client, &keys, history, &mut market).await?;
     funds::read(client, &keys, &own_wallets, &mut market).await?;
+    market.succession = client.succession_to_announce().await;
     Ok(market)
 }
 

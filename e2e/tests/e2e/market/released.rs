@@ -57,6 +57,13 @@ async fn deploying_again_does_not_change_a_released_market() {
     }
 }
 
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "takes minutes: `tools/soak next_market`"]
+async fn everybody_moves_from_release_8358a9e7_to_the_next_market() {
+    let archive = released::folder().unwrap().join("8358a9e7").join(released::services::FILE);
+    released::next_market::run(&archive).await.unwrap();
+}
+
 mod smoke {
     use super::*;
 

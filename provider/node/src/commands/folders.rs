@@ -76,12 +76,12 @@ pub(super) async fn accept_loss(common: &Common, config: &Config) -> Result<()> 
     folders::accept_loss(common.json, config, &store, &*runtime).await
 }
 
-async fn open_store(config: &Config) -> Result<SharedStore> {
+pub(super) async fn open_store(config: &Config) -> Result<SharedStore> {
     startup::create_private_dir(&config.data_dir)?;
     Ok(iono_database::connect(&config.store_url(), "provider").await?)
 }
 
-async fn open_runtime(config: &Config, store: &SharedStore) -> Result<Arc<dyn Runtime>> {
+pub(super) async fn open_runtime(config: &Config, store: &SharedStore) -> Result<Arc<dyn Runtime>> {
     let reader = sources::chain(config)?;
     let me = registration::own_id(config, store, &reader).await?;
     backend::open(config, hot_key::open_file(config).await?.vault(reader.address_book(), me)).await

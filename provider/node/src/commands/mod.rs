@@ -9,6 +9,7 @@ pub mod gateway;
 mod gpu_trial;
 pub mod init;
 pub mod money;
+mod next_market;
 pub mod owner;
 mod pledge;
 pub mod price;
@@ -84,6 +85,7 @@ async fn with_config(common: &Common, config: &Config, command: Command) -> Resu
         Command::RemoveEnded => remove_ended::run(common, config).await,
         Command::Detach => folders::detach(common, config).await,
         Command::AcceptLoss => folders::accept_loss(common, config).await,
+        Command::Move(args) => Box::pin(next_market::run(common, config, &args)).await,
         Command::Uninstall(options) => uninstall::run(common, config, &options).await,
         Command::Leases { all } => bids_and_leases::leases(common, config, all).await,
         Command::Setup(_) | Command::Init { .. } | Command::Run { .. } | Command::Completions { .. } => {

@@ -55,6 +55,13 @@ impl StoppedProvider {
         Ok(Some(Self { me, book, runtime, challenges, _store: store }))
     }
 
+    /// Removes what the provider has in the engine apart from leases: challenges, images and firewall rules.
+    pub(super) async fn leave_engine(&self) -> Result<()> {
+        container::remove_all(&*self.challenges, None).await?;
+        self.challenges.retire().await?;
+        Ok(self.runtime.retire().await?)
+    }
+
     /// Removes the workload of a lease that has ended; false if only its kept volumes are left. Nobody can read them
     /// while the daemon is down, so they stay for the [`OFFLINE_GRACE_PERIOD`].
     async fn remove(

@@ -11,6 +11,7 @@ use iono_host::program::{self, output};
 use iono_host::startup;
 use iono_setup::{Program, Setup};
 
+pub(super) use self::registration::NEWCOMER_TIER;
 use crate::cli::{Common, ProviderSetupArgs};
 
 /// Does what is missing, and prints the result.

@@ -7,16 +7,17 @@ use std::path::{Path, PathBuf};
 use alloy::primitives::U256;
 use anyhow::{Context as _, Result, bail, ensure};
 use iono_metered::DrainState;
-use iono_primitives::LeaseState;
 use iono_primitives::money::format_decimal;
+use iono_primitives::{LeaseState, ProviderId};
+use iono_runtime::Runtime;
 use serde_json::json;
 
 use super::remove_ended::StoppedProvider;
 use crate::cli::{Common, UninstallArgs};
 use crate::{acme, hot_key, requests};
-use iono_host::challenge::container;
 use iono_host::config::Config;
 use iono_host::data_folder::DataFolder;
+use iono_host::market::state::MarketState;
 use iono_host::program::{output, sources};
 
 /// Files that `tools/install-provider` installs, besides the configuration.
@@ -44,7 +45,7 @@ pub async fn run(common: &Common, config: &Config, options: &UninstallArgs) -> R
         bail!("the daemon runs; stop it first: systemctl disable --now provider provider-remove-ended.timer");
     };
     if !options.force {
-        let mut blockers = blockers(config, &stopped).await?;
+        let mut blockers = blockers(config, stopped.me, &stopped.book, &*stopped.runtime).await?;
         blockers.extend(blocker_of_holder(config).await);
         ensure!(
             blockers.is_empty(),
@@ -58,9 +59,7 @@ pub async fn run(common: &Common, config: &Config, options: &UninstallArgs) -> R
     for observed in stopped.runtime.observe().await? {
         stopped.runtime.remove(observed.lease).await?;
     }
-    container::remove_all(&*stopped.challenges, None).await?;
-    stopped.challenges.retire().await?;
-    stopped.runtime.retire().await?;
+    stopped.leave_engine().await?;
     drop(stopped);
 
     // The runtime's folder goes first, since it may lie in the other. A mount point or a folder with other files stays.
@@ -87,15 +86,20 @@ pub async fn run(common: &Common, config: &Config, options: &UninstallArgs) -> R
 }
 
 /// Why the provider is still needed, and what to do about it.
-async fn blockers(config: &Config, stopped: &StoppedProvider) -> Result<Vec<String>> {
-    if stopped.me.0 == 0 {
+pub(super) async fn blockers(
+    config: &Config,
+    me: ProviderId,
+    book: &MarketState,
+    runtime: &dyn Runtime,
+) -> Result<Vec<String>> {
+    if me.0 == 0 {
         return Ok(blocker_without_records(config).await?.into_iter().collect());
     }
     let reader = sources::chain(config)?;
     let mut blockers = Vec::new();
-    blockers.extend(stopped.runtime.missing_data().await?.map(|problem| problem.message));
+    blockers.extend(runtime.missing_data().await?.map(|problem| problem.message));
     let mut running = Vec::new();
-    for lease in requests::open_leases(&stopped.book) {
+    for lease in requests::open_leases(book) {
         let words = reader.lease_words(lease).await?;
         match words.lease_state() {
             Some(LeaseState::Pending | LeaseState::Active | LeaseState::Paused) => {
@@ -115,7 +119,7 @@ async fn blockers(config: &Config, stopped: &StoppedProvider) -> Result<Vec<Stri
     }
     for id in reader.token_ids().await? {
         let word = reader.token(id).await?;
-        let ledger = reader.ledger_of(stopped.me, id).await?;
+        let ledger = reader.ledger_of(me, id).await?;
         if ledger > U256::ZERO {
             let (amount, symbol) = (format_decimal(ledger, word.decimals), reader.symbol(id).await);
             blockers.push(format!("{amount} {symbol} wait for you: `provider cash-out --token {id}`"));
@@ -137,7 +141,7 @@ async fn blocker_without_records(config: &Config) -> Result<Option<String>> {
 }
 
 /// Indexers and owners find a holder only through its provider.
-async fn blocker_of_holder(config: &Config) -> Option<String> {
+pub(super) async fn blocker_of_holder(config: &Config) -> Option<String> {
     match DrainState::of_own_holder(config.services.storage.as_ref()?).await {
         Ok(DrainState { vaults: 0, .. }) => None,
         Ok(DrainState { vaults, .. }) => Some(format!(

@@ -1,7 +1,8 @@
-//! Messages for errors of payment tokens, randomness and ratings.
+//! Messages for errors of payment tokens, randomness, ratings and successors.
 
 use super::Message;
 use crate::interfaces::{IRandomness, IRatings};
+use crate::successions::ISuccessions;
 use crate::tokens::IERC20;
 
 pub(super) fn tokens(error: &IERC20::IERC20Errors) -> Option<Message> {
@@ -65,5 +66,20 @@ pub(super) fn ratings(error: &IRatings::IRatingsErrors) -> Option<Message> {
         E::Ratings_BadStars(e) => (format!("{} is no number of stars", e.stars), "give 0 to 5"),
         E::Ratings_AlreadyRated(e) => (format!("lease {} is rated already", e.lease), ""),
         _ => return None,
+    })
+}
+
+pub(super) fn successions(error: &ISuccessions::ISuccessionsErrors) -> Option<Message> {
+    use ISuccessions::ISuccessionsErrors as E;
+    Some(match error {
+        E::Successions_NotGovernance(e) => {
+            (format!("{} does not govern this market", e.caller), "use the administrator's key, or a vote")
+        }
+        E::Successions_NoSuccessor(_) => ("this market has no successor".to_owned(), ""),
+        E::Successions_TooEarly(_) => {
+            ("the notice has not ended".to_owned(), "`iono admin successor show` says when it does")
+        }
+        E::Successions_HandedOver(_) => ("the successor has taken over, which is final".to_owned(), ""),
+        E::Successions_ShortNotice(_) | E::Successions_BadAuthority(_) => return None,
     })
 }

@@ -20,12 +20,14 @@ use iono_bindings::ISlarkRegistry::ISlarkRegistryCalls as LicenseTiers;
 use iono_bindings::IStages::IStagesCalls as Stages;
 use iono_bindings::price_feeds::NATIVE_TOKEN;
 use iono_bindings::{
-    AddressBook, IMatchPolicy, IMintLimit, IMintable, IPenalties, IStakingManager, TermsWord,
+    AddressBook, IMatchPolicy, IMintLimit, IMintable, IPenalties, IStakingManager, TermsWord, successions,
 };
 use iono_primitives::Attributes;
 use iono_primitives::money::format_decimal;
 
-use super::{Call, PRICE_DECIMALS, ROLES, WEIGHT_NAMES, economy_changes, era_rules, terms};
+use super::{
+    Call, PRICE_DECIMALS, ROLES, WEIGHT_NAMES, economy_changes, era_rules, successor_changes, terms,
+};
 use crate::Result;
 use crate::chain::Chain;
 use crate::spon::Spon;
@@ -97,6 +99,9 @@ impl Changes {
         if to != self.book.spon && self.book.tokens.values().any(|token| *token == to) {
             return None;
         }
+        if to == successions::ADDRESS {
+            return successor_changes::describe(&self.book, data);
+        }
         Some(match self.book.name_of(to)? {
             "paymentTokens" => match Feeds::abi_decode(data) {
                 Ok(call) => self.feeds(&call)?,
@@ -159,6 +164,9 @@ impl Changes {
                 _ => return None,
             },
             "accessManager" => match Roles::abi_decode(data).ok()? {
+                Roles::grantRole(c) if c.account == successions::ADDRESS && c.role == 0 && c.delay == 0 => {
+                    "let the contract of successions carry out the handover".to_owned()
+                }
                 Roles::grantRole(c) if c.delay == 0 => {
                     format!("give {} the role of the {}", c.account, ROLES.get(c.role as usize)?)
                 }

@@ -80,6 +80,7 @@ const PARAMETERS: &[(&str, Kind)] = &[
     ("bid_blocks", number(Unit::Count("blocks"), 1, MAX_BID_BLOCKS as u128)),
     ("block_milliseconds", number(Unit::Count("milliseconds"), 0, MAX_COUNT)),
     ("sequencer_feed", Kind::Address),
+    ("predecessor", Kind::Address),
     ("weights", Kind::Weights),
     ("response_eras", number(Unit::Count("eras"), 0, 16)),
     ("operator_capacity", number(Unit::Count("operators"), 1, MAX_COUNT)),

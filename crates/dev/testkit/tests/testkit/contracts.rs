@@ -122,3 +122,13 @@ async fn restricted_functions_reject_other_callers() {
     }
     assert!(asked > 40, "only {asked} functions");
 }
+
+/// The address is all that programs know of this contract, so neither it nor the code may change.
+#[test]
+fn the_programs_deploy_the_compiled_contract_of_successions_at_its_address() {
+    use iono_bindings::successions::{ADDRESS, CREATE2_FACTORY, CREATION_CODE};
+
+    let compiled = artifact(&paths::repo_root().unwrap(), "Successions");
+    assert_eq!(compiled["bytecode"]["object"], format!("0x{CREATION_CODE}"));
+    assert_eq!(CREATE2_FACTORY.create2_from_code([0; 32], hex::decode(CREATION_CODE).unwrap()), ADDRESS);
+}

@@ -2,6 +2,7 @@
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
@@ -16,6 +17,7 @@ use super::schedule::Job;
 use super::{Controller, note};
 use crate::description::{Description, Entrance};
 use crate::folder::{DESCRIPTION_FILE, Folder, SIGNER_FILE, STATE_FILE, STATUS_FILE};
+use crate::relocation::Relocation;
 use crate::signers::SignerSecret;
 use crate::status::{State, Status};
 use crate::stored;
@@ -50,6 +52,8 @@ pub struct RunOptions {
 struct Runner {
     controller: Controller,
     is_hosted: bool,
+    /// `None` for a controller that cannot move to another market.
+    relocation: Option<Relocation>,
     monitoring: Monitoring,
     /// The gateway's settings in the description from which it was started.
     described_entrance: Entrance,
@@ -73,9 +77,13 @@ pub async fn run(folder: Folder, options: RunOptions) -> Result<()> {
         let why = "a service with volumes has one gateway, since a second could write to a replica that is being replaced";
         return Err(Error::new(ErrorKind::Usage, why));
     }
+    let _lock = folder.lock_for_controller().await?;
+    let can_move = options.secret_file.is_none() && !options.serve_only && !options.behind_proxy;
+    let relocation = can_move.then(|| Relocation::of(&folder));
+    let adopted = relocation.as_ref().map(Relocation::adopt).transpose()?.flatten();
+    let description = adopted.unwrap_or(description);
     let secret =
         SignerSecret::read(&options.secret_file.clone().unwrap_or_else(|| folder.path().join(SIGNER_FILE)))?;
-    let _lock = folder.lock_for_controller().await?;
 
     let mut entrance = description.entrance.clone();
     entrance.listen = options.listen.unwrap_or(entrance.listen);
@@ -90,11 +98,13 @@ pub async fn run(folder: Folder, options: RunOptions) -> Result<()> {
     let mut config = entrance.gateway_config(&folder.certificates());
     config.trust_forwarded = options.behind_proxy;
     let gateway = Gateway::start(config).or_fail(ErrorKind::Setup, "cannot start the gateway")?;
+    let gateway = Arc::new(gateway);
     entrance.listen = gateway.http_address().unwrap_or(entrance.listen);
     tracing::info!(service = description.name, url = entrance.url(), "the gateway listens");
 
     let mut runner = Runner {
         is_hosted: options.behind_proxy,
+        relocation,
         monitoring,
         described_entrance: description.entrance.clone(),
         entrance,
@@ -134,6 +144,9 @@ impl Runner {
                     self.report();
                 }
                 _ = ticks.tick() => {
+                    if let Err(error) = self.follow_relocation() {
+                        note(&mut self.controller.causes.disk, Err(error));
+                    }
                     if let Some(reason) = self.follow_folder() {
                         return tracing::info!("ending, because {reason}");
                     }
@@ -143,6 +156,23 @@ impl Runner {
                 }
             }
         }
+    }
+
+    /// Takes over the replicas that a move has started, and reports when the former ones have drained.
+    fn follow_relocation(&mut self) -> Result<()> {
+        let Some(relocation) = self.relocation.as_ref().filter(|relocation| relocation.is_requested()) else {
+            return Ok(());
+        };
+        if let Some(description) = relocation.adopt()? {
+            let secret = SignerSecret::read(&self.controller.folder.path().join(SIGNER_FILE))?;
+            self.description_bytes = description.to_json();
+            self.written_state = None;
+            self.controller.change_market(secret, description);
+        }
+        if self.controller.former_replicas.is_empty() {
+            relocation.remove_request()?;
+        }
+        Ok(())
     }
 
     /// Takes a changed description. Returns the reason to end, if there is one.

@@ -16,7 +16,7 @@ use crate::commands::owner;
 use crate::{registration, tokens};
 
 /// The trust tier in which every provider begins (SP-6).
-const NEWCOMER_TIER: u8 = 7;
+pub(in crate::commands) const NEWCOMER_TIER: u8 = 7;
 
 /// What the registry knows of a hot key.
 enum Standing {

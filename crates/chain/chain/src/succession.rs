@@ -1,0 +1,147 @@
+//! Reads and verifies the successor that a market's governance has named. No program follows it by itself.
+
+use std::fmt;
+use std::time::Duration;
+
+use alloy::contract::Error as CallError;
+use alloy::primitives::{Address, U256};
+use alloy::providers::DynProvider;
+use iono_bindings::create3::address_of;
+use iono_bindings::successions::ISuccessions::Successor;
+use iono_bindings::successions::{self, ISuccessions};
+use iono_bindings::{AddressBook, IPaymentTokens};
+use iono_time::{HOUR, Periodic};
+use serde::Serialize;
+
+/// The time between two reads of a program that keeps running. A notice lasts at least 14 days.
+pub const READ_INTERVAL: Duration = Duration::from_secs(6 * HOUR);
+
+/// A market's successor.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+pub struct Succession {
+    /// The account that has deployed the next market, and so names it.
+    pub deployer: Address,
+    /// The end of the notice, in unix seconds.
+    pub from: u64,
+    /// Whether users can move.
+    pub status: SuccessionStatus,
+}
+
+/// How far a succession has come, or why nobody should follow it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum SuccessionStatus {
+    /// The former market still has the authority over SPON, so its stake has to stay and vote.
+    Announced,
+    /// The authority has passed, and users can move.
+    Open,
+    /// The deployer has no market on this chain.
+    NoMarket,
+    /// The authority goes to a contract that is not the next market's.
+    OtherAuthority,
+    /// The next market has another SPON, or the authority over another token passes.
+    OtherToken,
+}
+
+impl Succession {
+    /// The successor of this market. Without one, that takes a single request.
+    ///
+    /// # Errors
+    /// When the RPC fails.
+    pub async fn read(rpc: &DynProvider, book: &AddressBook) -> Result<Option<Self>, CallError> {
+        let contract = ISuccessions::new(successions::ADDRESS, rpc);
+        let record = unless_missing(contract.successionOf(book.access_manager).call().await)?;
+        let Some(record) = record.filter(|record| record.from != 0) else { return Ok(None) };
+        let next_spon = spon_of_market(rpc, record.successor.deployer).await?;
+        let status = verify(&record.successor, record.isHandedOver, book.spon, next_spon);
+        Ok(Some(Self { deployer: record.successor.deployer, from: record.from, status }))
+    }
+}
+
+impl fmt::Display for Succession {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "governance has named the market of {} as this one's successor", self.deployer)?;
+        f.write_str(match self.status {
+            SuccessionStatus::Announced => "; `iono admin successor show` says when you can move",
+            SuccessionStatus::Open => {
+                "; nothing moves until you run `iono move`, `iono service move` or `provider move`"
+            }
+            SuccessionStatus::NoMarket => ", but this chain has no such market: do not move",
+            SuccessionStatus::OtherAuthority => {
+                ", but gives the authority over SPON to another contract: do not move"
+            }
+            SuccessionStatus::OtherToken => ", but the two do not share their SPON: do not move",
+        })
+    }
+}
+
+/// The SPON of the market that an account has deployed, which may be that of an earlier market.
+///
+/// # Errors
+/// When the RPC fails.
+pub async fn spon_of_market(rpc: &DynProvider, deployer: Address) -> Result<Option<Address>, CallError> {
+    let tokens = IPaymentTokens::new(address_of(deployer, "PaymentTokens"), rpc);
+    unless_missing(tokens.assetOf(U256::ZERO).call().await)
+}
+
+/// Logs a warning at once and then from time to time, while the market has a successor. It never returns.
+pub async fn warn_of_successor(rpc: DynProvider, book: AddressBook) {
+    let mut rounds = Periodic::starting_now(READ_INTERVAL);
+    while rounds.next().await {
+        match Succession::read(&rpc, &book).await {
+            Ok(Some(succession)) => tracing::warn!("{succession}"),
+            Ok(None) => {}
+            Err(error) => tracing::debug!(%error, "cannot read whether the market has a successor"),
+        }
+    }
+}
+
+/// An address without code answers with no data.
+fn unless_missing<T>(answer: Result<T, CallError>) -> Result<Option<T>, CallError> {
+    match answer {
+        Err(CallError::ZeroData(..)) => Ok(None),
+        answer => answer.map(Some),
+    }
+}
+
+/// The contract takes governance's word for these addresses, so they are compared with the two markets here.
+fn verify(
+    successor: &Successor,
+    is_handed_over: bool,
+    spon: Address,
+    next_spon: Option<Address>,
+) -> SuccessionStatus {
+    let Some(next_spon) = next_spon else { return SuccessionStatus::NoMarket };
+    if successor.authority != address_of(successor.deployer, "AccessManager") {
+        SuccessionStatus::OtherAuthority
+    } else if next_spon != spon || successor.token != spon {
+        SuccessionStatus::OtherToken
+    } else if is_handed_over {
+        SuccessionStatus::Open
+    } else {
+        SuccessionStatus::Announced
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_market_with_the_same_spon_and_its_authority_is_open() {
+        use SuccessionStatus::{Announced, NoMarket, Open, OtherAuthority, OtherToken};
+        let [deployer, spon, other] = [1, 2, 3].map(Address::repeat_byte);
+        let manager = address_of(deployer, "AccessManager");
+        for (authority, token, next_spon, is_handed_over, expected) in [
+            (manager, spon, Some(spon), false, Announced),
+            (manager, spon, Some(spon), true, Open),
+            (manager, spon, None, true, NoMarket),
+            (other, spon, Some(spon), true, OtherAuthority),
+            (manager, other, Some(spon), true, OtherToken),
+            (manager, spon, Some(other), true, OtherToken),
+        ] {
+            let successor = Successor { deployer, authority, token, rewardRules: Address::ZERO };
+            assert_eq!(verify(&successor, is_handed_over, spon, next_spon), expected);
+        }
+    }
+}

@@ -1,0 +1,82 @@
+//! The configuration for the next market. One write switches all that belongs to a market, and no data is deleted.
+
+use std::path::{Path, PathBuf};
+
+use alloy::primitives::{Address, hex};
+use anyhow::{Context as _, Result, ensure};
+use iono_host::config::{Config, Role};
+use iono_setup::{Draft, print_done};
+
+use crate::cli::{Common, MoveArgs};
+
+/// The copy of the configuration from before the switch.
+pub(super) fn former_file(config_file: &Path) -> PathBuf {
+    config_file.with_extension("former.toml")
+}
+
+/// The owner's configuration with another address book, and with folders below the present ones. The systemd unit
+/// lets the daemon write nowhere else.
+pub(super) fn next_text(
+    common: &Common,
+    config: &Config,
+    successor: Address,
+    args: &MoveArgs,
+) -> Result<String> {
+    let bidding = &config.bidding;
+    ensure!(
+        bidding.allow_wallets.is_empty() && bidding.deny_wallets.is_empty(),
+        "the numbers in bidding.allow_wallets and deny_wallets belong to other tenants in the next market; run \
+         `provider drain on`, and empty both lists until the move is finished"
+    );
+    let market = format!("market-{}", hex::encode(&successor[..4]));
+    let address_book = config.chain.address_book.with_file_name(format!("{market}.json"));
+    let data_dir = config.data_dir.join(&market);
+    let engine_dir = config.runtime.data_dir.as_ref().map(|folder| folder.join(&market));
+
+    let path = common.config.display();
+    let text = std::fs::read_to_string(&common.config).with_context(|| format!("cannot read {path}"))?;
+    let mut draft = Draft::new(&text);
+    draft.suggest("chain.address_book", address_book.display().to_string());
+    draft.suggest("data_dir", data_dir.display().to_string());
+    if let Some(folder) = &engine_dir {
+        draft.suggest("runtime.data_dir", folder.display().to_string());
+    }
+    if let Some(present) = &config.store.url {
+        let next = args.store_url.as_ref().filter(|next| *next != present);
+        let next = next.context("a store belongs to one market; name an empty database with --store-url")?;
+        draft.suggest("store.url", next.as_str());
+    }
+
+    let next_text = draft.text();
+    let next =
+        Config::parse(Role::Provider, "the next configuration", &next_text, std::env::vars(), &common.set);
+    let is_switched = next.is_ok_and(|next| {
+        next.chain.address_book == address_book
+            && next.data_dir == data_dir
+            && next.runtime.data_dir == engine_dir
+            && next.store_url() != config.store_url()
+    });
+    ensure!(
+        is_switched,
+        "cannot change the address book, the folders and the store in {path}; write each as `key = value` in its \
+         table, and not in the environment"
+    );
+    Ok(next_text)
+}
+
+/// Keeps the present configuration beside the next one.
+pub(super) fn switch(config_file: &Path, next_text: &str) -> Result<()> {
+    let former = former_file(config_file);
+    let replace = || {
+        // The URL of an RPC often has a key in it.
+        iono_files::replace(&former, iono_files::OWNER_ONLY, &std::fs::read(config_file)?)?;
+        iono_files::replace(config_file, iono_files::OWNER_ONLY, next_text.as_bytes())
+    };
+    replace().with_context(|| format!("cannot write {}", config_file.display()))?;
+    print_done(&format!(
+        "wrote {} for the next market, and kept {}",
+        config_file.display(),
+        former.display()
+    ));
+    Ok(())
+}
