@@ -583,6 +583,19 @@ alloy::sol! {
         uint16[4] split;
     }
     #[derive(serde::Serialize, serde::Deserialize)]
+    struct StageAnnouncement {
+        string stage;
+        uint40 from;
+        uint32 installed;
+        StagePart[] parts;
+    }
+    #[derive(serde::Serialize, serde::Deserialize)]
+    struct StagePart {
+        string name;
+        bytes32 codeHash;
+        bytes arguments;
+    }
+    #[derive(serde::Serialize, serde::Deserialize)]
     struct SubnetProposal {
         uint32 provider;
         uint32 snapshot;
@@ -678,6 +691,7 @@ alloy::sol! {
         function isFrozen(address judge) external view returns (bool);
         function judgeFrom(address judge) external view returns (uint256);
         function latestSeizureOf(uint256 provider) external view returns (uint256);
+        function limitLeftOf(uint256 provider) external view returns (uint256 left, uint256 limit);
         function limitPenalty(uint256 provider, uint256 tokens, uint256 excess) external returns (uint256 allowed);
         function release(uint256 seizure, address payee, uint256 wanted) external returns (uint256 paid);
         function seizureCount() external view returns (uint256);
@@ -1314,6 +1328,7 @@ alloy::sol! {
         function extend(uint256 lease, uint32 secs) external;
         function faultDelay() external view returns (uint256);
         function holdback() external view returns (uint256);
+        function isClosedUnconfirmed(uint256 lease) external view returns (bool);
         function isCompletionAllowed(uint256 lease) external view returns (bool);
         function leaseWords(uint256 lease) external view returns (uint256 word0, uint256 word1);
         function lockedOf(uint256 lease) external view returns (uint256 amount);
@@ -1921,6 +1936,8 @@ alloy::sol! {
     }
     #[sol(rpc)]
     interface ISpendingKey {
+        error SpendingKey_AboveNamedAmount(uint256 lease, uint256 amount, uint256 maxAmount);
+        error SpendingKey_AboveNamedRate(uint256 lease, uint256 rate, uint256 maxRate);
         error SpendingKey_Expired(uint256 expiresAt);
         error SpendingKey_NotFactory(address caller);
         error SpendingKey_NotOwner(address caller);
@@ -1938,6 +1955,7 @@ alloy::sol! {
         event Renewed(uint256 indexed lease, uint256 secs, uint256 amount);
         event SignerSet(address indexed signer);
         event Uncounted(uint256 indexed lease, uint256 amount);
+        function acceptedRateOf(uint256 lease) external view returns (uint256 rate);
         function allowCompletion(uint256 lease) external;
         function cancel(uint256 order) external;
         function claimGroup(bytes32 group, bytes32 controller) external;
@@ -1946,11 +1964,13 @@ alloy::sol! {
         function createOrderIn(bytes32 group, bytes32 controller, Terms memory terms, Spec memory spec) external returns (uint256 order);
         function execute(address target, bytes memory data) external returns (bytes memory result);
         function extend(uint256 lease, uint32 secs) external;
+        function extendCapped(uint256 lease, uint32 secs, uint256 maxRate) external;
         function groupOf(bytes32 group) external view returns (bytes32 controller, uint256 orderCount);
         function groups(uint256 from) external view returns (bytes32[] memory names);
         function info() external view returns (KeyInfo memory);
         function initialize(address owner, bytes32 name, uint16 token, address signer, KeyLimits memory limits) external returns (uint256 wallet);
         function markFalseEnd(uint256 lease, uint256[] memory paidLeases) external;
+        function markerOf(uint256 provider) external view returns (address account);
         function ordersOf(bytes32 group, uint256 from) external view returns (uint256[] memory orders);
         function rate(uint256 lease, uint256 stars) external;
         function renew(uint256 lease) external;
@@ -1960,6 +1980,7 @@ alloy::sol! {
         function setRenewal(uint256 lease, Renewal memory renewal) external;
         function setSigner(address signer) external;
         function update(Quote memory quote, Spec memory spec, bytes memory signature) external;
+        function updateCapped(Quote memory quote, Spec memory spec, bytes memory signature, uint256 maxAmount) external;
         function withdraw(uint256 wallet, uint256 token, uint256 amount, address to) external;
     }
     #[sol(rpc)]
@@ -1973,6 +1994,26 @@ alloy::sol! {
         function keysOf(address owner, uint256 from) external view returns (address[] memory keys);
         function renew(uint256 lease) external;
         function renewalOf(uint256 lease) external view returns (RenewalInfo memory);
+    }
+    #[sol(rpc)]
+    interface IStages {
+        error Stages_Launched();
+        error Stages_NotLauncher(address caller);
+        error Stages_NotPending(uint256 number);
+        error Stages_OtherCode(string name);
+        error Stages_TooEarly(uint256 number, uint256 from);
+        event AnnouncementCancelled(uint256 indexed number);
+        event PartInstalled(uint256 indexed number, string name, address deployed);
+        event StageAnnounced(uint256 indexed number, string stage, uint256 from);
+        function announce(string memory stage, StagePart[] memory parts) external returns (uint256 number);
+        function announcement(uint256 number) external view returns (StageAnnouncement memory);
+        function announcementCount() external view returns (uint256);
+        function cancel(uint256 number) external;
+        function deploy(bytes32 name, bytes memory initCode) external returns (address);
+        function install(uint256 number, bytes memory initCode) external;
+        function isDeployed(string memory name) external view returns (bool);
+        function launcher() external view returns (address);
+        function notice() external view returns (uint256);
     }
     #[sol(rpc)]
     interface IStakeRegistry {
