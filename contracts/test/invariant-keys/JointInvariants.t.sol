@@ -146,6 +146,12 @@ contract JointInvariants is Bystanders {
 
     function invariant_featuresTogether() public {
         _assertLimitAndRevocation();
+        // Few histories renew in the short time in which a provider drains, so every state tries its newest leases.
+        uint256 beforeTheRenewals = vm.snapshotState();
+        renew(0);
+        renew(3);
+        vm.revertToState(beforeTheRenewals);
+
         bool isTrusted = _has(ProfileFlags.STAKED) && !_has(ProfileFlags.SUSPENDED);
         // The first lease is at the honest provider.
         for (uint256 i = 1; i < placed.length && !isTrusted; ++i) {
