@@ -6,7 +6,7 @@ mod succession;
 use std::path::Path;
 
 use alloy::primitives::{Address, U256};
-use anyhow::{Context as _, Result, ensure};
+use anyhow::{Context as _, Result, bail, ensure};
 use iono_bindings::{AddressBook, IERC20, IEscrow, IProviderRegistry, IStakingManager};
 use iono_primitives::Resources;
 use iono_testkit::{Anvil, Devnet, balances, eventually};
@@ -89,7 +89,6 @@ impl Markets {
         ensure!(http::answers(&url, "nonce moved").await, "the provider has to serve in the next market");
 
         let after = self.money().await?;
-        println!("before: {before:?}\nafter: {after:?}");
         ensure!(after == before, "the money was {before:?}, and is {after:?}");
         for book in [&self.former.book, &self.next.book] {
             for balances in balances::all(self.next.anvil.provider(), book).await? {
@@ -114,7 +113,6 @@ impl Markets {
         // The former replica is closed by now, so only the new one can answer.
         ensure!(http::get(&url).await?.0 == 200, "the gateway does not serve after the move");
         let (requests, failures) = visitors.stop().await;
-        println!("{requests} requests during the move of the service: {moved}");
         ensure!(requests > 0 && failures.is_empty(), "of {requests} requests, these failed: {failures:#?}");
         Ok(())
     }
@@ -176,13 +174,14 @@ impl Markets {
     /// Repeats `provider move`, as its owner would, until this is the only thing that it asks for.
     async fn until_provider_waits_for(&self, words: &str) -> Result<()> {
         let is_reached = || async {
-            let report = self.provider_move().await;
-            println!("provider move: {report:?}");
-            let report = report.ok()?;
+            let report = self.provider_move().await.ok()?;
             let [to_do] = report["to_do"].as_array()?.as_slice() else { return None };
             to_do.as_str()?.contains(words).then_some(())
         };
-        eventually(&format!("`provider move` to say {words:?}"), TEST_TIMEOUT, is_reached).await
+        if eventually("the next step of the move", TEST_TIMEOUT, is_reached).await.is_err() {
+            bail!("`provider move` does not say {words:?}, but {:?}", self.provider_move().await);
+        }
+        Ok(())
     }
 
     async fn free_dollars(&self, book: &AddressBook, wallet: u64) -> Result<U256> {

@@ -93,6 +93,7 @@ pub(crate) fn market() -> Market {
         revoked_wallet: None,
         gas_payers: vec![signer],
         wei_per_lease: U256::from(500_000 * GWEI),
+        succession: None,
     }
 }
 
