@@ -55,7 +55,7 @@ impl ServiceKey {
             }
         }
         if live.len() > 1 {
-            live = likeliest(live, name).await?;
+            live = Box::pin(likeliest(live, name)).await?;
         }
         if live.len() > 1 {
             let wallets: Vec<String> = live.iter().map(|key| key.wallet().to_string()).collect();

@@ -3,17 +3,22 @@
 
 use alloy::eips::BlockId;
 use alloy::primitives::U256;
-use iono_bindings::ISpendingKey::{acceptedRateOfCall, extendCappedCall};
-use iono_bindings::{ILeaseBook, LeaseWords};
+use iono_bindings::ISpendingKey::{acceptedRateOfCall, extendCappedCall, updateCappedCall};
+use iono_bindings::{ILeaseBook, LeaseWords, Spec};
 use iono_matching::Bid;
 use iono_primitives::Rate;
 
 use super::Lease;
+use super::signed_quote::CheckedQuote;
 use crate::chain::CallContext as _;
 use crate::error::{Error, ErrorKind, Result};
+use crate::funds::holdings::lock_of;
 use crate::spending_keys::{KeyState, SpendingKey, route};
 use crate::token::Token;
 use crate::tx::Step;
+
+/// By rounding, an update may lock this many units more than [`added_cost`].
+const UPDATE_ROUNDING: U256 = U256::from_limbs([6, 0, 0, 0]);
 
 /// The spending key of a lease, with what it has recorded about the lease's rate.
 pub(super) struct PayingKey {
@@ -30,7 +35,7 @@ enum RateRecord {
 
 impl PayingKey {
     /// Whether its contract has `extendCapped` and `updateCapped`.
-    pub(super) fn has_caps(&self) -> bool {
+    fn has_caps(&self) -> bool {
         !matches!(self.record, RateRecord::Missing)
     }
 
@@ -44,14 +49,14 @@ impl PayingKey {
     }
 
     /// Refuses an owner's update that adds more than the daily limit to a lease whose length the signer can choose.
-    pub(super) async fn check_update(&self, lease: u64, added: U256, token: &Token) -> Result<()> {
+    async fn check_update(&self, lease: u64, added: U256) -> Result<()> {
         if self.state_if_lent().await?.is_none_or(|state| added <= state.limits.daily) {
             return Ok(());
         }
         let why = format!(
             "the paid time of lease {lease} would cost {} more, which is above the daily limit of spending key {}; its \
              signer can have added that time",
-            token.show(added),
+            self.key.token().show(added),
             self.key.name()
         );
         Err(Error::new(ErrorKind::Refused, why).hint(format!(
@@ -118,6 +123,29 @@ impl Lease {
         route(paying.map(|paying| &paying.key), step)
     }
 
+    /// The transaction that accepts a quote. If the key can ensure that, it locks no more than the time in `words` costs.
+    pub(super) async fn update_step(
+        &self,
+        words: &LeaseWords,
+        quote: CheckedQuote,
+        spec: Spec,
+        is_price_named: bool,
+    ) -> Result<Step> {
+        let added = added_cost(words, quote.rate());
+        let paying = self.key_with_record(words).await?;
+        if let Some(paying) = paying.as_ref().filter(|_| !is_price_named && !added.is_zero()) {
+            paying.check_update(self.id, added).await?;
+        }
+        let doing = format!("update lease {}", self.id);
+        let call = quote.into_call(spec);
+        let Some(paying) = paying.filter(PayingKey::has_caps) else {
+            return Ok(Step::new("update", doing, self.client.chain().book.lease_book, &call));
+        };
+        let ILeaseBook::updateCall { quote, spec, signature } = call;
+        let call = updateCappedCall { quote, spec, signature, maxAmount: added + UPDATE_ROUNDING };
+        Ok(Step::new("update", doing, paying.key.contract(), &call))
+    }
+
     /// The rate with which the lease began. Markets whose keys keep no record have no orders without bids.
     async fn winning_rate(&self, words: &LeaseWords) -> Result<Rate> {
         let book = self.client.chain().order_book();
@@ -125,4 +153,10 @@ impl Lease {
         let winner = bids.into_iter().map(Bid).find(|bid| bid.provider() == words.provider);
         Ok(Rate(winner.map_or(0, |bid| bid.rate())))
     }
+}
+
+/// The most that the unsettled time costs more at a new rate, with the payer's fee.
+pub(super) fn added_cost(words: &LeaseWords, rate: Rate) -> U256 {
+    let lock = |rate| lock_of(rate, words.payable_seconds(), words.decimals, words.payer_fee);
+    lock(rate).saturating_sub(lock(words.rate()))
 }

@@ -62,8 +62,7 @@ impl Lease {
         // An update takes back the provider's right to close the lease when its workload has ended.
         let call = ILeaseBook::isCompletionAllowedCall { lease: U256::from(self.id) };
         let may_complete = chain.view_if_present(chain.book.lease_book, call, BlockId::latest()).await?;
-        let paying = self.key_with_record(&words).await?;
-        let step = quote.accept_step(chain, spec, paying.as_ref(), U256::ZERO);
+        let step = Box::pin(self.update_step(&words, quote, spec, false)).await?;
         sent.push(self.send_as_tenant(step).await?);
         self.client.emit(price_change(&words, rate, token));
         if may_complete == Some(true) {

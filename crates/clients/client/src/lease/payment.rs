@@ -14,10 +14,11 @@ use crate::funds::free_balance;
 use crate::funds::holdings::lock_of;
 use crate::leases::{self, existing_lease, order_words};
 use crate::remote::{Permission, RemoteContext as _};
+use crate::token::Token;
 use crate::tx::{Sender, Step, StepReceipt};
 
 /// By rounding, an extension may cost this many units more than the lock for the added seconds.
-pub(super) const MAX_ROUNDING: U256 = U256::from_limbs([3, 0, 0, 0]);
+const MAX_ROUNDING: U256 = U256::from_limbs([3, 0, 0, 0]);
 
 /// An extended lease.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
@@ -113,10 +114,10 @@ impl Lease {
         let price = words.rate().extension_cost(payable, payable + added, words.decimals, words.payer_fee);
         // A settlement in the meantime changes the rounding by at most this much.
         let most = lock_of(words.rate(), added, words.decimals, words.payer_fee) + MAX_ROUNDING;
-        let paying = self.key_with_record(&words).await?;
+        let paying = Box::pin(self.key_with_record(&words)).await?;
         match (max_rate, &paying) {
             (Some(max_rate), _) if words.rate() > max_rate => return Err(self.too_dear(token, words.rate())),
-            (None, Some(paying)) => self.check_accepted_rate(paying, &words, token).await?,
+            (None, Some(paying)) => Box::pin(self.check_accepted_rate(paying, &words, token)).await?,
             _ => {}
         }
         approve(token, most)?;

@@ -3,16 +3,14 @@
 use alloy::primitives::aliases::{U40, U80};
 use alloy::primitives::{Address, B256, Bytes, Signature, U256, keccak256};
 use alloy::sol_types::{Eip712Domain, SolStruct as _, SolValue as _, eip712_domain};
-use iono_bindings::{ILeaseBook, ISpendingKey, Quote, Spec};
+use iono_bindings::{ILeaseBook, Quote, Spec};
 use iono_lease_api::{QuoteRequest, SignedQuote};
 use iono_primitives::Rate;
 use iono_time::unix_now;
 
-use super::caps::PayingKey;
 use crate::chain::Chain;
 use crate::error::{Error, ErrorKind, Result};
 use crate::remote::{RemoteContext, RemoteLease};
-use crate::tx::Step;
 
 /// Minimum remaining validity of a quote in seconds, so that the transaction is mined in time.
 const MIN_QUOTE_VALIDITY: u64 = 10;
@@ -47,26 +45,9 @@ impl CheckedQuote {
         Rate(self.quote.rate.to::<u128>())
     }
 
-    /// The transaction that accepts it. If the lease's key can ensure that, it locks at most `max_amount` more.
-    pub(super) fn accept_step(
-        self,
-        chain: &Chain,
-        spec: Spec,
-        paying: Option<&PayingKey>,
-        max_amount: U256,
-    ) -> Step {
-        let doing = format!("update lease {}", self.quote.lease);
-        if let Some(paying) = paying.filter(|paying| paying.has_caps()) {
-            let call = ISpendingKey::updateCappedCall {
-                quote: self.quote,
-                spec,
-                signature: self.signature,
-                maxAmount: max_amount,
-            };
-            return Step::new("update", doing, paying.key.contract(), &call);
-        }
-        let call = ILeaseBook::updateCall { quote: self.quote, spec, signature: self.signature };
-        Step::new("update", doing, chain.book.lease_book, &call)
+    /// The call that accepts it.
+    pub(super) fn into_call(self, spec: Spec) -> ILeaseBook::updateCall {
+        ILeaseBook::updateCall { quote: self.quote, spec, signature: self.signature }
     }
 }
 

@@ -11,7 +11,7 @@ use iono_primitives::{LeaseState, Rate, Resources};
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::payment::MAX_ROUNDING;
+use super::caps::added_cost;
 use super::terms::{self, LeaseTerms};
 use super::{Approval, Lease, rollout, signed_quote};
 use crate::amount::HourlyRate;
@@ -161,21 +161,14 @@ impl Lease {
             let quote = signed_quote::request(chain, &remote, &spec, draft.rate).await?;
             let rate = quote.rate();
             self.client.emit(price_change(&remote.words, rate, token));
-            let added = added_cost(&remote.words, rate);
-            let paying = self.key_with_record(&remote.words).await?;
-            if let Some(paying) = paying.as_ref().filter(|_| max_rate.is_none()) {
-                paying.check_update(self.id, added, token).await?;
-            }
-            approve(token, added)?;
+            approve(token, added_cost(&remote.words, rate))?;
+            let step = Box::pin(self.update_step(&remote.words, quote, spec, max_rate.is_some())).await?;
             let funds = self.client.lock_funds().await;
             let missing = missing_deposit(chain, &remote.words, rate, &draft.plan.resources, token).await?;
             if !missing.is_zero() {
-                let wallet = remote.words.wallet;
-                self.client.top_up(&sender, token, wallet, missing, &mut sent).await?;
+                self.client.top_up(&sender, token, remote.words.wallet, missing, &mut sent).await?;
             }
-            // The locks at the old rate and at the new one are each rounded.
-            let max_amount = added + MAX_ROUNDING * U256::from(2);
-            (quote.accept_step(chain, spec, paying.as_ref(), max_amount), rate, Some(funds))
+            (step, rate, Some(funds))
         };
         let step = self.client.route_for(remote.words.wallet, step).await?;
         // Saved before the transaction is sent, so that the manifest can always be sent again after it.
@@ -278,12 +271,6 @@ pub(super) async fn missing_deposit(
     let held = lock(words.rate(), left(now + MAX_INCLUSION_DELAY));
     let needed = lock(rate, left(now));
     Ok(bracket.max(needed).saturating_sub(free + held))
-}
-
-/// The most that the unsettled time costs more at a new rate, with the payer's fee.
-fn added_cost(words: &LeaseWords, rate: Rate) -> U256 {
-    let lock = |rate| lock_of(rate, words.payable_seconds(), words.decimals, words.payer_fee);
-    lock(rate).saturating_sub(lock(words.rate()))
 }
 
 pub(super) fn price_change(words: &LeaseWords, rate: Rate, token: &Token) -> Event {
