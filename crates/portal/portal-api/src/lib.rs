@@ -5,6 +5,9 @@
 //!
 //! Both listen on the loopback address only, behind the checks of `iono-portal`.
 
+// The futures of its handlers nest deeper than the compiler follows by default.
+#![recursion_limit = "256"]
+
 mod job_files;
 mod listener;
 pub mod page;

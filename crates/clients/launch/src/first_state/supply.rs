@@ -149,7 +149,7 @@ mod tests {
             format!("investors_over = '730d'\nliquidity_percent = 8\nscheduling_percent = {scheduling}");
         let plan: Plan =
             toml::from_str(&format!("{more}\n[supply]\npreset = 'spacebook'\n{owners}{rest}")).unwrap();
-        let mut launch = crate::first_state::balances(&plan, Address::ZERO)?;
+        let mut launch = crate::first_state::balances(&plan, Address::ZERO, Address::ZERO)?;
         add(&plan, Address::repeat_byte(1), Address::repeat_byte(1), &mut launch).map(|()| launch)
     }
 

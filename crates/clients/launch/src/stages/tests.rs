@@ -24,7 +24,9 @@ fn row(stage: &str) -> (Vec<&'static str>, usize) {
 
 fn first_stage() -> Vec<&'static str> {
     let is_later = |name: &str| Stage::ALL.iter().any(|stage| stage.contracts().contains(&name));
-    names().filter(|name| !is_later(name) && !is_optional(name) && !NOT_COUNTED.contains(name)).collect()
+    // Only a market with a predecessor does not deploy SPON.
+    let is_usual = |name: &str| name == "Spon" || !(is_optional(name) || NOT_COUNTED.contains(&name));
+    names().filter(|name| is_usual(name) && !is_later(name)).collect()
 }
 
 /// The project's own files with code from which these contracts are compiled.

@@ -45,8 +45,9 @@ async fn launch(anvil: &Anvil) -> Guide {
     admin
 }
 
-async fn rent(network: &Network, name: &str) {
-    let tenant = network.user(name, Some(&network.fresh_key())).await.unwrap();
+async fn rent(network: &mut Network, name: &str) {
+    let key = network.fresh_key();
+    let tenant = network.user(name, Some(&key)).await.unwrap();
     tenant.json(&["faucet"]).await.unwrap();
     let manifest = hello::manifest(network.dir(), name, 1).unwrap();
     let deployed = tenant.json(&["deploy", &manifest]).await.unwrap();
@@ -72,14 +73,14 @@ async fn added_slark_checks_a_running_provider_and_an_added_quorum_matches() {
     network.slot_clock = Some(clock.file().to_owned());
     let mut matchmaker = GuideMachine::matchmaker(&network).await.unwrap();
     let provider = GuideMachine::provider(&network).await.unwrap();
-    rent(&network, "before").await;
+    rent(&mut network, "before").await;
     assert!(provider.log().contains("governance has announced"), "{}", provider.log());
 
     let install = "iono admin stage install slark
         iono admin stage install quorum
         iono admin slark sale 1 --count 5 --price 1 --token TESTUSD";
     admin.check(install).await.unwrap();
-    network.book.add_installed_stages(network.anvil.provider()).await.unwrap();
+    network.devnet.book.add_installed_stages(network.devnet.anvil.provider()).await.unwrap();
     clock.next_era(&network.anvil).await.unwrap();
     clock.next_era(&network.anvil).await.unwrap();
     let has_restarted = || async { (provider.log().matches("provider running").count() == 2).then_some(()) };
@@ -93,7 +94,7 @@ async fn added_slark_checks_a_running_provider_and_an_added_quorum_matches() {
     let nodes = [GuideMachine::slark_node(&network, 1).await.unwrap()];
     close_an_era(&network, &clock, &nodes).await;
 
-    rent(&network, "after").await;
+    rent(&mut network, "after").await;
     let batches =
         events::all::<BatchResponded>(network.anvil.provider(), network.book.match_task_manager).await;
     assert!(!batches.unwrap().is_empty(), "no quorum has matched\n{}", matchmaker.log());
