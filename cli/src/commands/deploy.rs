@@ -137,7 +137,7 @@ async fn report_interrupted(context: &Context, client: &Client) -> Result<Report
             (Ok(Ok(Some(state))), _) => state.to_string(),
             (Ok(Ok(None)), _) => continue,
             (_, Some(order)) => format!("order {order} is there: `iono deploy --resume` goes on with it"),
-            (_, None) => "an order may have been sent: `iono deploy --resume` looks for it".to_owned(),
+            (_, None) => "an order may have been sent: `iono deploy --resume` goes on with it".to_owned(),
         });
     }
     if messages.is_empty() {

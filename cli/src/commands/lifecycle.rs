@@ -37,9 +37,11 @@ pub(crate) async fn cancel(context: &Context, args: &Cancel) -> Result<Report> {
     let cancelled = order.cancel().await?;
     let text = if cancelled.has_closed_lease() {
         format!("order {} was accepted already, so its lease is closed", args.order)
-    } else if order.forfeit().await.is_ok_and(|forfeit| !forfeit.is_zero()) {
+    } else if let Ok(forfeit) = order.forfeit().await
+        && !forfeit.units.is_zero()
+    {
         format!(
-            "order {} is cancelled: it had bids, so it forfeits a few seconds of rent; the rest is free again",
+            "order {} is cancelled: it had bids, so it forfeits {forfeit}; the rest is free again",
             args.order
         )
     } else {

@@ -85,8 +85,8 @@ pub(crate) async fn run(context: &Context, args: &Ps) -> Result<Report> {
     }
     if args.all {
         head.extend(["STARTED", "ENDED", "COST"]);
-        let matched = listed.iter().filter_map(|entry| entry.summary.lease).collect();
-        let mut bills = context.client().await?.lease_bills(matched).await?;
+        let orders = listed.iter().map(|entry| entry.summary.order).collect();
+        let mut bills = context.client().await?.lease_bills(orders).await?;
         for entry in &mut listed {
             entry.bill = Some(bills.remove(&entry.summary.order).unwrap_or_default());
         }

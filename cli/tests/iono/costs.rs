@@ -331,6 +331,9 @@ async fn a_forfeit_counts_and_an_accepted_order_has_no_match_fee() {
     let row = |name: &str| costs["rows"].as_array().unwrap().iter().find(|row| row["name"] == name).unwrap();
     // Ten seconds of the only bid.
     assert_eq!(row("lease 1")["fees"], "0.00038");
+    let listed = ann.json(&["ps", "--all"]);
+    let cancelled = listed.as_array().unwrap().iter().find(|entry| entry["order"] == 1).unwrap();
+    assert_eq!(cancelled["cost"], "0.00038");
     let status = ann.json(&["status", &lease.to_string()]);
     assert_eq!(status["match_fee"], "0");
     assert_eq!(status["cost"], row("lease 2")["total"]);

@@ -6,7 +6,7 @@ mod lease_api;
 use std::collections::HashMap;
 use std::path::PathBuf;
 use std::process::Stdio;
-use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -51,6 +51,8 @@ pub(crate) struct Behaviour {
     pub(crate) features: &'static [&'static str],
     /// Its features once the market has an order, if they are others.
     pub(crate) later_features: Option<&'static [&'static str]>,
+    /// Publishes no free memory once the market has an order, as if another tenant had been faster.
+    pub(crate) fills_up: bool,
     /// Dimension and message of its reason for no bid.
     pub(crate) declines: (&'static str, &'static str),
     /// Host name of its registered endpoint; it always listens at 127.0.0.1.
@@ -70,6 +72,7 @@ impl Default for Behaviour {
             gpu_prices: &[],
             features: &[],
             later_features: None,
+            fills_up: false,
             declines: ("memory", "memory 3 GiB short on the only node"),
             name: "127.0.0.1",
         }
@@ -96,6 +99,8 @@ struct ProviderState {
     behaviour: Behaviour,
     rpc: DynProvider,
     manifests: Mutex<HashMap<LeaseId, SaltedManifest>>,
+    /// Only then does it say that a lease without a manifest is paused.
+    has_lost_manifests: AtomicBool,
     /// Number of status answers that will call a running lease closed.
     false_closes: AtomicU32,
     /// Port of the HTTP server that replaces all containers.
@@ -137,6 +142,7 @@ impl FakeProvider {
             behaviour,
             rpc: devnet.anvil.provider().clone(),
             manifests: Mutex::default(),
+            has_lost_manifests: AtomicBool::new(false),
             false_closes: AtomicU32::new(0),
             http_port: start_http_server().await,
             files: files.path().join("data"),
@@ -161,6 +167,7 @@ impl FakeProvider {
     /// Deletes all manifests, as if the disk had failed.
     pub(crate) fn lose_manifests(&self) {
         self.state.manifests.lock().unwrap().clear();
+        self.state.has_lost_manifests.store(true, Ordering::Relaxed);
     }
 
     /// The next status answers say that the lease is closed, whatever the chain says.
@@ -197,8 +204,12 @@ impl FakeProvider {
 impl ProviderState {
     async fn features(&self) -> &'static [&'static str] {
         let Some(later) = self.behaviour.later_features else { return self.behaviour.features };
+        if self.has_orders().await { later } else { self.behaviour.features }
+    }
+
+    async fn has_orders(&self) -> bool {
         let orders = IOrderBook::new(self.book.order_book, &self.rpc).orderCount().call().await.unwrap();
-        if orders.is_zero() { self.behaviour.features } else { later }
+        !orders.is_zero()
     }
 
     /// Acts on every order until the test ends. A step that fails is repeated, as a real provider's is: another party's

@@ -3,8 +3,10 @@
 use std::time::Duration;
 
 use alloy::primitives::U256;
+use alloy::providers::Provider as _;
 use alloy::providers::ext::AnvilApi as _;
 use iono_client::keeper::{LeaseKeeper, Selection, Workload};
+use iono_client::lease::Status;
 use iono_client::leases::order_words;
 use iono_client::order::ProviderFilter;
 use iono_client::{Client, ErrorKind, Manifest, OrderOptions};
@@ -153,6 +155,71 @@ async fn a_cancel_closes_the_lease_of_an_order_that_was_accepted_meanwhile() {
     assert!(client.order(order).cancel().await.unwrap().has_closed_lease());
     assert_eq!(client.order(order).cancel().await.unwrap_err().kind, ErrorKind::Refused);
     assert!(client.leases(false).await.unwrap().leases.is_empty());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_cancel_waits_for_an_acceptance_that_is_pending() {
+    let devnet = quick_market().await;
+    let chain = devnet.anvil.provider();
+    let provider = FakeProvider::start(&devnet, 1, busy_and_passive()).await;
+    let client = funded(&devnet).await;
+    let options =
+        OrderOptions { providers: ProviderFilter::Allowed(vec![provider.id]), ..OrderOptions::default() };
+    let order = client.place_order(&Manifest::from_text(HELLO), &options).await.unwrap().id();
+    chain.anvil_set_auto_mine(false).await.unwrap();
+
+    let cancel_beside_acceptance = async {
+        let hot_key = provider.hot_key();
+        let mined = chain.get_transaction_count(hot_key).await.unwrap();
+        while chain.get_transaction_count(hot_key).pending().await.unwrap() == mined {
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+        let mine_later = async {
+            tokio::time::sleep(Duration::from_secs(2)).await;
+            chain.evm_mine(None).await.unwrap();
+            chain.anvil_set_auto_mine(true).await.unwrap();
+        };
+        let order = client.order(order);
+        tokio::join!(order.cancel(), mine_later).0
+    };
+    let ((), cancelled) = tokio::join!(provider.accept(&devnet, order), cancel_beside_acceptance);
+    assert!(cancelled.unwrap().has_closed_lease());
+    assert!(client.resume(OrderOptions::default().timeout).await.unwrap().is_empty());
+    assert!(client.unfinished().await.unwrap().is_empty(), "what the tenant has ended is not interrupted");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_late_cancel_and_the_status_tell_of_the_lease_that_is_billed() {
+    let devnet = quick_market().await;
+    let _provider = FakeProvider::start(&devnet, 1, Behaviour::default()).await;
+    let client = funded(&devnet).await;
+    let order = client.place_order(&Manifest::from_text(HELLO), &OrderOptions::default()).await.unwrap().id();
+    let warnings = loop {
+        match client.lease(order).status().await.unwrap() {
+            Status::Lease(lease) if lease.state == "active" => break lease.warnings(),
+            _ => tokio::time::sleep(Duration::from_millis(100)).await,
+        }
+    };
+    assert!(warnings.iter().any(|warning| warning.contains("has no manifest yet")), "{warnings:?}");
+
+    let refusal = client.order(order).cancel().await.unwrap_err();
+    assert!(refusal.hint.unwrap().contains("`iono close 1`"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_provider_that_has_filled_up_counts_as_busy() {
+    let devnet = quick_market().await;
+    let behaviour =
+        Behaviour { bid: None, fills_up: true, gpu_prices: &[("a100", "1")], ..Behaviour::default() };
+    let _provider = FakeProvider::start(&devnet, 1, behaviour).await;
+    let (events, heard) = std::sync::mpsc::channel();
+    let client = funded(&devnet).await.reporting_to(move |event| drop(events.send(event.to_string())));
+    let mut rental = LeaseKeeper::new(&client).rental(hello().selected_by(Selection::Direct));
+
+    let order = rental.place().await.unwrap();
+    assert!(rental.wait(order).await.unwrap().is_none());
+    let last = heard.try_iter().last().unwrap();
+    assert_eq!(last, "order 1 got no bid: provider 1 was busy with other orders; ordering again");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -33,6 +33,8 @@ impl LeaseService for ProviderState {
             storage_mib: machine.storage.into(),
             gpus: gpus.collect(),
         };
+        let is_full = self.behaviour.fills_up && self.has_orders().await;
+        let free = if is_full { Capacity { memory_mib: 0, ..capacity.clone() } } else { capacity.clone() };
         let prices = self.behaviour.gpu_prices.iter();
         let prices = prices.map(|(model, price)| ((*model).to_owned(), (*price).to_owned()));
         let prices = PriceList {
@@ -54,7 +56,7 @@ impl LeaseService for ProviderState {
             lease_access: self.book.lease_access,
             region: "local".into(),
             draining: false,
-            free: capacity.clone(),
+            free,
             capacity,
             prices: (!self.behaviour.gpu_prices.is_empty()).then_some(prices),
         })
@@ -87,6 +89,7 @@ impl LeaseService for ProviderState {
             .fetch_update(Ordering::Relaxed, Ordering::Relaxed, |n| n.checked_sub(1))
             .is_ok();
         let manifest = self.manifest(lease).filter(|_| !lies);
+        let has_lost_manifest = manifest.is_none() && self.has_lost_manifests.load(Ordering::Relaxed);
         let services =
             manifest.iter().flat_map(|manifest| &manifest.manifest().services).map(|service| ServiceStatus {
                 name: service.name.clone(),
@@ -111,7 +114,7 @@ impl LeaseService for ProviderState {
             lease,
             state: if lies { LeaseState::Closed } else { words.lease_state().unwrap() },
             close_reason: None,
-            paused_reason: manifest.is_none().then_some(PausedReason::AwaitingManifest),
+            paused_reason: has_lost_manifest.then_some(PausedReason::AwaitingManifest),
             started_at: None,
             ends_at: Some(words.end),
             seconds_left: 1,

@@ -36,7 +36,7 @@ pub(crate) async fn bill(client: &Client, lease: u64) -> Result<Bill> {
     if words.provider == NO_PROVIDER {
         let is_final = matches!(order.order_state(), Some(OrderState::Void | OrderState::Cancelled));
         let has_forfeit = is_final && order.occupancy != 0;
-        let cost = if has_forfeit { client.order(lease).forfeit().await? } else { U256::ZERO };
+        let cost = if has_forfeit { client.order(lease).forfeit().await?.units } else { U256::ZERO };
         return Ok(Bill { provider: NO_PROVIDER, cost, is_final });
     }
     let locked = chain.lease_book().lockedOf(U256::from(lease)).call().await;

@@ -39,7 +39,8 @@ pub(crate) async fn start(context: &Context, index: usize, mut options: OrderOpt
         options.wallet = Some(Box::pin(renewal::wallet(context)).await?);
     }
     // Auctions would all go to the same best provider, or leave all providers bidding for the first one.
-    let selection = if spec.max_leases() > 1 { Selection::Direct } else { Selection::Auction };
+    let may_rent_several = spec.array.is_some() || spec.max_leases() > 1;
+    let selection = if may_rent_several { Selection::Direct } else { Selection::Auction };
     let workload = Workload::new(manifest, options).within(job.rental(index).cost).selected_by(selection);
     let mut rental = context.keeper.rental(workload);
     let note_order = |order| job.update_rental(index, |rental| rental.order = Some(order));

@@ -125,7 +125,7 @@ impl Operations {
 
     async fn note_end_without_lease(&self, order: u64) {
         let forfeit = self.client.order(order).forfeit().await;
-        self.note_end(order, forfeit.ok());
+        self.note_end(order, forfeit.ok().map(|forfeit| forfeit.units));
     }
 
     /// Without a known cost, all that was taken for the lease counts as spent.

@@ -200,7 +200,9 @@ impl State {
             ),
             Self::NoFunds => format!("{up} --deposit AMOUNT` adds money"),
             Self::NoCapacity => {
-                format!("{up} --max-rate PER_HOUR` offers more; or ask for a smaller machine")
+                format!(
+                    "wait for room, or ask for a smaller machine; if providers ask more, {up} --max-rate PER_HOUR` offers it"
+                )
             }
             Self::HandoverFails => format!("mend the cause, and run {up}`, which tries again at once"),
             Self::OrdersFail | Self::StartsFail => format!("{logs} --controller` tells why"),

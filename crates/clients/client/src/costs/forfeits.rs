@@ -9,17 +9,31 @@ use super::ledger::{Payment, Subject, Sums};
 use super::window::Window;
 use crate::error::{ErrorContext as _, ErrorKind, Result};
 
-/// Each forfeit counts in the block in which its order's bidding closed.
-pub(super) async fn read(window: &Window<'_>, orders: &[(u64, OrderWords)]) -> Result<Vec<Payment>> {
+/// What one order has forfeited.
+pub(super) struct Forfeit {
+    pub(super) order: u64,
+    pub(super) words: OrderWords,
+    /// In the smallest unit of the order's token.
+    pub(super) units: U256,
+}
+
+impl Forfeit {
+    /// It counts in the block in which the order's bidding closed, or in `head` if that block is still to come.
+    pub(super) fn payment(&self, head: u64) -> Payment {
+        let sums = Sums { fees: self.units, ..Sums::default() };
+        Payment { block: self.words.close_block.min(head), subject: Subject::Lease(self.order), sums }
+    }
+}
+
+pub(super) async fn read(window: &Window<'_>, orders: &[(u64, OrderWords)]) -> Result<Vec<Forfeit>> {
     let orders: Vec<_> = orders.iter().filter(|(_, words)| words.has_wasted_bids()).collect();
     let calls: Vec<_> = orders.iter().map(|(order, _)| forfeitOfCall { order: U256::from(*order) }).collect();
     let answers =
         view_many(&window.chain.rpc, window.chain.book.order_book, &calls, window.head.into()).await;
-    let forfeits = answers.or_fail(ErrorKind::Rpc, "cannot read what orders have forfeited")?;
+    let answers = answers.or_fail(ErrorKind::Rpc, "cannot read what orders have forfeited")?;
     // Markets of earlier releases lack the view, and take nothing.
-    let payments = orders.into_iter().zip(forfeits).filter_map(|((order, words), forfeit)| {
-        let sums = Sums { fees: forfeit?, ..Sums::default() };
-        Some(Payment { block: words.close_block.min(window.head), subject: Subject::Lease(*order), sums })
-    });
-    Ok(payments.collect())
+    let answered = orders.into_iter().zip(answers);
+    let forfeits =
+        answered.filter_map(|(&(order, words), units)| Some(Forfeit { order, words, units: units? }));
+    Ok(forfeits.collect())
 }

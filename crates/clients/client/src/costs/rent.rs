@@ -114,12 +114,14 @@ impl Rental {
 }
 
 impl Client {
-    /// The bills of many leases in few requests. Orders without a lease have none.
+    /// The bills of many leases in few requests. An order without a lease has one only if it has forfeited money.
     pub async fn lease_bills(&self, leases: Vec<u64>) -> Result<BTreeMap<u64, LeaseBill>> {
         let chain = self.chain();
         let tokens = self.tokens().await?;
         let window = Window { max_ranges: MAX_SETTLEMENT_RANGES, ..Window::whole(chain).await? };
-        let mut rentals = read_rentals(&window, &many_order_words(chain, leases.clone()).await?).await?;
+        let orders = many_order_words(chain, leases).await?;
+        let mut rentals = read_rentals(&window, &orders).await?;
+        let leases: Vec<u64> = rentals.keys().copied().collect();
         for group in leases.chunks(MAX_TOPICS) {
             // The state gives each cost but for rounding, so a list does not fail for want of logs.
             if let Err(error) = read_settlements(&window, group, None, &mut rentals).await {
@@ -138,6 +140,10 @@ impl Client {
                 cost: is_known.then(|| token.amount(units)),
             };
             bills.insert(lease, bill);
+        }
+        for forfeit in forfeits::read(&window, &orders).await? {
+            let cost = tokens.by_id(forfeit.words.token)?.amount(forfeit.units);
+            bills.insert(forfeit.order, LeaseBill { cost: Some(cost), ..LeaseBill::default() });
         }
         Ok(bills)
     }
@@ -160,6 +166,7 @@ impl Rentals {
         let window = Window::whole(client.chain()).await?;
         let by_lease = read_rentals(&window, &orders).await?;
         let forfeits = forfeits::read(&window, &orders).await?;
+        let forfeits = forfeits.iter().map(|forfeit| forfeit.payment(window.head)).collect();
         Ok((Self { wallets, orders, by_lease, forfeits }, window))
     }
 }

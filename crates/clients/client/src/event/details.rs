@@ -61,12 +61,14 @@ impl fmt::Display for Unfinished {
         match self {
             Self::Unmined => write!(
                 f,
-                "an order was sent and may still come into a block: `iono deploy --resume` looks for it"
+                "an order was sent and may still come into a block: `iono deploy --resume` goes on with it, \
+                 `iono ps` shows its number for `iono cancel` or `iono close`"
             ),
             Self::Open { order, .. } => write!(
                 f,
                 "order {order} is open and holds its reserve: `iono deploy --resume` goes on with it, \
-                 `iono cancel {order}` takes it back while bidding is open"
+                 `iono cancel {order}` takes it back while bidding is open, and `iono close {order}` ends its \
+                 lease after that"
             ),
             Self::Leased { lease, is_billed } => write!(
                 f,

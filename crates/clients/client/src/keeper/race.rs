@@ -25,7 +25,7 @@ use crate::error::Result;
 use crate::event::Event;
 use crate::lease::terms;
 use crate::leases::many_order_words;
-use crate::offers::{ANSWER_TIMEOUT, ProviderOffer};
+use crate::offers::{self, ANSWER_TIMEOUT, ProviderOffer};
 use crate::providers::{self, Provider};
 use crate::remote;
 
@@ -126,6 +126,15 @@ pub(super) async fn investigate(client: &Client, order: &VoidOrder) -> Result<Op
     let had_rivals = answers.contains(&NoBid::PerhapsBusy) && had_rivals(chain, order).await?;
     let count = fitting.is_complete.then_some(fitting.providers.len());
     Ok(LostRace::from_answers(&answers, count, had_rivals))
+}
+
+/// Whether the provider of a direct order has no room for it now. It was chosen for its room, so others have taken that.
+pub(super) async fn has_filled_up(client: &Client, order: &VoidOrder, provider: u32) -> Result<bool> {
+    let chain = client.chain();
+    let (terms, provider) = tokio::try_join!(terms::load(chain, order.id), Provider::load(chain, provider))?;
+    let resources = Resources::from_word(terms.spec.resources).unwrap_or_default();
+    let offer = offers::fetch([&provider], ANSWER_TIMEOUT).await.remove(&provider.id);
+    Ok(offer.and_then(Result::ok).is_some_and(|offer| offer.missing_capacity(&resources).is_some()))
 }
 
 /// Providers whose bids the order book would take now.

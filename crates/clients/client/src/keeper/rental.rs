@@ -144,20 +144,9 @@ impl Rental {
         };
         let Ok(Some(words)) = self.words_if_without_bids(&order).await else { return Err(failure) };
         let void = VoidOrder { id: order.id, block: order.block, words };
-        let race = Box::pin(self.lost_race(&void)).await;
-        let reason = match (order.chosen_provider, race) {
-            (None, None) => return Err(failure),
-            (None, Some(race)) => race.to_string(),
-            (Some(provider), Some(_)) => {
-                self.keeper.note_declined(provider);
-                format!("provider {provider} was busy with other orders")
-            }
-            (Some(provider), None) => {
-                self.keeper.note_declined(provider);
-                // Its reason may hold for all providers, and one auction asks them all.
-                self.workload.selection = Selection::Auction;
-                format!("provider {provider} did not take it")
-            }
+        let reason = match order.chosen_provider {
+            Some(provider) => Box::pin(self.turn_from(provider, &void)).await,
+            None => Box::pin(self.lost_race(&void)).await.ok_or(failure)?.to_string(),
         };
         if self.time_left().is_zero() {
             return Err(out_of_time(order.id, &reason, self.workload.options.timeout));
@@ -180,11 +169,30 @@ impl Rental {
         Ok(is_without_bids.then_some(words))
     }
 
+    /// Keeps the next order away from a provider that has not taken a direct one. Returns the reason for the tenant.
+    async fn turn_from(&mut self, provider: u32, order: &VoidOrder) -> String {
+        self.keeper.note_declined(provider);
+        let has_filled_up = race::has_filled_up(&self.keeper.client, order, provider).await == Ok(true);
+        let was_busy =
+            if has_filled_up { self.count_lost_race() } else { self.lost_race(order).await.is_some() };
+        if was_busy {
+            return format!("provider {provider} was busy with other orders");
+        }
+        // Its reason may hold for all providers, and one auction asks them all.
+        self.workload.selection = Selection::Auction;
+        format!("provider {provider} did not take it")
+    }
+
     /// `None` also if the chain does not tell, so that the tenant gets the failure of the order itself.
     async fn lost_race(&mut self, order: &VoidOrder) -> Option<LostRace> {
         let race = race::investigate(&self.keeper.client, order).await.ok()??;
+        self.count_lost_race().then_some(race)
+    }
+
+    /// Returns whether the rental may order again for it.
+    fn count_lost_race(&mut self) -> bool {
         self.lost_races += 1;
-        (self.lost_races <= MAX_LOST_RACES).then_some(race)
+        self.lost_races <= MAX_LOST_RACES
     }
 
     fn time_left(&self) -> Duration {

@@ -118,7 +118,20 @@ impl LeaseDetails {
             service_warning(&service.name, service.crash_warning.as_ref(), service.problem.as_ref())
         });
         let limits = self.limits_hit.iter().map(|limit| limit.message.clone());
-        money.chain(self.provider_error.iter().map(Error::to_string)).chain(services).chain(limits).collect()
+        let provider = self.provider_error.iter().map(Error::to_string);
+        money.chain(provider).chain(self.missing_manifest_warning()).chain(services).chain(limits).collect()
+    }
+
+    fn missing_manifest_warning(&self) -> Option<String> {
+        let has_answer = self.services.is_some();
+        let is_billed = self.state == "active" && self.seconds_left.is_some_and(|seconds| seconds > 0);
+        let lease = self.lease;
+        (has_answer && is_billed && self.manifest_hash.is_none()).then(|| {
+            format!(
+                "lease {lease} is billed, but its provider has no manifest yet: if `iono deploy` was interrupted, \
+                 `iono deploy --resume` sends it, and `iono close {lease}` ends the lease"
+            )
+        })
     }
 }
 

@@ -4,11 +4,13 @@ use std::time::Duration;
 
 use alloy::eips::BlockId;
 use alloy::primitives::U256;
+use iono_bindings::IOrderBook::OrderBook_NotOpen;
 use iono_bindings::{IOrderBook, OrderWords};
 use iono_primitives::{LeaseState, OrderState};
 use iono_time::Backoff;
 
 use super::{Cancelled, Order};
+use crate::amount::Amount;
 use crate::client::Client;
 use crate::error::{Error, ErrorKind, Result};
 use crate::event::Unfinished;
@@ -17,10 +19,9 @@ use crate::leases::{lease_words, not_found, order_words};
 use crate::store::DeploymentRecord;
 use crate::tx::{Step, StepReceipt};
 
-/// For the blocks between an order's close and its seed: about a minute.
-const SEED_RETRY: Backoff = Backoff::constant(Duration::from_millis(500)).attempts(120);
-/// A node that is behind may show an order as open that has been accepted. A refusal that outlasts so many attempts has
-/// another cause.
+/// Waits about a minute for the next blocks, which bring an order's seed or a pending acceptance.
+const NEXT_BLOCKS_RETRY: Backoff = Backoff::constant(Duration::from_millis(500)).attempts(120);
+/// Bidding may close between the read of an order and its cancel. A refusal that outlasts so many attempts has another cause.
 const MAX_REFUSED_CANCELS: u32 = 3;
 /// The name of the step that closes a lease.
 const CLOSE_STEP: &str = "close";
@@ -83,8 +84,11 @@ impl Order {
         let transactions = match self.send_cancel(words.wallet).await {
             Ok(sent) => vec![sent],
             // After the close block a lease may hold data, which a cancel must not delete.
-            Err(refusal) if refusal.kind == ErrorKind::Refused && head < words.close_block => {
+            Err(refusal) if refusal.is_revert::<OrderBook_NotOpen>() && head < words.close_block => {
                 self.close_accepted(refusal).await?.transactions
+            }
+            Err(refusal) if refusal.kind == ErrorKind::Refused && refusal.key_refusal().is_none() => {
+                return Err(self.with_advice_to_close(refusal).await);
             }
             Err(error) => return Err(error),
         };
@@ -94,7 +98,7 @@ impl Order {
     /// Takes the order back, or closes its lease if it has or gets one. `None` if it has ended without a lease.
     pub async fn end(&self) -> Result<Option<Closed>> {
         let chain = self.client.chain();
-        let mut retries = SEED_RETRY.start();
+        let mut retries = NEXT_BLOCKS_RETRY.start();
         let mut refused_cancels = 0;
         loop {
             let head = chain.block_number().await?;
@@ -113,20 +117,26 @@ impl Order {
                 Err(error) if error.kind == ErrorKind::Refused && error.key_refusal().is_none() => error,
                 Err(error) => return Err(error),
             };
-            refused_cancels += u32::from(step == NextStep::Cancel);
+            if step == NextStep::Cancel && !refusal.is_revert::<OrderBook_NotOpen>() {
+                refused_cancels += 1;
+            }
             if refused_cancels >= MAX_REFUSED_CANCELS || !retries.wait().await {
                 return Err(refusal);
             }
         }
     }
 
-    /// What the order has cost if it has ended without a lease, in the token's smallest unit. That is nothing unless it had
-    /// bids, and nothing on markets up to 0.4.0.
-    pub async fn forfeit(&self) -> Result<U256> {
+    /// What the order has cost if it has ended without a lease. That is nothing unless it had bids, and nothing on markets
+    /// up to 0.4.0.
+    pub async fn forfeit(&self) -> Result<Amount> {
         let chain = self.client.chain();
         let call = IOrderBook::forfeitOfCall { order: U256::from(self.id) };
-        let forfeit = chain.view_if_present(chain.book.order_book, call, BlockId::latest()).await?;
-        Ok(forfeit.unwrap_or_default())
+        let (forfeit, words, tokens) = tokio::try_join!(
+            chain.view_if_present(chain.book.order_book, call, BlockId::latest()),
+            order_words(chain, self.id),
+            self.client.tokens(),
+        )?;
+        Ok(tokens.by_id(words.token)?.amount(forfeit.unwrap_or_default()))
     }
 
     async fn send_cancel(&self, wallet: u64) -> Result<StepReceipt> {
@@ -139,12 +149,43 @@ impl Order {
     /// Closes the lease if that is why the cancel was refused.
     async fn close_accepted(&self, refusal: Error) -> Result<Closed> {
         let chain = self.client.chain();
-        chain.block_number().await?;
-        let (order, lease) = tokio::try_join!(order_words(chain, self.id), lease_words(chain, self.id))?;
+        let order = self.words_once_decided().await?;
+        let lease = lease_words(chain, self.id).await?;
         if order.is_accepted() && lease.lease_state() != Some(LeaseState::Closed) {
             return self.close_lease().await;
         }
-        Err(refusal)
+        Err(self.with_advice_to_close(refusal).await)
+    }
+
+    /// A node may refuse a cancel because of a pending transaction, whose effect its blocks do not show yet.
+    async fn words_once_decided(&self) -> Result<OrderWords> {
+        let chain = self.client.chain();
+        let mut retries = NEXT_BLOCKS_RETRY.start();
+        loop {
+            chain.block_number().await?;
+            let words = order_words(chain, self.id).await?;
+            if words.order_state() != Some(OrderState::Open) || !retries.wait().await {
+                return Ok(words);
+            }
+        }
+    }
+
+    /// Whoever cancels too late has to learn that a lease is billed, or soon will be.
+    async fn with_advice_to_close(&self, refusal: Error) -> Error {
+        let chain = self.client.chain();
+        let id = self.id;
+        let Ok((order, lease)) = tokio::try_join!(order_words(chain, id), lease_words(chain, id)) else {
+            return refusal;
+        };
+        let is_open = order.order_state() == Some(OrderState::Open);
+        match lease.lease_state() {
+            Some(LeaseState::Pending | LeaseState::Active | LeaseState::Paused) => {
+                refusal.hint(format!("it has a lease now, which is billed until `iono close {id}` ends it"))
+            }
+            _ if is_open && order.occupancy != 0 => refusal
+                .hint(format!("it has bids and may get a lease in a moment; `iono close {id}` ends that")),
+            _ => refusal,
+        }
     }
 
     async fn close_lease(&self) -> Result<Closed> {

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use iono_primitives::{LeaseState, OrderState};
+use iono_primitives::{CloseReason, LeaseState, OrderState};
 use iono_time::unix_now;
 
 use super::pending::{Deployed, PendingOrder};
@@ -60,7 +60,12 @@ impl Client {
                 }
                 continue;
             };
-            (record.order, record.process) = (Some(order), Some(std::process::id()));
+            if self.has_tenant_ended(order).await == Ok(true) {
+                self.store().remove_deployment(record.hash).await?;
+                continue;
+            }
+            record.order = Some(order);
+            record.process = Some(std::process::id());
             // After an update the provider refuses this manifest.
             let agreed = terms::load(self.chain(), order).await;
             record.done = agreed.is_ok_and(|terms| terms.manifest_hash != record.hash);
@@ -80,6 +85,14 @@ impl Client {
             }
         }
         failed.map_or(Ok(deployed), Err)
+    }
+
+    /// Whether the tenant has cancelled the order or closed its lease, so that its end is no failure to report.
+    async fn has_tenant_ended(&self, order: u64) -> Result<bool> {
+        let chain = self.chain();
+        let (order, lease) = tokio::try_join!(order_words(chain, order), lease_words(chain, order))?;
+        let is_cancelled = order.order_state() == Some(OrderState::Cancelled);
+        Ok(is_cancelled || lease.close_reason() == Some(CloseReason::TenantClosed))
     }
 
     /// The account's stored deployments that have not finished, oldest first.

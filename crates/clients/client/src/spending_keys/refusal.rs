@@ -67,7 +67,7 @@ impl SpendingKey {
         );
         foreseen::<SpendingKey_OverLimit>(ErrorKind::Funds, &why).hint(format!(
             "nothing was sent; pay for less time, wait a day, or have its owner run `iono spending-key set {name} \
-             --daily-limit AMOUNT`"
+             --daily-limit AMOUNT`. An open order counts with its highest price, but only until it is decided"
         ))
     }
 
