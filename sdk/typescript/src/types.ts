@@ -2369,7 +2369,7 @@ export interface components {
             seconds?: number | null;
         };
         /** @description Whether a lease will be renewed, or why not. */
-        RenewalState: "waiting" | "due" | "overdue" | "provider_drains" | "not_active" | "finished" | "key_ended" | "over_limit" | "no_funds";
+        RenewalState: "waiting" | "due" | "overdue" | "provider_drains" | "not_active" | "finished" | "key_ended" | "over_limit" | "no_funds" | "provider_unfit";
         /** @description The renewal of a lease that is marked as renewing. */
         RenewalStatus: {
             /** @description The most that all further renewals may cost. */

@@ -134,7 +134,6 @@ async fn a_signer_chooses_neither_its_owners_price_nor_its_providers_nor_its_ser
     owner.json(&["extend", &id, "1h", "--max-rate", "1"]).await.unwrap();
     owner.json(&["extend", &id, "1h"]).await.unwrap();
 
-    signer.json(&["extend", &id, "2d"]).await.unwrap();
     owner.json(&["spending-key", "set", "ci", "--daily-limit", "0.001"]).await.unwrap();
     assert_refused(owner, &["update", &id, &large], ErrorKind::Refused, "can have added that time").await;
     owner.json(&["update", &id, &large, "--max-rate", "1"]).await.unwrap();

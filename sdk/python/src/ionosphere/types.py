@@ -620,7 +620,16 @@ class RenewalRequest(TypedDict):
 
 
 RenewalState: TypeAlias = Literal[
-    "waiting", "due", "overdue", "provider_drains", "not_active", "finished", "key_ended", "over_limit", "no_funds"
+    "waiting",
+    "due",
+    "overdue",
+    "provider_drains",
+    "not_active",
+    "finished",
+    "key_ended",
+    "over_limit",
+    "no_funds",
+    "provider_unfit",
 ]
 """Whether a lease will be renewed, or why not."""
 
