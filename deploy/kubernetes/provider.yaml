@@ -202,8 +202,8 @@ spec:
       annotations: {prometheus.io/scrape: "true", prometheus.io/port: "9464"}
     spec:
       serviceAccountName: provider
-      # Running requests and transactions may finish; workloads keep running.
-      terminationGracePeriodSeconds: 25
+      # Open bids are seen through, and running requests and transactions may finish; workloads keep running.
+      terminationGracePeriodSeconds: 145
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532

@@ -34,6 +34,8 @@ tests:
       - {series: 'iono_provider_not_bidding{instance="bad", dimension="stake"}', values: 1x20}
       - {series: 'iono_provider_not_bidding{instance="good", dimension="owner"}', values: 1x20}
       - {series: 'iono_provider_not_bidding{instance="good", dimension="provider"}', values: 1 0x19}
+      - {series: 'iono_provider_max_bid_share{instance="bad"}', values: 0.5x20}
+      - {series: 'iono_provider_max_bid_share{instance="good"}', values: 1x17 0.9 0.9 0.9}
       - {series: 'iono_provider_late_bids_total{instance="bad", stage="decision"}', values: 1+1x20}
       - {series: 'iono_provider_late_bids_total{instance="good", stage="decision"}', values: 1x17 2 2 2}
       - {series: 'iono_host_scripts_total{instance="bad", result="slow"}', values: 1+1x20}
@@ -56,6 +58,7 @@ tests:
           - {labels: '{alertname="IonosphereRpcFails", instance="bad"}', value: 1}
           - {labels: '{alertname="IonosphereGasLow", instance="bad"}', value: 1}
           - {labels: '{alertname="IonosphereNotBidding", instance="bad"}', value: 1}
+          - {labels: '{alertname="IonosphereBidsThrottled", instance="bad"}', value: 1}
           - {labels: '{alertname="IonosphereLateBids", instance="bad"}', value: 1}
           - {labels: '{alertname="IonospherePricingScriptFails", instance="bad"}', value: 1}
           - {labels: '{alertname="IonosphereMatchmakerFails", instance="bad"}', value: 1}

@@ -50,6 +50,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The provider bids on nothing ({{ $labels.dimension }}). `provider status` has the reason.
+      - alert: IonosphereBidsThrottled
+        expr: iono_provider_max_bid_share < 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The provider has lost more bids than bidding.max_lost_bids, and bids less often. `provider status` has the figures.
       - alert: IonosphereLateBids
         expr: sum without (stage) (increase(iono_provider_late_bids_total[1h])) > 3
         labels: {severity: warning}

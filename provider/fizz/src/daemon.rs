@@ -18,6 +18,7 @@ use iono_host::market::followed_logs::followed_logs;
 use iono_host::market::host_id::HostId;
 use iono_host::market::reader::ChainReader;
 use iono_host::node::{HostNode, NodeParts};
+use iono_host::orderly_stop::OrderlyStop;
 use iono_host::program::{self, sources};
 use iono_host::{engine, follow, health_checks, http_limits, machine, reload, start_block, startup};
 use iono_primitives::ProviderId;
@@ -42,14 +43,15 @@ pub fn fail_points() -> Vec<&'static [&'static str]> {
     vec![iono_host::FAIL_POINTS, iono_chain::FAIL_POINTS, iono_runtime_docker::FAIL_POINTS]
 }
 
-/// Runs until SIGTERM or SIGINT.
+/// Runs until SIGTERM or SIGINT, and then until no bid is open: see [`OrderlyStop`].
 ///
 /// # Errors
 /// When a part cannot start: the message says which and what to do.
 pub async fn run(config: Config, source: reload::ConfigSource) -> Result<()> {
     let process = Process::start(&config.telemetry, &fail_points())?;
     let health = process.health.clone();
-    let shutdown = process.shutdown.clone();
+    let stop = OrderlyStop::on(process.shutdown.token());
+    let shutdown = stop.shutdown();
     let gateway = config.gateway.clone().context("the settings have no [gateway]")?;
     let tunnel = health.check("gateway");
     let checks = ["chain", "clock", "config", "certificates"].map(|name| health.check(name));
@@ -65,7 +67,7 @@ pub async fn run(config: Config, source: reload::ConfigSource) -> Result<()> {
     book.add_installed_stages(rpc.provider()).await.context("cannot look for the market's stages")?;
     shutdown.spawn_cancellable("successor", warn_of_successor(rpc.provider().clone(), book.clone()));
     let reader = ChainReader::new(&rpc, book.clone());
-    process.serve_health().await?;
+    iono_telemetry::serve(&config.telemetry, &health, &shutdown).await?;
 
     let Some(pins) = gateway_keys::follow(&reader, &store, &gateway, &shutdown.token()).await? else {
         return Ok(shutdown.outcome()?);
@@ -94,6 +96,7 @@ pub async fn run(config: Config, source: reload::ConfigSource) -> Result<()> {
     let followed = followed_logs(&book, gateway.provider, book.fizz_registry);
     let follower = Follower::new(&rpc, store, &parts.config.chain, first, followed).await?;
     let node = Arc::new(HostNode::new(parts));
+    stop.guard(&node);
     data_folder::watch(&node, was_folder_used, &shutdown).await?;
     let token = || shutdown.token();
     node.faults.show_in(&health);

@@ -14,6 +14,7 @@
 //! - [`faults`]: what is wrong with this host, for billing, bids and health checks.
 //! - [`node`]: the state that all parts of a running daemon share.
 //! - [`lease`]: leases, from the match to their end.
+//! - [`orderly_stop`]: what a daemon sees through before it ends.
 //! - [`api`]: the lease API's methods.
 //! - [`challenge`], [`gpu_check`]: answers to Slark operators.
 //! - [`subnet`]: messages between light nodes and their gateway.
@@ -47,6 +48,7 @@ pub mod manifests;
 pub mod market;
 pub mod node;
 pub mod order;
+pub mod orderly_stop;
 pub mod own_registries;
 pub mod pricing;
 pub mod program;

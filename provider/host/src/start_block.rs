@@ -1,6 +1,7 @@
 //! Finds the block from which a host follows the chain. From the past it only needs open orders and its own
 //! leases. So a new provider's first start takes seconds on a market of any age and size.
 
+use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use anyhow::Result;
@@ -46,7 +47,7 @@ pub async fn find(
         return Ok(Some(oldest.number.max(reader.address_book().start_block)));
     }
     let mut retries = RETRY.start().until(token);
-    let (first, mut search) = loop {
+    let (blocks, mut search) = loop {
         match begin(reader, host_id).await {
             Ok(begun) => break begun,
             Err(error) => tracing::warn!(%error, "waiting for the chain"),
@@ -70,19 +71,24 @@ pub async fn find(
         store.change(&[Change::put(DAEMON_NAMESPACE, EARLIER_LEASES, &true)?]).await?;
     }
     leases.retain(|(_, words)| is_unfinished(words));
+    let (first, head) = blocks.into_inner();
+    market.begin_records(head);
     tracing::info!(first, leases = leases.len(), "following the chain from here on");
     leases.into_iter().for_each(|(lease, _)| market.adopt(lease, 0));
     Ok(Some(first))
 }
 
-/// The block to follow from, and the search for the leases that are older.
-async fn begin(reader: &ChainReader, host_id: HostId) -> Result<(u64, LeaseSearch), ReadError> {
+/// The past blocks to follow, up to the newest one, and the search for the leases that are older.
+async fn begin(
+    reader: &ChainReader,
+    host_id: HostId,
+) -> Result<(RangeInclusive<u64>, LeaseSearch), ReadError> {
     let newest = reader.at_newest().await?;
     let head = newest.block_number().await?;
     let window = u64::from(newest.terms().await?.bid_blocks);
     let first = head.saturating_sub(window + RESOLVE_BLOCKS).max(reader.address_book().start_block);
     // The follower gets the events of all leases that are too new for the search.
-    Ok((first, LeaseSearch::begin(&newest, host_id.provider).await?))
+    Ok((first..=head, LeaseSearch::begin(&newest, host_id.provider).await?))
 }
 
 /// Whether a lease runs, or is closed and still has money to collect.

@@ -15,7 +15,7 @@ use iono_host::challenge::trial::{self, TrialReport};
 use iono_host::challenge::{ChallengeEngine, Challenges};
 use iono_host::gpu_check::trial::{self as gpu_trial, GpuTrial};
 use iono_host::node::HostNode;
-use iono_host::program::checks::CheckResult;
+use iono_host::program::checks::{CheckResult, passed};
 use iono_http::ErrorResponse;
 use iono_identity::ServerIdentity;
 use iono_lease_api::Notice;
@@ -98,6 +98,7 @@ async fn status(State(control): State<Control>) -> Json<Value> {
         "ok": control.health.is_ok(),
         "checks": control.health.report(),
         "bidding": not_bidding::reason(node).map_or_else(|| "yes".to_owned(), |why| format!("no: {}", why.message)),
+        "throttled": view.throttle_notice,
         "record_differences": view.record_differences,
         "head": view.head.number,
         "caught_up": view.caught_up,
@@ -114,7 +115,10 @@ async fn status(State(control): State<Control>) -> Json<Value> {
 }
 
 async fn checks(State(control): State<Control>) -> Json<Vec<CheckResult>> {
-    Json(check::all(&control.node.config(), true).await)
+    let mut checks = check::all(&control.node.config(), true).await;
+    // The budget works as its owner has set it, so this check does not fail.
+    checks.extend(control.node.view().throttle_notice.map(|notice| passed("throttled", notice)));
+    Json(checks)
 }
 
 async fn handle_request(State(control): State<Control>, Json(request): Json<Request>) -> Answer<Value> {

@@ -22,6 +22,7 @@ use iono_host::market::followed_logs::followed_logs;
 use iono_host::market::host_id::HostId;
 use iono_host::market::reader::ChainReader;
 use iono_host::node::{HostNode, NodeParts};
+use iono_host::orderly_stop::OrderlyStop;
 use iono_host::program::{self, sources};
 use iono_host::{certificates, follow, health_checks, http_limits, machine, reload, start_block, startup};
 use iono_identity::ServerIdentity;
@@ -54,14 +55,15 @@ const TUNNEL_TIMEOUT: Duration = Duration::from_secs(1);
 /// Delay between attempts to read the registered pin.
 const RETRY: Backoff = Backoff::constant(Duration::from_secs(2));
 
-/// Runs until SIGTERM or SIGINT.
+/// Runs until SIGTERM or SIGINT, and then until no bid is open: see [`OrderlyStop`].
 ///
 /// # Errors
 /// When a part cannot start: the message says which and what to do.
 pub async fn run(config: Config, source: reload::ConfigSource) -> Result<()> {
     let process = Process::start(&config.telemetry, &backend::all_fail_points())?;
     let health = process.health.clone();
-    let shutdown = process.shutdown.clone();
+    let stop = OrderlyStop::on(process.shutdown.token());
+    let shutdown = stop.shutdown();
     // All checks exist from the start, so that the daemon is ready only when each has passed.
     let checks = Checks::new(&health);
 
@@ -76,7 +78,7 @@ pub async fn run(config: Config, source: reload::ConfigSource) -> Result<()> {
     store.claim().await?;
     let was_folder_used = DataFolder::of(&config).was_used(&store).await?;
     // The key's lock comes first, so that a second daemon reports the lock and not an address in use.
-    process.serve_health().await?;
+    iono_telemetry::serve(&config.telemetry, &health, &shutdown).await?;
     iono_slots::verify_start_block(rpc.provider(), rpc.logs(), &mut book).await;
     book.add_installed_stages(rpc.provider()).await.context("cannot look for the market's stages")?;
     shutdown.spawn_cancellable("successor", warn_of_successor(rpc.provider().clone(), book.clone()));
@@ -107,6 +109,7 @@ pub async fn run(config: Config, source: reload::ConfigSource) -> Result<()> {
     let Some(first) = first else { return Ok(shutdown.outcome()?) };
     let follower = Follower::new(&rpc, store, &parts.config.chain, first, followed).await?;
     let node = Arc::new(HostNode::new(parts));
+    stop.guard(&node);
     let maintenance_at = notice::load(&node.store).await?;
     node.change_view(|view| view.maintenance_at = maintenance_at);
     data_folder::watch(&node, was_folder_used, &shutdown).await?;

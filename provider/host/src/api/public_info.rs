@@ -128,14 +128,23 @@ fn capacity(cpu: u64, memory: u64, storage: u64, gpus: &[Gpu], addresses: usize)
     Capacity { cpu_millicores: cpu, memory_mib: memory, storage_mib: storage, gpus, addresses }
 }
 
+/// Who wants to know a decision.
+#[derive(Debug, Clone, Copy)]
+pub enum Asker {
+    /// The provider's owner, who is also told local details and remedies.
+    Owner,
+    /// Anybody, through the lease API.
+    Tenant,
+}
+
 /// The decision about an order.
 #[must_use]
-pub fn bid_answer(order: OrderId, tracked: Option<&TrackedOrder>) -> BidAnswer {
+pub fn bid_answer(order: OrderId, tracked: Option<&TrackedOrder>, asker: Asker) -> BidAnswer {
     let answer = |decision, rate: Option<String>, reasons: Vec<&Reason>| BidAnswer {
         order,
         decision,
         rate,
-        reasons: reasons.into_iter().map(no_bid_reason).collect(),
+        reasons: reasons.into_iter().map(|reason| no_bid_reason(reason, asker)).collect(),
     };
     let Some(tracked) = tracked else { return answer(BidDecision::Unknown, None, Vec::new()) };
     let lost = match &tracked.outcome {
@@ -144,6 +153,7 @@ pub fn bid_answer(order: OrderId, tracked: Option<&TrackedOrder>) -> BidAnswer {
         Outcome::Open | Outcome::Ended { .. } => None,
     };
     match (&tracked.decision, &tracked.bid) {
+        (None, _) if tracked.predates_records => answer(BidDecision::Unknown, None, Vec::new()),
         (None, _) => answer(BidDecision::Pending, None, Vec::new()),
         (Some(Decision::Decline { reason }), _) => answer(BidDecision::NoBid, None, vec![reason]),
         (Some(Decision::Bid { rate }), BidStage::Gone { reason }) => {
@@ -155,6 +165,10 @@ pub fn bid_answer(order: OrderId, tracked: Option<&TrackedOrder>) -> BidAnswer {
     }
 }
 
-fn no_bid_reason(reason: &Reason) -> NoBidReason {
-    NoBidReason { dimension: reason.dimension.clone(), message: reason.message.clone() }
+fn no_bid_reason(reason: &Reason, asker: Asker) -> NoBidReason {
+    let message = match asker {
+        Asker::Owner => reason.message.as_str(),
+        Asker::Tenant => reason.public_message(),
+    };
+    NoBidReason { dimension: reason.dimension.clone(), message: message.to_owned() }
 }

@@ -146,7 +146,11 @@ impl LeaseService for LeaseApiService {
     }
 
     async fn why_no_bid(&self, order: OrderId) -> Result<BidAnswer, ApiError> {
-        Ok(public_info::bid_answer(order, self.node.market().orders().get(&order)))
+        Ok(public_info::bid_answer(
+            order,
+            self.node.market().orders().get(&order),
+            public_info::Asker::Tenant,
+        ))
     }
 
     async fn put_manifest(

@@ -62,7 +62,8 @@ fn bid(
 ) -> Result<Option<Rate>, Reason> {
     let words = &order.words;
     if let Some(blocker) = context.blocker {
-        return Err(Reason::new("provider", blocker));
+        // A blocker may name local paths and the owner's commands.
+        return Err(Reason::new("provider", blocker).told_to_tenants_as("it takes no orders at present"));
     }
     check_owner_rules(order, context)?;
     if let Some(why) = eligible::why_not(words, &order.spec.providers, context.profile, context.machine) {

@@ -32,7 +32,8 @@ pub fn outdated_claim(
     let is_claim =
         matches!(why, Ineligible::Region { .. } | Ineligible::Attribute { .. } | Ineligible::Compliance(_));
     is_claim.then(|| {
-        Reason::new(why.dimension(), format!("{why}; its record says otherwise until `provider set-record`"))
+        Reason::new(why.dimension(), why.to_string())
+            .with_advice("its record says otherwise until `provider set-record`")
     })
 }
 
@@ -43,15 +44,16 @@ pub fn standing(profile: &ProfileWord, machine: MachineKind) -> Option<Reason> {
 }
 
 fn reason(why: &Ineligible) -> Reason {
+    let reason = Reason::new(why.dimension(), why.to_string());
     let remedy = match why {
-        Ineligible::Standing(Standing::Understaked) => "; add some with `provider stake`",
-        Ineligible::Standing(Standing::Barred) => "; `provider stake` does it",
-        Ineligible::Standing(Standing::Draining) => "; `provider drain off` takes leases again",
-        Ineligible::Token(_) => "; see public.tokens",
-        Ineligible::Units { .. } | Ineligible::Gpus { .. } => "; raise it with `provider set-record`",
-        _ => "",
+        Ineligible::Standing(Standing::Understaked) => "add some with `provider stake`",
+        Ineligible::Standing(Standing::Barred) => "`provider stake` does it",
+        Ineligible::Standing(Standing::Draining) => "`provider drain off` takes leases again",
+        Ineligible::Token(_) => "see public.tokens",
+        Ineligible::Units { .. } | Ineligible::Gpus { .. } => "raise it with `provider set-record`",
+        _ => return reason,
     };
-    Reason::new(why.dimension(), format!("{why}{remedy}"))
+    reason.with_advice(remedy)
 }
 
 #[cfg(test)]
@@ -111,6 +113,7 @@ mod tests {
         assert!(why(OrderWords { token: 2, ..order }).message.contains("public.tokens"));
         let short = why(OrderWords { units: 9, ..order });
         assert_eq!((short.dimension.as_str(), short.message.contains("set-record")), ("capacity", true));
+        assert!(!short.public_message().contains("set-record"), "{short:?}");
         let denied = why(OrderWords { flags: order.flags | order_flags::DENY_LIST, ..order });
         assert_eq!(denied.message, "the tenant excluded this provider");
     }

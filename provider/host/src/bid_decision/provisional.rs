@@ -30,5 +30,9 @@ pub fn waits_for_turn(decision: &Decision) -> bool {
 /// The refusal of a host that would bid, were it not for its other bids.
 #[must_use]
 pub fn busy(shortage: &Reason) -> Reason {
-    Reason::new(NoBidReason::BUSY, format!("its room is reserved for bids on other orders ({shortage})"))
+    let describe = |details| {
+        format!("its room is reserved for bids on other orders ({}: {details})", shortage.dimension)
+    };
+    Reason::new(NoBidReason::BUSY, describe(shortage.message.as_str()))
+        .told_to_tenants_as(describe(shortage.public_message()))
 }

@@ -11,7 +11,7 @@ use crate::pricing::Allocation;
 use crate::reason::Reason;
 
 /// Name in messages of a Docker provider's only machine.
-const THIS_MACHINE: &str = "this machine";
+const THIS_MACHINE: &str = "the provider's machine";
 /// Name in messages of all machines together.
 const ALL_MACHINES: &str = "all machines";
 

@@ -72,8 +72,11 @@ fn the_missing_resource_is_named() {
     let held = spec(7_000, 10_000, 0, "");
     let free = machine().free(&[claim(&held, &[])], None);
     let why = |spec: LeaseSpec| free.place(&spec).unwrap_err().to_string();
-    assert_eq!(why(spec(1_500, 1, 0, "")), "cpu: CPU 0.5 short on the only node (this machine)");
-    assert_eq!(why(spec(1, 7_000, 0, "")), "memory: memory 616 MiB short on the only node (this machine)");
+    assert_eq!(why(spec(1_500, 1, 0, "")), "cpu: CPU 0.5 short on the only node (the provider's machine)");
+    assert_eq!(
+        why(spec(1, 7_000, 0, "")),
+        "memory: memory 616 MiB short on the only node (the provider's machine)"
+    );
     assert_eq!(why(spec(1, 1, 3, "h100")), "gpu: 3 h100 asked, 2 free");
     assert_eq!(why(spec(1, 1, 3, "")), "gpu: 3 GPUs of one model asked, 3 free");
     let mut nvme = spec(1, 1, 0, "");

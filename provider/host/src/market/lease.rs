@@ -1,8 +1,9 @@
 //! A lease of this provider: its facts as last read from the chain, and the state that only this host has.
 
-use alloy::primitives::B256;
+use alloy::primitives::{B256, U256};
 use iono_bindings::LeaseWords;
 use iono_lease_api::{BlobDigest, NetworkPeer};
+use iono_primitives::money::format_decimal;
 use iono_primitives::{LeaseId, LeaseState, WalletId};
 use serde::{Deserialize, Serialize};
 
@@ -11,6 +12,7 @@ use crate::order::LeaseSpec;
 
 /// Seconds of downtime, known or possible, beyond which a lease is not settled. The holdback covers less than that.
 const MAX_UNREFUNDED_SECONDS: u64 = 300;
+const SPON_DECIMALS: u8 = 18;
 
 /// A lease and its state on this host.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -69,6 +71,26 @@ pub struct Lease {
     /// The time that its tenant does not pay for.
     #[serde(default)]
     pub downtime: Downtime,
+    /// Set once it is known to have closed because nobody confirmed it in time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub missed_confirmation: Option<MissedConfirmation>,
+}
+
+/// What it cost that a lease was not confirmed in time.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MissedConfirmation {
+    /// The stake that was slashed, in the smallest unit of SPON; `None` if no log of that was found.
+    pub penalty: Option<U256>,
+}
+
+impl std::fmt::Display for MissedConfirmation {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let cost = match self.penalty {
+            Some(penalty) => format!("{} SPON", format_decimal(penalty, SPON_DECIMALS)),
+            None => "the market's penalty".to_owned(),
+        };
+        write!(f, "missed the confirmation, which cost the provider {cost} of its stake")
+    }
 }
 
 /// The count of a lease's downtime. Times are unix seconds by this machine's clock, and 0 stands for never.
@@ -280,6 +302,7 @@ impl Lease {
             working_manifest: None,
             last_upload_at: 0,
             downtime: Downtime::default(),
+            missed_confirmation: None,
         }
     }
 

@@ -23,6 +23,9 @@ pub struct TrackedOrder {
     /// The decision; `None` until there is one.
     #[serde(rename = "verdict")]
     pub decision: Option<Decision>,
+    /// Whether its bidding had closed when this host first started on its store. What it had decided before is not known.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub predates_records: bool,
     /// The gas in the bid's rate, and so in that of the lease.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub gas: Option<GasCharge>,

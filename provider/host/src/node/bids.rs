@@ -25,6 +25,9 @@ impl HostNode {
     #[must_use]
     pub fn bid_blocker(&self, host_now: u64) -> Option<String> {
         let view = self.view();
+        if view.is_stopping {
+            return Some("the daemon is stopping".to_owned());
+        }
         if !view.caught_up || view.last_contact.is_none_or(|last| last.elapsed() > MAX_CHAIN_SILENCE) {
             return Some("this provider does not see the chain's head at present".to_owned());
         }

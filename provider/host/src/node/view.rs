@@ -51,6 +51,10 @@ pub struct View {
     pub disks: Vec<PathBuf>,
     /// Why transactions cannot be sent, if so: the hot key lacks gas, or the gateway is unreachable.
     pub send_blocker: Option<String>,
+    /// Whether the owner has asked the daemon to end.
+    pub is_stopping: bool,
+    /// For a provider: why it bids on fewer orders than it could, if it does.
+    pub throttle_notice: Option<String>,
     /// What a transaction costs this host; nothing for a light node.
     pub transaction_cost: TransactionCost,
     /// Whether it runs nodes of trusted functions.

@@ -23,6 +23,7 @@ use parking_lot::Mutex;
 use super::late;
 use super::script_pricer::ScriptPricer;
 use super::selection::{Assessment, Room, Selection, Situation};
+use super::throttle;
 use crate::gateway::{Gateway, SubnetAnswer};
 
 /// Makes the decisions of the bid engine.
@@ -67,10 +68,11 @@ impl Decider {
         self.drop_answers_for_decided_orders(&market);
         selection.learn_from_results(&market, &situation);
         metrics::gauge!("iono_provider_lost_bids").set(selection.lost_bids(&situation) as f64);
+        throttle::report(&self.node, &selection.budget_uses(&situation), situation.max_lost_bids);
 
         let is_due = |tracked: &&TrackedOrder| {
             if !takes_bids(tracked, situation.head.number) {
-                return is_undecided(tracked) || late::was_missed(tracked);
+                return !tracked.predates_records && (is_undecided(tracked) || late::was_missed(tracked));
             }
             // While there is time to bid, the obstacle can disappear and the script can answer.
             let is_waiting = obstacle.is_some() || self.pricer.is_pending(tracked.order.id);
@@ -303,7 +305,9 @@ fn record_refusal(market: &mut MarketState, id: OrderId, reason: Reason, pass: &
 
 /// Combines the reasons of this provider's own machines and of its light nodes.
 fn combine_reasons(own: &Reason, light: &Reason) -> Reason {
-    Reason::new(own.dimension.clone(), format!("{}; light nodes: {}", own.message, light.message))
+    let join = |own: &str, light: &str| format!("{own}; light nodes: {light}");
+    Reason::new(own.dimension.clone(), join(&own.message, &light.message))
+        .told_to_tenants_as(join(own.public_message(), light.public_message()))
 }
 
 /// Logs a new decision. An order counts as declined once, with its first reason.

@@ -9,3 +9,4 @@ pub mod not_bidding;
 mod outcome;
 mod script_pricer;
 mod selection;
+mod throttle;

@@ -18,6 +18,8 @@ use iono_lease_api::NoBidReason;
 use iono_matching::{Bid, ScoringTerms, Weights};
 use iono_primitives::{OrderId, ProviderId, Rate, Region};
 
+use super::throttle::BudgetUse;
+
 /// What the provider could do about an order with its present room.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Assessment {
@@ -100,6 +102,19 @@ impl Selection {
     /// The lost bids that count against the budget for orders without an allow list.
     pub(super) fn lost_bids(&self, situation: &Situation) -> usize {
         self.lost_bids.count(situation.chain_time())
+    }
+
+    pub(super) fn budget_uses(&self, situation: &Situation) -> [BudgetUse; 2] {
+        let now = situation.chain_time();
+        let use_of = |orders, lost: &LostBids| BudgetUse {
+            orders,
+            lost_bids: lost.count(now),
+            max_chance: lost.max_chance(now, situation.max_lost_bids),
+        };
+        [
+            use_of("the orders that are open to all", &self.lost_bids),
+            use_of("the orders with an allow list", &self.lost_bids_when_named),
+        ]
     }
 
     /// Drops all assessments if the room has changed.

@@ -13,7 +13,7 @@ use super::as_text;
 use super::money::unsettled;
 use crate::cli::Common;
 use crate::registration;
-use iono_host::api::public_info::bid_answer;
+use iono_host::api::public_info::{Asker, bid_answer};
 use iono_host::config::Config;
 use iono_host::market::host_id::HostId;
 use iono_host::market::lease::Lease;
@@ -58,7 +58,7 @@ pub async fn bids(common: &Common, config: &Config, order: Option<u64>, limit: u
         .rev()
         .filter(wanted)
         .take(limit as usize)
-        .map(|tracked| bid_line(tracked, me))
+        .map(|tracked| bid_line(tracked, book.leases().get(&tracked.order.id.into()), me))
         .collect();
     output::result(common.json, &lines, |lines| {
         let rows = lines.iter().map(|line| {
@@ -70,8 +70,8 @@ pub async fn bids(common: &Common, config: &Config, order: Option<u64>, limit: u
     Ok(())
 }
 
-fn bid_line(tracked: &TrackedOrder, me: ProviderId) -> BidLine {
-    let answer = bid_answer(tracked.order.id, Some(tracked));
+fn bid_line(tracked: &TrackedOrder, lease: Option<&Lease>, me: ProviderId) -> BidLine {
+    let answer = bid_answer(tracked.order.id, Some(tracked), Asker::Owner);
     let decision = serde_json::to_value(answer.decision).ok();
     let rate =
         answer.rate.and_then(|rate| rate.parse().ok()).map(|rate| iono_primitives::Rate(rate).hourly());
@@ -82,8 +82,9 @@ fn bid_line(tracked: &TrackedOrder, me: ProviderId) -> BidLine {
         Outcome::Ended { .. } => "cancelled or void".to_owned(),
         Outcome::Lost { .. } => "lost".to_owned(),
     };
-    let reasons: Vec<String> =
+    let mut reasons: Vec<String> =
         answer.reasons.iter().map(|reason| format!("{}: {}", reason.dimension, reason.message)).collect();
+    reasons.extend(lease.and_then(|lease| lease.missed_confirmation).map(|missed| missed.to_string()));
     BidLine {
         order: tracked.order.id,
         decision: decision.and_then(|text| text.as_str().map(str::to_owned)).unwrap_or_default(),

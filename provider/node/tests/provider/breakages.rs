@@ -65,7 +65,7 @@ async fn a_broken_provider_neither_bills_nor_bids_and_says_why() {
 async fn assert_no_bid(machine: &Machine, cause: &str) {
     let market = &machine.market;
     let order = OrderId::from(market.order("declined", 1).await.lease);
-    market.until_says(cause, async || format!("{:?}", machine.client.why_no_bid(order).await)).await;
+    market.until_owner_is_told(order.into(), cause).await;
     let order_book = market.devnet.book.order_book;
     assert_eq!(market.count::<IOrderBook::BidPlaced>(order_book, order).await, 0, "{cause}");
     // The repaired provider would bid on it. This fails once its bidding is over, which does as well.

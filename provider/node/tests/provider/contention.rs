@@ -42,6 +42,27 @@ async fn a_full_provider_bids_once_its_lease_is_closed() {
     assert!(market.has_bid_within(&second, TEST_TIMEOUT).await);
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn the_owner_learns_that_lost_bids_throttle_the_provider() {
+    let mut market = market_for_one_lease().await;
+    market.set.push("bidding.max_lost_bids=1".to_owned());
+    let daemon = market.start().await;
+    for nonce in ["first", "second"] {
+        let ordered = market.order(nonce, 1).await;
+        assert!(market.has_bid_within(&ordered, TEST_TIMEOUT).await);
+        let cancel = IOrderBook::cancelCall { order: OrderId::from(ordered.lease).into() };
+        market.devnet.send(&market.key, market.devnet.book.order_book, cancel).await.unwrap();
+    }
+
+    let notice = "at most 50% of the orders that are open to all, after 2 lost bids";
+    daemon.logged(notice, TEST_TIMEOUT).await.unwrap();
+    for command in ["status", "check"] {
+        let shown = market.command(&[command]).await.1.to_string();
+        assert!(shown.contains(notice), "{shown}");
+    }
+    assert_eq!(daemon.logs().matches(notice).count(), 1);
+}
+
 mod smoke {
     use super::*;
 

@@ -27,4 +27,5 @@ mod public_rpc;
 mod record;
 mod requests;
 mod restarts;
+mod stops;
 mod unit;

@@ -153,9 +153,8 @@ async fn an_order_whose_script_ran_when_the_daemon_died_is_priced_again() {
         .unwrap();
     daemon.kill().await.unwrap();
     std::fs::write(&ready, "").unwrap();
-    let mut daemon = market.start().await;
+    let _daemon = market.start().await;
     assert_eq!(market.rate(&ordered).await, hourly("0.25"));
-    daemon.terminate(TEST_TIMEOUT).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -215,5 +214,5 @@ async fn an_expression_is_read_and_corrected_while_the_daemon_runs() {
     );
     assert!(shown["declined"].as_str().unwrap().contains("neither names a price nor declines"), "{shown}");
     assert!(shown["table"].as_str().unwrap().contains("no price for GPU model h100"), "{shown}");
-    daemon.terminate(TEST_TIMEOUT).await.unwrap();
+    daemon.kill().await.unwrap();
 }

@@ -1,10 +1,10 @@
 //! Reads leases again that changed on chain.
 
 use futures::StreamExt as _;
-use iono_primitives::LeaseId;
+use iono_primitives::{CloseReason, LeaseId};
 
 use super::Reconciler;
-use crate::market::lease::{Lease, LeaseFacts};
+use crate::market::lease::{Lease, LeaseFacts, MissedConfirmation};
 use crate::market::reader::ReadError;
 use crate::market::state::staleness::LeaseRead;
 
@@ -37,11 +37,35 @@ impl Reconciler {
                     lease.facts = facts;
                 });
                 self.node.access_changed.send_modify(|count| *count += 1);
+                self.report_missed_confirmation(lease.id, read.oldest_block()).await;
             }
             Err(error) => {
                 tracing::warn!(lease = %lease.id, %error, "the lease cannot be read; trying again");
                 self.node.market().mark_stale(lease.id);
             }
+        }
+    }
+
+    /// Warns the owner once if the lease closed unconfirmed. `changed_in` is the block of its last event, or 0 if none was
+    /// followed since the start.
+    async fn report_missed_confirmation(&self, id: LeaseId, changed_in: u64) {
+        let Some(lease) = self.node.market().leases().get(&id).cloned() else { return };
+        let close_reason = lease.facts.as_ref().and_then(|facts| facts.words.close_reason());
+        let has_penalty = lease.missed_confirmation.is_some_and(|missed| missed.penalty.is_some());
+        if lease.stale || close_reason != Some(CloseReason::NotConfirmed) || has_penalty {
+            return;
+        }
+        let penalty = match changed_in {
+            0 => None,
+            block => self.node.reader.penalty_of(id, block).await.unwrap_or_else(|error| {
+                tracing::debug!(lease = %id, %error, "the penalty cannot be read");
+                None
+            }),
+        };
+        let missed = MissedConfirmation { penalty };
+        if lease.missed_confirmation != Some(missed) {
+            tracing::warn!(lease = %id, "{missed}; if `provider status` shows no bidding, run `provider stake`");
+            self.node.market().change_lease(id, |lease| lease.missed_confirmation = Some(missed));
         }
     }
 

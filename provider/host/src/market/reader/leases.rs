@@ -1,7 +1,11 @@
 //! Reads of leases and of the rights to them.
 
 use alloy::primitives::{Address, B256, U256};
-use alloy::providers::DynProvider;
+use alloy::providers::{DynProvider, Provider as _};
+use alloy::rpc::types::Filter;
+use alloy::sol_types::SolEvent as _;
+use iono_bindings::ILeaseBook::LeaseClosed;
+use iono_bindings::IStakingManager::StakeSlashed;
 use iono_bindings::{ILeaseAccess, ILeaseBook, LeaseWords, view_many};
 use iono_primitives::{LeaseId, LeaseState, WalletId};
 
@@ -59,6 +63,25 @@ impl ChainReader {
     pub async fn lease_words(&self, lease: LeaseId) -> Result<LeaseWords, ReadError> {
         let words = self.leases().leaseWords(lease.into()).block(self.block_id()).call().await?;
         Ok(LeaseWords::read([words.word0, words.word1]))
+    }
+
+    /// The stake that was slashed when a lease closed in `block`; `None` if that block has no such logs.
+    ///
+    /// # Errors
+    /// [`ReadError`].
+    pub async fn penalty_of(&self, lease: LeaseId, block: u64) -> Result<Option<U256>, ReadError> {
+        let filter = Filter::new()
+            .select(block)
+            .address(vec![self.address_book.lease_book, self.address_book.staking_manager])
+            .event_signature(vec![LeaseClosed::SIGNATURE_HASH, StakeSlashed::SIGNATURE_HASH]);
+        let logs = self.provider.get_logs(&filter).await?;
+        let closes_lease =
+            |log| LeaseClosed::decode_log(log).is_ok_and(|closed| closed.lease == U256::from(lease.0));
+        let mut from_close = logs.iter().skip_while(|log| !closes_lease(&log.inner));
+        // The slash does not name its lease, but directly follows the close in the same transaction.
+        let (Some(close), Some(next)) = (from_close.next(), from_close.next()) else { return Ok(None) };
+        let slash = StakeSlashed::decode_log(&next.inner).ok();
+        Ok(slash.filter(|_| next.transaction_hash == close.transaction_hash).map(|slash| slash.tokens))
     }
 
     /// Whether the tenant lets the provider close a lease as completed.

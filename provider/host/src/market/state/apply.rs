@@ -10,7 +10,7 @@ use crate::market::events::MarketEvent;
 use crate::market::host_id::HostId;
 use crate::market::lease::{Lease, LeaseFacts};
 use crate::market::tracked_order::{BidStage, Outcome, TrackedOrder};
-use crate::order::Order;
+use crate::order::{Decision, Order};
 use crate::reason::Reason;
 
 /// Data that has to be refreshed because of an event.
@@ -84,11 +84,13 @@ impl MarketState {
 
     fn order_created(&mut self, block: u64, order: Order) {
         let id = order.id;
+        let predates_records = self.first_head.is_some_and(|head| order.words.close_block <= head);
         let fresh = TrackedOrder {
             order,
             created: block,
             light_node: self.host_id.light_node,
             decision: None,
+            predates_records,
             gas: None,
             bid: BidStage::None,
             outcome: Outcome::Open,
@@ -105,6 +107,13 @@ impl MarketState {
     fn note_bid(&mut self, order: OrderId, bid: BidWord) {
         if self.orders.contains_key(&order) {
             self.bids.entry(order).or_default().add(bid);
+        }
+        let bidder = HostId { provider: ProviderId(bid.provider), light_node: LightNodeId(bid.fizz) };
+        if self.host_id.includes(bidder) {
+            // An own bid has no decision if the store was lost since. The chain tells what that decision was.
+            self.change_order(order, |tracked| {
+                tracked.decision.get_or_insert(Decision::Bid { rate: bid.rate() });
+            });
         }
     }
 
@@ -179,6 +188,19 @@ mod tests {
         market.apply(2, bid(1, HOST, 0));
         market.apply(2, bid(1, HostId::provider(ProviderId(9)), 2));
         assert!(!holds(&market, 1));
+    }
+
+    #[test]
+    fn after_the_loss_of_the_store_only_the_chain_tells_old_decisions() {
+        let mut market = MarketState::new(HOST);
+        market.begin_records(9);
+        for (id, winner) in [(1, HOST.provider.0), (2, 9)] {
+            market.apply(1, order(id));
+            market.apply(4, matched(id, winner));
+        }
+        let (won, other) = (&market.orders()[&OrderId(1)], &market.orders()[&OrderId(2)]);
+        assert_eq!(won.decision, Some(Decision::Bid { rate: iono_primitives::Rate(5) }));
+        assert!(other.decision.is_none() && other.predates_records);
     }
 
     #[test]

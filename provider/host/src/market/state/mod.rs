@@ -37,6 +37,8 @@ pub struct MarketState {
     changes: BTreeMap<LeaseId, KnownChanges>,
     /// The leases whose facts come from a block that may not have been followed yet, and that block.
     read_ahead: BTreeMap<LeaseId, u64>,
+    /// The newest block at the start, if the store was empty then.
+    first_head: Option<u64>,
     /// Documents to write with the next batch.
     dirty: BTreeSet<Key>,
 }
@@ -53,8 +55,14 @@ impl MarketState {
             leases: BTreeMap::new(),
             changes: BTreeMap::new(),
             read_ahead: BTreeMap::new(),
+            first_head: None,
             dirty: BTreeSet::new(),
         }
+    }
+
+    /// Notes that this host has no records from before the block `head`.
+    pub fn begin_records(&mut self, head: u64) {
+        self.first_head = Some(head);
     }
 
     /// Orders by id.
@@ -178,7 +186,7 @@ impl MarketState {
 }
 
 #[cfg(test)]
-mod tests {
+pub(crate) mod tests {
     use alloy::primitives::B256;
     use iono_bindings::{BidWord, OrderWords};
     use iono_primitives::LightNodeId;
@@ -187,9 +195,9 @@ mod tests {
     use crate::market::events::MarketEvent;
     use crate::order::{LeaseSpec, Order};
 
-    pub(super) const HOST: HostId = HostId { provider: ProviderId(2), light_node: LightNodeId(0) };
+    pub(crate) const HOST: HostId = HostId { provider: ProviderId(2), light_node: LightNodeId(0) };
 
-    pub(super) fn order(id: u64) -> MarketEvent {
+    pub(crate) fn order(id: u64) -> MarketEvent {
         let spec = LeaseSpec {
             resources: Default::default(),
             groups: Vec::new(),
@@ -199,7 +207,7 @@ mod tests {
         MarketEvent::OrderCreated(Box::new(Order { id: OrderId(id), words: OrderWords::default(), spec }))
     }
 
-    pub(super) fn matched(order: u64, provider: u32) -> MarketEvent {
+    pub(crate) fn matched(order: u64, provider: u32) -> MarketEvent {
         let bid = BidWord { provider, rate: 5, ..BidWord::default() };
         MarketEvent::OrderMatched {
             order: OrderId(order),
@@ -209,7 +217,7 @@ mod tests {
         }
     }
 
-    pub(super) fn bid(order: u64, host: HostId, replaced: u32) -> MarketEvent {
+    pub(crate) fn bid(order: u64, host: HostId, replaced: u32) -> MarketEvent {
         let bid = BidWord { provider: host.provider.0, ..BidWord::default() };
         MarketEvent::BidPlaced { order: OrderId(order), host, bid, replaced: ProviderId(replaced) }
     }

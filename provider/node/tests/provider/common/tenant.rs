@@ -45,7 +45,7 @@ impl Market {
         self.send_manifest(&self.client().await, ordered).await;
     }
 
-    /// Places an order and asserts that it is declined for a reason with these words.
+    /// Places an order and asserts that it is declined, for a reason in which the owner finds these words.
     pub(crate) async fn assert_declined(&self, words: &str) {
         let ordered = self.order("refused", 1).await;
         let client = self.client().await;
@@ -55,7 +55,19 @@ impl Market {
         })
         .await
         .unwrap();
-        assert!(answer.reasons[0].message.contains(words), "{answer:?}");
+        let message = &answer.reasons[0].message;
+        assert!(
+            !message.contains(self.dir.to_str().unwrap()) && !message.contains("`provider "),
+            "{message}"
+        );
+        self.until_owner_is_told(ordered.lease, words).await;
+    }
+
+    /// Waits until `provider bids` has these words in its reason for the order of a lease.
+    pub(crate) async fn until_owner_is_told(&self, lease: LeaseId, words: &str) {
+        let order = lease.to_string();
+        let reason = async || self.command(&["bids", "--order", &order]).await.1[0]["reason"].to_string();
+        self.until_says(words, reason).await;
     }
 
     /// Closes a lease and waits until its workload is removed.
