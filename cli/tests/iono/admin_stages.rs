@@ -2,6 +2,9 @@
 
 use std::path::Path;
 
+use alloy::primitives::Bytes;
+use alloy::providers::ext::AnvilApi as _;
+use iono_bindings::create3::address_of;
 use iono_bindings::{AddressBook, Stage};
 use iono_testkit::{Anvil, Devnet, paths};
 use iono_time::DAY;
@@ -127,7 +130,14 @@ async fn a_market_begins_with_leases_and_governance_adds_every_stage() {
         assert_eq!(finding(&admin, subject)["state"], state, "{subject}");
     }
 
+    // The launcher could have left code at a judge's address.
+    let (chain, judge) = (devnet.anvil.provider(), address_of(stages, "Penalties"));
+    chain.anvil_set_code(judge, vec![0].into()).await.unwrap();
+    assert_eq!(finding(&admin, "stages")["state"], "lacks");
+    chain.anvil_set_code(judge, Bytes::new()).await.unwrap();
+
     json_with_forge(&admin, &["admin", "stage", "announce", "quorum"]);
+    assert!(admin.fails(7, &["admin", "stage", "cancel", "qourum"]).contains("not announced"));
     admin.json(&["admin", "stage", "cancel", "quorum"]);
     assert!(admin.fails(7, &["admin", "stage", "install", "quorum"]).contains("not announced"));
 

@@ -143,10 +143,15 @@ pub async fn cancel(client: &Client, stage: &str) -> Result<Vec<StepReceipt>> {
     let chain = client.chain();
     let mut steps = Vec::new();
     for (number, announcement) in pending(chain).await? {
-        if announcement.stage == stage {
+        if one_line(&announcement.stage) == stage {
             let call = IStages::cancelCall { number: U256::from(number) };
             steps.push(Step::new("cancel_stage", format!("cancel {stage}"), stages_of(chain)?, &call));
         }
+    }
+    // A mistyped name must not look like a cancellation.
+    if steps.is_empty() {
+        let why = format!("`{stage}` is not announced");
+        return Err(Error::new(ErrorKind::NotFound, why).hint("`iono admin stage list` shows what is"));
     }
     send_in_order(client, steps).await
 }

@@ -6,10 +6,19 @@ use iono_client::chain::{CallContext as _, Chain};
 use iono_client::governance::one_line;
 
 use super::{Finding, State, UNREAD, finding};
+use crate::addresses::deployed;
 
 /// `None` for a market that was launched whole.
 pub(super) async fn stages(chain: &Chain) -> Result<Option<Finding>> {
     let Some(stages) = chain.book.stages() else { return Ok(None) };
+    // Such a contract has its powers already, although programs do not use it.
+    let reserved: Vec<&str> = chain.book.lacking().flat_map(Stage::contracts).copied().collect();
+    let early = deployed(chain, stages, reserved.into_iter()).await?;
+    if !early.is_empty() {
+        let advice = "`iono admin verify` checks the code, and `iono admin stage install` continues";
+        let detail = format!("a missing stage has code at {}: {advice}", early.join(", "));
+        return Ok(Some(finding("stages", State::Lacks, detail)));
+    }
     let pending = pending_announcements(&chain.rpc, stages).await.or_call(UNREAD)?;
     let announced: Vec<String> = pending.iter().map(|(_, announced)| one_line(&announced.stage)).collect();
     let lacking: Vec<&str> = chain.book.lacking().map(Stage::name).collect();

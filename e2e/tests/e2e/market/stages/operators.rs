@@ -8,7 +8,7 @@ use iono_challenge::Slots;
 use iono_e2e::guide_machine::GuideMachine;
 use iono_e2e::{Network, hello, http};
 use iono_testkit::guide::Guide;
-use iono_testkit::{Anvil, Devnet, SlotClock, events, eventually};
+use iono_testkit::{Anvil, Devnet, SlotClock, events, eventually, free_port};
 use iono_time::{DAY, HOUR, unix_now};
 
 use crate::market::deploy_guide::close_an_era;
@@ -23,10 +23,17 @@ const PLAN: &str = "stages = ['leases']
 /// The default `judge_delay`.
 const NOTICE: u64 = 14 * DAY;
 const RESTART_TIMEOUT: Duration = Duration::from_secs(120);
-/// "An operator of the quorum" in docs/operating/matchmaker.md, whose owner is the deployer here.
+/// "An operator of the quorum" in docs/operating/matchmaker.md, for a keeper whose owner is the deployer. The first `setup`
+/// asks for the two settings.
 const BECOME_OPERATOR: &str = "sudo systemctl disable --now matchmaker
-    sudo matchmaker setup --host 127.0.0.1 --stake 10000 --owner-key OWNER/keystore/main.json \\
-      --owner-passphrase-file OWNER/passphrase
+    set_up() {
+      sudo matchmaker setup --host 127.0.0.1 --stake 10000 \\
+        --owner-key $admin_home/keystore/main.json --owner-passphrase-file $admin_home/passphrase
+    }
+    set_up || true
+    export IONO_MATCHMAKER__OPERATOR__KEY=${IONO_MATCHMAKER_CONFIG%/*}/operator-bls.json
+    export IONO_MATCHMAKER__OPERATOR__PASSPHRASE_FILE=${IONO_MATCHMAKER_CONFIG%/*}/operator-bls.passphrase
+    set_up
     sudo systemctl enable --now matchmaker";
 
 /// Launches the first stage, and announces two more. Returns the administrator's shell.
@@ -87,10 +94,10 @@ async fn added_slark_checks_a_running_provider_and_an_added_quorum_matches() {
     let restarted = eventually("the provider's second start", RESTART_TIMEOUT, has_restarted).await;
     restarted.unwrap_or_else(|error| panic!("{error}\n{}", provider.log()));
 
-    let listen =
-        format!("export IONO_MATCHMAKER__OPERATOR__LISTEN=127.0.0.1:{}", iono_testkit::free_port().unwrap());
-    matchmaker.guide.check(&listen).await.unwrap();
-    matchmaker.guide.check(&BECOME_OPERATOR.replace("OWNER", admin.home().to_str().unwrap())).await.unwrap();
+    let (port, home) = (free_port().unwrap(), admin.home().display());
+    let machine = format!("export IONO_MATCHMAKER__OPERATOR__LISTEN=127.0.0.1:{port}; admin_home={home}");
+    matchmaker.guide.check(&machine).await.unwrap();
+    matchmaker.guide.check(BECOME_OPERATOR).await.unwrap();
     let nodes = [GuideMachine::slark_node(&network, 1).await.unwrap()];
     close_an_era(&network, &clock, &nodes).await;
 
