@@ -51,7 +51,8 @@ impl Drop for Markets {
 pub async fn run(archive: &Path) -> Result<()> {
     let mut former = SavedMarket::restore(archive).await?;
     former.announce_provider().await?;
-    let book = succession::launch_and_hand_over(&former).await?;
+    let book =
+        former.anvil.with_instant_blocks(Box::pin(succession::launch_and_hand_over(&former))).await??;
     // The next market's network owns the chain from here on.
     let anvil = std::mem::replace(&mut former.anvil, Anvil::start().await?);
     let next = Network::from_devnet(Devnet::with_book(anvil, book).await?)?;
@@ -66,12 +67,16 @@ impl Markets {
             self.next.fresh_key();
         }
         let _matchmaker = self.next.matchmaker("next-matchmaker").await?;
-        let first_provider = self.next.running_provider(ProviderPlan::new("first")).await?;
+        // The vote and the notice have put the chain's clock weeks ahead.
+        let extra = "bidding.max_clock_skew = '36500d'".to_owned();
+        let first_provider =
+            self.next.running_provider(ProviderPlan { extra, ..ProviderPlan::new("first") }).await?;
         self.former.start_daemons(&["provider", "matchmaker"]).await?;
         ensure!(
             self.former.logs().contains("as this one's successor"),
             "no daemon has told of the successor"
         );
+        self.tenant.json(&["faucet", "--amount", "100"]).await?;
         let before = self.money().await?;
 
         let (lease, url) = self.rent("stays", &[]).await?;
@@ -136,6 +141,9 @@ impl Markets {
         let stake = former_staking.stakeOf(FORMER_PROVIDER).call().await?.own;
         let holdback = 2 * HOUR;
         self.next.anvil.advance(holdback).await?;
+        // The saved job has ended meanwhile, and its outputs hold the provider until the tenant gives them up.
+        self.until_provider_waits_for("fetch the volumes of leases 1;").await?;
+        self.tenant.json(&["close", "1"]).await?;
         self.until_provider_waits_for("stop the daemon").await?;
         self.former.stop_daemons(&["provider"]);
         self.until_provider_waits_for("has unbonded").await?;

@@ -54,6 +54,7 @@ async fn launch(former: &SavedMarket, founder: &Iono) -> Result<AddressBook> {
         format!(
             "roles.foundation = 'deployer'\ndelays.confirm_window = '2m'\n\
              tokens = [{{ address = '{dollar}', price = 1 }}]\n\
+             licenses = [{{ tier = 1, count = 50, price = 100, token = 'SPON' }}]\n\
              [parameters]\npredecessor = '{predecessor}'\n{timing}\n"
         ),
     )?;
