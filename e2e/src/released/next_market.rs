@@ -26,6 +26,7 @@ const SERVICE: &str = "site";
 const FORMER_PROVIDER: U256 = U256::ONE;
 /// The next market gets another provider first, to which the service can move.
 const MOVED_PROVIDER: u32 = 2;
+const NEXT_DOMAIN: &str = "next.localhost";
 /// The saved daemons and users have Anvil's first keys.
 const USED_KEYS: usize = 19;
 
@@ -161,11 +162,9 @@ impl Markets {
         ensure!(capacity.cpu == 1, "the former market still has {capacity}");
 
         self.next.anvil.advance(7 * DAY).await?;
-        // The second run has nothing left to do.
-        for _ in 0..2 {
-            let report = self.provider_move().await?;
-            ensure!(report["ready"] == true && report["provider"] == MOVED_PROVIDER, "{report}");
-        }
+        let report = self.provider_move().await?;
+        ensure!(report["ready"] == true && report["provider"] == MOVED_PROVIDER, "{report}");
+        ensure!(report["domain"] == NEXT_DOMAIN, "{report}");
         let next_staking = IStakingManager::new(self.next.book.staking_manager, &chain);
         let moved = next_staking.stakeOf(U256::from(MOVED_PROVIDER)).call().await?.counted;
         ensure!(moved == stake, "of a stake of {stake} wei, {moved} have arrived");
@@ -175,7 +174,15 @@ impl Markets {
     async fn provider_move(&self) -> Result<Value> {
         let folder = self.former.dir().join("provider");
         let (key, passphrase) = (folder.join("owner.json"), folder.join("owner.passphrase"));
-        let command = ["move", "--owner-key", path(&key)?, "--owner-passphrase-file", path(&passphrase)?];
+        let command = [
+            "move",
+            "--domain",
+            NEXT_DOMAIN,
+            "--owner-key",
+            path(&key)?,
+            "--owner-passphrase-file",
+            path(&passphrase)?,
+        ];
         self.former.daemon_json("provider", &command).await
     }
 

@@ -204,7 +204,7 @@ A new configuration also gets the values of --set. One that is there stays as it
     /// Moves to the market that succeeds this one: drains, unbonds, and registers and stakes there. Each run does what
     /// is possible by then, and says what it waits for.
     #[command(
-        after_help = "Example:\n  provider move --owner-key owner.json --owner-passphrase-file owner.passphrase"
+        after_help = "Example:\n  provider move --domain apps2.example.org --owner-key owner.json --owner-passphrase-file owner.passphrase"
     )]
     Move(Box<MoveArgs>),
     /// Takes the provider off this machine once no lease and no money needs it; keys and configuration stay.
@@ -237,6 +237,9 @@ pub struct ProviderSetupArgs {
 /// Options of `provider move`.
 #[derive(Debug, Args)]
 pub struct MoveArgs {
+    /// Domain of tenants' services in the next market. It has to be a new one, since leases are numbered anew there.
+    #[arg(long)]
+    pub domain: String,
     /// Stakes so many SPON in the next market, without waiting for the former stake; that stake when left out.
     #[arg(long, value_name = "SPON")]
     pub stake: Option<Dollars>,

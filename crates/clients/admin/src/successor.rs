@@ -90,6 +90,17 @@ pub async fn hand_over(client: &Client) -> Result<Vec<StepReceipt>> {
 async fn fitting_successor(chain: &Chain, deployer: Address) -> Result<Successor> {
     let book = &chain.book;
     let authority = address_of(deployer, "AccessManager");
+    // The address book leaves out a stage that is partly installed, whose rules would then stay behind and mint.
+    let rules = book.deployer.map(|own| address_of(own, "RewardRules"));
+    if let Some(rules) = rules.filter(|_| book.reward_rules.is_none())
+        && has_code(chain, rules).await?
+    {
+        return Err(Error::new(
+            ErrorKind::Refused,
+            "this market has rules of rewards that its address book lacks",
+        )
+        .hint("finish the installation of the stage slark, and run `iono init` again"));
+    }
     let next_spon = spon_of_market(&chain.rpc, deployer).await.or_call("cannot read the next market")?;
     // A launch ends with the guardian. Until then its key can still deploy any code.
     let is_launched = has_code(chain, address_of(deployer, "Guardian")).await?;

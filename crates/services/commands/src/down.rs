@@ -1,7 +1,7 @@
 //! Ends a service, after a last snapshot of its data.
 
 use iono_client::Result;
-use iono_controller::{Ended, ServiceKey};
+use iono_controller::{Ended, Folder, Relocation, ServiceKey};
 
 use crate::tenant::Tenant;
 use crate::vault;
@@ -18,6 +18,9 @@ pub struct Ending<'a> {
 pub async fn down(tenant: &dyn Tenant, service: &ServiceKey, ending: Ending<'_>) -> Result<Ended> {
     let folder = tenant.folder_of(&service.name)?;
     let _lock = folder.lock_for_change().await?;
+    if !tenant.client().await?.is_dry_run() {
+        give_up_move(tenant, &folder, &service.name)?;
+    }
     let takes_snapshot = !ending.skips_snapshot && !tenant.client().await?.is_dry_run();
     let mut saved = None;
     let save_data = async {
@@ -33,4 +36,15 @@ pub async fn down(tenant: &dyn Tenant, service: &ServiceKey, ending: Ending<'_>)
         tenant.warn(&format!("all data is saved, but the next start will report a loss: {failure}"));
     }
     Ok(ended)
+}
+
+/// A request that stayed would have the controller take over replicas that have ended.
+fn give_up_move(tenant: &dyn Tenant, folder: &Folder, name: &str) -> Result<()> {
+    let relocation = Relocation::of(folder);
+    if relocation.staging_folders().exists() {
+        tenant.warn(&format!(
+            "{name} has begun to move, and this ends it in one market: the other may still bill it"
+        ));
+    }
+    relocation.remove_request()
 }

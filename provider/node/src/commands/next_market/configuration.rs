@@ -28,6 +28,11 @@ pub(super) fn next_text(
         "the numbers in bidding.allow_wallets and deny_wallets belong to other tenants in the next market; run \
          `provider drain on`, and empty both lists until the move is finished"
     );
+    ensure!(
+        !args.domain.trim_matches('.').eq_ignore_ascii_case(config.public.domain.trim_matches('.')),
+        "a name such as web-7.{} would lead a former tenant's visitors to a stranger's lease; give another --domain",
+        config.public.domain
+    );
     let market = format!("market-{}", hex::encode(&successor[..4]));
     let address_book = config.chain.address_book.with_file_name(format!("{market}.json"));
     let data_dir = config.data_dir.join(&market);
@@ -37,6 +42,7 @@ pub(super) fn next_text(
     let text = std::fs::read_to_string(&common.config).with_context(|| format!("cannot read {path}"))?;
     let mut draft = Draft::new(&text);
     draft.suggest("chain.address_book", address_book.display().to_string());
+    draft.suggest("public.domain", args.domain.as_str());
     draft.suggest("data_dir", data_dir.display().to_string());
     if let Some(folder) = &engine_dir {
         draft.suggest("runtime.data_dir", folder.display().to_string());
@@ -53,12 +59,13 @@ pub(super) fn next_text(
     let is_switched = next.is_ok_and(|next| {
         next.chain.address_book == address_book
             && next.data_dir == data_dir
+            && next.public.domain != config.public.domain
             && next.runtime.data_dir == engine_dir
             && next.store_url() != config.store_url()
     });
     ensure!(
         is_switched,
-        "cannot change the address book, the folders and the store in {path}; write each as `key = value` in its \
+        "cannot change the address book, domain, folders and store in {path}; check --domain, and write each as `key = value` in its \
          table, and not in the environment"
     );
     Ok(next_text)
@@ -79,4 +86,11 @@ pub(super) fn switch(config_file: &Path, next_text: &str) -> Result<()> {
         former.display()
     ));
     Ok(())
+}
+
+/// Marks the move as complete, so that a later run stakes nothing again.
+pub(super) fn finish(config_file: &Path) -> Result<()> {
+    let former = former_file(config_file);
+    std::fs::rename(&former, config_file.with_extension("moved.toml"))
+        .with_context(|| format!("cannot rename {}", former.display()))
 }
