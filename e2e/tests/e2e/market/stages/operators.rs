@@ -13,7 +13,7 @@ use iono_time::{DAY, HOUR, unix_now};
 
 use crate::market::deploy_guide::close_an_era;
 
-/// Eras of an hour, and a quorum of one Slark node with one license.
+/// Eras of an hour, and a quorum of one Slark node.
 const PLAN: &str = "stages = ['leases']
     roles.foundation = 'deployer'
     balances.deployer = 10_000_000
@@ -98,7 +98,7 @@ async fn added_slark_checks_a_running_provider_and_an_added_quorum_matches() {
     let machine = format!("export IONO_MATCHMAKER__OPERATOR__LISTEN=127.0.0.1:{port}; admin_home={home}");
     matchmaker.guide.check(&machine).await.unwrap();
     matchmaker.guide.check(BECOME_OPERATOR).await.unwrap();
-    let nodes = [GuideMachine::slark_node(&network, 1).await.unwrap()];
+    let nodes = [GuideMachine::slark_node(&network, 2).await.unwrap()];
     close_an_era(&network, &clock, &nodes).await;
 
     rent(&mut network, "after").await;
