@@ -137,6 +137,8 @@ async fn a_market_begins_with_leases_and_governance_adds_every_stage() {
     chain.anvil_set_code(judge, Bytes::new()).await.unwrap();
 
     json_with_forge(&admin, &["admin", "stage", "announce", "quorum"]);
+    let watched = admin.run(&["watch", "--once"]);
+    assert!(watched.stdout.contains("governance has announced"), "{}{}", watched.stdout, watched.stderr);
     assert!(admin.fails(7, &["admin", "stage", "cancel", "qourum"]).contains("not announced"));
     admin.json(&["admin", "stage", "cancel", "quorum"]);
     assert!(admin.fails(7, &["admin", "stage", "install", "quorum"]).contains("not announced"));

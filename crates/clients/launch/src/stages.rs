@@ -92,19 +92,18 @@ pub async fn announce(
     let chain = client.chain();
     let parts = rehearse(chain, contracts, stage, plan).await?;
     let mut transactions = Vec::new();
-    match newest(chain, stage).await? {
-        Some((_, earlier)) if remaining_parts(&earlier) == parts => {}
-        Some(_) => {
-            let why = format!("`{stage}` is announced already, with other code or other parameters");
-            let hint =
-                format!("nothing was sent; governance withdraws that with `iono admin stage cancel {stage}`");
-            return Err(Error::new(ErrorKind::Refused, why).hint(hint));
-        }
-        None => {
-            let call = IStages::announceCall { stage: stage.to_owned(), parts };
-            let step = Step::new("announce_stage", format!("announce {stage}"), stages_of(chain)?, &call);
-            transactions.push(client.send(step).await?);
-        }
+    let pending = pending(chain).await?;
+    if let Some(rival) = pending.iter().map(|(_, other)| other).find(|other| competes(other, stage, &parts)) {
+        let label = one_line(&rival.stage);
+        let why = format!("`{label}` is announced for these contracts, with other code or other parameters");
+        let hint =
+            format!("nothing was sent; governance withdraws it with `iono admin stage cancel {label}`");
+        return Err(Error::new(ErrorKind::Refused, why).hint(hint));
+    }
+    if pending.iter().all(|(_, earlier)| earlier.stage != stage) {
+        let call = IStages::announceCall { stage: stage.to_owned(), parts };
+        let step = Step::new("announce_stage", format!("announce {stage}"), stages_of(chain)?, &call);
+        transactions.push(client.send(step).await?);
     }
     let (_, announcement) = newest(chain, stage).await?.ok_or_else(|| not_announced(stage))?;
     Ok(Notice { announced: describe(&announcement, contracts), transactions })
@@ -213,6 +212,15 @@ async fn newest(chain: &Chain, stage: &str) -> Result<Option<(u64, StageAnnounce
 fn not_announced(stage: &str) -> Error {
     Error::new(ErrorKind::NotFound, format!("`{stage}` is not announced"))
         .hint(format!("governance does that with `iono admin stage announce {stage}`"))
+}
+
+/// Whether an announcement could be installed in place of these parts. Governance chooses its label, so that proves nothing.
+fn competes(other: &StageAnnouncement, stage: &str, parts: &[StagePart]) -> bool {
+    let theirs = remaining_parts(other);
+    if other.stage == stage {
+        return theirs != parts;
+    }
+    theirs.iter().any(|their| parts.iter().any(|part| part.name == their.name))
 }
 
 fn remaining_parts(announcement: &StageAnnouncement) -> &[StagePart] {

@@ -6,6 +6,7 @@ mod providers;
 mod services;
 mod vaults;
 
+use iono_bindings::StageAnnouncement;
 use iono_client::succession::{Succession, SuccessionStatus};
 use iono_time::{DAY, HOUR};
 
@@ -30,6 +31,7 @@ pub(crate) fn of(observation: &Observation, history: &History, now: u64) -> Vec<
     }
     findings.extend(providers::of(market));
     findings.extend(market.succession.map(successor));
+    findings.extend(market.announcements.iter().map(|(number, stage)| announcement(*number, stage)));
     findings.extend(services::of(&observation.services, market.now));
     findings.extend(vaults::of(&observation.vaults, now));
     findings
@@ -48,6 +50,18 @@ fn successor(succession: Succession) -> Finding {
     let name = "market:successor".to_owned();
     let finding = Finding::new(name, Kind::Notice, Subject::Chain, succession.to_string(), remedy);
     finding.with_level(u64::from(succession.status == SuccessionStatus::Open))
+}
+
+fn announcement(number: u64, announced: &StageAnnouncement) -> Finding {
+    let message = format!("governance has announced new contracts as the stage {:?}", announced.stage);
+    let remedy = "read `iono admin stage list`, and leave before the notice ends if you distrust them";
+    Finding::new(
+        format!("market:announcement:{number}"),
+        Kind::Notice,
+        Subject::Chain,
+        message,
+        remedy.to_owned(),
+    )
 }
 
 /// The level of a finding with a deadline: the number of stages that it has passed.

@@ -94,6 +94,7 @@ pub(crate) fn market() -> Market {
         gas_payers: vec![signer],
         wei_per_lease: U256::from(500_000 * GWEI),
         succession: None,
+        announcements: Vec::new(),
     }
 }
 

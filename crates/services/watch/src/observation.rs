@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use iono_bindings::StageAnnouncement;
 use iono_client::lease::{Notice, ServiceSummary};
 use iono_client::succession::Succession;
 use iono_client::token::Token;
@@ -47,6 +48,8 @@ pub(crate) struct Market {
     /// The ether that an account needs for the transactions of one lease.
     pub(crate) wei_per_lease: U256,
     pub(crate) succession: Option<Succession>,
+    /// The contracts that governance wants to add, by the number of their announcement.
+    pub(crate) announcements: Vec<(u64, StageAnnouncement)>,
 }
 
 /// A lease that is active or paused.

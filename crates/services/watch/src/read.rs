@@ -8,6 +8,7 @@ mod vaults;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
+use iono_client::chain::CallContext as _;
 use iono_client::time::format_span;
 use iono_client::{Client, Error, ErrorKind, PrivateKeySigner, Result};
 use iono_time::{HOUR, MINUTE, clock_offset, unix_now};
@@ -113,6 +114,10 @@ async fn read_market(client: &Client, history: &History) -> Result<Market> {
     let own_wallets = leases::read(client, &keys, history, &mut market).await?;
     funds::read(client, &keys, &own_wallets, &mut market).await?;
     market.succession = client.succession_to_announce().await;
+    if let Some(stages) = client.chain().book.stages() {
+        let pending = iono_bindings::pending_announcements(&client.chain().rpc, stages).await;
+        market.announcements = pending.or_call("cannot read the announced stages")?;
+    }
     Ok(market)
 }
 

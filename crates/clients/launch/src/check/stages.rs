@@ -15,7 +15,8 @@ pub(super) async fn stages(chain: &Chain) -> Result<Option<Finding>> {
     let reserved: Vec<&str> = chain.book.lacking().flat_map(Stage::contracts).copied().collect();
     let early = deployed(chain, stages, reserved.into_iter()).await?;
     if !early.is_empty() {
-        let advice = "`iono admin verify` checks the code, and `iono admin stage install` continues";
+        let advice =
+            "distrust this market, unless `iono admin stage list` shows that the rest is being installed";
         let detail = format!("a missing stage has code at {}: {advice}", early.join(", "));
         return Ok(Some(finding("stages", State::Lacks, detail)));
     }

@@ -1,10 +1,13 @@
-//! Keeps docs/reference/stages.md true.
+//! Tests the comparison of announcements, and keeps docs/reference/stages.md true.
 
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use iono_bindings::Stage;
+use alloy::primitives::aliases::U40;
+use alloy::primitives::{B256, Bytes};
+use iono_bindings::{Stage, StageAnnouncement, StagePart};
 
+use super::competes;
 use crate::addresses::{is_optional, names};
 use crate::artifacts::contracts_of;
 use crate::built_in::BuiltIn;
@@ -44,6 +47,29 @@ fn sources(built_in: &BuiltIn, names: &[&str]) -> BTreeSet<String> {
 fn lines_of_code(source: &str) -> usize {
     let is_code = |line: &&str| !["//", "import ", "pragma "].iter().any(|start| line.starts_with(start));
     source.lines().map(str::trim).filter(|line| !line.is_empty()).filter(is_code).count()
+}
+
+#[test]
+fn other_code_for_an_address_competes_under_any_label() {
+    let part = |name: &str, hash| StagePart {
+        name: name.to_owned(),
+        codeHash: B256::repeat_byte(hash),
+        arguments: Bytes::new(),
+    };
+    for (label, their_part, expected) in [
+        ("keys", part("Ratings", 1), false),
+        ("keys", part("Ratings", 2), true),
+        ("usage", part("Ratings", 2), true),
+        ("usage", part("UsageBook", 2), false),
+    ] {
+        let other = StageAnnouncement {
+            stage: label.to_owned(),
+            from: U40::MAX,
+            installed: 0,
+            parts: vec![their_part],
+        };
+        assert_eq!(competes(&other, "keys", &[part("Ratings", 1)]), expected, "{other:?}");
+    }
 }
 
 #[test]
