@@ -126,8 +126,10 @@ pub enum Event {
     Ready { url: Option<String> },
     /// A re-org has removed the order. It may come back with another number.
     Reorganised { order: u64 },
-    /// A re-org has brought back a void order that was placed again. It has been ended, unless there is an error.
-    OrderRevived { order: u64, error: Option<Error> },
+    /// A re-org has brought back a void order that was placed again, and the keeper has ended it.
+    OrderRevived { order: u64 },
+    /// The keeper could not make sure that a void order, which it has placed again, is still void.
+    VoidOrderInDoubt { error: Error },
     /// The wait has failed, but the lease has not ended.
     LeaseContinues { lease: u64 },
     /// The market does not let a provider close a lease whose workload has ended.
@@ -260,6 +262,7 @@ impl Event {
             | Self::ServiceBlocked { .. }
             | Self::Reorganised { .. }
             | Self::OrderRevived { .. }
+            | Self::VoidOrderInDoubt { .. }
             | Self::ResumeFailed { .. }
             | Self::SkippedUnmined
             | Self::NoCompletion { .. }

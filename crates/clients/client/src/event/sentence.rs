@@ -185,13 +185,12 @@ impl fmt::Display for Event {
             Self::Reorganised { order } => {
                 write!(f, "the chain was re-organised: order {order} is not ours any more")
             }
-            Self::OrderRevived { order, error: None } => {
+            Self::OrderRevived { order } => {
                 write!(f, "the chain was re-organised and brought the void order {order} back; it is ended now")
             }
-            Self::OrderRevived { order, error: Some(error) } => write!(
+            Self::VoidOrderInDoubt { error } => write!(
                 f,
-                "the chain was re-organised and brought the void order {order} back, which may be billed: {error}; \
-                 `iono close {order}` ends it"
+                "cannot make sure that an earlier order is still void: {error}; `iono ps` shows whether it has a lease"
             ),
             Self::LeaseContinues { lease } => write!(
                 f,

@@ -5,12 +5,13 @@ use std::time::{Duration, Instant};
 use alloy::primitives::U256;
 use iono_bindings::OrderWords;
 use iono_primitives::OrderState;
+use iono_time::Backoff;
 
 use super::race::{self, LostRace, VoidOrder};
 use super::{LeaseKeeper, Selection, Workload};
 use crate::client::Client;
 use crate::error::{Error, ErrorKind, Result};
-use crate::event::Event;
+use crate::event::{Event, Unfinished};
 use crate::leases::order_words;
 use crate::order::{Deployed, PendingOrder};
 use crate::store::DeploymentRecord;
@@ -19,6 +20,8 @@ use crate::tx::StepReceipt;
 
 /// How often a rental orders again for a lost race. Each order costs gas, and one provider could claim a race each time.
 const MAX_LOST_RACES: u32 = 10;
+/// After a re-org, a node's logs may be behind its state for some seconds.
+const RPC_RETRY: Backoff = Backoff::constant(Duration::from_secs(1)).attempts(3);
 
 /// One lease on its way. [`Rental::run`] repeats two steps: [`Rental::place`] and [`Rental::wait`].
 #[must_use]
@@ -75,7 +78,10 @@ impl Rental {
     pub async fn run(&mut self, on_order: impl Fn(u64) -> Result<()>) -> Result<Deployed> {
         loop {
             let order = self.place().await?;
-            on_order(order.id())?;
+            if let Err(failure) = on_order(order.id()) {
+                self.end_revived_orders().await;
+                return Err(failure);
+            }
             if let Some(deployed) = self.wait(order).await? {
                 return Ok(deployed);
             }
@@ -119,7 +125,8 @@ impl Rental {
     }
 
     /// Ends its order or that order's lease, for a caller that will not resume it after a failure.
-    pub async fn give_up(self) -> Result<()> {
+    pub async fn give_up(mut self) -> Result<()> {
+        self.end_revived_orders().await;
         let Some(order) = &self.latest else { return Ok(()) };
         self.keeper.client.end_deployment(&order.record).await.map(drop)
     }
@@ -129,11 +136,16 @@ impl Rental {
     async fn end_revived_orders(&mut self) {
         let client = &self.keeper.client;
         for record in std::mem::take(&mut self.replaced) {
+            let end = || Box::pin(client.end_deployment(&record));
             // The rental has its result, and a doubt about an earlier order must not change that.
-            let Ok(Some(state)) = client.state_of(&record).await else { continue };
-            let Some(order) = state.order() else { continue };
-            let error = Box::pin(client.end_deployment(&record)).await.err();
-            client.emit(Event::OrderRevived { order, error });
+            match RPC_RETRY.retry(end, |error| error.kind == ErrorKind::Rpc).await {
+                Ok(state) => {
+                    if let Some(order) = state.and_then(Unfinished::order) {
+                        client.emit(Event::OrderRevived { order });
+                    }
+                }
+                Err(error) => client.emit(Event::VoidOrderInDoubt { error }),
+            }
         }
     }
 
