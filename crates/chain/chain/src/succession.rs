@@ -8,7 +8,7 @@ use alloy::primitives::{Address, U256};
 use alloy::providers::DynProvider;
 use iono_bindings::create3::address_of;
 use iono_bindings::successions::ISuccessions::Successor;
-use iono_bindings::successions::{self, ISuccessions};
+use iono_bindings::successions::{self, IAccessManaged, ISuccessions};
 use iono_bindings::{AddressBook, IPaymentTokens};
 use iono_time::{HOUR, Periodic};
 use serde::Serialize;
@@ -41,6 +41,16 @@ pub enum SuccessionStatus {
     OtherAuthority,
     /// The next market has another SPON, or the authority over another token passes.
     OtherToken,
+    /// The rules of the former market's emission do not pass, so whoever takes over that market could mint.
+    RulesStayBehind,
+}
+
+/// What the successor has to take over from a market.
+#[derive(Debug, Clone, Copy)]
+struct FormerMarket {
+    spon: Address,
+    /// `None` if the market has no such rules, or the successor governs them already.
+    reward_rules: Option<Address>,
 }
 
 impl Succession {
@@ -53,7 +63,9 @@ impl Succession {
         let record = unless_missing(contract.successionOf(book.access_manager).call().await)?;
         let Some(record) = record.filter(|record| record.from != 0) else { return Ok(None) };
         let next_spon = spon_of_market(rpc, record.successor.deployer).await?;
-        let status = verify(&record.successor, record.isHandedOver, book.spon, next_spon);
+        let reward_rules = rules_not_under(rpc, book, record.successor.authority).await?;
+        let former = FormerMarket { spon: book.spon, reward_rules };
+        let status = verify(&record.successor, record.isHandedOver, former, next_spon);
         Ok(Some(Self { deployer: record.successor.deployer, from: record.from, status }))
     }
 }
@@ -71,6 +83,9 @@ impl fmt::Display for Succession {
                 ", but gives the authority over SPON to another contract: do not move"
             }
             SuccessionStatus::OtherToken => ", but the two do not share their SPON: do not move",
+            SuccessionStatus::RulesStayBehind => {
+                ", but keeps the rules by which this market mints SPON: do not move"
+            }
         })
     }
 }
@@ -96,6 +111,17 @@ pub async fn warn_of_successor(rpc: DynProvider, book: AddressBook) {
     }
 }
 
+/// The market's rules of rewards, unless this authority governs them already. Governance can pass them by itself.
+async fn rules_not_under(
+    rpc: &DynProvider,
+    book: &AddressBook,
+    authority: Address,
+) -> Result<Option<Address>, CallError> {
+    let Some(rules) = book.reward_rules else { return Ok(None) };
+    let present = IAccessManaged::new(rules, rpc).authority().call().await?;
+    Ok((present != authority).then_some(rules))
+}
+
 /// An address without code answers with no data.
 fn unless_missing<T>(answer: Result<T, CallError>) -> Result<Option<T>, CallError> {
     match answer {
@@ -108,14 +134,16 @@ fn unless_missing<T>(answer: Result<T, CallError>) -> Result<Option<T>, CallErro
 fn verify(
     successor: &Successor,
     is_handed_over: bool,
-    spon: Address,
+    former: FormerMarket,
     next_spon: Option<Address>,
 ) -> SuccessionStatus {
     let Some(next_spon) = next_spon else { return SuccessionStatus::NoMarket };
     if successor.authority != address_of(successor.deployer, "AccessManager") {
         SuccessionStatus::OtherAuthority
-    } else if next_spon != spon || successor.token != spon {
+    } else if next_spon != former.spon || successor.token != former.spon {
         SuccessionStatus::OtherToken
+    } else if former.reward_rules.is_some_and(|rules| rules != successor.rewardRules) {
+        SuccessionStatus::RulesStayBehind
     } else if is_handed_over {
         SuccessionStatus::Open
     } else {
@@ -141,7 +169,21 @@ mod tests {
             (manager, spon, Some(other), true, OtherToken),
         ] {
             let successor = Successor { deployer, authority, token, rewardRules: Address::ZERO };
-            assert_eq!(verify(&successor, is_handed_over, spon, next_spon), expected);
+            let former = FormerMarket { spon, reward_rules: None };
+            assert_eq!(verify(&successor, is_handed_over, former, next_spon), expected);
         }
+    }
+
+    #[test]
+    fn the_rules_of_the_emission_have_to_pass_too() {
+        let [deployer, spon, rules] = [1, 2, 3].map(Address::repeat_byte);
+        let authority = address_of(deployer, "AccessManager");
+        let former = FormerMarket { spon, reward_rules: Some(rules) };
+        let status_with = |passed| {
+            let successor = Successor { deployer, authority, token: spon, rewardRules: passed };
+            verify(&successor, true, former, Some(spon))
+        };
+        assert_eq!(status_with(rules), SuccessionStatus::Open);
+        assert_eq!(status_with(Address::ZERO), SuccessionStatus::RulesStayBehind);
     }
 }
