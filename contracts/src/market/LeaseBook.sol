@@ -79,6 +79,8 @@ contract LeaseBook is ChainOutages, LeaseDowntime, LeaseQuotes {
         if (msg.sender != ORDER_BOOK) revert LeaseBook_NotBook(msg.sender);
         (Lease0 w0, Lease1 w1) = _load(lease);
         if (w1.state() != LeaseState.Pending) revert LeaseBook_WrongState(lease, w1.state());
+        // Other bidders have released their machines by then, and would be penalised for not confirming.
+        if (block.timestamp > w1.end()) revert LeaseBook_ConfirmTooLate(lease, w1.end());
         uint256 needed = Bill.lockOf(bid.rate(), w0.duration(), w0.decimals(), w0.payerFee());
         uint256 held = _lockOf(w0, w1, w0.duration());
         if (needed > held + ESCROW.balanceOf(w0.wallet(), w0.token())) {

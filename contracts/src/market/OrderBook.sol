@@ -193,6 +193,8 @@ contract OrderBook is IOrderBook, Eras {
         // The task manager's code may be added later. Any other bid could have a rate above the order's highest.
         if (!_isStored(order, bid)) revert OrderBook_NoSuchBid(order, bid);
         Order storage o = _orders[order];
+        // Each amendment begins a new window for the confirmation, so a second one could keep a lease pending for ever.
+        if (o.hash == 0) revert OrderBook_NotOpen(order, o.word0.state());
         delete o.hash;
         emit OrderAmended(order, bid.provider(), bid);
         return LEASE_BOOK.reopen(order, o.word0, o.word1, bid);
@@ -201,6 +203,8 @@ contract OrderBook is IOrderBook, Eras {
     /// @inheritdoc IOrderBook
     function neverRan(uint256 order, uint256 matchedAt) external {
         if (msg.sender != address(LEASE_BOOK)) revert OrderBook_NotLeaseBook(msg.sender);
+        // Without the stage of the quorum the call would fail, and a guarded call may only fail with millions of gas.
+        if (TASKS.code.length == 0) return;
         // An amended order has no match digest, and the value of its first match continues to count.
         if (_orders[order].hash != 0) IMatchTaskManager(TASKS).neverRan(order, matchedAt);
     }

@@ -375,8 +375,10 @@ contract Handler is CommonBase, StdCheats, StdUtils {
     /// @notice Gives a pending lease to any of the bids; it is closed when the wallet cannot pay for that.
     function amend(uint256 order, uint256 pick) external {
         (, Lease1 w1) = _pickLease(order);
-        if (w1.state() != LeaseState.Pending) return;
+        if (w1.state() != LeaseState.Pending || vm.getBlockTimestamp() > w1.end()) return;
         order = _pickOrder(order);
+        (,, bytes32 digest) = orders.orderWords(order);
+        if (digest == 0) return;
         Bid[] memory bids = orders.bidsOf(order);
         lockRemoved[order] += leases.lockedOf(order);
         vm.prank(quorum);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 pragma solidity ^0.8.37;
 
+import {ILeaseBook} from "../../src/interfaces/ILeaseBook.sol";
 import {IMatchTaskManager, Match} from "../../src/interfaces/IMatchTaskManager.sol";
 import {IOperatorSets, Quorum} from "../../src/interfaces/IOperatorSets.sol";
 import {IOrderBook} from "../../src/interfaces/IOrderBook.sol";
@@ -169,6 +170,35 @@ contract MatchTaskManagerTest is TaskBase {
         orders.award(order, stored, 0, 0);
         vm.expectRevert(abi.encodeWithSelector(IOrderBook.OrderBook_NoSuchBid.selector, order, invented));
         orders.amend(order, invented);
+    }
+
+    function test_amend_RevertIf_TheMatchWasAmendedBefore() public {
+        uint256 order = _orders(1)[0];
+        Bid stored = orders.bidsOf(order)[0];
+        vm.startPrank(address(tasks));
+        orders.award(order, stored, 0, 0);
+        orders.amend(order, stored);
+        vm.expectRevert(abi.encodeWithSelector(IOrderBook.OrderBook_NotOpen.selector, order, OrderState.Matched));
+        orders.amend(order, stored);
+    }
+
+    function test_amend_RevertIf_TheConfirmationIsOverdue() public {
+        uint256 order = _orders(1)[0];
+        Bid stored = orders.bidsOf(order)[0];
+        vm.startPrank(address(tasks));
+        orders.award(order, stored, 0, 0);
+        skip(CONFIRM_WINDOW + 1);
+        vm.expectPartialRevert(ILeaseBook.LeaseBook_ConfirmTooLate.selector);
+        orders.amend(order, stored);
+    }
+
+    function test_close_APendingLeaseNeedsLittleGasWithoutTheStageOfTheQuorum() public {
+        uint256 order = _orders(1)[0];
+        orders.resolve(order);
+        vm.etch(address(tasks), "");
+        vm.prank(tenant);
+        leases.close{gas: 500_000}(order);
+        assertEq(leases.lockedOf(order), 0);
     }
 
     // ---------------------------------------------------------------- limit
