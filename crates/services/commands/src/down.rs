@@ -21,6 +21,7 @@ pub async fn down(tenant: &dyn Tenant, service: &ServiceKey, ending: Ending<'_>)
     if !tenant.client().await?.is_dry_run() {
         give_up_move(tenant, &folder, &service.name)?;
     }
+    let was_live = service.is_live().await?;
     let takes_snapshot = !ending.skips_snapshot && !tenant.client().await?.is_dry_run();
     let mut saved = None;
     let save_data = async {
@@ -35,13 +36,34 @@ pub async fn down(tenant: &dyn Tenant, service: &ServiceKey, ending: Ending<'_>)
     {
         tenant.warn(&format!("all data is saved, but the next start will report a loss: {failure}"));
     }
+    remove_staging(&folder, service).await?;
+    // The folder outlasts the end only if it is that of another service.
+    let other = folder.read_description().ok().flatten();
+    let book = &tenant.client().await?.chain().book;
+    match other.and_then(|other| other.network.refusal_in(book, &service.name)) {
+        // The tenant means the one that has moved, and must not take it for ended.
+        Some(refusal) if !was_live => return Err(refusal),
+        Some(refusal) => tenant.warn(&refusal.message),
+        None => {}
+    }
     Ok(ended)
+}
+
+/// Ends a move whose replicas in the next market were those of this service.
+async fn remove_staging(folder: &Folder, service: &ServiceKey) -> Result<()> {
+    let relocation = Relocation::of(folder);
+    let staging = relocation.staging(&service.name)?;
+    if !staging.read_description()?.is_some_and(|staged| service.is_described_by(&staged)) {
+        return Ok(());
+    }
+    staging.remove().await?;
+    relocation.remove().await
 }
 
 /// A request that stayed would have the controller take over replicas that have ended.
 fn give_up_move(tenant: &dyn Tenant, folder: &Folder, name: &str) -> Result<()> {
     let relocation = Relocation::of(folder);
-    if relocation.staging_folders().exists() {
+    if relocation.is_unfinished() {
         tenant.warn(&format!(
             "{name} has begun to move, and this ends it in one market: the other may still bill it"
         ));

@@ -1,7 +1,7 @@
 //! Finds a service and its controller, reads its status, and changes its description.
 
 use iono_client::{Error, ErrorKind, Result};
-use iono_controller::{Control, Description, Folder, ServiceKey, Status, until_followed};
+use iono_controller::{Control, Description, Folder, Relocation, ServiceKey, Status, until_followed};
 use iono_hosted::{Host, OwnedHost};
 
 use crate::tenant::Tenant;
@@ -49,7 +49,12 @@ impl Changed {
 
 /// What the service's controller reports, or else what the chain says.
 pub async fn status(tenant: &dyn Tenant, service: Named<'_>) -> Result<Status> {
-    match local_status(&tenant.folder_of(service.name)?, service).await? {
+    let name = service.name;
+    let folder = tenant.folder_of(name)?;
+    if Relocation::of(&folder).is_unfinished() {
+        tenant.warn(&format!("both markets may bill {name} until `iono service move {name}` has finished"));
+    }
+    match local_status(&folder, service).await? {
         Some(local) if local.state.may_be_replaced() => match service.host(tenant).await? {
             Some(host) => Box::pin(host.report()).await,
             None => Ok(local),

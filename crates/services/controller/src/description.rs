@@ -72,6 +72,21 @@ pub struct Network {
     pub book: AddressBook,
 }
 
+impl Network {
+    /// Says that a service of this network is not in the market of `book`, if both are on one chain. That is what its
+    /// tenant finds after a move.
+    pub fn refusal_in(&self, book: &AddressBook, name: &str) -> Option<Error> {
+        if self.book.chain_id != book.chain_id || self.book.is_same_market(book) {
+            return None;
+        }
+        let market = self.book.deployer.map_or_else(|| "FILE".to_owned(), |deployer| deployer.to_string());
+        let why =
+            format!("the service {name} of this machine is in another market, which goes on billing it");
+        let hint = format!("repeat this command after `iono init --address-book {market}`");
+        Some(Error::new(ErrorKind::Refused, why).hint(hint))
+    }
+}
+
 /// What a replica may cost.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Terms {

@@ -107,7 +107,8 @@ impl ServiceKey {
         Ok((is_revoked || signers.current().await?.is_some()).then_some(signers))
     }
 
-    fn is_described_by(&self, description: &Description) -> bool {
+    /// Whether a description is of this service, and not of one with the same name.
+    pub fn is_described_by(&self, description: &Description) -> bool {
         description.wallet == self.wallet
             && description.network.book.is_same_market(&self.client.chain().book)
     }

@@ -33,6 +33,11 @@ impl Relocation {
         self.files.path().join("staging")
     }
 
+    /// Whether a move has begun, and was neither finished nor given up.
+    pub fn is_unfinished(&self) -> bool {
+        self.files.path().join(FORMER_FILE).exists()
+    }
+
     /// The second controller's folder.
     pub fn staging(&self, name: &str) -> Result<Folder> {
         Folder::of_service(&self.staging_folders(), name)

@@ -159,6 +159,9 @@ fn require_same_service(
     if previous.wallet == wallet && previous.network.book.is_same_market(&request.network.book) {
         return Ok(());
     }
+    if let Some(refusal) = previous.network.refusal_in(&request.network.book, &previous.name) {
+        return Err(refusal);
+    }
     let why = format!("{} belongs to a service of another spending key or market", folder.path().display());
     Err(Error::new(ErrorKind::Usage, why)
         .hint("take another name, or end that service and delete the folder"))
