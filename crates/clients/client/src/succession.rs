@@ -81,6 +81,7 @@ impl Client {
             return Ok(funds);
         }
         let wallet = self.choose_wallet(wallet).await?;
+        self.require_no_key_in_use(wallet).await?;
         // It is chosen first, so that nothing is withdrawn that has no place to go.
         let owned_there = wallets_of(next.chain(), next.address().await?).await?;
         let mut target = owned_there.first().map_or(DepositTarget::New, |own| DepositTarget::Wallet(*own));
@@ -108,6 +109,20 @@ impl Client {
             funds.transactions.extend(deposit.transactions);
         }
         Ok(funds)
+    }
+
+    /// The free money of a spending key pays for its service, its renewals and its signer's next orders.
+    async fn require_no_key_in_use(&self, wallet: u64) -> Result<()> {
+        let Some(key) = self.spending_key_of(wallet).await? else { return Ok(()) };
+        if key.info().await?.signer.is_none() {
+            return Ok(());
+        }
+        let name = key.name();
+        let why =
+            format!("escrow account {wallet} belongs to spending key {name}, whose leases need its money");
+        Err(Error::new(ErrorKind::Refused, why).hint(format!(
+            "nothing was sent; `iono service move` moves a service, and `iono spending-key revoke {name}` ends a key"
+        )))
     }
 }
 
