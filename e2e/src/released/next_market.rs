@@ -88,6 +88,8 @@ impl Markets {
         self.tenant.json(&["close", &lease.to_string()]).await?;
 
         let next_book = path(&self.next.book_path)?.to_owned();
+        let (_, refusal) = self.tenant.expect_failure(&["service", "down", SERVICE]).await?;
+        ensure!(refusal.contains("is in another market"), "{refusal}");
         self.tenant.json(&["service", "down", SERVICE, "--address-book", &next_book]).await?;
         drop(first_provider);
         self.move_provider().await.context("the provider")?;
@@ -113,6 +115,9 @@ impl Markets {
 
     async fn move_service(&self) -> Result<()> {
         let url = text(&self.tenant.json(&["service", "up", SERVICE]).await?, "/url")?;
+        let wallet = number(&self.tenant.json(&["service", "status", SERVICE]).await?, "/wallet")?;
+        let (_, refusal) = self.tenant.expect_failure(&["move", "--wallet", &wallet.to_string()]).await?;
+        ensure!(refusal.contains("whose leases need its money"), "{refusal}");
         let visitors = LoadGenerator::start(&url)?;
         let moved = self.tenant.json(&["service", "move", SERVICE]).await?;
         ensure!(text(&moved, "/url")? == url && moved["former"]["key_revoked"] == true, "{moved}");
@@ -146,6 +151,8 @@ impl Markets {
         self.until_provider_waits_for("fetch the volumes of leases 1;").await?;
         self.tenant.json(&["close", "1"]).await?;
         self.until_provider_waits_for("stop the daemon").await?;
+        let checks = self.former.daemon_json("provider", &["check"]).await?.to_string();
+        ensure!(checks.contains("on its way to the next market"), "{checks}");
         self.former.stop_daemons(&["provider"]);
         self.until_provider_waits_for("has unbonded").await?;
 

@@ -6,7 +6,7 @@ use iono_host::config::Config;
 use iono_host::program::checks::{self, CheckResult, failed, passed};
 use iono_primitives::GpuModel;
 
-use super::as_text;
+use super::{as_text, next_market};
 use crate::check;
 use crate::cli::Common;
 use crate::control::{self, ControlError};
@@ -33,6 +33,11 @@ pub async fn run(common: &Common, config: &Config) -> Result<()> {
         valid.push_str(&format!("; in [prices.gpu], {advice}"));
     }
     let mut shown = vec![passed("config", valid), passed("daemon", source)];
+    if results.iter().any(|result| !result.ok)
+        && let Some(state) = next_market::move_in_progress(common, config).await
+    {
+        shown.push(failed("move", format!("{state}, and comes before any advice below")));
+    }
     shown.extend(results);
     if let Some(problem) = follower_problem(&config.telemetry).await {
         shown.push(failed("follower", problem));

@@ -8,6 +8,7 @@ use alloy::primitives::{Address, U256};
 use anyhow::{Result, bail, ensure};
 use iono_bindings::IStakingManager::{self, StakeWithdrawn};
 use iono_bindings::create3::address_of;
+use iono_bindings::profile_flags;
 use iono_client::staking::StakingPools;
 use iono_client::succession::{Succession, SuccessionStatus};
 use iono_client::time::format_timestamp;
@@ -34,6 +35,11 @@ pub(super) async fn run(common: &Common, config: &Config, args: &MoveArgs) -> Re
     let former_file = configuration::former_file(&common.config);
     let has_switched = former_file.exists() && !has_successor(config).await?;
     let former_config = if has_switched {
+        let domain = &config.public.domain;
+        ensure!(
+            configuration::is_same_domain(&args.domain, domain),
+            "this move has set the domain {domain}; repeat it with that one, or change public.domain first"
+        );
         program::load_settings(Role::Provider, &former_file, &common.set)?
     } else {
         config.clone()
@@ -70,10 +76,26 @@ pub(super) async fn run(common: &Common, config: &Config, args: &MoveArgs) -> Re
         host: None,
     };
     setup::run(common, &ProviderSetupArgs { common: market, domain: None, stake: Some(stake) }).await?;
-    if unbonding.is_none() {
-        configuration::finish(&common.config)?;
-    }
+    let Some(until) = unbonding else { return configuration::finish(&common.config) };
+    let time = format_timestamp(until.saturating_mul(1_000));
+    print_done(&format!("the former stake unbonds until {time}; the same command withdraws it then"));
     Ok(())
+}
+
+/// Why the other checks' advice does not hold while the provider leaves its market. A failed read counts as no move.
+pub(super) async fn move_in_progress(common: &Common, config: &Config) -> Option<&'static str> {
+    let has_switched = configuration::former_file(&common.config).exists();
+    let is_moving = has_switched || is_leaving(config).await.unwrap_or(false);
+    is_moving
+        .then_some("the provider is on its way to the next market; `provider move` says what is left to do")
+}
+
+async fn is_leaving(config: &Config) -> Result<bool> {
+    if !has_successor(config).await? {
+        return Ok(false);
+    }
+    let profile = sources::chain(config)?.profile_of(hot_key::address(config)?).await?;
+    Ok(profile.flags & profile_flags::DRAINING != 0)
 }
 
 /// Right after the switch, the next market's address book may not be written yet.

@@ -14,6 +14,10 @@ pub(super) fn former_file(config_file: &Path) -> PathBuf {
     config_file.with_extension("former.toml")
 }
 
+pub(super) fn is_same_domain(one: &str, other: &str) -> bool {
+    one.trim_matches('.').eq_ignore_ascii_case(other.trim_matches('.'))
+}
+
 /// The owner's configuration with another address book, and with folders below the present ones. The systemd unit
 /// lets the daemon write nowhere else.
 pub(super) fn next_text(
@@ -29,7 +33,7 @@ pub(super) fn next_text(
          `provider drain on`, and empty both lists until the move is finished"
     );
     ensure!(
-        !args.domain.trim_matches('.').eq_ignore_ascii_case(config.public.domain.trim_matches('.')),
+        !is_same_domain(&args.domain, &config.public.domain),
         "a name such as web-7.{} would lead a former tenant's visitors to a stranger's lease; give another --domain",
         config.public.domain
     );
