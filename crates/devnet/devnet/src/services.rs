@@ -11,6 +11,7 @@ mod own_daemon;
 mod storage;
 mod vpn;
 
+use iono_bindings::{AddressBook, Stage};
 use iono_client::Result;
 
 use crate::folder::Folder;
@@ -38,6 +39,18 @@ pub(crate) fn missing_on_machine(services: &Services) -> Vec<Missing> {
         Service::Hosted => hosted::missing_on_machine(),
     };
     services.iter().flat_map(missing_for).collect()
+}
+
+/// Refuses a service whose stage the market lacks, since its daemons could not start.
+pub(crate) fn require_stages(services: &Services, book: &AddressBook) -> Result<()> {
+    for service in services {
+        book.require(match service {
+            Service::Storage | Service::Vpn => Stage::Usage,
+            Service::Functions => Stage::Functions,
+            Service::Hosted => Stage::Keys,
+        })?;
+    }
+    Ok(())
 }
 
 /// The least number of providers. The services share them.

@@ -89,6 +89,7 @@ async fn start_chain(folder: &Folder, status: &StatusFile, request: &Request) ->
         miner.restore().await?;
     }
     let book = required(json_file::read(&folder.address_book())?)?;
+    services::require_stages(&request.services, &book)?;
 
     let mut network = Network::new(folder.clone(), state, status.clone(), anvil.rpc.clone(), book);
     tenant::set_up(&network).await?;
@@ -163,6 +164,9 @@ impl Market {
     /// Makes everything run that these services need. What runs already is left alone.
     async fn provide(&mut self, services: &Services) -> Result<()> {
         let folder = self.network.folder().clone();
+        // The file also has the stages that were installed since the start.
+        let book = required(json_file::read(&folder.address_book())?)?;
+        services::require_stages(services, &book)?;
         let status = self.status.clone();
         tokio::try_join!(image::provide(&folder, &status), self.run_daemons(services))?;
         self.network.keep_services(services)
