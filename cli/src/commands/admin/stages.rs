@@ -53,6 +53,8 @@ async fn announce(context: &Context, code: &StageCode, plan: Option<&Path>) -> R
 async fn install(context: &Context, code: &StageCode) -> Result<Report> {
     let client = context.client().await?;
     let contracts = Contracts::find(code.repository.as_deref())?;
+    let progress = context.output.progress();
+    progress.wait(&format!("installing {}", code.stage));
     let transactions = stages::install(client, &contracts, &code.stage).await?;
     if let Some(file) = context.address_book() {
         iono_launch::write_book(file, &iono_launch::present_book(client.chain()).await?)?;
@@ -62,11 +64,13 @@ async fn install(context: &Context, code: &StageCode) -> Result<Report> {
     Ok(Report::new(&json!({ "stage": code.stage, "transactions": transactions }), text))
 }
 
-fn describe(Announced { stage, contracts, from, known_code }: &Announced) -> String {
+fn describe(Announced { stage, contracts, is_begun, from, known_code }: &Announced) -> String {
     let code = if *known_code { "that of this program" } else { "NOT that of this program" };
     let from = format_timestamp(from.saturating_mul(1_000));
-    format!(
-        "{stage} is announced, and can be installed from {from}\ncontracts: {}\ntheir code is {code}",
-        contracts.join(", ")
-    )
+    let state = if *is_begun {
+        format!("is partly installed, and `iono admin stage install {stage}` deploys the rest")
+    } else {
+        format!("is announced, and can be installed from {from}")
+    };
+    format!("{stage} {state}\ncontracts: {}\ntheir code is {code}", contracts.join(", "))
 }

@@ -51,6 +51,8 @@ pub struct Announced {
     pub stage: String,
     /// The contracts that are still to be installed.
     pub contracts: Vec<String>,
+    /// Whether others of its contracts are installed already.
+    pub is_begun: bool,
     /// The unix time at which the notice ends.
     pub from: u64,
     /// Whether this program has the code of all of them. That says nothing about their parameters.
@@ -232,6 +234,7 @@ fn describe(announcement: &StageAnnouncement, contracts: &Contracts) -> Announce
     Announced {
         stage: one_line(&announcement.stage),
         contracts: parts.iter().map(|part| one_line(&part.name)).collect(),
+        is_begun: announcement.installed > 0,
         from: announcement.from.to(),
         known_code: parts.iter().all(|part| creation_code(part, contracts).is_some()),
     }
