@@ -16,6 +16,7 @@ use serde_json::{Map, Value, json};
 use url::Url;
 
 use crate::plan::Plan;
+use crate::preflight;
 
 /// Contracts in an address book, as `contracts/script/AddressBook.sol` has them.
 const IN_BOOK: &str = "AccessManager Spon PaymentTokens MatchPolicy EraClock ProviderRegistry StakingManager \
@@ -66,7 +67,7 @@ pub async fn book_before_deployment(rpc: &[Url], deployer: Address) -> Result<Ad
 }
 
 /// The book with all that a launch by this key can deploy. If the plan or the environment names stages, or the key has
-/// begun such a launch, the addresses are those of its `Stages`.
+/// begun such a launch, the addresses are those of its `Stages`. It refuses a chain on which no market can run.
 pub async fn book_for_launch(rpc: &[Url], key: Address, plan: Option<&Plan>) -> Result<AddressBook> {
     let whole = book_before_deployment(rpc, key).await?;
     let wants_stages = match plan {
@@ -74,6 +75,8 @@ pub async fn book_for_launch(rpc: &[Url], key: Address, plan: Option<&Plan>) -> 
         None => std::env::var("STAGES").is_ok_and(|stages| !stages.is_empty()),
     };
     let chain = Chain::connect(rpc, whole.clone()).await?;
+    // On a chain that cannot run a market, the next read may fail with a less telling error.
+    preflight::check_chain(&chain).await?;
     let begun = deployed(&chain, key, ["AccessManager", STAGES].into_iter()).await?;
     if !wants_stages && begun != [STAGES] {
         return Ok(whole);
