@@ -101,11 +101,14 @@ impl Chain {
         let check = Health::default().check("rpc");
         let rpc = Rpc::for_command(&config, book.chain_id, check)
             .or_fail(ErrorKind::Setup, "cannot connect to the chain")?;
-        if rpc.provider().get_chain_id().await.is_err() {
+        // Any request tests the connection and the chain's id. The first read needs the answer to this one.
+        let Ok(head) = rpc.provider().get_block_number().await else {
             return Err(connection_failure(urls, &book).await);
-        }
-        let chain = Self::new(rpc.provider(), url, book);
-        Ok(Self { endpoints: Some(Arc::new(rpc)), ..chain })
+        };
+        let mut chain = Self::new(rpc.provider(), url, book);
+        chain.endpoints = Some(Arc::new(rpc));
+        chain.record_head(head);
+        Ok(chain)
     }
 
     fn new(connection: &DynProvider, url: Url, book: AddressBook) -> Self {
