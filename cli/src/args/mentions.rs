@@ -70,6 +70,8 @@ fn sample_value(word: &str) -> String {
         "ADDRESS" => format!("{:#x}", alloy::primitives::Address::ZERO),
         "\"$id\"" => "0".repeat(24),
         "SNAPSHOT" => "notes/1".to_owned(),
+        "TIME" => "1h".to_owned(),
+        "{stage}" => "slark".to_owned(),
         "LANGUAGE" => "js".to_owned(),
         "YOUR_PIN" => "sha256//OS22D2qmIsWPV20w+R2dxauA8Ez77586kniuqu0ayw0=".to_owned(),
         "TIP" => alloy::primitives::B256::ZERO.to_string(),
