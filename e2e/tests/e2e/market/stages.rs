@@ -1,6 +1,7 @@
 //! The tutorials on a market that is launched with leases alone, and after governance has added their stages while it ran.
 //! Each has a market of its own, since the pages count on being its first user. `tools/soak stages` runs them.
 
+mod light_nodes;
 mod operators;
 
 use iono_testkit::guide::Guide;
