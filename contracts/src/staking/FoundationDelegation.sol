@@ -65,6 +65,7 @@ contract FoundationDelegation is IFoundationDelegation {
     }
 
     /// @inheritdoc IFoundationDelegation
+    // slither-disable-next-line reentrancy-no-eth
     function delegate(uint256 provider, uint256 tokens, uint256 minShares) external returns (uint256 shares) {
         if (msg.sender != foundation()) revert FoundationDelegation_NotFoundation(msg.sender);
         _requireHolder(provider);
@@ -78,6 +79,7 @@ contract FoundationDelegation is IFoundationDelegation {
     }
 
     /// @inheritdoc IFoundationDelegation
+    // slither-disable-next-line reentrancy-no-eth
     function reclaim(uint256 provider, uint256 shares) external returns (uint256 request) {
         uint256 tenure = _requireHolder(provider);
         uint256 utilisation = utilisationOf(provider);
