@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use iono_client::Result;
+use iono_client::abuse_ends::AbuseEnds;
 use iono_client::false_ends::FalseEnds;
 use iono_client::market::{Listing, MarketQuery, PriceRange, format_dollars};
 use iono_client::measurements::GpuCheck;
@@ -19,6 +20,7 @@ struct MarketWithMarks {
     #[serde(flatten)]
     market: iono_client::market::Market,
     false_ends: BTreeMap<u32, FalseEnds>,
+    abuse_ends: BTreeMap<u32, AbuseEnds>,
 }
 
 pub(crate) async fn run(context: &Context, args: &Market) -> Result<Report> {
@@ -27,6 +29,7 @@ pub(crate) async fn run(context: &Context, args: &Market) -> Result<Report> {
     let client = context.client().await?;
     let market = client.market(&query).await?;
     let false_ends = FalseEnds::all(client.chain()).await?;
+    let abuse_ends = AbuseEnds::all(client.chain()).await?;
     for Listing { registered, offer_error, .. } in &market.providers {
         if let Some(why) = offer_error {
             context.output.note(&format!("provider {} does not say its prices: {why}", registered.provider));
@@ -47,10 +50,12 @@ pub(crate) async fn run(context: &Context, args: &Market) -> Result<Report> {
         text.push(table(&["GPU", "REGION", "FREE"], rows));
     }
     text.extend(marks_table(&market.providers, &false_ends));
+    text.extend(abuse_table(&market.providers, &abuse_ends));
     text.extend(speeds_table(&market.providers));
     text.extend(hosting_table(&market.providers));
+    text.extend(super::traffic_limits::table_of(&market.providers));
     text.push(prices_table(&market.prices, args.blocks));
-    Ok(Report::new(&MarketWithMarks { market, false_ends }, text.join("\n\n")))
+    Ok(Report::new(&MarketWithMarks { market, false_ends, abuse_ends }, text.join("\n\n")))
 }
 
 fn providers_table(listings: &[Listing]) -> String {
@@ -90,6 +95,13 @@ fn marks_table(listings: &[Listing], marks: &BTreeMap<u32, FalseEnds>) -> Option
     let ids = listings.iter().map(|listing| listing.registered.provider);
     let rows: Vec<_> = ids.filter_map(|id| Some(vec![id.to_string(), marks.get(&id)?.describe()])).collect();
     (!rows.is_empty()).then(|| table(&["PROVIDER", "FALSE ENDS"], rows))
+}
+
+/// `None` when no listed provider has ended a lease for abuse.
+fn abuse_table(listings: &[Listing], ends: &BTreeMap<u32, AbuseEnds>) -> Option<String> {
+    let ids = listings.iter().map(|listing| listing.registered.provider);
+    let rows: Vec<_> = ids.filter_map(|id| Some(vec![id.to_string(), ends.get(&id)?.describe()])).collect();
+    (!rows.is_empty()).then(|| table(&["PROVIDER", "ENDED FOR ABUSE"], rows))
 }
 
 /// `None` when no provider has a registered or measured speed.

@@ -90,6 +90,25 @@ async fn a_marked_provider_is_shown_and_left_out_until_the_mark_expires() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_providers_ends_for_abuse_are_shown_and_weighed() {
+    let devnet = quick_market().await;
+    let _provider = FakeProvider::start(&devnet, 1, idle()).await;
+    let (tenant, hot) = (devnet.anvil.key(7), devnet.anvil.key(2));
+    let ann = Person::with_key(&devnet, &tenant);
+    let lease = devnet.rent(&tenant, &hot, "10", 20).await.unwrap().into();
+    assert_eq!(ann.json(&["market"])["abuse_ends"], json!({}));
+
+    devnet.anvil.advance(HOUR).await.unwrap();
+    let close = ILeaseBook::closeByProviderCall { lease, reason: CloseReason::PolicyViolation.code() };
+    devnet.send(&hot, devnet.book.lease_book, close).await.unwrap();
+    let expected = json!({ "ended": 1, "leases": 1, "left_out_chance": 5.0 / 30.0 });
+    assert_eq!(ann.json(&["provider", "show", "1"])["abuse_ends"], expected);
+    let shown = ann.run(&["market"]).stdout;
+    assert!(shown.contains("1 of 1 recent leases; left out of 17% of orders"), "{shown}");
+    ann.json(&["mark", "1"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn attested_does_not_take_the_owners_word() {
     let devnet = quick_market().await;
     let _provider = FakeProvider::start(&devnet, 1, Behaviour::default()).await;

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use alloy::primitives::Address;
+use iono_client::abuse_ends::AbuseEnds;
 use iono_client::chain::Chain;
 use iono_client::cpu_speeds::CpuSpeed;
 use iono_client::false_ends::FalseEnds;
@@ -11,6 +12,7 @@ use iono_client::offers::{self, ListPrices, OfferSummary, ProviderOffer};
 use iono_client::providers::{Provider, ProviderSummary, format_rating};
 use iono_client::{Amount, Result};
 use iono_identity::Pin;
+use iono_lease_api::AbusePolicy;
 use iono_operators::challenges::{self, ProviderChallenges};
 use iono_operators::providers::{self, Holdings};
 use iono_primitives::Attributes;
@@ -53,6 +55,9 @@ struct ProviderDetails<'a> {
     speeds: &'a Speeds,
     attested: Option<Attributes>,
     false_ends: Option<FalseEnds>,
+    abuse_ends: Option<AbuseEnds>,
+    #[serde(flatten)]
+    abuse_policy: AbusePolicy,
     owner: Address,
     account: Address,
     payout: Address,
@@ -99,12 +104,18 @@ pub(super) async fn show(context: &Context, id: u32) -> Result<Report> {
     }
     let challenges = challenges::of_provider(&chain, id).await?;
     let speeds = Speeds::load(&chain, &provider).await?;
+    let summary = offer.as_ref().and_then(|offer| offer.as_ref().ok()).map(ProviderOffer::summary);
     let result = ProviderDetails {
         summary: provider.summary(),
         challenges: challenges.as_ref(),
         speeds: &speeds,
         attested: provider.attested(&chain).await?,
         false_ends: FalseEnds::of(&chain, id).await?,
+        abuse_ends: AbuseEnds::all(&chain).await?.remove(&id),
+        abuse_policy: summary
+            .as_ref()
+            .map(|offer| AbusePolicy::stated_in(&offer.features))
+            .unwrap_or_default(),
         owner: holdings.owner,
         account: holdings.account,
         payout: holdings.payout,
@@ -112,12 +123,15 @@ pub(super) async fn show(context: &Context, id: u32) -> Result<Report> {
         own_stake_wei: holdings.own_stake_wei.to_string(),
         counted_stake_wei: holdings.counted_stake_wei.to_string(),
         to_cash_out: &holdings.to_cash_out,
-        offer: offer.as_ref().and_then(|offer| offer.as_ref().ok()).map(ProviderOffer::summary),
+        offer: summary,
         offer_error: offer.as_ref().and_then(|offer| offer.as_ref().err()),
     };
     let mut pairs = facts(&provider, &holdings, &pins);
     pairs.extend(result.attested.as_ref().map(|tiers| ("attested", tiers.to_string())));
     pairs.extend(result.false_ends.map(|marks| ("false ends", marks.describe())));
+    pairs.extend(result.abuse_ends.map(|ends| ("abuse ends", ends.describe())));
+    pairs.extend(result.abuse_policy.abuse_contact.clone().map(|contact| ("abuse contact", contact)));
+    pairs.extend(result.abuse_policy.terms.clone().map(|terms| ("terms", terms)));
     pairs.extend(challenges.iter().flat_map(super::challenges::pairs));
     pairs.extend(speeds.pairs());
     if let Some(Ok(offer)) = &offer {

@@ -11,7 +11,7 @@ use crate::chain::Chain;
 use crate::error::Result;
 
 /// The weight of marks that keeps a provider without ratings out of half of all orders.
-const BASE_TRUST_CENTS: u64 = 2_500;
+pub(crate) const BASE_TRUST_CENTS: u64 = 2_500;
 /// A tenth of the money behind good ratings adds to that. It is less than the fees on that money, so a provider that
 /// rents from itself gets its weight no cheaper than a tenant.
 const PRAISE_PER_TRUST_CENT: u64 = 10;

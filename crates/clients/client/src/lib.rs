@@ -8,6 +8,7 @@
 #![doc = include_str!("../examples/rent.rs")]
 //! ```
 
+pub mod abuse_ends;
 pub mod account;
 pub mod allowance;
 mod amount;

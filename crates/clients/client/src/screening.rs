@@ -1,5 +1,5 @@
-//! Leaves providers out of an order for what others have found: missing attestations (SP-5), wrong GPUs (SP-41), and
-//! marks of false ends (SP-9). The order book looks at none of these, so the tenant lists who may bid.
+//! Leaves providers out of an order for what others have found: missing attestations (SP-5), wrong GPUs (SP-41),
+//! marks of false ends, and ends for abuse (SP-9). The order book looks at none of these, so the tenant lists who may bid.
 
 #[cfg(test)]
 mod tests;
@@ -13,6 +13,7 @@ use iono_manifest::{Deployment, Mode};
 use iono_primitives::Attributes;
 use iono_primitives::attributes::ORDINAL;
 
+use crate::abuse_ends::AbuseEnds;
 use crate::chain::Chain;
 use crate::client::Client;
 use crate::draft::ProviderFilter;
@@ -32,6 +33,8 @@ enum Objection {
     OwnMark,
     /// Other tenants have marked it, and the draw for this order went against it.
     OthersMarks,
+    /// It has ended leases for abuse, and the draw for this order went against it.
+    AbuseEnds,
 }
 
 impl Objection {
@@ -42,7 +45,7 @@ impl Objection {
             Self::NotAttested => true,
             Self::WrongGpu => wants_verified || !is_named,
             Self::OwnMark => !is_named,
-            Self::OthersMarks => false,
+            Self::OthersMarks | Self::AbuseEnds => false,
         }
     }
 
@@ -55,6 +58,7 @@ impl Objection {
                 misfit("false_ends", "you have marked a false end of it; --allow names it anyway")
             }
             Self::OthersMarks => misfit("false_ends", "other tenants have marked false ends of it"),
+            Self::AbuseEnds => misfit("abuse_ends", "it has ended other leases for abuse"),
         }
     }
 }
@@ -79,8 +83,10 @@ impl Screening {
     ) -> Result<Self> {
         let needs_allow_list =
             client.is_attested_only() || iono_manifest::requires_attestation(&manifest.text);
+        let (abuse_ends, marks) = tokio::try_join!(Box::pin(AbuseEnds::all(client.chain())), marked(client))?;
         // A graver objection replaces a lighter one.
-        let mut objections = marked(client).await?;
+        let mut objections = draw_for_abuse_ends(&abuse_ends, &mut rand::rng());
+        objections.extend(marks);
         objections
             .extend(wrong_gpus(client, deployment).await?.into_iter().map(|id| (id, Objection::WrongGpu)));
         if needs_allow_list {
@@ -130,6 +136,14 @@ async fn marked(client: &Client) -> Result<BTreeMap<u32, Objection>> {
 fn draw(marks: &BTreeMap<u32, FalseEnds>, rng: &mut impl rand::Rng) -> BTreeMap<u32, Objection> {
     let drawn = marks.iter().filter(|(_, marks)| rng.random_bool(marks.left_out_chance));
     drawn.map(|(id, _)| (*id, Objection::OthersMarks)).collect()
+}
+
+fn draw_for_abuse_ends(
+    ends: &BTreeMap<u32, AbuseEnds>,
+    rng: &mut impl rand::Rng,
+) -> BTreeMap<u32, Objection> {
+    let drawn = ends.iter().filter(|(_, ends)| rng.random_bool(ends.left_out_chance));
+    drawn.map(|(id, _)| (*id, Objection::AbuseEnds)).collect()
 }
 
 async fn wrong_gpus(client: &Client, deployment: &Deployment) -> Result<BTreeSet<u32>> {

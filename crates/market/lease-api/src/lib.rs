@@ -9,6 +9,7 @@
 #![doc = include_str!("../examples/ask_provider.rs")]
 //! ```
 
+pub mod abuse;
 pub mod audit;
 mod batches;
 pub mod challenge;
@@ -37,6 +38,7 @@ mod transfer_budget;
 mod transfer_data;
 pub mod types;
 
+pub use abuse::AbusePolicy;
 pub use audit::{AccessRecord, Action, Audit, LogAudit, Outcome};
 pub use challenge::ChallengeService;
 pub use client::{Client, ClientError, Direction, Speed, SpeedTest};

@@ -3,9 +3,9 @@
 
 use alloy::primitives::B256;
 use alloy::providers::Provider as _;
-use iono_bindings::{FizzOffer, IFizzRegistry};
+use iono_bindings::{FizzOffer, IFizzRegistry, IStakingManager};
 use iono_lease_api::{Client, LogQuery, PausedReason};
-use iono_primitives::{LeaseState, Resources};
+use iono_primitives::{CloseReason, LeaseState, Resources};
 use iono_testkit::eventually;
 use iono_time::unix_now;
 
@@ -34,6 +34,33 @@ async fn a_restarted_gateway_opens_the_same_addresses_again() {
     // The lease was paused if the outage was longer than `pause_after`; it is active again.
     subnet.until_state(ordered.lease, LeaseState::Active).await;
     assert_eq!(subnet.containers(ordered.lease).await.len(), 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_gateway_ends_a_light_nodes_lease_for_abuse_and_keeps_its_tenant_out() {
+    let subnet = Subnet::open().await;
+    let (_gateway, _light) = (subnet.gateway().await, subnet.light_node().await);
+    let ordered = subnet.order("nonce-of-abuse").await;
+    subnet.activate(&ordered).await;
+    subnet.serve(&ordered).await;
+    let staking = IStakingManager::new(subnet.devnet.book.staking_manager, subnet.devnet.anvil.provider());
+    let own_stake = async || staking.stakeOf(subnet.provider.into()).call().await.unwrap().own;
+    let stake = own_stake().await;
+
+    let lease = ordered.lease.to_string();
+    subnet.gateway.json(&["close", &lease, "--abuse", "phishing"]).await.unwrap();
+    let closed = subnet.until_state(ordered.lease, LeaseState::Closed).await;
+    assert_eq!(closed.close_reason(), Some(CloseReason::PolicyViolation));
+    assert!(!subnet.is_served(&ordered).await);
+    assert_eq!(own_stake().await, stake);
+
+    subnet.gateway.json(&["deny", "--lease", &lease]).await.unwrap();
+    let again = subnet.order("nonce-of-return").await.lease.to_string();
+    let is_refused = || async {
+        let bids = subnet.gateway.json(&["bids", "--order", &again]).await.ok()?;
+        bids[0]["reason"].as_str()?.contains("is not served here").then_some(())
+    };
+    eventually("the refusal", TEST_TIMEOUT, is_refused).await.unwrap();
 }
 
 /// The owner registers another key for the light node, and a re-org removes that transaction.

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::path::PathBuf;
 
+use iono_lease_api::AbusePolicy;
 use iono_primitives::Region;
 use iono_primitives::attributes::{Compliance, Compute, Connectivity};
 use serde::{Deserialize, Serialize};
@@ -49,6 +50,12 @@ pub struct Public {
     /// Standards for which the provider is audited.
     #[serde(default)]
     pub compliance: BTreeSet<Compliance>,
+    /// The mail address or HTTPS URL at which others report abuse by tenants.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub abuse_contact: Option<String>,
+    /// The HTTPS URL of the terms under which this provider rents.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub terms: Option<String>,
 }
 
 /// The certificate of a tenant's own host name.
@@ -78,6 +85,8 @@ impl Default for Public {
             compute: None,
             connectivity: default_connectivity(),
             compliance: BTreeSet::new(),
+            abuse_contact: None,
+            terms: None,
         }
     }
 }
@@ -118,7 +127,19 @@ impl Public {
                 "name at least one token, by its symbol, its address or its number below 48",
             );
         }
+        if self.abuse_contact.as_deref().is_some_and(|text| !AbusePolicy::is_contact(text)) {
+            return wrong("public.abuse_contact", "write a mail address or an https URL, at most 150 bytes");
+        }
+        if self.terms.as_deref().is_some_and(|text| !AbusePolicy::is_url(text)) {
+            return wrong("public.terms", "write an https URL, at most 150 bytes");
+        }
         Ok(())
+    }
+
+    /// The abuse contact and the terms, as the lease API publishes them.
+    #[must_use]
+    pub fn abuse_policy(&self) -> AbusePolicy {
+        AbusePolicy { abuse_contact: self.abuse_contact.clone(), terms: self.terms.clone() }
     }
 
     /// The endpoint's host: a name or an address.

@@ -138,10 +138,12 @@ impl Networks {
     }
 }
 
-/// `None` also for a lease that has ended.
+/// `None` also for a lease that has ended, or whose network is cut. The tunnel does not pass the firewall.
 #[must_use]
 pub fn membership(node: &HostNode, lease: LeaseId) -> Option<Membership> {
-    node.market().leases().get(&lease).filter(|known| known.state() != LeaseState::Closed)?.network.clone()
+    let market = node.market();
+    let known = market.leases().get(&lease)?;
+    known.network.clone().filter(|_| known.state() != LeaseState::Closed && !known.abuse.is_cut())
 }
 
 /// A new one gets the first of the ports that is free.

@@ -84,7 +84,9 @@ pub async fn end(node: &HostNode, lease: &Lease, facts: &LeaseFacts) -> Result<(
     let ran = stopped_at.min(facts.words.end).saturating_sub(facts.start());
     let (offered, mib) = (node.config().leases.keep_volumes.0, persistent_mib(facts));
     let runs_once = manifest.as_ref().is_some_and(|sent| sent.manifest().runs_once());
-    let seconds = if runs_once { output_retention(offered, ran, mib) } else { retention(offered, ran) };
+    // In both cases the tenant cannot know when to fetch its volumes.
+    let is_unforeseen = runs_once || lease.abuse.is_cut();
+    let seconds = if is_unforeseen { output_retention(offered, ran, mib) } else { retention(offered, ran) };
     let kept = if manifest.is_some() && seconds > 0 && mib > 0 {
         node.ended_leases.save(&*node.runtime, id).await;
         node.runtime.remove_except_volumes(id).await?;

@@ -16,7 +16,7 @@ use iono_host::pricing::PriceRequest;
 use iono_host::pricing::gas::AskedPrice;
 use iono_host::reason::Reason;
 use iono_matching::Weights;
-use iono_primitives::{LightNodeId, OrderId, Rate};
+use iono_primitives::{LightNodeId, OrderId, Rate, WalletId};
 use iono_time::unix_now;
 use parking_lot::Mutex;
 
@@ -24,12 +24,14 @@ use super::late;
 use super::script_pricer::ScriptPricer;
 use super::selection::{Assessment, Room, Selection, Situation};
 use super::throttle;
+use crate::abuse::{Admission, Denials};
 use crate::gateway::{Gateway, SubnetAnswer};
 
 /// Makes the decisions of the bid engine.
 pub(super) struct Decider {
     node: Arc<HostNode>,
     gateway: Option<Arc<Gateway>>,
+    pub(super) denials: Arc<Denials>,
     pub(super) pricer: ScriptPricer,
     selection: Mutex<Selection>,
 }
@@ -44,9 +46,9 @@ pub(super) struct Pass {
 }
 
 impl Decider {
-    pub(super) fn new(node: Arc<HostNode>, gateway: Option<Arc<Gateway>>) -> Self {
+    pub(super) fn new(node: Arc<HostNode>, gateway: Option<Arc<Gateway>>, denials: Arc<Denials>) -> Self {
         let selection = Mutex::new(Selection::new(rand::random()));
-        Self { node, gateway, pricer: ScriptPricer::default(), selection }
+        Self { node, gateway, denials, pricer: ScriptPricer::default(), selection }
     }
 
     /// As [`Selection::take_unknown_policies`].
@@ -116,7 +118,9 @@ impl Decider {
         pass: &mut Pass,
     ) {
         let is_contender = |tracked: &&TrackedOrder| {
-            !tracked.is_over() && !selection.is_chosen(tracked) && can_be_chosen(tracked, situation)
+            let is_open =
+                !tracked.is_over() && !selection.is_chosen(tracked) && can_be_chosen(tracked, situation);
+            is_open && self.admission(&tracked.order) != Admission::Unknown
         };
         let contenders: Vec<OrderId> =
             market.orders().values().filter(is_contender).map(|tracked| tracked.order.id).collect();
@@ -153,6 +157,12 @@ impl Decider {
     fn assess(&self, market: &mut MarketState, id: OrderId, pass: &mut Pass) -> Assessment {
         let Some(tracked) = market.orders().get(&id) else { return Assessment::Declined };
         let order = &tracked.order;
+        // This comes first, since a refusal for this provider's own machines would pass the order to its light nodes.
+        if self.admission(order) == Admission::Denied {
+            let message = format!("escrow account {} is not served here", order.words.wallet);
+            record_refusal(market, id, Reason::new("owner", message), pass);
+            return Assessment::Declined;
+        }
         let rate = match self.node.decide(market, tracked, None, |_| None) {
             None => Ok(None),
             Some(Decision::Bid { rate }) => self.node.rate_with_gas(market, order, own_price(rate)).map(Some),
@@ -170,6 +180,10 @@ impl Decider {
                 Assessment::Declined
             }
         }
+    }
+
+    fn admission(&self, order: &Order) -> Admission {
+        self.denials.admission(WalletId(order.words.wallet))
     }
 
     /// Decides on a chosen order, or on one that takes no more bids.

@@ -20,6 +20,7 @@ use super::decider::Decider;
 use super::late;
 use super::not_bidding::{self, ReasonGauge};
 use super::outcome::{change_order, follow_up};
+use crate::abuse::Denials;
 use crate::gateway::Gateway;
 use crate::transactor::send;
 use iono_host::market::reader::ReadError;
@@ -53,9 +54,10 @@ impl BidEngine {
         node: Arc<HostNode>,
         sender: Sender,
         gateway: Option<Arc<Gateway>>,
+        denials: Arc<Denials>,
         token: CancellationToken,
     ) -> Arc<Self> {
-        let decider = Decider::new(Arc::clone(&node), gateway);
+        let decider = Decider::new(Arc::clone(&node), gateway, denials);
         let tasks = TaskTracker::new();
         Arc::new(Self {
             node,
@@ -92,6 +94,7 @@ impl BidEngine {
 
     async fn check_orders(self: &Arc<Self>) {
         self.decider.pricer.record_block(self.node.view().head.number);
+        self.decider.denials.read_owners_of_orders().await;
         let pass = self.decider.decide_all();
         for (request, close_block) in pass.to_price {
             self.start_script(request, close_block);

@@ -78,10 +78,14 @@ impl Gateway {
         }
     }
 
-    /// Whether a lease is open and served by this light node.
+    /// Whether a lease is open, not cut for abuse, and served by this light node.
     fn is_served_by(&self, lease: LeaseId, light_node: LightNodeId) -> bool {
         let book = self.node.market();
-        let facts = book.leases().get(&lease).and_then(|lease| lease.facts.as_ref());
+        let facts = book
+            .leases()
+            .get(&lease)
+            .filter(|lease| !lease.abuse.is_cut())
+            .and_then(|lease| lease.facts.as_ref());
         facts.is_some_and(|facts| {
             let runs = matches!(
                 facts.words.lease_state(),

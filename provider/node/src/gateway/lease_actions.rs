@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use iono_host::faults::Subject;
+use iono_host::lease::abuse::AbuseRecord;
 use iono_host::lease::actions;
 use iono_host::market::lease::LeaseFacts;
 use iono_host::quote;
@@ -42,6 +43,11 @@ impl Gateway {
     ) -> Result<Option<u64>, String> {
         let facts = self.facts_of(light_node, lease)?;
         let state = facts.words.lease_state().unwrap_or(LeaseState::None);
+        let is_start_or_end = matches!(act, LeaseAction::Confirm | LeaseAction::Expire);
+        // Any other change could undo the pause, or close the lease before that is free of a penalty.
+        if AbuseRecord::of(&self.node, lease).is_cut() && !is_start_or_end {
+            return Err(format!("the gateway ends lease {lease} for abuse"));
+        }
         let fits = match act {
             LeaseAction::Confirm => state == LeaseState::Pending,
             LeaseAction::Pause { since } => {
@@ -93,6 +99,9 @@ impl Gateway {
         offer: quote::QuoteTerms,
     ) -> Result<SignedQuote, String> {
         let facts = self.facts_of(light_node, offer.lease)?;
+        if AbuseRecord::of(&self.node, offer.lease).is_restricted() {
+            return Err("the gateway no longer serves this tenant".to_owned());
+        }
         if !self.members().get_mut(&light_node).is_some_and(|member| member.quote_limit.allow()) {
             return Err("too many quotes within an hour".to_owned());
         }

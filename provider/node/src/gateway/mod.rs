@@ -3,6 +3,7 @@
 //! leases of lost light nodes, and checks that they have what they offer.
 
 mod absence;
+mod abuse;
 mod checks;
 mod features;
 mod ingress;

@@ -10,6 +10,7 @@ use iono_host::faults::Subject;
 use iono_host::lease::actions;
 use iono_host::lease::next::Timeouts;
 use iono_host::market::lease::{Lease, LeaseFacts};
+use iono_host::market::reader::CloseRules;
 use iono_host::transactor::LeaseAction;
 use iono_primitives::{LeaseState, LightNodeId};
 use iono_time::{Periodic, unix_now};
@@ -103,10 +104,14 @@ impl Gateway {
 
     /// How far a pause may be dated back; `None` while the chain does not tell.
     async fn max_backdating(&self) -> Option<Duration> {
+        let rules = self.close_rules().await?;
+        Some(Timeouts::new(&self.node.config().leases, Some(rules.max_pause_seconds)).backdating)
+    }
+
+    /// The market's rules for closing; `None` while the chain does not tell.
+    pub(super) async fn close_rules(&self) -> Option<CloseRules> {
         match self.close_rules.get_or_try_init(|| self.node.reader.close_rules()).await {
-            Ok(rules) => {
-                Some(Timeouts::new(&self.node.config().leases, Some(rules.max_pause_seconds)).backdating)
-            }
+            Ok(rules) => Some(*rules),
             Err(error) => {
                 tracing::warn!(%error, "the market's longest pause cannot be read; trying again");
                 None
@@ -116,6 +121,11 @@ impl Gateway {
 
     async fn reconcile_lease(&self, lease: &Lease, start: u64) {
         let Some(facts) = &lease.facts else { return };
+        let is_running = matches!(lease.state(), LeaseState::Active | LeaseState::Paused)
+            && self.node.view().head.timestamp < facts.words.end;
+        if let Some(cut) = lease.abuse.cut.as_ref().filter(|_| is_running) {
+            return self.end_for_abuse(lease, facts, cut).await;
+        }
         let light_node = LightNodeId(facts.words.fizz);
         let connection = match self.members().get(&light_node) {
             Some(member) => member.lost_since.map_or(Connection::Open, Connection::LostAt),

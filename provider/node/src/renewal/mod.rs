@@ -134,7 +134,9 @@ impl Renewer {
         let now = unix_now();
         let market = self.node.market();
         let is_served = |lease: &&Lease| {
-            lease.has_recent_facts() && rules::is_served(lease, !self.node.serves(lease), now)
+            lease.has_recent_facts()
+                && !lease.abuse.is_restricted()
+                && rules::is_served(lease, !self.node.serves(lease), now)
         };
         let served = market.leases().values().filter(is_served);
         served.filter_map(|lease| Some((lease.id, lease.facts.as_ref()?.words))).collect()

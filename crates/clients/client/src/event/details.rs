@@ -82,7 +82,11 @@ impl fmt::Display for Unfinished {
 
 /// One sentence: the service and its problem.
 pub(crate) fn describe_problem(service: &str, problem: &Problem) -> String {
-    format!("service `{service}` does not run: {}", problem.message)
+    match problem.code.as_str() {
+        // Its processes still run.
+        Problem::ABUSE | Problem::DENIED => format!("service `{service}`: {}", problem.message),
+        _ => format!("service `{service}` does not run: {}", problem.message),
+    }
 }
 
 pub(crate) fn format_finding(path: &Path, one: &Diagnostic) -> String {

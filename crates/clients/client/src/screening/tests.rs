@@ -37,6 +37,16 @@ fn marked_providers_are_drawn_by_their_chance_and_not_by_the_number_of_marks() {
 }
 
 #[test]
+fn ends_for_abuse_leave_a_provider_out_by_chance_and_never_bar_it() {
+    let ends = AbuseEnds { ended: 10, leases: 20, left_out_chance: 0.4 };
+    let providers = (1..=10_000).map(|id| (id, ends)).collect();
+    let drawn = draw_for_abuse_ends(&providers, &mut StdRng::seed_from_u64(1));
+    let screening = Screening::decide(drawn, &Anyone, true);
+    assert!(screening.barred.0.is_empty());
+    assert!((3_800..4_200).contains(&screening.doubted.0.len()), "{}", screening.doubted.0.len());
+}
+
+#[test]
 fn an_attestation_has_to_cover_all_that_is_ordered() {
     let tiers = |gpu, standards: &[Compliance]| Attributes {
         gpu,

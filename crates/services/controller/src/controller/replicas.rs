@@ -364,8 +364,27 @@ fn end_cause(stage: &Stage) -> EndCause {
         }
         Some(CloseReason::ImageUnavailable) => EndCause::Workload(provider, Problem::ImageUnavailable),
         Some(CloseReason::CrashLoop) => EndCause::Workload(provider, Problem::Crashes),
-        Some(CloseReason::PolicyViolation) => EndCause::Workload(provider, Problem::Refused),
+        // An end for abuse says nothing about the version. A manifest that is refused shows in the lease's status, long
+        // before the provider closes the lease for it.
+        Some(CloseReason::PolicyViolation) => EndCause::Provider(provider),
         Some(CloseReason::Expired) => EndCause::Expired,
         _ => EndCause::Other,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_end_for_abuse_counts_against_the_provider_and_not_the_version() {
+        for (reason, expected) in [
+            (CloseReason::PolicyViolation, EndCause::Provider(3)),
+            (CloseReason::CrashLoop, EndCause::Workload(3, Problem::Crashes)),
+            (CloseReason::TenantClosed, EndCause::Other),
+        ] {
+            let words = LeaseWords { provider: 3, reason: reason.code(), ..LeaseWords::default() };
+            assert_eq!(end_cause(&Stage::Closed(words)), expected, "{reason}");
+        }
     }
 }

@@ -31,7 +31,7 @@ pub(crate) struct Subnet {
     pub(crate) provider: ProviderId,
     pub(crate) light_node_id: LightNodeId,
     pub(crate) endpoint: String,
-    gateway: Instance,
+    pub(crate) gateway: Instance,
     /// The light node.
     pub(crate) fizz: Instance,
     /// Captures of the traffic between tenants and the gateway's lease API, and between the gateway and the light

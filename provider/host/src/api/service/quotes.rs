@@ -5,6 +5,7 @@ use iono_primitives::{LeaseId, LeaseState, Rate, Region, TokenId};
 use iono_time::unix_now;
 
 use super::LeaseApiService;
+use crate::lease::abuse::AbuseRecord;
 use crate::market::lease::LeaseFacts;
 use crate::order::LeaseSpec;
 use crate::pricing::{self, PriceRequest, Purpose, Token, to_dollars, to_rate};
@@ -24,6 +25,10 @@ impl LeaseApiService {
         if facts.words.lease_state() != Some(LeaseState::Active) {
             let message = format!("lease {lease} is not active; only an active one can be updated");
             return Err(ApiError::conflict("no_quote", message, "wait until it is confirmed"));
+        }
+        if AbuseRecord::of(&self.node, lease).is_restricted() {
+            let message = format!("the provider gives lease {lease} no new terms");
+            return Err(ApiError::conflict("no_quote", message, "`iono status` says why; order elsewhere"));
         }
         // An update settles all past time, so downtime before it could not be given back any more.
         let unrefunded_seconds =

@@ -1,0 +1,85 @@
+//! What a provider's owner has decided against a lease, and what its tenant is told about that.
+
+pub mod billing;
+
+use alloy::primitives::Address;
+use iono_lease_api::Problem;
+use iono_primitives::LeaseId;
+use serde::{Deserialize, Serialize};
+
+use crate::node::HostNode;
+use crate::utc;
+
+/// What a host keeps about a lease to answer abuse.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct AbuseRecord {
+    /// Who owned its escrow account when this host first saw the lease. An account can be given to anybody without
+    /// consent, so a later owner may be a stranger whom the tenant wants to be blamed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub owner: Option<Address>,
+    /// Set while its network is cut, and from then on if it ends so.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub cut: Option<Cut>,
+    /// Its end when its tenant was denied, in unix seconds by the chain's clock. No later extension is honoured.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub denied_end: Option<u64>,
+}
+
+/// The cut of a lease's network.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Cut {
+    /// When it began, in unix seconds by this machine's clock.
+    pub since: u64,
+    /// The owner's words for the tenant.
+    pub reason: String,
+    /// Whether the lease is closed as soon as that costs no stake.
+    pub ends_lease: bool,
+}
+
+impl AbuseRecord {
+    /// The record of a lease; an empty one if the lease is unknown.
+    #[must_use]
+    pub fn of(node: &HostNode, lease: LeaseId) -> Self {
+        node.market().leases().get(&lease).map(|known| known.abuse.clone()).unwrap_or_default()
+    }
+
+    /// Whether the lease's network is cut.
+    #[must_use]
+    pub fn is_cut(&self) -> bool {
+        self.cut.is_some()
+    }
+
+    /// Whether the lease may get neither more time nor other terms.
+    #[must_use]
+    pub fn is_restricted(&self) -> bool {
+        self.is_cut() || self.denied_end.is_some()
+    }
+
+    /// What the tenant of a denied lease is told.
+    #[must_use]
+    pub fn denial_notice(&self) -> Option<Problem> {
+        let message = format!(
+            "the provider no longer serves this tenant: the lease ends at {}, and later time is refunded",
+            utc::format(self.denied_end?)
+        );
+        Some(Problem { code: Problem::DENIED.to_owned(), message })
+    }
+}
+
+impl Cut {
+    /// What the tenant is told. `is_open` says that the lease has not closed yet.
+    #[must_use]
+    pub fn notice(&self, is_open: bool) -> Problem {
+        let reason = &self.reason;
+        let message = if is_open && !self.ends_lease {
+            format!(
+                "the provider has cut the lease's network, and says \"{reason}\". It is not billed, and ends within a \
+                 day unless the provider restores it; `iono cp` still copies its files"
+            )
+        } else {
+            format!("the provider has stopped the lease, and says \"{reason}\"")
+        };
+        Problem { code: Problem::ABUSE.to_owned(), message }
+    }
+}

@@ -1,0 +1,100 @@
+//! When a lease whose network is cut is paused and closed: a pure function of its words on chain.
+//!
+//! `LeaseBook` takes no stake for a close as `PolicyViolation` if the lease is older than the fault delay, and has earned
+//! at least the token's smallest unit since its last update. So the pause leaves that unit billed. The close is sent only
+//! for a paused lease, since a tenant could update an active one just before it, with a quote that it has kept.
+
+#[cfg(test)]
+mod tests;
+
+use iono_bindings::LeaseWords;
+use iono_primitives::{CloseReason, LeaseState};
+use iono_time::DAY;
+
+use super::Cut;
+use crate::lease::snapshot::ARBITER;
+use crate::market::reader::CloseRules;
+use crate::transactor::LeaseAction;
+
+/// After so many seconds a cut ends its lease. Otherwise a provider could wait for the tenant to leave, and have no end
+/// for abuse on its record. A tenant would also compute for free meanwhile.
+pub const MAX_CUT_SECONDS: u64 = DAY;
+/// Decimals of a rate.
+const RATE_DECIMALS: u8 = 18;
+
+/// A lease whose network is cut, at one moment.
+#[derive(Debug, Clone, Copy)]
+pub struct CutLease<'a> {
+    /// Its state on chain.
+    pub words: &'a LeaseWords,
+    /// The owner's decision.
+    pub cut: &'a Cut,
+    /// Downtime that no pause has given back yet. It may have begun before the cut.
+    pub owed_seconds: u64,
+    /// Timestamp of the newest block.
+    pub chain_now: u64,
+    /// This machine's clock, in unix seconds.
+    pub host_now: u64,
+}
+
+impl CutLease<'_> {
+    /// The change on chain that is due.
+    #[must_use]
+    pub fn next_action(&self, rules: CloseRules) -> Option<LeaseAction> {
+        // The contract refuses to blame the tenant of a provider that was proven down.
+        if self.chain_now >= self.words.end || self.words.paused_by == ARBITER {
+            return None;
+        }
+        match self.words.lease_state()? {
+            LeaseState::Active => self.pause(rules),
+            LeaseState::Paused if self.is_end_due(rules) => self.end(rules),
+            _ => None,
+        }
+    }
+
+    fn pause(&self, rules: CloseRules) -> Option<LeaseAction> {
+        let unserved_since = self.chain_now.saturating_sub(self.cut_seconds().max(self.owed_seconds));
+        // A pause that began much earlier would make the end due at once.
+        let earliest_safe = self.chain_now.saturating_sub(safe_pause_seconds(rules) / 2);
+        let since = unserved_since.max(earliest_safe).max(self.earns_at());
+        (since <= self.chain_now).then_some(LeaseAction::Pause { since })
+    }
+
+    fn is_end_due(&self, rules: CloseRules) -> bool {
+        let paused_seconds = self.chain_now.saturating_sub(self.words.stopped_at);
+        self.cut.ends_lease
+            || self.cut_seconds() >= MAX_CUT_SECONDS
+            || paused_seconds >= safe_pause_seconds(rules)
+    }
+
+    fn end(&self, rules: CloseRules) -> Option<LeaseAction> {
+        if self.words.stopped_at < self.earns_at() {
+            // The next pause leaves the missing unit billed.
+            return Some(LeaseAction::Resume);
+        }
+        let start = self.words.end.saturating_sub(self.words.duration.into());
+        let is_allowed = self.chain_now >= start + rules.fault_delay_seconds;
+        is_allowed.then_some(LeaseAction::Close { reason: CloseReason::PolicyViolation })
+    }
+
+    fn cut_seconds(&self) -> u64 {
+        self.host_now.saturating_sub(self.cut.since)
+    }
+
+    /// The time up to which the lease has to be billed to earn one unit. Settled time is left out, since the words do not
+    /// say whether an update has made the contract forget it.
+    fn earns_at(&self) -> u64 {
+        let LeaseWords { rate, decimals, settled_to, unbilled, .. } = *self.words;
+        if rate == 0 {
+            return u64::MAX;
+        }
+        let unit = 10_u128.pow(RATE_DECIMALS.saturating_sub(decimals).into());
+        let seconds = u64::try_from(unit.div_ceil(rate)).unwrap_or(u64::MAX);
+        (settled_to + u64::from(unbilled)).saturating_add(seconds)
+    }
+}
+
+/// After the market's longest pause, anybody can close the lease at the cost of the provider's stake.
+fn safe_pause_seconds(rules: CloseRules) -> u64 {
+    rules.max_pause_seconds / 2
+}

@@ -1,0 +1,122 @@
+//! The owners that get no lease here, and whether an order is one of theirs.
+
+use std::collections::{BTreeSet, HashMap};
+use std::sync::Arc;
+
+use alloy::primitives::Address;
+use anyhow::{Result, ensure};
+use futures::future::join_all;
+use iono_database::Change;
+use iono_host::node::HostNode;
+use iono_primitives::WalletId;
+use parking_lot::Mutex;
+
+/// Namespace of the denied owners in the store.
+const NAMESPACE: &str = "denied-owner";
+/// Largest number of denied owners.
+const MAX_DENIED: usize = 10_000;
+/// Largest number of escrow accounts whose owners are remembered. Anybody can open accounts.
+const MAX_KNOWN_WALLETS: usize = 10_000;
+/// Largest number of owners that are read before one pass over the orders.
+const MAX_READS: usize = 32;
+
+/// Whether the orders of an escrow account may get a bid.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Admission {
+    /// They may.
+    Admitted,
+    /// The account or its owner is denied.
+    Denied,
+    /// Its owner has to be read first.
+    Unknown,
+}
+
+/// The tenants that are kept out.
+pub struct Denials {
+    node: Arc<HostNode>,
+    denied: Mutex<BTreeSet<Address>>,
+    /// The owners of the accounts that have ordered. A later transfer is missed, which gives a denied owner nothing that a
+    /// new key would not.
+    owners: Mutex<HashMap<WalletId, Address>>,
+}
+
+impl Denials {
+    pub(super) async fn load(node: Arc<HostNode>) -> Result<Self> {
+        let documents = node.store.documents(NAMESPACE).await?;
+        let denied: Result<BTreeSet<Address>, _> =
+            documents.iter().map(|document| document.parse()).collect();
+        let denials = Self { node, denied: Mutex::new(denied?), owners: Mutex::default() };
+        denials.report();
+        Ok(denials)
+    }
+
+    pub(super) fn owners(&self) -> Vec<Address> {
+        self.denied.lock().iter().copied().collect()
+    }
+
+    pub(super) async fn deny(&self, owner: Address) -> Result<()> {
+        let has_room = self.denied.lock().len() < MAX_DENIED;
+        ensure!(has_room, "{MAX_DENIED} owners are denied already; `provider deny --undo` makes room");
+        self.node.store.change(&[Change::put(NAMESPACE, format!("{owner:#x}"), &owner)?]).await?;
+        self.denied.lock().insert(owner);
+        self.report();
+        Ok(())
+    }
+
+    pub(super) async fn allow(&self, owner: Address) -> Result<()> {
+        self.node.store.change(&[Change::delete(NAMESPACE, format!("{owner:#x}"))]).await?;
+        self.denied.lock().remove(&owner);
+        self.report();
+        Ok(())
+    }
+
+    fn report(&self) {
+        metrics::gauge!("iono_provider_denied_owners").set(self.denied.lock().len() as f64);
+    }
+
+    /// Decides on an escrow account by its owner, as far as that is known.
+    pub(super) fn admission_of(&self, wallet: WalletId, owner: Option<Address>) -> Admission {
+        if self.node.config().bidding.deny_wallets.contains(&wallet.0) {
+            return Admission::Denied;
+        }
+        let denied = self.denied.lock();
+        match owner {
+            Some(owner) if denied.contains(&owner) => Admission::Denied,
+            None if !denied.is_empty() => Admission::Unknown,
+            _ => Admission::Admitted,
+        }
+    }
+
+    /// Decides on the escrow account of an order.
+    #[must_use]
+    pub fn admission(&self, wallet: WalletId) -> Admission {
+        let owner = self.owners.lock().get(&wallet).copied();
+        self.admission_of(wallet, owner)
+    }
+
+    /// Reads the owners behind the orders that take bids. It makes no request while nobody is denied.
+    pub async fn read_owners_of_orders(&self) {
+        let unknown = self.unknown_wallets();
+        let reads: Vec<_> = unknown.iter().map(|wallet| self.node.reader.tenant_of(*wallet)).collect();
+        let answers = join_all(reads).await;
+        let mut owners = self.owners.lock();
+        if owners.len() >= MAX_KNOWN_WALLETS {
+            owners.clear();
+        }
+        for (wallet, answer) in unknown.into_iter().zip(answers) {
+            match answer {
+                Ok(owner) => _ = owners.insert(wallet, owner),
+                Err(error) => tracing::warn!(%wallet, %error, "an order waits until its owner can be read"),
+            }
+        }
+    }
+
+    fn unknown_wallets(&self) -> Vec<WalletId> {
+        let head = self.node.view().head.number;
+        let market = self.node.market();
+        let open = market.orders().values().filter(|tracked| head < tracked.order.words.close_block);
+        let wallets: BTreeSet<WalletId> = open.map(|tracked| WalletId(tracked.order.words.wallet)).collect();
+        let unknown = wallets.into_iter().filter(|wallet| self.admission(*wallet) == Admission::Unknown);
+        unknown.take(MAX_READS).collect()
+    }
+}

@@ -1,0 +1,33 @@
+//! Ends a light node's lease that the gateway's owner has stopped for abuse.
+
+use iono_host::lease::abuse::Cut;
+use iono_host::lease::abuse::billing::CutLease;
+use iono_host::lease::actions;
+use iono_host::market::lease::{Lease, LeaseFacts};
+use iono_runtime::EventKind;
+use iono_time::unix_now;
+
+use super::Gateway;
+
+impl Gateway {
+    /// Closes the lease's hosts and ports, and sends its pause or its close if one is due.
+    pub(super) async fn end_for_abuse(&self, lease: &Lease, facts: &LeaseFacts, cut: &Cut) {
+        // Only a lease with ingress gets events, so its tenant is told once.
+        self.report(lease.id, EventKind::Failed, &cut.notice(true).message);
+        self.close_ingress(facts.host().light_node, lease.id).await;
+
+        let view = self.node.view();
+        let chain_now = view.head.timestamp;
+        if !view.caught_up || lease.sent_in.is_some() || self.node.is_behind_after_rest(chain_now) {
+            return;
+        }
+        let Some(rules) = self.close_rules().await else { return };
+        let cut = CutLease { words: &facts.words, cut, owed_seconds: 0, chain_now, host_now: unix_now() };
+        let Some(action) = cut.next_action(rules) else { return };
+        if let Err(error) = actions::send(&self.node, lease.id, facts, action).await {
+            tracing::warn!(lease = %lease.id, ?action, %error, "not sent yet");
+        }
+        self.node.market().mark_stale(lease.id);
+        self.node.leases_changed.notify_one();
+    }
+}
