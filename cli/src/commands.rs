@@ -57,6 +57,7 @@ mod subnet;
 mod swap;
 mod text;
 mod tier;
+mod traffic_limits;
 mod update;
 mod usage;
 #[cfg(feature = "vpn")]

@@ -1,8 +1,9 @@
 //! `node-agent`: reports what Kubernetes does not know about a node: GPUs and their memory, the disk's class,
 //! temperatures and benchmark results. It needs no permissions in the cluster or on the node, and only answers
-//! requests (ST-1, ST-2).
+//! requests (ST-1, ST-2). Its command `guard` runs in a pod of its own, which does have permissions.
 
 mod bandwidth_test;
+mod guard;
 mod monitor;
 mod reach;
 mod server;
@@ -13,7 +14,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result};
-use clap::Parser;
+use clap::{Parser, Subcommand};
 use iono_hardware::AGENT_PORT;
 use iono_telemetry::{LogFormat, Process, TelemetryConfig};
 use monitor::MachineMonitor;
@@ -45,6 +46,15 @@ struct Cli {
     /// Form of the log lines: text or json.
     #[arg(long, env = "IONO_AGENT_LOG", default_value = "text", value_parser = log_format)]
     log: LogFormat,
+    #[command(subcommand)]
+    command: Option<Command>,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    /// Limits and records the traffic of the leases on this node, as their provider says.
+    #[command(after_help = "Example:\n  node-agent guard run")]
+    Guard(guard::GuardArgs),
 }
 
 fn all_interfaces() -> SocketAddr {
@@ -63,6 +73,9 @@ fn log_format(text: &str) -> Result<LogFormat, String> {
 async fn main() -> Result<()> {
     let cli = Cli::parse();
     let telemetry = TelemetryConfig { format: cli.log, listen: cli.metrics, ..TelemetryConfig::default() };
+    if let Some(Command::Guard(args)) = cli.command {
+        return guard::run(args, &telemetry).await;
+    }
     let process = Process::start(&telemetry, &[])?;
     // The check comes first, since a process without checks counts as ready.
     let machine = process.health.check("machine");

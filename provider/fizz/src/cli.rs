@@ -5,6 +5,7 @@ use std::path::PathBuf;
 
 use clap::{Args, Parser, Subcommand};
 use clap_complete::Shell;
+use iono_host::program::who_args::WhoArgs;
 
 /// Lends a machine's spare capacity out on Ionosphere, from behind any router: runs containers for a provider's gateway,
 /// which pays a share of each lease.
@@ -60,6 +61,9 @@ pub enum Command {
         after_help = "Example:\n  fizz run --set bidding.enabled=false\n\nSIGHUP reads prices and shares again."
     )]
     Run,
+    /// Names the lease, the escrow account and its owner that a connection from this machine belongs to.
+    #[command(after_help = "Example:\n  fizz who --at '2027-01-05 03:20:11' --to 203.0.113.7")]
+    Who(WhoArgs),
     /// Stops all leases and unmounts their volumes, for a backup or a move. They go on when the daemon starts.
     #[command(after_help = "Example:\n  systemctl stop fizz\n  fizz detach")]
     Detach,

@@ -20,7 +20,7 @@ use iono_host::market::reader::ChainReader;
 use iono_host::node::{HostNode, NodeParts};
 use iono_host::orderly_stop::OrderlyStop;
 use iono_host::program::{self, sources};
-use iono_host::{engine, follow, health_checks, http_limits, machine, reload, start_block, startup};
+use iono_host::{engine, follow, health_checks, http_limits, machine, reload, start_block, startup, traffic};
 use iono_primitives::ProviderId;
 use iono_router::{AddressLeases, PortLeases, Router, RouterConfig};
 use iono_runtime::{Owner, Vault};
@@ -114,6 +114,7 @@ pub async fn run(config: Config, source: reload::ConfigSource) -> Result<()> {
     let reloaded = reload::ReloadChecks { config: settings, certificates };
     shutdown.spawn("reload", reload::run(Arc::clone(&node), source, reloaded, token()));
     shutdown.spawn("http-limits", http_limits::run(Arc::clone(&node), |_, _| {}, token()));
+    shutdown.spawn("traffic", traffic::run(Arc::clone(&node), health.check("traffic"), token()));
     shutdown.spawn("prices", announced_prices::run(Arc::clone(&node), token()));
     shutdown.spawn("subnet", gateway_sync::run(Arc::clone(&node), client, messages, token()));
     tracing::info!(provider = %gateway.provider, fizz = %gateway.light_node, pin = %identity.pin(), "light node running");

@@ -12,6 +12,7 @@ use iono_host::pricing::{MAX_SCRIPT_TIME, PriceRequest};
 use iono_host::program::lost_order::mark_lost;
 use iono_host::reason::Reason;
 use iono_host::subnet::{Answer, LightNodeMessage, LightNodeOffer};
+use iono_host::traffic;
 use iono_primitives::OrderId;
 use iono_time::unix_now;
 
@@ -36,7 +37,7 @@ pub fn current_offer(node: &HostNode, activity: &OwnerActivity) -> LightNodeOffe
         .or_else(|| (!config.bidding.enabled).then(|| "the owner switched it off".to_owned()));
     let free = node.free_capacity(&node.market(), None);
     let offer = LightNodeOffer::of(&free, price_list(&config, free.storage_class), away);
-    let features = [features(node), node.offer().platform_features()].concat();
+    let features = [features(node), node.offer().platform_features(), traffic::features(node)].concat();
     LightNodeOffer { features, ..offer }
 }
 

@@ -7,6 +7,7 @@ use iono_runtime::{Owner, Vault};
 use iono_runtime_docker::{DockerConfig, DockerRuntime, Egress};
 
 use crate::config::{self, Config};
+use crate::traffic::Allowance;
 
 /// The configuration of this machine's Docker engine.
 ///
@@ -23,6 +24,7 @@ pub fn docker_config(config: &Config, vault: Vault) -> Result<DockerConfig> {
             config::Egress::Guard => Egress::Guard,
             config::Egress::External => Egress::External,
         },
+        traffic_rules: Allowance::new(config.traffic_limits(), 0).rules(),
         private_registries: runtime.private_registries.clone(),
         own_registries: crate::own_registries::load(&runtime.own_registries)?,
         image_space: runtime.image_space.map(|space| u64::from(space.0) << 20),

@@ -14,6 +14,8 @@
 //! - [`faults`]: what is wrong with this host, for billing, bids and health checks.
 //! - [`node`]: the state that all parts of a running daemon share.
 //! - [`lease`]: leases, from the match to their end.
+//! - [`traffic`]: the limits on what they send and receive.
+//! - [`earnings`]: what is left of the rent after gas and penalties.
 //! - [`orderly_stop`]: what a daemon sees through before it ends.
 //! - [`api`]: the lease API's methods.
 //! - [`challenge`], [`gpu_check`]: answers to Slark operators.
@@ -32,6 +34,8 @@ mod check_result;
 pub mod clock_skew;
 pub mod config;
 pub mod data_folder;
+pub mod detach_note;
+pub mod earnings;
 pub mod ended_leases;
 pub mod engine;
 pub mod faults;
@@ -62,7 +66,9 @@ pub mod startup;
 pub mod stored;
 mod stored_events;
 pub mod subnet;
+pub mod traffic;
 pub mod transactor;
+mod utc;
 pub mod values;
 
 /// Places at which a test may kill the daemon; see [`iono_telemetry::fail_point`].

@@ -130,6 +130,7 @@ fn merge(old: &Config, fresh: Config) -> Config {
         pricing: fresh.pricing,
         bidding: fresh.bidding,
         leases: fresh.leases,
+        traffic: fresh.traffic,
         money: fresh.money,
         services: fresh.services,
         certificates: fresh.certificates,

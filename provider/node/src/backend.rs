@@ -70,6 +70,7 @@ mod kubernetes {
                 shared_images,
                 own_registries: iono_host::own_registries::load(&config.runtime.own_registries)?,
                 gpu_resource: kubernetes.gpu_resource.clone(),
+                has_guards: kubernetes.guards,
                 ..KubernetesConfig::new(vault, config.engine_dir())
             },
         ))

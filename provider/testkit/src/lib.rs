@@ -6,6 +6,7 @@
 mod manifests;
 mod running;
 mod service_manager;
+pub mod traffic;
 mod visitor;
 
 use std::time::Duration;

@@ -9,6 +9,7 @@ use crate::folders::MemoryFolder;
 use crate::guard::Guard;
 use crate::leases::cdi_cards;
 use crate::sandbox::is_gvisor;
+use crate::traffic::Traffic;
 use crate::volumes::VolumeTrial;
 use crate::{nvidia_toolkit, volumes};
 
@@ -38,6 +39,7 @@ fn cgroup(limit: Limit, has: Option<bool>) -> Enforcement {
 pub(crate) async fn check(
     engine: &Engine,
     guard: &Guard,
+    traffic: &Traffic,
     memory: &MemoryFolder,
     volume_trial: &VolumeTrial,
     config: &DockerConfig,
@@ -49,7 +51,10 @@ pub(crate) async fn check(
     let (version, info) = tokio::join!(docker.version(), docker.info());
     let (version, info) = (version.map_err(to_runtime_error)?, info.map_err(to_runtime_error)?);
     let egress = match guard.check(&info).await {
-        Ok(note) => enforcement(Limit::Egress, true, note),
+        Ok(note) => match traffic.try_rules(&config.traffic_rules).await {
+            Ok(()) => enforcement(Limit::Egress, true, note),
+            Err(error) => enforcement(Limit::Egress, false, error.to_string()),
+        },
         Err(note) => enforcement(Limit::Egress, false, note),
     };
     let seconds = config.quota_interval.as_secs_f32();

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use iono_runtime::Vault;
+use iono_runtime::traffic::TrafficRules;
 
 use crate::Ipv4Network;
 
@@ -29,6 +30,8 @@ pub struct DockerConfig {
     pub dns: Vec<IpAddr>,
     /// How containers are kept away from private networks.
     pub egress: Egress,
+    /// The limits that new leases get, so that a check can try whether the kernel takes them.
+    pub traffic_rules: TrafficRules,
     /// Registries on private networks that leases may use, as images name them; without a port, at every port.
     pub private_registries: BTreeSet<String>,
     /// The provider's mirrors and logins, which serve public images only.
@@ -70,6 +73,7 @@ impl DockerConfig {
             addresses: Ipv4Network::default(),
             dns: Vec::new(),
             egress: Egress::Guard,
+            traffic_rules: TrafficRules::default(),
             private_registries: BTreeSet::new(),
             own_registries: Vec::new(),
             image_space: None,

@@ -9,6 +9,7 @@
 //! | connection, errors; names, labels and lists of the owner's objects | `engine` |
 //! | the marked folder, and which volumes it must have | `volume_records`, `data_folder` |
 //! | egress guard, rules between the services of a lease | `guard` |
+//! | limits on traffic, cut networks, the record of connections | `traffic` |
 //! | events, exits and their reasons | `events` |
 //! | images that tenants upload | `uploaded` |
 //! | images and digests, removal of unused images, disk space | `images`, `fetched_images`, `image_space` |
@@ -53,6 +54,7 @@ mod sandbox;
 mod secrets;
 mod shell;
 mod subnets;
+mod traffic;
 mod uploaded;
 mod usage;
 mod users;

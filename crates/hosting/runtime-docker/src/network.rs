@@ -38,7 +38,7 @@ pub(crate) struct NetworkPlan {
     mtu: Option<u32>,
 }
 
-fn subnets(network: &Network) -> Vec<Ipv4Network> {
+pub(crate) fn subnets(network: &Network) -> Vec<Ipv4Network> {
     let configs = network.ipam.iter().flat_map(|ipam| ipam.config.iter().flatten());
     configs.filter_map(|config| config.subnet.as_deref()?.parse().ok()).collect()
 }

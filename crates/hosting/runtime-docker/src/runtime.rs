@@ -8,6 +8,7 @@ use futures::future::try_join_all;
 use futures::stream::StreamExt;
 use iono_primitives::LeaseId;
 use iono_runtime::blobs::{BlobLimits, BlobStore};
+use iono_runtime::traffic::{ConnectionQuery, Findings, TrafficPolicy, TrafficReport};
 use iono_runtime::volumes::PersistentVolume;
 use iono_runtime::{
     ByteStream, Capabilities, Connection, Disk, EndpointUpdater, Enforcement, EventKind, EventStream,
@@ -36,6 +37,7 @@ use crate::network::Networks;
 use crate::quota::DiskWatch;
 use crate::secrets::Secrets;
 use crate::shell::ContainerShell;
+use crate::traffic::Traffic;
 use crate::uploaded::UploadedImages;
 use crate::volume_records::Records;
 use crate::volumes::{VolumeTrial, Volumes};
@@ -55,6 +57,7 @@ struct Parts {
     engine: Arc<Engine>,
     memory: MemoryFolder,
     guard: Arc<Guard>,
+    traffic: Arc<Traffic>,
     events: Arc<Events>,
     fetched_images: Arc<FetchedImages>,
     image_space: Arc<ImageSpace>,
@@ -83,6 +86,7 @@ impl Parts {
             config.egress,
             &config.dns,
         ));
+        let traffic = Arc::new(Traffic::new(engine.clone(), &config));
         let events = Arc::new(Events::new(engine.clone()));
         let fetched_images = Arc::new(FetchedImages::new(engine.clone(), folder.own("images")));
         let blob_limits = BlobLimits { max_bytes: config.upload_space, disk_floor: config.disk_floor };
@@ -111,6 +115,7 @@ impl Parts {
             engine: engine.clone(),
             events: events.clone(),
             guard: guard.clone(),
+            traffic: traffic.clone(),
             lease_locks,
             logs: logs.clone(),
             manifests: manifests.clone(),
@@ -125,6 +130,7 @@ impl Parts {
             engine,
             memory,
             guard,
+            traffic,
             events,
             fetched_images,
             image_space,
@@ -221,6 +227,7 @@ impl Runtime for DockerRuntime {
         self.parts.fetched_images.evict(0).await?;
         self.parts.leases.remove_trials(0).await?;
         program_images::remove_all(&self.parts.engine).await?;
+        self.parts.traffic.retire()?;
         self.parts.volumes.folder.retire()?;
         self.parts.guard.uninstall().await
     }
@@ -297,6 +304,26 @@ impl Runtime for DockerRuntime {
             usage::measure(self.shell_of(container), layer)
         });
         try_join_all(each).await
+    }
+
+    async fn limit_traffic(&self, policy: &TrafficPolicy) -> Result<(), RuntimeError> {
+        self.parts.traffic.limit(policy).await
+    }
+
+    async fn traffic(&self) -> Result<TrafficReport, RuntimeError> {
+        self.parts.traffic.report().await
+    }
+
+    async fn find_connections(&self, query: &ConnectionQuery) -> Result<Findings, RuntimeError> {
+        self.parts.traffic.find(*query).await
+    }
+
+    async fn cut_network(&self, lease: LeaseId) -> Result<(), RuntimeError> {
+        self.parts.traffic.cut(lease).await
+    }
+
+    async fn restore_network(&self, lease: LeaseId) -> Result<(), RuntimeError> {
+        self.parts.traffic.restore(lease).await
     }
 
     async fn shell(
@@ -381,8 +408,8 @@ impl Runtime for DockerRuntime {
     }
 
     async fn check(&self) -> Result<Capabilities, RuntimeError> {
-        let Parts { config, engine, guard, memory, .. } = &*self.parts;
-        check::check(engine, guard, memory, &self.parts.volume_trial, config).await
+        let Parts { config, engine, guard, traffic, memory, .. } = &*self.parts;
+        check::check(engine, guard, traffic, memory, &self.parts.volume_trial, config).await
     }
 
     async fn try_container(&self, gpus: &[String], _: Option<LeaseId>) -> Result<(), RuntimeError> {

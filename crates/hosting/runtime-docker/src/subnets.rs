@@ -59,7 +59,7 @@ impl Ipv4Network {
         self.overlaps(Self::new(address, 32))
     }
 
-    fn overlaps(self, other: Self) -> bool {
+    pub(crate) fn overlaps(self, other: Self) -> bool {
         let (a, b) = (u64::from(self.first), u64::from(other.first));
         a < b + other.size() && b < a + self.size()
     }

@@ -42,6 +42,8 @@ pub struct KubernetesConfig {
     pub own_registries: Vec<OwnAccess>,
     /// Name of the nodes' GPU resource: `nvidia.com/gpu`, `amd.com/gpu`.
     pub gpu_resource: String,
+    /// Whether each node has a guard, which limits and records the traffic of leases.
+    pub has_guards: bool,
 }
 
 impl KubernetesConfig {
@@ -62,6 +64,7 @@ impl KubernetesConfig {
             shared_images: BTreeSet::new(),
             own_registries: Vec::new(),
             gpu_resource: "nvidia.com/gpu".to_owned(),
+            has_guards: false,
         }
     }
 }

@@ -13,6 +13,7 @@
 //! - `manifests`, `pod_events`: stored manifests, and reactions to changes of pods.
 //! - `claim_records`: which volumes hold the data of leases. `scheduling`: which nodes take their pods.
 //! - `volumes`: what snapshots of volumes and their restore need.
+//! - `traffic`, `guards`: limits on the traffic of leases, cut networks, and the record of connections.
 //! - `runtime` puts these together to an [`iono_runtime::Runtime`].
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
@@ -21,6 +22,7 @@ mod check;
 mod claim_records;
 mod cluster;
 mod config;
+mod guards;
 mod inventory;
 mod kubelet_events;
 mod manifests;
@@ -38,6 +40,7 @@ mod session;
 mod snapshot;
 #[cfg(test)]
 mod test_pods;
+mod traffic;
 mod volumes;
 
 pub use config::{ClusterConfig, KubernetesConfig};

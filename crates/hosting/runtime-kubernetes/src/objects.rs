@@ -23,6 +23,7 @@ use crate::names::key;
 use crate::quantity::mebibytes;
 use crate::{KubernetesConfig, Names};
 
+pub(crate) use network::{CUT, OUTSIDE_POLICIES};
 pub(crate) use pod::VOLUME_GROUP;
 pub(crate) use pod::{ROUTED_CONDITION, own_login_secret, template_label, volume_name};
 
@@ -91,6 +92,10 @@ pub struct ExistingState {
     pub own_logins: BTreeMap<String, Credentials>,
     /// IP addresses of services whose names cannot be DNS names, by service.
     pub addresses: BTreeMap<String, String>,
+    /// TCP ports of other machines to which the lease cannot connect.
+    pub closed_ports: BTreeSet<u16>,
+    /// Whether the lease's network is cut.
+    pub is_cut: bool,
 }
 
 /// Input for building each object.

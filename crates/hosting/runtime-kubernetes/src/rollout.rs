@@ -37,6 +37,7 @@ use crate::inventory::Inventory;
 use crate::objects::{self, ExistingState, Object};
 use crate::session::Logs;
 use crate::snapshot::ClusterSnapshot;
+use crate::traffic::Traffic;
 use claim_ban::ClaimBans;
 use restart::{Restart, service_from};
 use settle::ServiceRollout;
@@ -88,11 +89,12 @@ impl Rollouts {
     pub(crate) async fn apply(
         &self,
         workload: &Workload,
+        traffic: &Traffic,
         endpoints: &dyn EndpointUpdater,
     ) -> Result<(), RuntimeError> {
         workload.check()?;
         let _lock = self.locks.lock(workload.lease).await;
-        let result = self.reconcile_with_data(workload, endpoints).await;
+        let result = self.reconcile_with_data(workload, traffic, endpoints).await;
         if let Err(error) = &result {
             self.events.emit_once(workload.lease, None, EventKind::Failed, error.to_string());
         }
@@ -103,6 +105,7 @@ impl Rollouts {
     async fn reconcile_with_data(
         &self,
         workload: &Workload,
+        traffic: &Traffic,
         endpoints: &dyn EndpointUpdater,
     ) -> Result<(), RuntimeError> {
         let lease = workload.lease;
@@ -112,7 +115,7 @@ impl Rollouts {
         if !needed.is_empty() && !self.claims.has_all(lease, &needed).await? {
             self.claim_bans.lift(lease).await?;
         }
-        let result = self.reconcile(workload, endpoints).await;
+        let result = self.reconcile(workload, traffic, endpoints).await;
         if !needed.is_empty() {
             self.claim_bans.impose(lease).await;
         }
@@ -123,12 +126,14 @@ impl Rollouts {
     async fn reconcile(
         &self,
         workload: &Workload,
+        traffic: &Traffic,
         endpoints: &dyn EndpointUpdater,
     ) -> Result<(), RuntimeError> {
         let (lease, cluster) = (workload.lease, &*self.cluster);
         let mut existing = self.existing_state(workload, &cluster.snapshot(lease)).await?;
         unstarted::remove(cluster, lease).await?;
         let before = cluster.snapshot(lease);
+        traffic.add_to(&mut existing, lease);
         apply::create_aliased_services(cluster, &self.config, workload, &before, &mut existing).await?;
         let objects = objects::build(&self.config, &cluster.names, workload, &existing)?;
         let text: Vec<&serde_json::Value> = objects.iter().map(|object| &object.value).collect();

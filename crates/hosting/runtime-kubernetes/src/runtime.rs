@@ -7,6 +7,7 @@ use futures::future::join_all;
 use futures::stream::StreamExt;
 use iono_primitives::LeaseId;
 use iono_runtime::api::NoEndpointUpdater;
+use iono_runtime::traffic::{ConnectionQuery, Findings, TrafficPolicy, TrafficReport};
 use iono_runtime::volumes::PersistentVolume;
 use iono_runtime::{
     ByteStream, Capabilities, Connection, Disk, EndpointUpdater, Enforcement, EventKind, EventLog,
@@ -21,6 +22,7 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 use crate::check::Checks;
 use crate::claim_records::ClaimRecords;
 use crate::cluster::{Cluster, StoreWriters};
+use crate::guards::Guards;
 use crate::inventory::Inventory;
 use crate::manifests::Manifests;
 use crate::own_files::OwnFiles;
@@ -28,6 +30,7 @@ use crate::pod_events::PodEvents;
 use crate::pod_status::name_of;
 use crate::rollout::Rollouts;
 use crate::session::{Commands, Logs, PodOutputs, PodShell, forward, kept, running_pod, running_replicas};
+use crate::traffic::Traffic;
 use crate::{KubernetesConfig, Names, volumes};
 
 /// Runs leases on Kubernetes. Cheap to clone; its watches end when the last clone is dropped.
@@ -50,6 +53,7 @@ struct Parts {
     rollouts: Rollouts,
     manifests: Arc<Manifests>,
     inventory: Arc<Inventory>,
+    traffic: Traffic,
     checks: Checks,
 }
 
@@ -65,6 +69,8 @@ impl Parts {
         let commands = Arc::new(Commands::new(Arc::clone(&cluster)));
         let manifests = Arc::new(Manifests::new(Arc::clone(&cluster), config.namespace.clone()));
         let inventory = Arc::new(Inventory::new(Arc::clone(&config), Arc::clone(&cluster)));
+        let guards = || Guards::new(Arc::clone(&cluster), Arc::clone(&commands), config.namespace.clone());
+        let traffic = Traffic::new(Arc::clone(&cluster), config.has_guards.then(guards));
         let parts = Self {
             rollouts: Rollouts::new(
                 Arc::clone(&config),
@@ -83,6 +89,7 @@ impl Parts {
             ),
             manifests,
             inventory,
+            traffic,
             config,
             cluster,
             locks,
@@ -137,7 +144,7 @@ impl Runtime for KubernetesRuntime {
     }
 
     async fn apply(&self, workload: &Workload, endpoints: &dyn EndpointUpdater) -> Result<(), RuntimeError> {
-        self.parts.rollouts.apply(workload, endpoints).await
+        self.parts.rollouts.apply(workload, &self.parts.traffic, endpoints).await
     }
 
     async fn observe(&self) -> Result<Vec<ObservedLease>, RuntimeError> {
@@ -156,6 +163,7 @@ impl Runtime for KubernetesRuntime {
         cluster.cache.terminations.forget_lease(lease);
         events.forget(lease);
         locks.forget(lease);
+        self.parts.traffic.forget(lease);
         Ok(())
     }
 
@@ -259,6 +267,27 @@ impl Runtime for KubernetesRuntime {
             PodShell { commands: Arc::clone(commands), pod: one.pod }.usage(one.index, &config.gpu_resource)
         });
         Ok(join_all(each).await)
+    }
+
+    async fn limit_traffic(&self, policy: &TrafficPolicy) -> Result<(), RuntimeError> {
+        self.parts.traffic.limit(policy);
+        Ok(())
+    }
+
+    async fn traffic(&self) -> Result<TrafficReport, RuntimeError> {
+        self.parts.traffic.report().await
+    }
+
+    async fn find_connections(&self, query: &ConnectionQuery) -> Result<Findings, RuntimeError> {
+        self.parts.traffic.find(query).await
+    }
+
+    async fn cut_network(&self, lease: LeaseId) -> Result<(), RuntimeError> {
+        self.parts.traffic.set_cut(lease, true).await
+    }
+
+    async fn restore_network(&self, lease: LeaseId) -> Result<(), RuntimeError> {
+        self.parts.traffic.set_cut(lease, false).await
     }
 
     async fn shell(

@@ -9,6 +9,7 @@ use async_trait::async_trait;
 use iono_primitives::LeaseId;
 
 use crate::blobs::BlobStore;
+use crate::traffic::{ConnectionQuery, Findings, TrafficPolicy, TrafficReport};
 use crate::volumes::PersistentVolume;
 use crate::{
     ByteStream, Capabilities, Connection, Disk, Enforcement, EventKind, EventStream, ExecRequest,
@@ -218,6 +219,39 @@ pub trait Runtime: Send + Sync {
     /// # Errors
     /// See the trait.
     async fn usage(&self, lease: LeaseId) -> Result<Vec<Usage>, RuntimeError>;
+
+    /// States the limits on the traffic of all leases, in place of earlier ones, and has their connections recorded.
+    /// Call it before a lease is applied. It is cheap if nothing has changed.
+    ///
+    /// # Errors
+    /// When the firewall cannot be changed.
+    async fn limit_traffic(&self, policy: &TrafficPolicy) -> Result<(), RuntimeError>;
+
+    /// What the leases of [`Runtime::limit_traffic`] have sent and received, and what was dropped. It also sets missing
+    /// rules, such as those of a new pod, so the daemon asks every few seconds.
+    ///
+    /// # Errors
+    /// See the trait.
+    async fn traffic(&self) -> Result<TrafficReport, RuntimeError>;
+
+    /// Searches the record of connections. That needs no running daemon.
+    ///
+    /// # Errors
+    /// When the record cannot be read; [`RuntimeError::Refused`] by a cluster that keeps none.
+    async fn find_connections(&self, query: &ConnectionQuery) -> Result<Findings, RuntimeError>;
+
+    /// Drops all packets between a lease and anything outside it. Its replicas keep running, and their logs and files
+    /// can still be read. The cut lasts until [`Runtime::restore_network`] or the lease's removal. Idempotent.
+    ///
+    /// # Errors
+    /// [`RuntimeError::Refused`] if the machine's owner manages the firewall.
+    async fn cut_network(&self, lease: LeaseId) -> Result<(), RuntimeError>;
+
+    /// Ends [`Runtime::cut_network`]; succeeds for a lease that is not cut.
+    ///
+    /// # Errors
+    /// See the trait.
+    async fn restore_network(&self, lease: LeaseId) -> Result<(), RuntimeError>;
 
     /// The shell of a running replica, for [`crate::upload`].
     ///

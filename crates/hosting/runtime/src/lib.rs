@@ -25,6 +25,7 @@ mod problem;
 pub mod shell;
 pub mod shell_copy;
 pub mod stream;
+pub mod traffic;
 pub mod unfinished;
 pub mod upload;
 pub mod usage;

@@ -114,6 +114,8 @@ pub enum EventKind {
     HttpLimit,
     /// A certificate for a host name was issued, or could not be.
     Certificate,
+    /// The lease has reached one of its provider's limits on traffic.
+    TrafficLimit,
 }
 
 /// Size of a terminal in characters.

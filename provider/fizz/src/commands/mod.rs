@@ -7,7 +7,8 @@ mod init;
 use anyhow::Result;
 use clap::CommandFactory as _;
 use iono_host::config::{Config, Role};
-use iono_host::program::{self, output};
+use iono_host::engine::docker_for_inspection;
+use iono_host::program::{self, output, who};
 use iono_host::reload::ConfigSource;
 use iono_identity::ServerIdentity;
 use serde_json::json;
@@ -31,6 +32,10 @@ pub async fn run(cli: Cli) -> Result<()> {
         }
         Command::Pin => pin(&common, &load(&common)?),
         Command::Check => check::run(&common, &load(&common)?).await,
+        Command::Who(args) => {
+            let config = load(&common)?;
+            who::run(&config, &docker_for_inspection(&config)?, &args.query(), common.json).await
+        }
         Command::Detach => folders::detach(&common, &load(&common)?).await,
         Command::AcceptLoss => folders::accept_loss(&common, &load(&common)?).await,
         Command::Run => {

@@ -10,4 +10,5 @@ mod light;
 mod requests;
 mod restarts;
 mod secrecy;
+mod traffic;
 mod uploads;

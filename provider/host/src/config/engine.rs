@@ -127,6 +127,9 @@ pub struct Kubernetes {
     /// An image with `slark-runner`, such as that of this provider. Without it challenges cannot be answered.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub challenge_image: Option<String>,
+    /// Whether each node runs `node-agent guard`. Without guards, leases have closed ports but no other limits on
+    /// traffic, and their connections are not recorded.
+    pub guards: bool,
 }
 
 impl Runtime {
@@ -215,6 +218,7 @@ impl Default for Kubernetes {
             gpu_resource: "nvidia.com/gpu".to_owned(),
             probe_image: None,
             challenge_image: None,
+            guards: false,
         }
     }
 }

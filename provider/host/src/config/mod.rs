@@ -10,6 +10,7 @@ pub mod public;
 mod rules;
 pub mod template;
 mod tokens;
+mod traffic;
 mod warnings;
 
 use std::net::{IpAddr, SocketAddr};
@@ -30,6 +31,7 @@ pub use light_node::{Gateway, Pause, Role, Subnet};
 pub use public::{HostCertificate, Public};
 pub use rules::{Bidding, Cap, Leases, Money, Reserve};
 pub use tokens::{AcceptedTokens, MAX_TOKENS, TokenName};
+pub use traffic::Traffic;
 
 /// All settings of `provider run` and `fizz run`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -86,6 +88,9 @@ pub struct Config {
     /// Time limits of leases.
     #[serde(default)]
     pub leases: Leases,
+    /// Limits on the traffic of leases, and the record of their connections.
+    #[serde(default)]
+    pub traffic: Traffic,
     /// Settlements and cash-outs.
     #[serde(default)]
     pub money: Money,
@@ -214,6 +219,7 @@ impl Config {
         self.certificates.iter().try_for_each(HostCertificate::validate)?;
         self.acme.iter().try_for_each(Acme::validate)?;
         self.runtime.kubernetes.validate()?;
+        self.traffic.validate()?;
         if let Err(error) = self.runtime.addresses.parse::<iono_runtime_docker::Ipv4Network>() {
             return wrong("runtime.addresses", &error.to_string());
         }

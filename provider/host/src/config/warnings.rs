@@ -29,6 +29,7 @@ impl Config {
                     "{key} is only 1 MiB, since a number without a unit counts bytes; write \"8Gi\" for 8 GiB"
                 )
             })
+            .chain(self.traffic_warning())
             .collect()
     }
 }

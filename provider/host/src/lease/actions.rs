@@ -163,6 +163,7 @@ pub async fn apply(
         node.save().await.map_err(|error| StepError::Routes(error.to_string()))?;
     }
     set_routes(node, lease, sent).await?;
+    crate::traffic::enforce(node).await?;
     node.ended_leases.remove(lease);
     fail_point("host.apply.routed");
     node.challenge_room.give_way(|| node.free_beside_leases()).await;

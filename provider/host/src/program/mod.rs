@@ -7,6 +7,8 @@ pub mod lease_api;
 pub mod lost_order;
 pub mod output;
 pub mod sources;
+pub mod who;
+pub mod who_args;
 
 use std::path::Path;
 use std::process::ExitCode;

@@ -4,15 +4,18 @@ use std::collections::BTreeSet;
 
 use iono_lease_api::Hosting;
 use iono_primitives::platform::Platform;
+use iono_traffic_limits::TrafficLimits;
 
 /// So that no light node crowds out the platforms of the others.
 const MAX_PLATFORMS_OF_ONE: usize = 8;
 
-/// The features that all light nodes have, the platforms that any of them has, and their least and most room for uploads.
+/// The features that all light nodes have, the platforms that any of them has, their least and most room for uploads,
+/// and their strictest limits on traffic.
 pub(super) fn merge(light_nodes: &[&[String]]) -> Vec<String> {
     let mut common = light_nodes.first().map(|features| features.to_vec()).unwrap_or_default();
     common.retain(|feature| Platform::from_feature(feature).is_none());
     common.retain(|feature| Hosting::upload_room_of(feature).is_none());
+    common.retain(|feature| !TrafficLimits::is_stated_by(feature));
     let mut platforms = BTreeSet::new();
     for features in light_nodes {
         common.retain(|feature| features.contains(feature));
@@ -23,12 +26,21 @@ pub(super) fn merge(light_nodes: &[&[String]]) -> Vec<String> {
     let mut rooms: BTreeSet<u64> = stated.filter_map(|feature| Hosting::upload_room_of(feature)).collect();
     common.extend(rooms.pop_first().map(Hosting::upload_room_feature));
     common.extend(rooms.pop_last().map(Hosting::upload_room_feature));
+    let limits = light_nodes.iter().map(|features| TrafficLimits::from_features(features));
+    common.extend(limits.fold(TrafficLimits::default(), TrafficLimits::strictest).to_features());
     common
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_gateway_states_the_strictest_limits_on_traffic() {
+        let slow = ["closed-ports=25", "bandwidth-mbit=10"].map(str::to_owned);
+        let fast = ["closed-ports=25", "bandwidth-mbit=100"].map(str::to_owned);
+        assert_eq!(merge(&[&fast, &slow, &[]]), slow);
+    }
 
     #[test]
     fn a_gateway_states_the_least_and_the_most_room_for_uploads() {

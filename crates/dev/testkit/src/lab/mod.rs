@@ -9,6 +9,7 @@
 
 mod link;
 mod namespace;
+mod outside;
 mod segments;
 mod tun;
 
@@ -21,6 +22,7 @@ use anyhow::Result;
 
 pub use link::Link;
 pub use namespace::Namespace;
+pub use outside::{Outside, Visit};
 
 use link::Relay;
 

@@ -60,6 +60,7 @@ impl Leases {
             existing = self.discard_outside(plan.subnet, existing).await?;
             let rollouts = self.plan(workload, &existing, &images)?;
             if let Some(created) = self.prepare(lease, plan, &rollouts, &existing).await? {
+                self.traffic.prepare(lease, plan.subnet).await?;
                 let existing = [existing, created].concat();
                 return self.roll_out_all(workload, plan, &images, &existing, endpoints).await;
             }

@@ -26,7 +26,8 @@ impl Leases {
         let mut rounds = Periodic::starting_after_pause(LISTING_INTERVAL);
         while rounds.next().await {
             let Ok(mut containers) = self.engine.containers(None).await else { continue };
-            containers.retain(|container| container.live.is_some());
+            // No probe reaches a replica whose network is cut.
+            containers.retain(|container| container.live.is_some() && !self.traffic.is_cut(container.lease));
             probers.retain(|id, _| containers.iter().any(|container| container.id == *id));
             for container in containers {
                 let Some(live) = container.live.clone() else { continue };

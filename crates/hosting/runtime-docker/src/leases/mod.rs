@@ -35,6 +35,7 @@ use crate::logs::Logs;
 use crate::manifests::Manifests;
 use crate::network::Networks;
 use crate::secrets::Secrets;
+use crate::traffic::Traffic;
 use crate::volumes::Volumes;
 pub(crate) use gpus::cdi_cards;
 pub(crate) use spec::Specs;
@@ -51,6 +52,7 @@ pub(crate) struct Leases {
     pub(crate) networks: Networks,
     pub(crate) secrets: Secrets,
     pub(crate) specs: Specs,
+    pub(crate) traffic: Arc<Traffic>,
     pub(crate) volumes: Arc<Volumes>,
     /// The workloads that this process applied last. The engine's state takes precedence.
     pub(crate) applied: Mutex<HashMap<LeaseId, Arc<Workload>>>,
@@ -138,6 +140,7 @@ impl Leases {
     /// Removes the network with its rules, secret files and saved logs.
     async fn remove_network_and_files(&self, lease: LeaseId) -> Result<(), RuntimeError> {
         tokio::try_join!(self.networks.remove(lease), self.guard.remove_lease(lease))?;
+        self.traffic.remove(lease).await?;
         self.secrets.remove(lease)?;
         self.logs.remove(lease)
     }

@@ -18,4 +18,5 @@ mod reboot;
 mod registry;
 mod registry_limits;
 mod start;
+mod traffic;
 mod uploaded;

@@ -1,7 +1,7 @@
 //! Network policies, which deny all traffic except what is allowed here, and the Services for names within a
 //! lease.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use iono_net::PRIVATE_NETWORKS;
@@ -18,17 +18,24 @@ use super::{Context, Object};
 use crate::names::{dns_name, key, service_label};
 
 const DNS: u16 = 53;
+/// The policies that allow traffic across the lease's border.
+pub(crate) const OUTSIDE_POLICIES: [&str; 3] = ["names", "internet", "router"];
+/// The annotation of a lease whose network is cut. Its outside policies select pods with such a label, which none has.
+pub(crate) const CUT: &str = "cut";
 
 /// The policies of the lease and of each of its services.
 pub(super) fn objects(context: &Context<'_>) -> Result<Vec<Object>, RuntimeError> {
     let both = vec!["Ingress".to_owned(), "Egress".to_owned()];
     let deny_all = NetworkPolicySpec { policy_types: Some(both), ..all_pods() };
-    let mut objects = vec![
-        context.object("nothing", policy(deny_all))?,
-        context.object("names", policy(dns(context)))?,
-        context.object("internet", policy(internet(context)))?,
-        context.object("router", policy(router(context)))?,
-    ];
+    let mut objects = vec![context.object("nothing", policy(deny_all))?];
+    for (name, mut spec) in
+        OUTSIDE_POLICIES.into_iter().zip([dns(context), internet(context), router(context)])
+    {
+        if context.existing.is_cut {
+            spec.pod_selector = Some(label_selector(&key(CUT), "true"));
+        }
+        objects.push(context.object(name, policy(spec))?);
+    }
     for service in &context.workload.services {
         objects.push(context.object(&format!("to-{}", service.name), policy(ingress(service)))?);
         objects.push(context.object(&format!("from-{}", service.name), policy(egress(context, service)))?);
@@ -93,7 +100,28 @@ fn internet(context: &Context<'_>) -> NetworkPolicySpec {
     let private = PRIVATE_NETWORKS.map(|network| network.to_string());
     let own = &context.existing.cluster_cidrs;
     let except: Vec<&str> = private.iter().chain(own).map(String::as_str).collect();
-    egress_policy(all_pods(), vec![block("0.0.0.0/0", &except)], Vec::new())
+    egress_policy(all_pods(), vec![block("0.0.0.0/0", &except)], open_ports(&context.existing.closed_ports))
+}
+
+/// A policy can only allow, so it lists the ranges between the closed ports. An empty list allows everything.
+fn open_ports(closed: &BTreeSet<u16>) -> Vec<NetworkPolicyPort> {
+    if closed.is_empty() {
+        return Vec::new();
+    }
+    let of_protocol = |protocol: &str| NetworkPolicyPort {
+        protocol: Some(protocol.to_owned()),
+        ..NetworkPolicyPort::default()
+    };
+    let mut open = vec![of_protocol("UDP")];
+    let mut first = 1;
+    for next_closed in closed.iter().copied().map(i32::from).chain([i32::from(u16::MAX) + 1]) {
+        if first < next_closed {
+            let (port, end_port) = (Some(IntOrString::Int(first)), Some(next_closed - 1));
+            open.push(NetworkPolicyPort { port, end_port, ..of_protocol("TCP") });
+        }
+        first = next_closed + 1;
+    }
+    open
 }
 
 /// Allows the provider's router: from the provider's namespace, and from the configured address blocks.
@@ -213,4 +241,24 @@ fn transport(port: &Port) -> String {
         Protocol::Udp => "UDP",
     }
     .to_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn all_ports_are_open_but_the_closed_ones() {
+        let ranges = |closed: &[u16]| {
+            let open = open_ports(&closed.iter().copied().collect());
+            let range = |port: NetworkPolicyPort| match port.port? {
+                IntOrString::Int(first) => Some((first, port.end_port?)),
+                IntOrString::String(_) => None,
+            };
+            open.into_iter().filter_map(range).collect::<Vec<_>>()
+        };
+        assert_eq!(ranges(&[25, 465]), [(1, 24), (26, 464), (466, 65_535)]);
+        assert_eq!(ranges(&[1, 2, 4, 65_535]), [(3, 3), (5, 65_534)]);
+        assert!(open_ports(&BTreeSet::new()).is_empty());
+    }
 }

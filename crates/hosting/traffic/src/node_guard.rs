@@ -1,0 +1,35 @@
+//! What a provider tells the guard on a node of its cluster.
+
+use std::collections::BTreeSet;
+use std::net::Ipv4Addr;
+
+use iono_primitives::LeaseId;
+use serde::{Deserialize, Serialize};
+
+use crate::{Retention, TrafficRules};
+
+/// Everything that the guard has to enforce and record. It replaces the state before it.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NodeState {
+    /// The provider, so that the guards of several can share a node.
+    pub owner: String,
+    /// How much of the record of connections is kept.
+    pub retention: Retention,
+    /// The leases with pods on the node.
+    pub leases: Vec<GuardedLease>,
+}
+
+/// A lease with pods on a node.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct GuardedLease {
+    /// Its id.
+    pub lease: LeaseId,
+    /// The addresses of its pods on this node.
+    pub local: BTreeSet<Ipv4Addr>,
+    /// The addresses of its pods on all nodes.
+    pub peers: BTreeSet<Ipv4Addr>,
+    /// Its limits.
+    pub rules: TrafficRules,
+    /// Whether its network is cut.
+    pub is_cut: bool,
+}
