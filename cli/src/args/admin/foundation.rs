@@ -7,6 +7,12 @@ use iono_primitives::parse_address;
 /// Delegations of the foundation. They stay until a provider's capacity is well used or the commitment ends.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Foundation {
+    /// Delegate to a new provider all that it needs to bid, with a margin for penalties (foundation)
+    #[command(after_help = "Examples:\n  iono admin foundation invite 3")]
+    Invite {
+        /// The number that `provider setup --invited` has printed
+        provider: u32,
+    },
     /// Delegate to a provider; counts from the next era (foundation)
     #[command(after_help = "Examples:\n  iono admin foundation delegate 3 500")]
     Delegate {

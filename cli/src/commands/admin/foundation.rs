@@ -34,6 +34,18 @@ pub(super) async fn run(context: &Context, args: Args) -> Result<Report> {
     let foundation = Foundation::of(client).await?;
     let with_symbol = |amount: Spon| foundation.spon().show(U256::from(amount.0));
     match args {
+        Args::Invite { provider } => {
+            let invited = foundation.invite(provider).await?;
+            let whom = format!("provider {provider} of {}", invited.owner);
+            let text = match &invited.delegation {
+                Some(done) => format!(
+                    "delegated {} to {whom}; it can bid from the next era on",
+                    with_symbol(done.delegated)
+                ),
+                None => format!("{whom} has {} already", with_symbol(invited.stake)),
+            };
+            Ok(Report::new(&invited, text))
+        }
         Args::Delegate { provider, amount } => {
             let done = foundation.delegate(provider, &amount).await?;
             let (_, now) = client.chain().head().await?;

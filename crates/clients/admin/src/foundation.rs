@@ -10,7 +10,7 @@ use iono_client::chain::{CallContext as _, Chain};
 use iono_client::providers::Provider;
 use iono_client::spon::Spon;
 use iono_client::staking::{
-    StakeWithdrawn, StakingPools, UnbondingRequest, Unstaked, parse_payment, send_withdrawals,
+    StakeWithdrawn, StakingPools, UnbondingRequest, Unstaked, parse_payment, send_withdrawals, with_margin,
 };
 use iono_client::token::Token;
 use iono_client::tx::{Step, StepReceipt};
@@ -31,6 +31,21 @@ pub struct Delegated {
     pub committed_until: u64,
     /// What was sent.
     pub transactions: Vec<StepReceipt>,
+}
+
+/// A provider whose stake the foundation has filled up.
+#[derive(Debug, Clone, Serialize)]
+pub struct Invited {
+    /// Its number.
+    pub provider: u32,
+    /// Who owns it.
+    pub owner: Address,
+    /// The address of its lease API.
+    pub endpoint: String,
+    /// Its stake from the next era on.
+    pub stake: Spon,
+    /// `None` if it had enough.
+    pub delegation: Option<Delegated>,
 }
 
 /// What the foundation has delegated to one provider.
@@ -116,6 +131,32 @@ impl<'a> Foundation<'a> {
         transactions.push(receipt);
         let committed_until = event.committedUntil.saturating_to();
         Ok(Delegated { provider, delegated: tokens.into(), committed_until, transactions })
+    }
+
+    /// Delegates what a provider lacks of its least stake with a margin. Doing it again delegates nothing.
+    pub async fn invite(&self, provider: u32) -> Result<Invited> {
+        let chain = self.chain();
+        let record = Provider::load(chain, provider).await?;
+        let staking = chain.staking();
+        let id = U256::from(provider);
+        let unread = "cannot read the provider's stake";
+        let owner = chain.registry().ownerOf(id).call().await.or_call("cannot read the provider's owner")?;
+        let least = staking.tierStake(U256::from(record.profile.trust_tier)).call().await.or_call(unread)?;
+        // Unlike the counted stake, the pool has the delegations of this era.
+        let staked = staking.poolOf(id).call().await.or_call(unread)?.tokens;
+        let missing = with_margin(least).saturating_sub(staked);
+        let delegation = if missing.is_zero() {
+            None
+        } else {
+            Some(self.delegate(provider, &self.spon.plain(missing)).await?)
+        };
+        Ok(Invited {
+            provider,
+            owner,
+            endpoint: record.record.endpoint,
+            stake: (staked + missing).into(),
+            delegation,
+        })
     }
 
     /// Starts to take whole SPON back from a provider, or `all`.

@@ -224,6 +224,12 @@ impl Staking {
     }
 }
 
+/// A provider's least stake and half as much again. Below the least it may not bid and its leases do not renew, so one
+/// penalty must not bring it there.
+pub fn with_margin(least_stake: U256) -> U256 {
+    least_stake + least_stake / U256::from(2)
+}
+
 /// Parses an amount of SPON and checks that the sender holds it.
 pub async fn parse_payment(chain: &Chain, sender: &Sender, spon: &Token, amount: &str) -> Result<U256> {
     let tokens = spon.parse(amount)?;

@@ -96,7 +96,7 @@ async fn registration(
     checks.push(if counted >= wanted {
         passed("stake", stake)
     } else {
-        failed("stake", format!("{stake}; run `provider stake`"))
+        failed("stake", format!("{stake}; run `provider stake`, unless a delegation waits for the next era"))
     });
     let registered = reader.record(me).await?;
     checks.push(endpoint(config, &registered));

@@ -69,7 +69,11 @@ pub(super) async fn run(common: &Common, config: &Config, args: &MoveArgs) -> Re
         owner: args.owner.clone(),
         host: None,
     };
-    setup::run(common, &ProviderSetupArgs { common: market, domain: None, stake: Some(stake) }).await?;
+    setup::run(
+        common,
+        &ProviderSetupArgs { common: market, domain: None, stake: Some(stake), invited: false },
+    )
+    .await?;
     if unbonding.is_none() {
         configuration::finish(&common.config)?;
     }

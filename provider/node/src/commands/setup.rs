@@ -2,6 +2,7 @@
 
 mod configuration;
 mod registration;
+mod stake;
 
 use anyhow::Result;
 use iono_daemon::keys::KeysConfig;
@@ -12,6 +13,7 @@ use iono_host::startup;
 use iono_setup::{Program, Setup};
 
 pub(super) use self::registration::NEWCOMER_TIER;
+use self::stake::StakeWish;
 use crate::cli::{Common, ProviderSetupArgs};
 
 /// Does what is missing, and prints the result.
@@ -34,7 +36,12 @@ pub(super) async fn run(common: &Common, args: &ProviderSetupArgs) -> Result<()>
     let keys = config.keys()?;
     let keys = KeysConfig { hot_key: keys.hot_key.clone(), passphrase_file: keys.passphrase_file.clone() };
     setup.hot_key(&keys).await?;
-    let outcome = registration::complete(&mut setup, &config, args.stake).await;
+    let wish = match args.stake {
+        Some(total) => StakeWish::Total(total.0),
+        None if args.invited => StakeWish::Invited,
+        None => StakeWish::Usual,
+    };
+    let outcome = registration::complete(&mut setup, &config, wish).await;
 
     let report = setup.finish(outcome)?;
     output::result(common.json, &report, ToString::to_string)?;

@@ -232,7 +232,7 @@ async fn a_setup_that_is_killed_with_a_pending_transaction_does_not_repeat_it() 
     anvil.mine(1).await.unwrap();
     let run = Run::of(market.setup("provider", PROVIDER_OPTIONS)).await;
     run.assert_ready();
-    assert_eq!(run.report["stake"], "50 SPON");
+    assert_eq!(run.report["stake"], "75 SPON");
     assert_eq!(market.sent().await, sent_before + 3);
 }
 
@@ -260,13 +260,16 @@ async fn a_setup_says_what_to_fund_and_sends_nothing_before() {
     market.owner.json(&["faucet", "--amount", "20", "--token", "SPON"]).await.unwrap();
     let short = Run::of(market.setup("provider", PROVIDER_OPTIONS)).await;
     let missing = serde_json::json!({
-        "account": market.owner_account(), "amount": "30", "token": "SPON", "purpose": "the stake"
+        "account": market.owner_account(), "amount": "55", "token": "SPON", "purpose": "the stake"
     });
     assert_eq!(short.report["fund"], Value::Array(vec![missing]), "{}", short.messages);
     assert_eq!(market.sent().await, sent_before);
 
+    // The least stake is enough.
     market.owner.json(&["faucet", "--amount", "30", "--token", "SPON"]).await.unwrap();
-    Run::of(market.setup("provider", PROVIDER_OPTIONS)).await.assert_ready();
+    let without_margin = Run::of(market.setup("provider", PROVIDER_OPTIONS)).await;
+    without_margin.assert_ready();
+    assert!(without_margin.messages.contains("`provider stake 25`"), "{}", without_margin.messages);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -339,7 +342,7 @@ async fn a_setup_stakes_again_for_an_owner_who_leaves_only_on_request() {
     let sent_before = market.sent().await;
 
     let run = Run::of(market.setup("provider", &[])).await;
-    assert!(run.report["to_do"].to_string().contains("--stake 50"), "{} {}", run.report, run.messages);
+    assert!(run.report["to_do"].to_string().contains("--stake 75"), "{} {}", run.report, run.messages);
     assert_eq!(market.sent().await, sent_before);
 
     Run::of(market.setup("provider", &["--stake", "50"])).await.assert_ready();

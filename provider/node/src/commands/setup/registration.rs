@@ -4,6 +4,8 @@ use alloy::primitives::{Address, U256};
 use anyhow::{Context as _, Result, ensure};
 use iono_bindings::IProviderRegistry::{ProviderProposed, ProviderRegistered};
 use iono_bindings::{IStakingManager, ProviderRecord};
+use iono_client::staking::with_margin;
+use iono_client::token::Token;
 use iono_host::config::Config;
 use iono_host::market::reader::ChainReader;
 use iono_host::program::sources;
@@ -12,6 +14,7 @@ use iono_operators::providers;
 use iono_primitives::{ProviderId, Resources};
 use iono_setup::{Costs, Payment, Setup};
 
+use super::stake::{Stake, StakeWish};
 use crate::commands::owner;
 use crate::{registration, tokens};
 
@@ -26,20 +29,8 @@ enum Standing {
     Registered(ProviderId),
 }
 
-/// A provider's stake and what it lacks, in wei of SPON.
-struct Stake {
-    counted: U256,
-    missing: U256,
-    /// What stakers have begun to take back.
-    unbonding: U256,
-}
-
 /// Sends what is missing, if the owner can pay for all of it.
-pub(super) async fn complete(
-    setup: &mut Setup,
-    config: &Config,
-    wanted_stake: Option<Dollars>,
-) -> Result<()> {
+pub(super) async fn complete(setup: &mut Setup, config: &Config, wish: StakeWish) -> Result<()> {
     let reader = sources::chain(config)?;
     registration::refuse_other_key(config, &reader, setup.owner()).await?;
     let market = setup.client().tokens().await?;
@@ -62,19 +53,12 @@ pub(super) async fn complete(
             record != registered
         }
     };
-    let mut stake = read_stake(&reader, hot_key, wanted_stake).await?;
-    // An owner who leaves may run the setup for gas money, and must not find new SPON locked afterwards.
-    if wanted_stake.is_none() && !stake.missing.is_zero() && !stake.unbonding.is_zero() {
-        let total = spon.plain(stake.counted + stake.missing);
-        setup
-            .report
-            .add_to_do(format!("to bid again, replace the stake that was taken back: --stake {total}"));
-        stake.missing = U256::ZERO;
-    }
+    let stake = read_stake(&reader, hot_key).await?;
+    let missing = stake_to_add(setup, spon, stake, wish).await?;
     let mut costs = Costs { transactions: u64::from(must_send_record), payment: None };
-    if !stake.missing.is_zero() {
+    if !missing.is_zero() {
         costs.transactions += 1;
-        costs.payment = Some(Payment { token: spon.clone(), units: stake.missing, purpose: "the stake" });
+        costs.payment = Some(Payment { token: spon.clone(), units: missing, purpose: "the stake" });
     }
     if !setup.fund(hot_key, &costs).await? {
         return Ok(());
@@ -95,13 +79,57 @@ pub(super) async fn complete(
         }
     };
     let Some(provider) = provider else { return Ok(()) };
-    if !stake.missing.is_zero() {
-        setup.client().staking().add(provider.0, &spon.plain(stake.missing)).await?;
-        setup.done(&format!("staked {}", spon.show(stake.missing)));
+    if !missing.is_zero() {
+        setup.client().staking().add(provider.0, &spon.plain(missing)).await?;
+        setup.done(&format!("staked {}", spon.show(missing)));
     }
     setup.report.add_fact("provider", provider.0);
-    setup.report.add_fact("stake", spon.show(stake.counted + stake.missing));
+    report_stake(setup, spon, provider, Stake { counted: stake.counted + missing, ..stake });
     Ok(())
+}
+
+/// The wei of SPON that this run stakes.
+async fn stake_to_add(setup: &mut Setup, spon: &Token, stake: Stake, wish: StakeWish) -> Result<U256> {
+    if let StakeWish::Total(total) = wish {
+        let required = Dollars(stake.required);
+        ensure!(total >= stake.required, "--stake is too low: the provider needs {required} SPON to bid");
+    }
+    let held = match setup.owner() {
+        Some(owner) => spon.balance(setup.client().chain(), owner).await?,
+        None => U256::ZERO,
+    };
+    let missing = stake.missing(wish, held);
+    // An owner who leaves may run the setup for gas money, and must not find new SPON locked afterwards.
+    if matches!(wish, StakeWish::Usual) && !missing.is_zero() && !stake.unbonding.is_zero() {
+        let total = spon.plain(with_margin(stake.required));
+        setup
+            .report
+            .add_to_do(format!("to bid again, replace the stake that was taken back: --stake {total}"));
+        return Ok(U256::ZERO);
+    }
+    Ok(missing)
+}
+
+/// Shows the stake, and says what it still waits for or lacks.
+fn report_stake(setup: &mut Setup, spon: &Token, provider: ProviderId, stake: Stake) {
+    setup.report.add_fact("stake", spon.show(stake.counted));
+    if !stake.pending.is_zero() {
+        setup
+            .report
+            .add_fact("delegated", format!("{}, which count from the next era on", spon.show(stake.pending)));
+    }
+    let lacking_margin = with_margin(stake.required).saturating_sub(stake.counted + stake.pending);
+    if !stake.will_suffice() {
+        setup
+            .report
+            .add_fact("waits_for", format!("the foundation's `iono admin foundation invite {provider}`"));
+    } else if !lacking_margin.is_zero() {
+        setup.warn(&format!(
+            "a penalty that leaves less than {} stops bids and renewals; `provider stake {}` adds a margin",
+            spon.show(stake.required),
+            spon.plain(lacking_margin)
+        ));
+    }
 }
 
 async fn read_standing(setup: &Setup, reader: &ChainReader, hot_key: Address) -> Result<Standing> {
@@ -123,22 +151,17 @@ async fn read_standing(setup: &Setup, reader: &ChainReader, hot_key: Address) ->
     Ok(Standing::Registered(provider))
 }
 
-/// `wanted` is a total, so a second run stakes nothing.
-async fn read_stake(reader: &ChainReader, hot_key: Address, wanted: Option<Dollars>) -> Result<Stake> {
+async fn read_stake(reader: &ChainReader, hot_key: Address) -> Result<Stake> {
     let profile = reader.profile_of(hot_key).await?;
-    let mut counted = U256::ZERO;
-    let mut unbonding = U256::ZERO;
-    let mut tier = NEWCOMER_TIER;
     let staking = IStakingManager::new(reader.address_book().staking_manager, reader.provider());
-    if profile.id != 0 {
-        counted = staking.stakeOf(U256::from(profile.id)).call().await?.counted;
-        unbonding = staking.poolOf(U256::from(profile.id)).call().await?.thawing;
-        tier = profile.trust_tier;
-    }
+    let tier = if profile.id == 0 { NEWCOMER_TIER } else { profile.trust_tier };
     let required = staking.tierStake(U256::from(tier)).call().await?;
-    let total = wanted.map_or(required, |wanted| wanted.0);
-    ensure!(total >= required, "--stake is too low: the provider needs {} SPON to bid", Dollars(required));
-    Ok(Stake { counted, missing: total.saturating_sub(counted), unbonding })
+    if profile.id == 0 {
+        return Ok(Stake { required, ..Stake::default() });
+    }
+    let counted = staking.stakeOf(U256::from(profile.id)).call().await?.counted;
+    let pool = staking.poolOf(U256::from(profile.id)).call().await?;
+    Ok(Stake { required, counted, pending: pool.tokens.saturating_sub(counted), unbonding: pool.thawing })
 }
 
 /// Proposes the provider. Returns its number, unless governance has to approve it first.
