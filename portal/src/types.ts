@@ -265,6 +265,13 @@ export interface components {
             /** @description What its proposer says about it. */
             title: string;
         };
+        /** @description One day of a provider. */
+        DayOfEarnings: {
+            /** @description Such as `2027-01-31`. */
+            day: string;
+            /** @description Its amounts. */
+            dollars: components["schemas"]["ProfitAndLoss"];
+        };
         /** @description A device in a list. */
         DeviceRow: {
             /** @description As the user has named it; its number if this machine has no file for it. */
@@ -1410,6 +1417,19 @@ export interface components {
             /** @description The power that is described. */
             power: components["schemas"]["Power"];
         };
+        /** @description US dollars at the present prices, as decimals. Costs are negative, and `left` is the sum of the other amounts. */
+        ProfitAndLoss: {
+            /** @description The profit, or the loss if it is negative. */
+            left: string;
+            /** @description The gas of bids that have not won. */
+            lost_bids: string;
+            /** @description All other gas of the hot key. */
+            other_gas: string;
+            /** @description Stake that was slashed. */
+            penalties: string;
+            /** @description What leases have earned after the market's fees, settled or not. */
+            rent: string;
+        };
         /** @description What the wallet has to do. */
         Prompt: {
             /** Format: uint64 */
@@ -1451,6 +1471,13 @@ export interface components {
              * @description The number of tenants' ratings.
              */
             ratings: number;
+        };
+        /** @description A provider's last days in UTC, by its own records. */
+        ProviderEarnings: {
+            /** @description The days on which something was earned or spent, the oldest first. */
+            days: components["schemas"]["DayOfEarnings"][];
+            /** @description The sum of the days. */
+            total: components["schemas"]["ProfitAndLoss"];
         };
         /** @description What the active leases of one token cost, with the payer's fee. */
         Rent: {
@@ -2004,6 +2031,7 @@ export type Committees = components['schemas']['Committees'];
 export type CommitteesAndCouncil = components['schemas']['CommitteesAndCouncil'];
 export type Council = components['schemas']['Council'];
 export type CouncilMotion = components['schemas']['CouncilMotion'];
+export type DayOfEarnings = components['schemas']['DayOfEarnings'];
 export type DeviceRow = components['schemas']['DeviceRow'];
 export type DroppedTriggers = components['schemas']['DroppedTriggers'];
 export type Earned = components['schemas']['Earned'];
@@ -2057,10 +2085,12 @@ export type PassReport = components['schemas']['PassReport'];
 export type PassState = components['schemas']['PassState'];
 export type Power = components['schemas']['Power'];
 export type PowerSummary = components['schemas']['PowerSummary'];
+export type ProfitAndLoss = components['schemas']['ProfitAndLoss'];
 export type Prompt = components['schemas']['Prompt'];
 export type ProposalState = components['schemas']['ProposalState'];
 export type ProviderCheck = components['schemas']['ProviderCheck'];
 export type ProviderDetails = components['schemas']['ProviderDetails'];
+export type ProviderEarnings = components['schemas']['ProviderEarnings'];
 export type Rent = components['schemas']['Rent'];
 export type RewardPool = components['schemas']['RewardPool'];
 export type RewardStatement = components['schemas']['RewardStatement'];

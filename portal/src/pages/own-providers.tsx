@@ -7,6 +7,7 @@ import { useLoaded } from "../load";
 import { Empty, NeedsWallet, Pending } from "../states";
 import type { Business } from "../types";
 import { Copyable, Figure, Problem, Table, useFirst } from "../ui";
+import { EarningsByDay } from "./provider-earnings";
 
 const REFRESH_MS = 30_000;
 
@@ -45,6 +46,7 @@ function OwnProvider({ provider }: { provider: number }) {
         </p>
       ))}
       {data && <Figures business={data} />}
+      <EarningsByDay provider={provider} />
       {data && data.leases.length > 0 && <HostedLeases provider={provider} leases={data.leases} />}
     </section>
   );

@@ -34,6 +34,7 @@ export async function earnAndRate({ portal, page }) {
   assert.equal(earned, toCashOut);
   assert.ok(Number.parseFloat(await figure("Gas in 30 days")) > 0);
   await page.getByRole("rowheader", { name: String(lease), exact: true }).waitFor();
+  await page.getByRole("rowheader", { name: "Last 30 days" }).waitFor();
   await portal.inspect("own-providers");
 
   await portal.open("Leases");

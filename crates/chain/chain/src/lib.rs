@@ -74,7 +74,7 @@ pub use receipt::SealedReceipt;
 pub use rpc::{Rpc, check_clock, pinned_provider};
 pub use selection::LogSelection;
 pub use sender::gas::gas_limit;
-pub use sender::{GasSpent, MinedTransaction, Sender, refusal, transaction_with_nonce};
+pub use sender::{GasOfCalls, GasOfDay, GasSpent, MinedTransaction, Sender, refusal, transaction_with_nonce};
 
 /// Fail-points of this crate; see [`iono_telemetry::fail_point`].
 pub const FAIL_POINTS: &[&str] = &[

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures::{StreamExt as _, stream};
-use iono_lease_api::{Capacity, GpuCount, Hosting, PriceList, ProviderInfo};
+use iono_lease_api::{Capacity, GpuCount, Hosting, PriceList, ProviderEarnings, ProviderInfo};
 use iono_primitives::money::parse_decimal;
 use iono_primitives::platform::Platform;
 use iono_primitives::{GpuModel, Resources};
@@ -104,6 +104,11 @@ pub async fn fetch<'p>(providers: impl IntoIterator<Item = &'p Provider>, timeou
     // Collected first: a stream with a closure over references would not be `Send`.
     let answers: Vec<_> = providers.into_iter().map(|provider| ask(provider, timeout)).collect();
     stream::iter(answers).buffer_unordered(remote::CONCURRENT_REQUESTS).collect().await
+}
+
+/// Asks a provider what it has earned and spent in its last days. The error says why there is no answer.
+pub async fn earnings(provider: &Provider, timeout: Duration) -> Result<ProviderEarnings, String> {
+    remote::query_provider(provider, timeout, |api| async move { api.earnings().await }).await
 }
 
 async fn ask(provider: &Provider, timeout: Duration) -> (u32, Result<ProviderOffer, String>) {

@@ -148,6 +148,14 @@ impl Client {
         self.get("provider").await
     }
 
+    /// Gets what the provider has earned and spent in its last days.
+    ///
+    /// # Errors
+    /// [`ClientError`], also from a provider of an earlier release.
+    pub async fn earnings(&self) -> Result<ProviderEarnings, ClientError> {
+        self.get("provider/earnings").await
+    }
+
     /// Gets the provider's decision about an order.
     ///
     /// # Errors

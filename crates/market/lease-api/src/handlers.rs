@@ -40,6 +40,13 @@ pub(crate) async fn provider(State(shared): SharedState) -> Reply<Json<ProviderI
     shared.service.provider_info().await.map(Json)
 }
 
+/// What the provider has earned and spent in the last 30 days. Public.
+#[cfg_attr(test, utoipa::path(get, path = "/v1/provider/earnings", tag = "public",
+    responses((status = 200, description = "Rent, gas and penalties by day", body = ProviderEarnings), Failed)))]
+pub(crate) async fn earnings(State(shared): SharedState) -> Reply<Json<ProviderEarnings>> {
+    shared.service.earnings().await.map(Json)
+}
+
 /// What the provider decided about an order, and why. Public.
 #[cfg_attr(test, utoipa::path(get, path = "/v1/orders/{order}/bid", tag = "public",
     params(("order" = u64, Path)),

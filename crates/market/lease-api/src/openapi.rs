@@ -40,7 +40,7 @@ mod tests {
             handlers::provider, handlers::bid, handlers::put_manifest, handlers::get_manifest, handlers::status,
             handlers::logs, handlers::events, handlers::shell, handlers::quote, handlers::restart, files::copy_in,
             files::copy_out, files::upload_state, files::upload_file, files::download, files::delete_volumes,
-            replicas::forward, replicas::stats, replicas::unfinished_lines, accesses::accesses,
+            replicas::forward, replicas::stats, replicas::unfinished_lines, accesses::accesses, handlers::earnings,
             blobs::blob_states, blobs::put_blob, blobs::copy_in_blob,
             volumes::snapshot, volumes::restore_volume, volumes::finish_restore,
             network::join_network, network::network, network::leave_network,

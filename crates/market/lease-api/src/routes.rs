@@ -21,6 +21,7 @@ pub(crate) fn router(shared: Arc<Shared>) -> Router {
     let with_timeout = Router::new()
         .route("/v1/openapi.json", get(async || openapi::document()))
         .route("/v1/provider", get(handlers::provider))
+        .route("/v1/provider/earnings", get(handlers::earnings))
         .route("/v1/orders/{order}/bid", get(handlers::bid))
         .route("/v1/leases/{lease}/manifest", put(handlers::put_manifest).get(handlers::get_manifest))
         .route("/v1/leases/{lease}/status", get(handlers::status))

@@ -8,8 +8,8 @@ use iono_primitives::{LeaseId, OrderId};
 use crate::{
     ApiError, BidAnswer, BlobDigest, BlobStates, BlobUpload, DownloadRequest, EventQuery, FilePath,
     FileUpload, LeaseEvent, LeaseStats, LeaseStatus, LogLine, LogQuery, ManifestReceipt, NetworkRequest,
-    NetworkStatus, ProviderInfo, QuoteRequest, ReplicaPort, ReplicaVolume, RestartRequest, SaltedManifest,
-    ShellRequest, ShellSession, SignedQuote, UploadState,
+    NetworkStatus, ProviderEarnings, ProviderInfo, QuoteRequest, ReplicaPort, ReplicaVolume, RestartRequest,
+    SaltedManifest, ShellRequest, ShellSession, SignedQuote, UploadState,
 };
 
 /// The data of a tar archive.
@@ -229,6 +229,14 @@ pub trait LeaseService: Send + Sync + 'static {
     /// # Errors
     /// `not_found` for an unknown service or replica, `refused` when nothing listens.
     async fn forward(&self, _: LeaseId, _: ReplicaPort) -> Result<ShellSession<ApiError>, ApiError> {
+        Err(ApiError::unsupported())
+    }
+
+    /// Public: what the provider has earned and spent in its last days.
+    ///
+    /// # Errors
+    /// See the trait.
+    async fn earnings(&self) -> Result<ProviderEarnings, ApiError> {
         Err(ApiError::unsupported())
     }
 

@@ -4,6 +4,7 @@
 mod accesses;
 mod blobs;
 mod challenge;
+mod earnings;
 mod gpu_check;
 mod manifest;
 mod network;
@@ -24,6 +25,7 @@ pub use challenge::{
     MAX_SEAT_TRANSFER, MAX_TRANSFER, SecretReceipt, SecretRequest, SignedAnswer, TransferQuery,
     TransferReceipt,
 };
+pub use earnings::{DayOfEarnings, ProfitAndLoss, ProviderEarnings};
 pub use gpu_check::{GpuCard, GpuCheckState, GpuCheckStatus, GpuOpeningRequest, GpuWork, GpuWorkRequest};
 pub use manifest::{ManifestReceipt, SALT_HEADER, SaltedManifest};
 pub use network::{NetworkPeer, NetworkRequest, NetworkStatus, ReplicaAddress};

@@ -12,6 +12,7 @@ use iono_bindings::IOrderBook::IOrderBookEvents;
 use iono_bindings::IPaymentTokens::IPaymentTokensEvents;
 use iono_bindings::IPriceFeeds::IPriceFeedsEvents;
 use iono_bindings::IProviderRegistry::IProviderRegistryEvents;
+use iono_bindings::IStakingManager::StakeSlashed;
 use iono_chain::LogSelection;
 use iono_primitives::ProviderId;
 
@@ -29,6 +30,7 @@ pub fn followed_logs(book: &AddressBook, provider: ProviderId, light_nodes: Opti
         book.payment_tokens,
         book.escrow,
         book.lease_access,
+        book.staking_manager,
     ];
     contracts.extend(light_nodes);
     let own = Filter::new()
@@ -53,5 +55,7 @@ fn common_events() -> Vec<B256> {
     events.retain(|event| !OWN_EVENTS.contains(event));
     // Deposits and cash-outs change nothing for a host.
     events.push(WalletTransferred::SIGNATURE_HASH);
+    // The earnings count the own slashes. All of them are rare, and the filter of own events has another topic.
+    events.push(StakeSlashed::SIGNATURE_HASH);
     events
 }

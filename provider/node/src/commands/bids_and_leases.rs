@@ -3,18 +3,18 @@
 use std::time::{Duration, UNIX_EPOCH};
 
 use anyhow::Result;
-use iono_bindings::LeaseWords;
+use iono_database::SharedStore;
 use iono_primitives::money::format_decimal;
 use iono_primitives::{LeaseState, OrderId, ProviderId};
 use iono_time::unix_now;
 use serde::Serialize;
 
 use super::as_text;
-use super::money::unsettled;
 use crate::cli::Common;
 use crate::registration;
 use iono_host::api::public_info::{Asker, bid_answer};
 use iono_host::config::Config;
+use iono_host::earnings::{Records, Sources};
 use iono_host::market::host_id::HostId;
 use iono_host::market::lease::Lease;
 use iono_host::market::state::MarketState;
@@ -50,7 +50,7 @@ struct LeaseLine {
 /// # Errors
 /// When the store cannot be read.
 pub async fn bids(common: &Common, config: &Config, order: Option<u64>, limit: u32) -> Result<()> {
-    let (book, me) = read_store(config).await?;
+    let (_, book, me) = read_store(config).await?;
     let wanted = |tracked: &&TrackedOrder| order.is_none_or(|order| tracked.order.id.0 == order);
     let lines: Vec<BidLine> = book
         .orders()
@@ -99,9 +99,15 @@ fn bid_line(tracked: &TrackedOrder, lease: Option<&Lease>, me: ProviderId) -> Bi
 /// # Errors
 /// When the store cannot be read.
 pub async fn leases(common: &Common, config: &Config, all: bool) -> Result<()> {
-    let (book, _) = read_store(config).await?;
+    let (store, book, provider) = read_store(config).await?;
+    let reader = sources::chain(config)?;
+    let records =
+        Records::read(Sources { store: &store, reader: &reader, provider, leases: book.leases() }).await;
+    // The list is needed most when the chain does not answer, and the present rates then give an estimate.
+    let records = records.unwrap_or_default();
     let open = |lease: &&Lease| all || !matches!(lease.state(), LeaseState::Closed | LeaseState::None);
-    let lines: Vec<LeaseLine> = book.leases().values().filter(open).filter_map(lease_line).collect();
+    let lines: Vec<LeaseLine> =
+        book.leases().values().filter(open).filter_map(|lease| lease_line(lease, &records)).collect();
     output::result(common.json, &lines, |lines| {
         let rows = lines.iter().map(|line| {
             let trouble = line.trouble.clone().unwrap_or_default();
@@ -125,7 +131,7 @@ fn format_time(seconds: u64) -> String {
     humantime::format_rfc3339_seconds(UNIX_EPOCH + Duration::from_secs(seconds)).to_string()
 }
 
-fn lease_line(lease: &Lease) -> Option<LeaseLine> {
+fn lease_line(lease: &Lease, records: &Records) -> Option<LeaseLine> {
     let facts = lease.facts.as_ref()?;
     let state = lease.state();
     let state_text = match (state, facts.words.close_reason()) {
@@ -140,19 +146,27 @@ fn lease_line(lease: &Lease) -> Option<LeaseLine> {
         rate_per_hour: facts.words.rate().hourly(),
         resources: facts.spec.resources.to_string(),
         ends_at: facts.words.end,
-        earned: format_decimal(
-            unsettled(&LeaseWords { settled_to: facts.start(), ..facts.words }, unix_now()),
-            facts.words.decimals,
-        ),
-        trouble: lease.failure.as_ref().map(|trouble| trouble.message.clone()).or_else(|| {
-            let is_down = lease.downtime.is_down && !lease.removed;
-            is_down.then(|| "not served, and not billed; `provider status` has the cause".to_owned())
-        }),
+        earned: format_decimal(records.earned_by(lease, unix_now()), facts.words.decimals),
+        trouble: trouble(lease),
     })
 }
 
-async fn read_store(config: &Config) -> Result<(MarketState, ProviderId)> {
+fn trouble(lease: &Lease) -> Option<String> {
+    if let Some(cut) = &lease.abuse.cut {
+        return Some(format!("cut at {}: {}", format_time(cut.since), cut.reason));
+    }
+    if let Some(failure) = &lease.failure {
+        return Some(failure.message.clone());
+    }
+    if lease.downtime.is_down && !lease.removed {
+        return Some("not served, and not billed; `provider status` has the cause".to_owned());
+    }
+    lease.abuse.denied_end.map(|end| format!("its tenant is denied; served until {}", format_time(end)))
+}
+
+async fn read_store(config: &Config) -> Result<(SharedStore, MarketState, ProviderId)> {
     let store = iono_database::connect(&config.store_url(), "provider").await?;
     let me = registration::stored_provider(&store).await?.unwrap_or_default();
-    Ok((sources::market(&store, HostId::provider(me)).await?, me))
+    let market = sources::market(&store, HostId::provider(me)).await?;
+    Ok((store, market, me))
 }

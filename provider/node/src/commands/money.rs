@@ -1,12 +1,11 @@
 //! `provider earnings` and `provider cash-out`: the amounts paid out, on the ledger, and earned by running leases,
-//! all after the market's fees; and the gas that was spent.
+//! all after the market's fees; and what is left of them after gas and penalties.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use alloy::primitives::U256;
 use anyhow::Result;
-use iono_bindings::LeaseWords;
 use iono_chain::GasSpent;
 use iono_primitives::money::format_decimal;
 use iono_primitives::{LeaseState, TokenId};
@@ -21,13 +20,13 @@ use crate::settlement::{self, CashedOut};
 use crate::tokens;
 use iono_chain::BlockScale;
 use iono_host::config::Config;
+use iono_host::earnings::{self, Amounts, Prices, Sources, unsettled};
 use iono_host::market::host_id::HostId;
-use iono_host::pricing::conversion::{native_price, with_current_price};
-use iono_host::pricing::gas::wei_to_dollars;
+use iono_host::pricing::conversion::with_current_price;
 use iono_host::program::{output, sources};
+use iono_host::values::Dollars;
+use iono_lease_api::ProfitAndLoss;
 
-/// Fees are counted in parts of this.
-const BASIS_POINTS: u64 = 10_000;
 const ETHER_DECIMALS: u8 = 18;
 
 /// One token's earnings, after the market's fees.
@@ -48,6 +47,8 @@ struct Earning {
     running_leases: u32,
     /// The same for every token, since it is paid in ether.
     gas_of_all_tokens: Gas,
+    /// The same for every token: all earnings against all costs, in dollars.
+    result_of_all_tokens: ProfitAndLoss,
 }
 
 /// What the provider's transactions have cost.
@@ -92,12 +93,14 @@ pub async fn earnings(common: &Common, config: &Config) -> Result<()> {
     tokens.extend(reader.accepted_tokens(me).await?.iter().map(|token| token.0));
     let spent = GasSpent::read(&store).await?;
     let feeds = reader.price_feeds().await?;
+    let prices = Prices::new(config, &reader.all_tokens().await?, &feeds);
     let gas = Gas {
         transactions: spent.transactions,
         ether: format_decimal(spent.wei, ETHER_DECIMALS),
-        dollars: wei_to_dollars(spent.wei, native_price(&feeds, config.functions.native_price)).to_string(),
+        dollars: prices.of_gas(spent.wei).to_string(),
     };
     let mut shown = Vec::new();
+    let mut earned = U256::ZERO;
     for token in tokens {
         let (unsettled, running_leases) = by_token.remove(&token).unwrap_or_default();
         let paid_out = paid.remove(&token).unwrap_or_default();
@@ -105,6 +108,7 @@ pub async fn earnings(common: &Common, config: &Config) -> Result<()> {
         let word = with_current_price(id, reader.token(id).await?, &feeds, config.pricing.spon_price);
         let ledger = reader.ledger_of(me, id).await?;
         let net = paid_out + ledger + unsettled;
+        earned += prices.of_token(token, net).0;
         let text = |amount| format_decimal(amount, word.decimals);
         shown.push(Earning {
             token,
@@ -116,20 +120,43 @@ pub async fn earnings(common: &Common, config: &Config) -> Result<()> {
             dollars: settlement::dollars(net, &word).to_string(),
             running_leases,
             gas_of_all_tokens: gas.clone(),
+            result_of_all_tokens: ProfitAndLoss::default(),
         });
     }
-    output::result(common.json, &shown, |shown| {
-        let rows = shown.iter().map(|e| {
-            let leases = e.running_leases.to_string();
-            let sums = [&e.symbol, &e.paid_out, &e.ledger, &e.unsettled, &e.net, &e.dollars, &leases];
-            sums.map(Clone::clone)
-        });
-        let head = ["token", "paid out", "ledger", "unsettled", "net", "dollars", "running leases"];
-        let table = as_text::table(head, rows);
-        let Gas { transactions, ether, dollars } = &gas;
-        format!("{}\ngas spent: {ether} ether (${dollars}) for {transactions} transactions", table.trim_end())
-    })?;
+    let recorded = Sources { store: &store, reader: &reader, provider: me, leases: book.leases() };
+    let of_days = earnings::statement(recorded, &prices, head.timestamp).await?.total();
+    // These two sums also have what the days lack: the time before they were recorded, and income other than rent.
+    let result =
+        ProfitAndLoss::from(Amounts { rent: Dollars(earned), gas: prices.of_gas(spent.wei), ..of_days });
+    for earning in &mut shown {
+        earning.result_of_all_tokens = result.clone();
+    }
+    output::result(common.json, &shown, |shown| describe(shown, &gas, &result))?;
     Ok(())
+}
+
+fn describe(tokens: &[Earning], gas: &Gas, result: &ProfitAndLoss) -> String {
+    let rows = tokens.iter().map(|e| {
+        let leases = e.running_leases.to_string();
+        let sums = [&e.symbol, &e.paid_out, &e.ledger, &e.unsettled, &e.net, &e.dollars, &leases];
+        sums.map(Clone::clone)
+    });
+    let head = ["token", "paid out", "ledger", "unsettled", "earned", "dollars", "running leases"];
+    let by_token = as_text::table(head, rows);
+    let rows = [
+        ("earned after fees", &result.rent),
+        ("gas of lost bids", &result.lost_bids),
+        ("other gas", &result.other_gas),
+        ("penalties", &result.penalties),
+        ("left", &result.left),
+    ];
+    let in_dollars =
+        as_text::table(["in all", "dollars"], rows.map(|(name, dollars)| [name.to_owned(), dollars.clone()]));
+    let Gas { transactions, ether, dollars } = gas;
+    format!(
+        "{}\ngas spent: {ether} ether (${dollars}) for {transactions} transactions\n\n{in_dollars}",
+        by_token.trim_end()
+    )
 }
 
 /// Settles, cashes out, and shows the amounts, or when earnings can be paid.
@@ -153,43 +180,4 @@ pub async fn cash_out(common: &Common, config: &Config, token: Option<&str>) -> 
         as_text::table(["paid out", "token", "transaction"], rows)
     })?;
     Ok(())
-}
-
-/// What a lease has earned since its last settlement, less the market's fee.
-pub(super) fn unsettled(words: &LeaseWords, now: u64) -> U256 {
-    if words.settled_to == 0 {
-        return U256::ZERO;
-    }
-    let stopped = if words.stopped_at == 0 { words.end } else { words.stopped_at };
-    let until = now.min(words.end).min(stopped);
-    let seconds = until.saturating_sub(words.settled_to).saturating_sub(words.unbilled.into());
-    let gross = words.rate().gross(seconds, words.decimals);
-    gross * U256::from(BASIS_POINTS.saturating_sub(words.fee.into())) / U256::from(BASIS_POINTS)
-}
-
-#[cfg(test)]
-mod tests {
-    use iono_primitives::Rate;
-
-    use super::*;
-
-    #[test]
-    fn unsettled_earnings_exclude_the_fee_and_end_with_the_lease() {
-        let words = LeaseWords {
-            rate: Rate::from_hourly("0.36").unwrap().0,
-            decimals: 6,
-            fee: 2_200,
-            settled_to: 1_000,
-            end: 1_000 + 3_600,
-            ..LeaseWords::default()
-        };
-        // 0.0001 a second.
-        assert_eq!(unsettled(&words, 1_010), U256::from(780));
-        assert_eq!(unsettled(&words, 1_000_000), U256::from(280_800));
-        assert_eq!(unsettled(&LeaseWords { stopped_at: 1_005, ..words }, 1_010), U256::from(390));
-        assert_eq!(unsettled(&LeaseWords { unbilled: 9, ..words }, 1_010), U256::from(78));
-        assert_eq!(unsettled(&LeaseWords { settled_to: 0, ..words }, 1_010), U256::ZERO);
-        // Rounded against the provider.
-        assert_eq!(unsettled(&LeaseWords { fee: 1, ..words }, 1_001), U256::from(99));
-    }
 }

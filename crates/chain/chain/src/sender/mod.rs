@@ -28,7 +28,7 @@ use tokio::sync::watch;
 
 use crate::{Rpc, SendError, SenderConfig};
 pub use nonce::transaction_with_nonce;
-pub use spent::GasSpent;
+pub use spent::{GasOfCalls, GasOfDay, GasSpent};
 
 use job::Job;
 use lock::KeyLock;

@@ -14,7 +14,8 @@ use iono_client::chain::{CallContext as _, Chain, topic};
 use iono_client::leases::{many_lease_words, seconds_left, state_name};
 use iono_client::providers::{self, Provider};
 use iono_client::token::{Tokens, ether};
-use iono_client::{Amount, HourlyRate, Result};
+use iono_client::{Amount, HourlyRate, Result, offers};
+use iono_lease_api::ProviderEarnings;
 use iono_operators::challenges;
 use iono_primitives::LeaseState;
 use iono_time::DAY;
@@ -36,6 +37,7 @@ pub(super) fn routes() -> Router<Arc<Portal>> {
     Router::new()
         .route("/api/own-providers", get(own_providers))
         .route("/api/providers/{provider}/business", get(business))
+        .route("/api/providers/{provider}/earnings", get(recorded_earnings))
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -153,6 +155,15 @@ async fn business(Reader(client): Reader, Path(id): Path<u32>) -> Answered<Busin
         to_cash_out,
         problems: health.problems(),
     }))
+}
+
+/// The daemon is asked, since only it knows all its gas without reading every block. `None` if it does not tell.
+async fn recorded_earnings(
+    Reader(client): Reader,
+    Path(id): Path<u32>,
+) -> Answered<Option<ProviderEarnings>> {
+    let provider = Provider::load(client.chain(), id).await?;
+    Ok(Json(offers::earnings(&provider, offers::ANSWER_TIMEOUT).await.ok()))
 }
 
 async fn leases_of(chain: &Chain, provider: u32, first_block: u64) -> Result<BTreeMap<u64, LeaseWords>> {

@@ -25,6 +25,7 @@ fn schemas_of_answers() -> Map<String, Value> {
     generator.subschema_for::<history::UsePeriod>();
     generator.subschema_for::<history::BidHistory>();
     generator.subschema_for::<business::Business>();
+    generator.subschema_for::<iono_lease_api::ProviderEarnings>();
     generator.subschema_for::<spending_keys::SpendingKeyRow>();
     generator.subschema_for::<storage_keys::StorageKey>();
     generator.subschema_for::<runs::NamedJob>();

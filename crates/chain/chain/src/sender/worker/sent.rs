@@ -11,6 +11,7 @@ use crate::SealedReceipt;
 use crate::sender::account::Nonces;
 use crate::sender::fees::Fees;
 use crate::sender::job::Job;
+use crate::sender::spent::Payment;
 use crate::sender::{GasSpent, MinedTransaction};
 
 /// Wait for a receipt of ours for a used nonce, before the block's transactions are searched for the one that used
@@ -107,7 +108,13 @@ impl Worker {
         let block = receipt.block_number.unwrap_or_default();
         self.heads.note_block(block);
         self.balance.expire();
-        GasSpent::add(&self.shared.store, receipt.transaction_hash, receipt.cost_wei()).await?;
+        let payment = Payment {
+            transaction: receipt.transaction_hash,
+            call_data: &job.data,
+            wei: receipt.cost_wei(),
+            unix_seconds: iono_time::unix_now(),
+        };
+        GasSpent::add(&self.shared.store, payment).await?;
         if !receipt.status() {
             // No margin covers every change of the state after the estimate, such as another new storage slot.
             if !job.ran_out_of_gas

@@ -1,0 +1,45 @@
+//! What a provider has earned and spent. All of it follows from the chain, but adding it up there takes the logs of
+//! every block.
+
+use serde::{Deserialize, Serialize};
+
+/// A provider's last days in UTC, by its own records.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[cfg_attr(test, derive(utoipa::ToSchema))]
+pub struct ProviderEarnings {
+    /// The sum of the days.
+    pub total: ProfitAndLoss,
+    /// The days on which something was earned or spent, the oldest first.
+    pub days: Vec<DayOfEarnings>,
+}
+
+impl ProviderEarnings {
+    /// The number of days that a provider publishes, today included.
+    pub const PUBLISHED_DAYS: u64 = 30;
+}
+
+/// One day of a provider.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[cfg_attr(test, derive(utoipa::ToSchema))]
+pub struct DayOfEarnings {
+    /// Such as `2027-01-31`.
+    pub day: String,
+    /// Its amounts.
+    pub dollars: ProfitAndLoss,
+}
+
+/// US dollars at the present prices, as decimals. Costs are negative, and `left` is the sum of the other amounts.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[cfg_attr(test, derive(utoipa::ToSchema))]
+pub struct ProfitAndLoss {
+    /// What leases have earned after the market's fees, settled or not.
+    pub rent: String,
+    /// The gas of bids that have not won.
+    pub lost_bids: String,
+    /// All other gas of the hot key.
+    pub other_gas: String,
+    /// Stake that was slashed.
+    pub penalties: String,
+    /// The profit, or the loss if it is negative.
+    pub left: String,
+}
