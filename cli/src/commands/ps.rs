@@ -61,7 +61,7 @@ pub(crate) async fn run(context: &Context, args: &Ps) -> Result<Report> {
     for summary in leases {
         let renewal = overview.renewals.remove(&summary.order);
         let outlook = Outlook { renewal, notice: overview.notices.remove(&summary.order) };
-        outlook.warn(context, summary.order);
+        outlook.warn(context, summary.order, summary.ends_at);
         let spending_key = overview.key_names.get(&summary.wallet).cloned();
         listed.push(Listed { summary, bill: None, outlook, spending_key });
     }

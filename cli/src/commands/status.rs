@@ -32,8 +32,9 @@ struct Shown<'a> {
 }
 
 impl Outlook {
-    pub(super) fn warn(&self, context: &Context, lease: u64) {
-        let of_notice = self.notice.map(|notice| renewal::notice_warning(lease, notice));
+    pub(super) fn warn(&self, context: &Context, lease: u64, ends_at: Option<u64>) {
+        let of_notice =
+            self.notice.map(|notice| renewal::notice_warning(lease, notice, ends_at.unwrap_or_default()));
         let of_renewal = self.renewal.as_ref().and_then(|status| renewal::warning(lease, status));
         for warning in of_notice.into_iter().chain(of_renewal) {
             context.output.warn(&warning);
@@ -53,11 +54,14 @@ pub(crate) async fn run(context: &Context, args: &args::lease::Status) -> Result
                 context.output.warn(&warning);
             }
             if lease.close_reason.is_some() {
+                if let Some(reason) = lease.abuse_reason() {
+                    context.output.warn(reason);
+                }
                 handle.suggest_mark().await;
             } else {
                 let (renewal, notice) = tokio::try_join!(handle.renewal(), handle.notice())?;
                 outlook = Outlook { renewal, notice };
-                outlook.warn(context, lease.lease);
+                outlook.warn(context, lease.lease, lease.ends_at);
             }
             let state = match lease.close_reason {
                 None => lease.state.to_owned(),

@@ -8,9 +8,11 @@ use std::time::{Duration, Instant};
 use iono_chain::{ChainError, Follower, MAX_REST, Update};
 use iono_primitives::TokenId;
 use iono_telemetry::Check;
-use iono_time::Backoff;
+use iono_time::{Backoff, unix_now};
 use tokio_util::sync::CancellationToken;
 
+use crate::earnings;
+use crate::market::catch_up::CatchUp;
 use crate::market::events::{self, MarketEvent};
 use crate::market::reader::{Head, ReadError};
 use crate::market::stale_light_nodes::StaleLightNodes;
@@ -34,6 +36,7 @@ pub async fn run(node: Arc<HostNode>, mut follower: Follower, check: Check, toke
     // What has to be read again once the head is reached.
     let mut pending = PendingRefresh::default();
     let mut pruned = 0;
+    let mut catch_up = Some(CatchUp::begin(&node.market()));
     let mut retries = RETRY.start().until(&token);
     loop {
         let update = tokio::select! {
@@ -42,7 +45,13 @@ pub async fn run(node: Arc<HostNode>, mut follower: Follower, check: Check, toke
         };
         let done = match &update {
             Ok(update) => {
+                catch_up.take_if(|_| node.view().caught_up);
                 pending |= apply(&node, update);
+                if let Some(catch_up) = &mut catch_up {
+                    // The chain's clock may be ahead of this machine's, and the lease may have begun in this block.
+                    let now = unix_now().max(node.view().head.timestamp + 1);
+                    catch_up.mark_missed_leases(&mut node.market(), now);
+                }
                 let written = commit(&node, &mut follower, update).await;
                 written.map(|()| update.is_caught_up()).map_err(|error| error.to_string())
             }
@@ -183,13 +192,16 @@ async fn commit(node: &HostNode, follower: &mut Follower, update: &Update) -> Re
     node.save_with(async |changes| follower.commit(update, changes).await).await
 }
 
-/// Deletes logs that are final: the market state contains their effect.
+/// Deletes logs that are final: the market state and the earnings contain their effect.
 async fn prune(node: &HostNode, pruned: &mut u64) {
     let head = node.view().head.number;
     if head < *pruned + PRUNE_INTERVAL_BLOCKS {
         return;
     }
     let keep = head.saturating_sub(2 * node.finality_depth());
+    if let Err(error) = earnings::record_final_logs(node, keep).await {
+        return tracing::warn!(%error, "old logs are kept, since the earnings in them cannot be recorded yet");
+    }
     match node.store.prune_logs(keep, None).await {
         Ok(_) => *pruned = head,
         Err(error) => tracing::warn!(%error, "old logs cannot be dropped"),

@@ -1,6 +1,8 @@
 //! The command line of `provider`: results go to stdout, messages to stderr; `--json` makes the result
 //! machine-readable.
 
+mod abuse;
+
 use std::path::PathBuf;
 
 use alloy::primitives::Address;
@@ -10,7 +12,11 @@ use iono_primitives::resources::BadGpuModel;
 use iono_primitives::{GpuModel, parse_address};
 use iono_setup::{OwnerArgs, SetupArgs};
 
+use iono_host::earnings::Day;
+use iono_host::program::who_args::WhoArgs;
 use iono_host::values::{Cores, Dollars, Mebibytes, Seconds};
+
+pub use self::abuse::{CloseArgs, CutArgs, DenyArgs};
 
 /// Rents a machine's spare capacity out on Ionosphere: bids, runs containers, is paid by the second.
 #[derive(Debug, Parser)]
@@ -127,7 +133,7 @@ A new configuration also gets the values of --set. One that is there stays as it
     },
     /// Stops new leases or allows them again; present ones stay.
     #[command(
-        after_help = "Example:\n  provider drain on\n  provider drain on --at 2027-03-01T22:00:00Z\n\nLeases are neither extended nor renewed meanwhile."
+        after_help = "Example:\n  provider drain on\n  provider drain on --at 2027-03-01T22:00:00Z --for 10m\n\nLeases are neither extended nor renewed meanwhile."
     )]
     Drain {
         /// Whether to drain.
@@ -135,10 +141,15 @@ A new configuration also gets the values of --set. One that is there stays as it
         /// Tells tenants when maintenance begins: a time in UTC, or a duration from now such as 6h.
         #[arg(long, value_name = "TIME")]
         at: Option<String>,
+        /// How long it is expected to take. For up to an hour, tenants are told to wait instead of leaving.
+        #[arg(long = "for", value_name = "DURATION", requires = "at")]
+        duration: Option<Seconds>,
     },
-    /// What was earned, by token: paid out, on the ledger, unsettled, and the sum; all after fees.
-    #[command(after_help = "Example:\n  provider earnings --json")]
-    Earnings,
+    /// What was earned after fees, and what is left of it after gas and penalties; in all, or by day.
+    #[command(
+        after_help = "Example:\n  provider earnings --json\n  provider earnings --since 2027-01-01 --until 2027-01-31 --csv"
+    )]
+    Earnings(EarningsArgs),
     /// Why orders were bid on or not, and why bids lost.
     #[command(after_help = "Example:\n  provider bids --limit 20\n  provider bids --order 42 --json")]
     Bids {
@@ -164,14 +175,24 @@ A new configuration also gets the values of --set. One that is there stays as it
         #[arg(long)]
         all: bool,
     },
-    /// Gives a lease up before its end. The tenant gets the rest of its money back, and a part of the stake is slashed.
+    /// Names the lease, the escrow account and its owner that a connection from this provider belongs to.
+    #[command(after_help = "Example:\n  provider who --at '2027-01-05 03:20:11' --port 40312")]
+    Who(WhoArgs),
+    /// Cuts a lease's network at once and pauses its billing. After a day, the lease ends for abuse.
     #[command(
-        after_help = "Example:\n  provider close 42\n\nTo leave without a penalty let leases end: `provider drain on`."
+        after_help = "Example:\n  provider cut 42 --reason 'port scans were reported'\n  provider cut 42 --undo"
     )]
-    Close {
-        /// Its number, as `provider leases` shows it.
-        lease: u64,
-    },
+    Cut(CutArgs),
+    /// Keeps a tenant out, with all its escrow accounts and spending keys; lists the denied ones if none is named.
+    #[command(
+        after_help = "Example:\n  provider deny --lease 42\n\nIts leases run until their present end, and later extensions are refunded."
+    )]
+    Deny(DenyArgs),
+    /// Ends a lease early; the tenant gets the rest of its money back. Without --abuse, a part of the stake is slashed.
+    #[command(
+        after_help = "Example:\n  provider close 42\n  provider close 42 --abuse 'port scans were reported'\n\nTo leave without a penalty let leases end: `provider drain on`."
+    )]
+    Close(CloseArgs),
     /// Settles all leases and sends the ledgers to the payout address.
     #[command(after_help = "Example:\n  provider cash-out\n  provider cash-out --token SPON")]
     CashOut {
@@ -229,9 +250,29 @@ pub struct ProviderSetupArgs {
     /// Domain whose names all lead to this machine; tenants' services get theirs below it. apps.HOST when left out.
     #[arg(long)]
     pub domain: Option<String>,
-    /// Stakes until the provider has so many SPON; the least that lets it bid when left out.
+    /// Stakes until the provider has so many SPON; when left out, the least that lets it bid and half as much again.
     #[arg(long, value_name = "SPON")]
     pub stake: Option<Dollars>,
+    /// Stakes nothing, since the market's foundation has promised to delegate the stake.
+    #[arg(long, conflicts_with = "stake")]
+    pub invited: bool,
+}
+
+/// Options of `provider earnings`. Each of them shows the days of a period in place of the tokens.
+#[derive(Debug, Args)]
+pub struct EarningsArgs {
+    /// Shows each day, by default the last 30.
+    #[arg(long)]
+    pub daily: bool,
+    /// The first day in UTC, such as 2027-01-01.
+    #[arg(long, value_name = "DAY")]
+    pub since: Option<Day>,
+    /// The last day; today when left out.
+    #[arg(long, value_name = "DAY")]
+    pub until: Option<Day>,
+    /// Prints the days as CSV, without their sum.
+    #[arg(long, conflicts_with = "json")]
+    pub csv: bool,
 }
 
 /// Options of `provider move`.

@@ -26,6 +26,7 @@ use serde_json::{Value, json};
 use tokio::net::UnixListener;
 use tokio_util::sync::CancellationToken;
 
+use crate::abuse::{AbuseDesk, AbuseRequest};
 use crate::bidding::not_bidding;
 use crate::gateway::Gateway;
 use crate::requests::{self, Request};
@@ -51,6 +52,8 @@ pub struct Control {
     pub sender: Sender,
     /// The gateway of light nodes, if there is one.
     pub gateway: Option<Arc<Gateway>>,
+    /// Cuts networks and denies tenants.
+    pub abuse_desk: Arc<AbuseDesk>,
     /// Answers Slark operators; `None` when the market has no challenges.
     pub challenges: Option<Arc<Challenges>>,
     /// The container engine for challenges.
@@ -75,6 +78,7 @@ pub async fn serve(control: Control, token: CancellationToken) -> std::io::Resul
         .route("/status", get(status))
         .route("/checks", get(checks))
         .route("/do", post(handle_request))
+        .route("/abuse", post(handle_abuse))
         .route("/trial", post(run_trial))
         .route("/gpu-trial", post(run_gpu_trial))
         .with_state(control);
@@ -126,6 +130,13 @@ async fn handle_request(State(control): State<Control>, Json(request): Json<Requ
     done.map(Json).map_err(|error| ErrorResponse::text(StatusCode::BAD_GATEWAY, error.to_string()))
 }
 
+/// In a task of its own, so that a cut is completed even if the command ends early.
+async fn handle_abuse(State(control): State<Control>, Json(request): Json<AbuseRequest>) -> Answer<Value> {
+    let done = tokio::spawn(async move { control.abuse_desk.carry_out(request).await });
+    let done = done.await.unwrap_or_else(|error| Err(error.into()));
+    done.map(Json).map_err(|error| ErrorResponse::text(StatusCode::BAD_GATEWAY, format!("{error:#}")))
+}
+
 async fn run_trial(State(control): State<Control>, Json(percent): Json<u8>) -> Answer<TrialReport> {
     let shown = trial::run_beside_leases(&control.node, &*control.challenge_engine, percent).await;
     shown.map(Json).map_err(|error| ErrorResponse::text(StatusCode::BAD_GATEWAY, format!("{error:#}")))
@@ -148,8 +159,9 @@ async fn carry_out(control: &Control, request: Request) -> anyhow::Result<Value>
     Ok(match request {
         Request::Drain(draining) => drain(node, sender, draining.then(Notice::default)).await?,
         Request::Maintenance(time) => {
-            drain(node, sender, Some(Notice { maintenance_at: Some(time) })).await?
+            drain(node, sender, Some(Notice { maintenance_at: Some(time), maintenance_until: None })).await?
         }
+        Request::MaintenanceWithEnd(notice) => drain(node, sender, Some(notice)).await?,
         Request::CashOut(token) => {
             let leases = requests::leases_to_settle(&node.market());
             requests::cash_out(sender, reader, me, &leases, token).await?
@@ -174,11 +186,11 @@ async fn carry_out(control: &Control, request: Request) -> anyhow::Result<Value>
 
 async fn drain(node: &HostNode, sender: &Sender, notice: Option<Notice>) -> anyhow::Result<Value> {
     // A tenant that sees the provider drain asks for the time at once, so the time is there first.
-    let earlier = node.view().maintenance_at;
-    node.change_view(|view| view.maintenance_at = notice.and_then(|notice| notice.maintenance_at));
+    let earlier = node.view().notice;
+    node.change_view(|view| view.notice = notice.unwrap_or_default());
     let result = requests::drain(sender, &node.reader, &node.store, node.host_id.provider, notice).await;
     if result.is_err() {
-        node.change_view(|view| view.maintenance_at = earlier);
+        node.change_view(|view| view.notice = earlier);
     }
     Ok(result?)
 }
@@ -232,6 +244,14 @@ pub async fn ask_gpu_trial(data_dir: &Path) -> Result<GpuTrial, ControlError> {
 /// [`ControlError`].
 pub async fn ask(data_dir: &Path, request: &Request) -> Result<Value, ControlError> {
     exchange(data_dir, |client| client.post("http://provider/do").json(request)).await
+}
+
+/// Asks the running daemon to act against abuse.
+///
+/// # Errors
+/// [`ControlError`].
+pub async fn ask_abuse_desk(data_dir: &Path, request: &AbuseRequest) -> Result<Value, ControlError> {
+    exchange(data_dir, |client| client.post("http://provider/abuse").json(request)).await
 }
 
 async fn exchange<T: DeserializeOwned>(

@@ -33,6 +33,7 @@ use iono_runtime::EventKind;
 use iono_telemetry::{Check, Health, Process, Shutdown};
 use iono_time::Backoff;
 
+use crate::abuse::AbuseDesk;
 use crate::acme::Issuer;
 use crate::bidding::engine::BidEngine;
 use crate::challenge_engine::BackendForChallenges;
@@ -110,8 +111,8 @@ pub async fn run(config: Config, source: reload::ConfigSource) -> Result<()> {
     let follower = Follower::new(&rpc, store, &parts.config.chain, first, followed).await?;
     let node = Arc::new(HostNode::new(parts));
     stop.guard(&node);
-    let maintenance_at = notice::load(&node.store).await?;
-    node.change_view(|view| view.maintenance_at = maintenance_at);
+    let notice = notice::load(&node.store).await?;
+    node.change_view(|view| view.notice = notice);
     data_folder::watch(&node, was_folder_used, &shutdown).await?;
     let gateway = match node.config().subnet.clone() {
         Some(subnet) => {
@@ -133,8 +134,15 @@ pub async fn run(config: Config, source: reload::ConfigSource) -> Result<()> {
         shutdown.spawn("speed", speed.run(challenges.measured_speed(), shutdown.token()));
         shutdown.spawn("challenges", Arc::clone(challenges).run(rpc));
     }
-    let services =
-        Services { sender, gateway: gateway.clone(), challenges, challenge_engine: engine, functions };
+    let abuse_desk = AbuseDesk::open(&node).await?;
+    let services = Services {
+        sender,
+        gateway: gateway.clone(),
+        abuse_desk,
+        challenges,
+        challenge_engine: engine,
+        functions,
+    };
     start_tasks(&node, services, follower, &source, &identity, (&health, checks), &shutdown)?;
     tracing::info!(provider = %me, "provider running");
 
@@ -228,6 +236,7 @@ async fn parts(
 struct Services {
     sender: Sender,
     gateway: Option<Arc<Gateway>>,
+    abuse_desk: Arc<AbuseDesk>,
     /// `None` when the market has no challenges.
     challenges: Option<Arc<Challenges>>,
     challenge_engine: Arc<dyn ChallengeEngine>,
@@ -282,7 +291,7 @@ fn start_tasks(
     node.faults.show_in(health);
     let reconciler = Reconciler::new(Arc::clone(node), token());
     let server = Arc::new(lease_api(node, &reconciler, &services, identity, shutdown)?);
-    let Services { sender, gateway, challenges, challenge_engine, functions } = services;
+    let Services { sender, gateway, abuse_desk, challenges, challenge_engine, functions } = services;
     functions.into_iter().for_each(|functions| server.answer_functions(functions));
     if let Some(challenges) = challenges.clone() {
         let checks = GpuChecks::new(Arc::clone(node), challenges, Arc::clone(&challenge_engine), token());
@@ -292,6 +301,7 @@ fn start_tasks(
         node: Arc::clone(node),
         sender: sender.clone(),
         gateway: gateway.clone(),
+        abuse_desk: Arc::clone(&abuse_desk),
         challenges,
         challenge_engine,
         health: health.clone(),
@@ -299,8 +309,10 @@ fn start_tasks(
     };
 
     shutdown.spawn("follow", follow::run(Arc::clone(node), follower, checks.chain, token()));
-    shutdown
-        .spawn("bidding", BidEngine::new(Arc::clone(node), sender.clone(), gateway.clone(), token()).run());
+    let denials = Arc::clone(&abuse_desk.denials);
+    let bid_engine = BidEngine::new(Arc::clone(node), sender.clone(), gateway.clone(), denials, token());
+    shutdown.spawn("bidding", bid_engine.run());
+    shutdown.spawn("abuse", abuse_desk.run(token()));
     if let Some(settings) = node.config().acme.clone() {
         shutdown.spawn("acme", Issuer::new(Arc::clone(node), gateway.clone(), settings)?.run(token()));
     }
@@ -313,6 +325,7 @@ fn start_tasks(
     if let Some(gateway) = gateway {
         shutdown.spawn("gateway", gateway.run());
     }
+    shutdown.spawn("traffic", iono_host::traffic::run(Arc::clone(node), health.check("traffic"), token()));
     shutdown.spawn("leases", reconciler.run());
     shutdown.spawn("feeds", feed_checkpoints::run(Arc::clone(node), sender.clone(), token()));
     shutdown.spawn("settlement", settlement::run(Arc::clone(node), sender.clone(), token()));

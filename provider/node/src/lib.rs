@@ -6,10 +6,12 @@
 //! - [`challenge_engine`]: the container engine for challenges of Slark operators.
 //! - [`transactor`], [`settlement`]: changes of leases, and payments, with the hot key.
 //! - `renewal`, `notice`: leases that a spending key renews, and the announcement of maintenance.
+//! - [`abuse`]: cut networks and denied tenants.
 //! - [`commands`]: the commands of the owner.
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
+pub mod abuse;
 mod acme;
 pub mod backend;
 pub mod bidding;

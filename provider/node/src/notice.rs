@@ -6,24 +6,36 @@ use std::time::{Duration, UNIX_EPOCH};
 use anyhow::{Result, ensure};
 use iono_database::{Change, SharedStore, StoreError};
 use iono_host::values::Seconds;
+use iono_lease_api::Notice;
 use iono_time::YEAR;
 
-/// Namespace and key of the time in the store.
+/// The namespace of the times in the store, and their keys.
 const NAMESPACE: &str = "notice";
-const KEY: &str = "maintenance";
+const START_KEY: &str = "maintenance";
+const END_KEY: &str = "maintenance_until";
 
-/// The announced time in unix seconds.
-pub(crate) async fn load(store: &SharedStore) -> Result<Option<u64>, StoreError> {
-    store.document(NAMESPACE, KEY).await?.map(|document| document.parse()).transpose()
+/// The announced times.
+pub(crate) async fn load(store: &SharedStore) -> Result<Notice, StoreError> {
+    let time = async |key| store.document(NAMESPACE, key).await?.map(|document| document.parse()).transpose();
+    Ok(Notice { maintenance_at: time(START_KEY).await?, maintenance_until: time(END_KEY).await? })
 }
 
-/// Replaces the announced time; `None` withdraws it.
-pub(crate) async fn save(store: &SharedStore, maintenance_at: Option<u64>) -> Result<(), StoreError> {
-    let change = match maintenance_at {
-        Some(time) => Change::put(NAMESPACE, KEY, &time)?,
-        None => Change::delete(NAMESPACE, KEY),
+/// Replaces the announced times. A notice without any withdraws them.
+pub(crate) async fn save(store: &SharedStore, notice: Notice) -> Result<(), StoreError> {
+    let change = |key, time: Option<u64>| match time {
+        Some(time) => Change::put(NAMESPACE, key, &time),
+        None => Ok(Change::delete(NAMESPACE, key)),
     };
-    store.change(&[change]).await
+    store
+        .change(&[change(START_KEY, notice.maintenance_at)?, change(END_KEY, notice.maintenance_until)?])
+        .await
+}
+
+/// The end of maintenance that begins at the unix time `start`, and takes so long.
+pub(crate) fn expected_end(start: u64, duration: Seconds) -> Result<u64> {
+    let seconds = duration.0.as_secs();
+    ensure!((1..=YEAR).contains(&seconds), "--for takes a duration between a second and a year, such as 10m");
+    Ok(start + seconds)
 }
 
 /// Reads a time in UTC, or a duration from `now`. Returns unix seconds.

@@ -27,6 +27,8 @@ pub enum Request {
     Drain(bool),
     /// Stop new leases, and announce maintenance at this unix time.
     Maintenance(u64),
+    /// The same with an expected end. A daemon of an earlier release knows only the other.
+    MaintenanceWithEnd(Notice),
     /// Settle everything and cash out.
     CashOut(Option<u16>),
     /// Close a lease before its end.
@@ -52,11 +54,14 @@ pub async fn drain(
     let call = IProviderRegistry::setDrainingCall { provider: me.into(), draining };
     let to = reader.address_book().provider_registry;
     let mined = send_again(sender, &format!("drain:{draining}"), to, call).await?;
-    let maintenance_at = notice.and_then(|notice| notice.maintenance_at);
-    notice::save(store, maintenance_at).await?;
+    let notice = notice.unwrap_or_default();
+    notice::save(store, notice).await?;
     let mut result = json!({ "draining": draining, "transaction": mined.transaction });
-    if let Some(time) = maintenance_at {
+    if let Some(time) = notice.maintenance_at {
         result["maintenance"] = notice::format_time(time).into();
+    }
+    if let Some(time) = notice.maintenance_until {
+        result["maintenance_until"] = notice::format_time(time).into();
     }
     Ok(result)
 }

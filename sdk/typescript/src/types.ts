@@ -2912,6 +2912,11 @@ export interface components {
             restarts: number;
             /** @description Its HTTP and HTTPS URLs. */
             urls: string[];
+            /**
+             * Format: uint64
+             * @description Present for a week after the provider has restored its persistent volumes from a backup: the time of that backup, in unix seconds. What was written later is lost.
+             */
+            volumes_restored_to?: number | null;
         };
         /** @description A service in a list. */
         ServiceSummary: {
@@ -2938,6 +2943,11 @@ export interface components {
              * @description Restarts of all replicas.
              */
             restarts: number;
+            /**
+             * Format: uint64
+             * @description The time of the backup from which its provider has restored its volumes, in unix seconds.
+             */
+            volumes_restored_to?: number | null;
         };
         /** @description How serious a problem is. */
         Severity: "error" | "unavailable" | "warning";

@@ -44,7 +44,16 @@ pub(super) fn warning(lease: u64, renewal: &RenewalStatus) -> Option<String> {
     Some(format!("lease {lease} does not renew: {problem}"))
 }
 
-pub(super) fn notice_warning(lease: u64, notice: Notice) -> String {
+/// `paid_until` is the lease's end in unix seconds.
+pub(super) fn notice_warning(lease: u64, notice: Notice, paid_until: u64) -> String {
+    if let Some((start, end)) = notice.maintenance_at.zip(notice.end_to_wait_for(paid_until)) {
+        return format!(
+            "the provider of lease {lease} expects to be down from {} to {}; wait for it: volumes stay, downtime is \
+             not billed, and the lease can be extended afterwards",
+            date(start),
+            date(end)
+        );
+    }
     let cause = match notice.maintenance_at {
         Some(time) => format!("has announced maintenance for {}", date(time)),
         None => "drains".to_owned(),

@@ -108,6 +108,7 @@ impl LeaseService for ProviderState {
                 replicas: Vec::new(),
                 problem: None,
                 crash_warning: None,
+                volumes_restored_to: None,
             });
         Ok(LeaseStatus {
             volumes_kept_until: None,

@@ -34,5 +34,6 @@ pub(crate) fn service(desired: u32, ready: u32) -> ServiceStatus {
         replicas: Vec::new(),
         problem: None,
         crash_warning: None,
+        volumes_restored_to: None,
     }
 }

@@ -39,6 +39,8 @@ pub enum Kind {
     Crash,
     /// A lease's workload does not run.
     Down,
+    /// A provider has restored a lease's volumes from a backup.
+    Restored,
     /// A provider does not answer.
     Provider,
     /// A provider has given notice, or the market has a successor.
@@ -68,7 +70,9 @@ impl Kind {
             | Self::Ending
             | Self::VaultUnpaid => ErrorKind::Funds,
             Self::Ended | Self::Crash | Self::Down | Self::Service => ErrorKind::Workload,
-            Self::Paused | Self::Provider | Self::Notice | Self::Vault => ErrorKind::Provider,
+            Self::Paused | Self::Restored | Self::Provider | Self::Notice | Self::Vault => {
+                ErrorKind::Provider
+            }
             Self::Test => ErrorKind::Failed,
         }
     }

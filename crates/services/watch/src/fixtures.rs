@@ -39,6 +39,7 @@ pub(crate) fn lease(id: u64, wallet: u64) -> LiveLease {
         last_exit: None,
         problem: None,
         crash_warning: None,
+        volumes_restored_to: None,
     };
     LiveLease {
         id,

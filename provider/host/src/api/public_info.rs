@@ -15,7 +15,7 @@ use crate::config::Config;
 use crate::gpu_prices;
 use crate::lease::network;
 use crate::market::tracked_order::{BidStage, Outcome, TrackedOrder};
-use crate::node::HostNode;
+use crate::node::{HostNode, View};
 use crate::order::Decision;
 use crate::reason::Reason;
 
@@ -31,6 +31,7 @@ pub fn provider_info(node: &HostNode) -> ProviderInfo {
     let free = node.free_capacity(&node.market(), None);
     let (addresses, free_addresses) = node.addresses.count();
     let is_draining = view.profile.flags & profile_flags::DRAINING != 0;
+    let notice = is_draining.then(|| notice(&view, unix_now()));
     let renewal = view.spending_keys.map(|_| Hosting::RENEWAL.to_owned());
     // A gateway renews the leases of its light nodes, whichever release these run.
     let renewal_of_light_nodes = renewal.clone().filter(|_| config.subnet.is_some());
@@ -54,7 +55,9 @@ pub fn provider_info(node: &HostNode) -> ProviderInfo {
                 .chain(offer.platform_features())
                 .chain(node.gas_of_lease().map(|dollars| Hosting::gas_feature(&dollars.to_string())))
                 .chain(renewal)
-                .chain(is_draining.then(|| notice(view.maintenance_at, unix_now()).to_feature()))
+                .chain(crate::traffic::features(node))
+                .chain(config.public.abuse_policy().to_features())
+                .chain(notice.into_iter().flat_map(Notice::to_features))
                 .collect(),
             light_node_features: view.light_node_features.into_iter().chain(renewal_of_light_nodes).collect(),
             sandbox: config.runtime.sandbox().cloned(),
@@ -69,8 +72,9 @@ pub fn provider_info(node: &HostNode) -> ProviderInfo {
 
 /// The notice of a provider that drains. An owner can end and begin a drain without the daemon, which then still has
 /// the time of the earlier one. So a time that is long past is left out.
-fn notice(maintenance_at: Option<u64>, now: u64) -> Notice {
-    Notice { maintenance_at: maintenance_at.filter(|time| now < time + DAY) }
+fn notice(view: &View, now: u64) -> Notice {
+    let maintenance_at = view.notice.maintenance_at.filter(|time| now < time + DAY);
+    Notice { maintenance_at, maintenance_until: view.maintenance_until(now) }
 }
 
 /// What this host serves beyond the first release.

@@ -12,8 +12,9 @@ use async_trait::async_trait;
 use iono_lease_api::{
     ApiError, BidAnswer, BlobDigest, BlobStates, BlobUpload, ByteStream, DownloadRequest, EventQuery,
     EventStream, FilePath, FileUpload, LeaseService, LeaseStats, LeaseStatus, LogQuery, LogStream,
-    ManifestReceipt, NetworkRequest, NetworkStatus, ProviderInfo, QuoteRequest, ReplicaPort, ReplicaVolume,
-    RestartRequest, SaltedManifest, ShellRequest, ShellSession, SignedQuote, UploadState,
+    ManifestReceipt, NetworkRequest, NetworkStatus, Problem, ProviderEarnings, ProviderInfo, QuoteRequest,
+    ReplicaPort, ReplicaVolume, RestartRequest, SaltedManifest, ShellRequest, ShellSession, SignedQuote,
+    UploadState,
 };
 use iono_primitives::{LeaseId, LeaseState, OrderId};
 use iono_telemetry::fail_point;
@@ -22,7 +23,9 @@ use tokio::sync::Semaphore;
 
 use super::stream::{self, api_error};
 use super::{forward, public_info, stats, status};
+use crate::earnings::PublishedEarnings;
 use crate::faults::Subject;
+use crate::lease::abuse::AbuseRecord;
 use crate::lease::actions::RouterUpdater;
 use crate::lease::holds::Turn;
 use crate::lease::reconcile::Reconciler;
@@ -41,6 +44,7 @@ pub struct LeaseApiService {
     /// Limits how many quotes a script prices at once.
     quote_permits: Semaphore,
     measurements: stats::Measurements,
+    earnings: PublishedEarnings,
 }
 
 impl LeaseApiService {
@@ -52,6 +56,7 @@ impl LeaseApiService {
             reconciler,
             quote_permits: Semaphore::new(MAX_CONCURRENT_QUOTES),
             measurements: stats::Measurements::default(),
+            earnings: PublishedEarnings::default(),
         }
     }
 
@@ -92,6 +97,13 @@ impl LeaseApiService {
             return Err(ApiError::forbidden("sealed", why, "its logs and status can be read"));
         }
         Ok(())
+    }
+
+    /// Refuses to run anything in a lease whose network is cut. These ways do not pass the firewall, and the lease is not
+    /// billed.
+    fn require_uncut(&self, lease: LeaseId) -> Result<(), ApiError> {
+        let Some(cut) = AbuseRecord::of(&self.node, lease).cut else { return Ok(()) };
+        Err(ApiError::forbidden(Problem::ABUSE, cut.notice(true).message, "its logs and files can be read"))
     }
 
     /// Remembers when the tenant was first warned of the present crashes.
@@ -143,6 +155,17 @@ impl LeaseApiService {
 impl LeaseService for LeaseApiService {
     async fn provider_info(&self) -> Result<ProviderInfo, ApiError> {
         Ok(public_info::provider_info(&self.node))
+    }
+
+    async fn earnings(&self) -> Result<ProviderEarnings, ApiError> {
+        if self.node.is_light_node() {
+            return Err(ApiError::unsupported());
+        }
+        self.earnings.get(&self.node).await.map_err(|error| {
+            // The cause may name the owner's files or RPC.
+            tracing::warn!(%error, "the earnings cannot be added up");
+            ApiError::unavailable("earnings_unavailable", "the provider cannot read its records", 10)
+        })
     }
 
     async fn why_no_bid(&self, order: OrderId) -> Result<BidAnswer, ApiError> {
@@ -254,6 +277,7 @@ impl LeaseService for LeaseApiService {
 
     async fn shell(&self, lease: LeaseId, request: ShellRequest) -> Result<ShellSession<ApiError>, ApiError> {
         self.require_unsealed(lease).await?;
+        self.require_uncut(lease)?;
         stream::shell(&*self.node.runtime, lease, request, None).await
     }
 
@@ -264,11 +288,13 @@ impl LeaseService for LeaseApiService {
         user: String,
     ) -> Result<ShellSession<ApiError>, ApiError> {
         self.require_unsealed(lease).await?;
+        self.require_uncut(lease)?;
         stream::shell(&*self.node.runtime, lease, request, Some(user)).await
     }
 
     async fn forward(&self, lease: LeaseId, to: ReplicaPort) -> Result<ShellSession<ApiError>, ApiError> {
         self.require_unsealed(lease).await?;
+        self.require_uncut(lease)?;
         let connection = self.node.runtime.connect(lease, &to.service, to.replica, to.port).await;
         connection.map(forward::session).map_err(|error| api_error(&error))
     }
@@ -291,6 +317,7 @@ impl LeaseService for LeaseApiService {
     }
 
     async fn restart(&self, lease: LeaseId, request: RestartRequest) -> Result<(), ApiError> {
+        self.require_uncut(lease)?;
         let stored = self.node.manifests.get(lease).await.map_err(|error| api_error(&error))?;
         if stored.is_some_and(|stored| stored.manifest().runs_once()) {
             let why = format!("the manifest of lease {lease} has `restart: never`");
@@ -385,6 +412,7 @@ impl LeaseService for LeaseApiService {
 
     async fn join_network(&self, lease: LeaseId, request: NetworkRequest) -> Result<NetworkStatus, ApiError> {
         self.require_unsealed(lease).await?;
+        self.require_uncut(lease)?;
         self.join(lease, request).await
     }
 

@@ -10,15 +10,20 @@ use iono_manifest::LeaseManifest;
 use iono_primitives::{CloseReason, LeaseId, LeaseState};
 use iono_router::{Protocol, Route};
 use iono_runtime::{self as runtime, ObservedLease, ObservedService};
+use iono_time::DAY;
 
 use super::problems;
 use crate::config::Leases;
-use crate::lease::snapshot::ARBITER;
+use crate::lease::abuse::AbuseRecord;
+use crate::lease::reconcile::restore::has_persistent_volume;
 use crate::lease::workload::{WorkloadState, workload_state};
 use crate::lease::{ending, holds};
-use crate::market::lease::{Lease, LeaseFacts};
+use crate::market::lease::{ARBITER, Lease, LeaseFacts};
 use crate::node::HostNode;
 use crate::public_addresses::{self, IngressName, PublicAddress};
+
+/// For how long a tenant is warned of a restore. It may not look every day.
+const RESTORE_WARNING_SECONDS: u64 = 7 * DAY;
 
 /// Builds a lease's status.
 #[must_use]
@@ -35,7 +40,7 @@ pub fn status(
     let runs = matches!(state, LeaseState::Active | LeaseState::Paused);
     let seconds_left = if runs { words.end.saturating_sub(now) } else { 0 };
     let kept = known.as_ref().filter(|known| ending::is_kept(known, iono_time::unix_now()));
-    LeaseStatus {
+    let mut status = LeaseStatus {
         lease,
         state,
         close_reason: words.close_reason().filter(|reason| *reason != CloseReason::None),
@@ -69,6 +74,24 @@ pub fn status(
             .into_iter()
             .collect(),
         volumes_kept_until: kept.and_then(|lease| lease.kept).map(|kept| kept.until),
+    };
+    name_abuse(&AbuseRecord::of(node, lease), runs, &mut status);
+    status
+}
+
+/// What the owner has decided against a lease is the problem of every service, since clients of all releases show those.
+fn name_abuse(abuse: &AbuseRecord, runs: bool, status: &mut LeaseStatus) {
+    if let Some(cut) = &abuse.cut {
+        status.paused_reason.take_if(|reason| *reason != PausedReason::Arbiter);
+        for service in &mut status.services {
+            service.ready = 0;
+            service.problem = Some(cut.notice(runs));
+            service.crash_warning = None;
+        }
+    } else if runs {
+        for service in status.services.iter_mut().filter(|service| service.problem.is_none()) {
+            service.problem = abuse.denial_notice();
+        }
     }
 }
 
@@ -111,6 +134,7 @@ fn ended_service(seen: &ObservedService) -> ServiceStatus {
         replicas,
         problem: None,
         crash_warning: None,
+        volumes_restored_to: None,
     }
 }
 
@@ -161,6 +185,9 @@ fn services(
         .map(|observed| observed.services.iter().map(|service| (service.name.as_str(), service)).collect())
         .unwrap_or_default();
     let routes = node.router.routes(lease);
+    let restore = node.market().leases().get(&lease).and_then(|known| known.restore);
+    let restore =
+        restore.filter(|restore| iono_time::unix_now() < restore.noticed_at + RESTORE_WARNING_SECONDS);
     let of = |service: &iono_manifest::Service| {
         let seen = seen.get(service.name.as_str()).copied().filter(|seen| !has_stand_in(seen));
         let replicas: Vec<ReplicaStatus> =
@@ -177,6 +204,9 @@ fn services(
             replicas,
             problem: None,
             crash_warning: None,
+            volumes_restored_to: restore
+                .filter(|_| has_persistent_volume(service))
+                .map(|restore| restore.backup_at),
         }
     };
     manifest.services.iter().map(of).collect()

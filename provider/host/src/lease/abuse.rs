@@ -2,40 +2,12 @@
 
 pub mod billing;
 
-use alloy::primitives::Address;
 use iono_lease_api::Problem;
 use iono_primitives::LeaseId;
-use serde::{Deserialize, Serialize};
 
+pub use crate::market::abuse_record::{AbuseRecord, Cut};
 use crate::node::HostNode;
 use crate::utc;
-
-/// What a host keeps about a lease to answer abuse.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
-pub struct AbuseRecord {
-    /// Who owned its escrow account when this host first saw the lease. An account can be given to anybody without
-    /// consent, so a later owner may be a stranger whom the tenant wants to be blamed.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub owner: Option<Address>,
-    /// Set while its network is cut, and from then on if it ends so.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub cut: Option<Cut>,
-    /// Its end when its tenant was denied, in unix seconds by the chain's clock. No later extension is honoured.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub denied_end: Option<u64>,
-}
-
-/// The cut of a lease's network.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Cut {
-    /// When it began, in unix seconds by this machine's clock.
-    pub since: u64,
-    /// The owner's words for the tenant.
-    pub reason: String,
-    /// Whether the lease is closed as soon as that costs no stake.
-    pub ends_lease: bool,
-}
 
 impl AbuseRecord {
     /// The record of a lease; an empty one if the lease is unknown.

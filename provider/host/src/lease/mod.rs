@@ -1,5 +1,6 @@
 //! Leases from the match to their end: next steps, host names and ports.
 
+pub mod abuse;
 pub mod actions;
 pub mod billing;
 mod burst;
@@ -9,6 +10,7 @@ pub mod downtime;
 pub mod ending;
 pub mod expiry_metrics;
 mod failures;
+mod gathering;
 pub(crate) mod holds;
 pub mod network;
 pub mod next;
@@ -16,6 +18,8 @@ pub mod reconcile;
 mod refund;
 mod reservations;
 pub mod routes;
+#[cfg(test)]
+mod simulation;
 pub mod snapshot;
 pub mod stopping;
 pub mod used_ports;

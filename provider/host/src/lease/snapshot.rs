@@ -18,11 +18,8 @@ use super::holds;
 use super::next::{Failing, FailureCause, LeaseSnapshot, ManifestState};
 use super::workload::{WorkloadState, has_processes, workload_state};
 use crate::faults::Subject;
-use crate::market::lease::{FailureKind, Lease, LeaseFacts};
+use crate::market::lease::{ARBITER, FailureKind, Lease, LeaseFacts};
 use crate::node::HostNode;
-
-/// Value of a lease's `paused_by` when an arbiter paused it.
-pub const ARBITER: u8 = 2;
 
 /// The observed workloads of this host, by lease.
 pub type ObservedLeases = HashMap<LeaseId, ObservedLease>;
@@ -77,7 +74,7 @@ pub fn snapshot(
         is_routed: !node.router.routes(lease.id).is_empty(),
         paused_since: facts.words.stopped_at,
         paused_by_arbiter: facts.words.paused_by == ARBITER,
-        records_since: node.records_since,
+        records_since: node.records_since.max(lease.records_since),
         has_run: lease.last_running > 0 || lease.downtime.has_run,
         workload: observed.map(|_| workload),
         has_processes: seen.is_some_and(has_processes),
@@ -85,7 +82,7 @@ pub fn snapshot(
         was_killed: progress == Some(Progress::Killed) && !is_stopping,
         failing: failing(node, lease, facts, seen)
             .filter(|failing| workload != WorkloadState::Ready || failing.cause == FailureCause::Crashing),
-        host_is_down: has_lost_gateway || node.faults.outage(lease.id).is_some(),
+        host_is_down: has_lost_gateway || lease.abuse.is_cut() || node.faults.outage(lease.id).is_some(),
         // The record in `lease` may be older than the manifest that has asked for the restore.
         is_held: holds::awaits_restore(node, lease.id) || node.holds.is_held(lease.id),
         downtime: lease.downtime,

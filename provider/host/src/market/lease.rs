@@ -7,9 +7,13 @@ use iono_primitives::money::format_decimal;
 use iono_primitives::{LeaseId, LeaseState, WalletId};
 use serde::{Deserialize, Serialize};
 
+use super::abuse_record::AbuseRecord;
 use super::host_id::HostId;
+use crate::allowance::Allowance;
 use crate::order::LeaseSpec;
 
+/// Value of a lease's `paused_by` when an arbiter paused it.
+pub const ARBITER: u8 = 2;
 /// Seconds of downtime, known or possible, beyond which a lease is not settled. The holdback covers less than that.
 const MAX_UNREFUNDED_SECONDS: u64 = 300;
 const SPON_DECIMALS: u8 = 18;
@@ -74,6 +78,27 @@ pub struct Lease {
     /// Set once it is known to have closed because nobody confirmed it in time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub missed_confirmation: Option<MissedConfirmation>,
+    /// When this host found that it has lost records or data of the lease, unix seconds; 0 for never.
+    #[serde(default)]
+    pub records_since: u64,
+    /// Set when its volumes were replaced with those of a backup.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub restore: Option<VolumeRestore>,
+    /// Who its tenant is, and what the owner of this host has decided against it.
+    #[serde(default)]
+    pub abuse: AbuseRecord,
+    /// Its limits on traffic; `None` until this host has fixed them.
+    #[serde(default = "Allowance::of_earlier_release")]
+    pub traffic: Option<Allowance>,
+}
+
+/// The restore of a lease's volumes from its provider's backup. Times are unix seconds.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct VolumeRestore {
+    /// When the backup was made.
+    pub backup_at: u64,
+    /// When the daemon noticed the restore.
+    pub noticed_at: u64,
 }
 
 /// What it cost that a lease was not confirmed in time.
@@ -107,6 +132,9 @@ pub struct Downtime {
     pub deferred_seconds: u64,
     /// How long a killed workload has been billed, since the contract does not allow its close yet.
     pub killed_seconds: u64,
+    /// Downtime of announced maintenance that was not worth a transaction of its own. The holdback covers it, so it
+    /// does not keep a running lease from being settled.
+    pub gathered_seconds: u64,
     /// A debt that is being refunded. It is stored first, so that a restart repeats exactly the same call.
     pub refund: Option<Refund>,
     /// How long the present start has taken. That becomes downtime if it ends in a fault.
@@ -141,17 +169,30 @@ impl Refund {
 }
 
 impl Downtime {
-    /// All seconds that are still to be given back.
+    /// The seconds that are to be given back as soon as possible.
     #[must_use]
     pub fn unrefunded_seconds(&self) -> u64 {
         let refund_seconds = self.refund.map_or(0, Refund::seconds);
         self.owed_seconds + self.deferred_seconds + self.killed_seconds + refund_seconds
     }
 
+    /// Whether anything is to be given back, now or later.
+    #[must_use]
+    pub fn has_debt(&self) -> bool {
+        self.unrefunded_seconds() + self.gathered_seconds > 0
+    }
+
     /// The same count with nothing to give back.
     #[must_use]
     pub fn without_debt(self) -> Self {
-        Self { owed_seconds: 0, deferred_seconds: 0, killed_seconds: 0, refund: None, ..self }
+        Self {
+            owed_seconds: 0,
+            deferred_seconds: 0,
+            killed_seconds: 0,
+            gathered_seconds: 0,
+            refund: None,
+            ..self
+        }
     }
 
     /// Whether an active lease may be settled. No pause can give back time that is settled.
@@ -303,6 +344,10 @@ impl Lease {
             last_upload_at: 0,
             downtime: Downtime::default(),
             missed_confirmation: None,
+            records_since: 0,
+            restore: None,
+            abuse: AbuseRecord::default(),
+            traffic: None,
         }
     }
 
@@ -339,7 +384,7 @@ impl Lease {
             LeaseState::Paused => self.downtime.unrefunded_seconds() == 0,
             LeaseState::Closed => {
                 let is_counted = self.removed || self.downtime.allows_settlement(host_now);
-                is_counted && self.downtime.unrefunded_seconds() == 0
+                is_counted && !self.downtime.has_debt()
             }
             LeaseState::None | LeaseState::Pending => true,
         }

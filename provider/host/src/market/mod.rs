@@ -1,5 +1,7 @@
 //! The market as this host knows it from the chain: orders, its leases, payment tokens and its provider's profile.
 
+pub(crate) mod abuse_record;
+pub(crate) mod catch_up;
 pub mod events;
 pub mod followed_logs;
 pub mod host_id;

@@ -15,6 +15,10 @@ use crate::pricing::renewal::{self, LeaseGas, Unprofitable};
 use crate::reason::Reason;
 use crate::values::Dollars;
 
+const DOLLAR_DECIMALS: u8 = 18;
+/// A pause, and the resumption.
+const PAUSE_TRANSACTIONS: u64 = 2;
+
 impl HostNode {
     /// What is added to the price of a whole lease at present; `None` if that is nothing.
     #[must_use]
@@ -34,6 +38,16 @@ impl HostNode {
         }
         let native_price = conversion::native_price(&view.feeds, config.functions.native_price);
         wei_to_dollars(cost.times(CHARGED_TRANSACTIONS), native_price)
+    }
+
+    /// Whether so many seconds of a lease are worth less than the gas of a pause and its end.
+    pub(crate) fn is_below_gas_of_pause(&self, words: &LeaseWords, seconds: u64) -> bool {
+        let rent = words.rate().gross(seconds, DOLLAR_DECIMALS) * U256::from(self.token_price(words.token));
+        let rent = Dollars(rent / (Dollars::whole(1).0 / conversion::PRICE_UNIT.0));
+        let gas =
+            self.cost_of_lease_gas().0 * U256::from(PAUSE_TRANSACTIONS) / U256::from(CHARGED_TRANSACTIONS);
+        // Right after a start, the price of gas is not known yet.
+        rent < Dollars(gas) || self.view().transaction_cost.gas == 0
     }
 
     /// The rate to bid. Its gas is noted with the order.

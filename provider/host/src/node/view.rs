@@ -6,11 +6,15 @@ use std::time::Instant;
 use alloy::primitives::{Address, B256};
 use iono_bindings::price_feeds::PriceFeeds;
 use iono_bindings::{ProfileWord, ProviderRecord, TokenWord};
+use iono_lease_api::Notice;
 use iono_runtime::{Enforcement, Machine};
 
 use crate::faults::FailedTrial;
 use crate::market::reader::Head;
 use crate::pricing::gas::TransactionCost;
+
+/// How far maintenance may be off its announced times, in seconds.
+const MAINTENANCE_TOLERANCE_SECONDS: u64 = 15 * 60;
 
 /// Cached state of the chain, the engine and the machine.
 #[derive(Debug, Clone, Default)]
@@ -61,13 +65,25 @@ pub struct View {
     pub serves_functions: bool,
     /// For a provider that renews leases: the address of `SpendingKeys`.
     pub spending_keys: Option<Address>,
-    /// For a provider: the time of maintenance that its owner has announced, in unix seconds.
-    pub maintenance_at: Option<u64>,
+    /// For a provider: the times of maintenance that its owner has announced.
+    pub notice: Notice,
     /// For a gateway: the features that all its connected light nodes have.
     pub light_node_features: Vec<String>,
 }
 
 impl View {
+    /// The expected end of maintenance, unless that is overdue at this unix time.
+    pub(crate) fn maintenance_until(&self, now: u64) -> Option<u64> {
+        self.notice.maintenance_until.filter(|end| now <= end + MAINTENANCE_TOLERANCE_SECONDS)
+    }
+
+    /// Whether maintenance with an expected end is announced for about this unix time.
+    pub(crate) fn is_in_maintenance(&self, now: u64) -> bool {
+        let has_begun =
+            self.notice.maintenance_at.is_some_and(|start| start <= now + MAINTENANCE_TOLERANCE_SECONDS);
+        has_begun && self.maintenance_until(now).is_some()
+    }
+
     /// Nothing was seen yet, and that prevents bids.
     pub(super) fn at_start() -> Self {
         Self {

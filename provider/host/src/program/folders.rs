@@ -3,13 +3,15 @@
 use anyhow::{Result, bail};
 use futures::future::try_join_all;
 use iono_database::{SharedStore, StoreError};
-use iono_primitives::LeaseId;
+use iono_primitives::{LeaseId, ProviderId};
 use iono_runtime::Runtime;
+use iono_time::unix_now;
 use serde_json::json;
 
-use super::output;
+use super::{output, sources};
 use crate::config::Config;
 use crate::data_folder::DataFolder;
+use crate::market::host_id::HostId;
 
 /// Fails while the daemon runs, and keeps it from starting as long as the store is open.
 ///
@@ -59,9 +61,10 @@ pub async fn accept_loss(
     runtime: &dyn Runtime,
 ) -> Result<()> {
     let mut lost = Vec::new();
-    if runtime.missing_data().await?.is_some() {
+    if let Some(missing) = runtime.missing_data().await? {
         // A running daemon has the manifests in its memory, and would start the leases on empty volumes.
         require_stopped(store).await?;
+        note_loss(store, &missing.leases).await?;
         lost = runtime.accept_loss().await?;
     }
     DataFolder::of(config).accept_loss()?;
@@ -69,6 +72,17 @@ pub async fn accept_loss(
         format!("the folders count as they are now\nleases that have lost a volume: {}", list(&lost))
     })?;
     Ok(())
+}
+
+/// These leases are about to lose their manifests. Without a record of that, one that has never run would look as if its
+/// tenant had sent none.
+async fn note_loss(store: &SharedStore, leases: &[LeaseId]) -> Result<()> {
+    // No decision here depends on the host's id.
+    let mut market = sources::leases(store, HostId::provider(ProviderId::default())).await?;
+    for lease in leases {
+        market.change_lease(*lease, |lease| lease.records_since = unix_now());
+    }
+    Ok(store.change(&market.take_changes()?).await?)
 }
 
 fn list(leases: &[LeaseId]) -> String {

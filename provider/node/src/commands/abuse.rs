@@ -2,66 +2,24 @@
 
 use std::io::IsTerminal as _;
 
-use alloy::primitives::{Address, U256};
+use alloy::primitives::U256;
 use anyhow::{Result, ensure};
-use clap::{ArgGroup, Args};
 use iono_chain::Rpc;
 use iono_host::config::Config;
 use iono_host::market::reader::ChainReader;
 use iono_host::program::output;
 use iono_primitives::money::format_decimal;
-use iono_primitives::{LeaseId, LeaseState, ProviderId, parse_address};
+use iono_primitives::{LeaseId, LeaseState, ProviderId};
 use iono_telemetry::Health;
 use iono_time::unix_now;
 
 use super::{as_text, daemon};
 use crate::abuse::{AbuseRequest, Tenant};
-use crate::cli::Common;
+use crate::cli::{CloseArgs, Common, CutArgs, DenyArgs};
 use crate::control;
 use crate::requests::Request;
 
 const SPON_DECIMALS: u8 = 18;
-
-/// Options of `provider cut`.
-#[derive(Debug, Args)]
-pub struct CutArgs {
-    /// Its number, as `provider leases` shows it.
-    lease: u64,
-    /// What the tenant is told.
-    #[arg(long, value_name = "TEXT", required_unless_present = "undo")]
-    reason: Option<String>,
-    /// Gives the network back, and bills the lease again.
-    #[arg(long, conflicts_with = "reason")]
-    undo: bool,
-}
-
-/// Options of `provider close`.
-#[derive(Debug, Args)]
-pub struct CloseArgs {
-    /// Its number, as `provider leases` shows it.
-    lease: u64,
-    /// Cuts its network now, and ends it for abuse as soon as that costs no stake. The tenant is told the reason.
-    #[arg(long, value_name = "REASON")]
-    abuse: Option<String>,
-    /// Does not ask before a close that costs stake.
-    #[arg(long, short, conflicts_with = "abuse")]
-    yes: bool,
-}
-
-/// Options of `provider deny`.
-#[derive(Debug, Args)]
-#[command(group = ArgGroup::new("tenant").args(["owner", "lease"]))]
-pub struct DenyArgs {
-    /// The address that owns the tenant's escrow accounts and spending keys.
-    #[arg(value_parser = parse_address)]
-    owner: Option<Address>,
-    /// Names the tenant by one of its leases instead.
-    #[arg(long)]
-    lease: Option<u64>,
-    /// Serves the tenant again.
-    #[arg(long, requires = "tenant")]
-    undo: bool,
-}
 
 pub(super) async fn cut(common: &Common, config: &Config, args: CutArgs) -> Result<()> {
     let lease = LeaseId(args.lease);

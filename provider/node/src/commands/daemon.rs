@@ -5,6 +5,7 @@ use anyhow::{Result, ensure};
 use iono_host::config::Config;
 use iono_host::market::host_id::HostId;
 use iono_host::program::{output, sources};
+use iono_host::values::Seconds;
 use iono_lease_api::Notice;
 use iono_time::unix_now;
 use serde_json::Value;
@@ -26,15 +27,27 @@ pub async fn status(common: &Common, config: &Config) -> Result<()> {
     Ok(())
 }
 
-/// Begins or ends a drain. `at` is the time of maintenance as the owner has written it.
+/// Begins or ends a drain. `at` is the time of maintenance as the owner has written it, and `duration` how long that
+/// is expected to take.
 ///
 /// # Errors
 /// A time that cannot be announced, and what the daemon or the chain refuses.
-pub async fn drain(common: &Common, config: &Config, draining: bool, at: Option<&str>) -> Result<()> {
+pub async fn drain(
+    common: &Common,
+    config: &Config,
+    draining: bool,
+    at: Option<&str>,
+    duration: Option<Seconds>,
+) -> Result<()> {
     ensure!(draining || at.is_none(), "--at announces maintenance, so it needs `provider drain on`");
-    let request = match at {
-        Some(text) => Request::Maintenance(notice::parse_time(text, unix_now())?),
-        None => Request::Drain(draining),
+    let start = at.map(|text| notice::parse_time(text, unix_now())).transpose()?;
+    let request = match (start, duration) {
+        (Some(start), Some(duration)) => {
+            let maintenance_until = Some(notice::expected_end(start, duration)?);
+            Request::MaintenanceWithEnd(Notice { maintenance_at: Some(start), maintenance_until })
+        }
+        (Some(start), None) => Request::Maintenance(start),
+        (None, _) => Request::Drain(draining),
     };
     run_request(common, config, &request).await
 }
@@ -70,8 +83,11 @@ async fn run_without_daemon(config: &Config, request: &Request) -> Result<Value>
             requests::drain(sender, reader, &chain.store, chain.provider().await?, notice).await?
         }
         Request::Maintenance(time) => {
-            let notice = Some(Notice { maintenance_at: Some(*time) });
+            let notice = Some(Notice { maintenance_at: Some(*time), maintenance_until: None });
             requests::drain(sender, reader, &chain.store, chain.provider().await?, notice).await?
+        }
+        Request::MaintenanceWithEnd(notice) => {
+            requests::drain(sender, reader, &chain.store, chain.provider().await?, Some(*notice)).await?
         }
         Request::CashOut(token) => {
             let me = chain.provider().await?;

@@ -8,10 +8,12 @@ use futures::future::try_join_all;
 use iono_bindings::{ILeaseBook, LeaseWords};
 use iono_database::SharedStore;
 use iono_host::config::{Config, Engine};
+use iono_host::detach_note::{DetachNote, DetachNoteFile};
 use iono_host::lease::next::Timeouts;
 use iono_host::market::host_id::HostId;
 use iono_host::market::lease::Downtime;
-use iono_host::program::{folders, sources};
+use iono_host::market::reader::Head;
+use iono_host::program::{folders, output, sources};
 use iono_host::startup;
 use iono_primitives::{LeaseId, LeaseState};
 use iono_runtime::Runtime;
@@ -36,28 +38,57 @@ pub(super) async fn detach(common: &Common, config: &Config) -> Result<()> {
 
     let chain = ChainClient::open(config, hot_key::open(config).await?).await?;
     // The leases of light nodes are out of reach too, as long as their gateway is stopped.
-    let market = sources::leases(&store, HostId::provider(runtime.owner().provider)).await?;
+    let me = runtime.owner().provider;
+    let market = sources::leases(&store, HostId::provider(me)).await?;
     let open = market.leases().values().filter(|lease| !lease.is_done());
     let timeouts = Timeouts::new(&config.leases, Some(chain.reader.close_rules().await?.max_pause_seconds));
     let pauses = open.map(|lease| pause(&chain, lease.id, lease.downtime, timeouts));
-    try_join_all(pauses).await.context("nothing was stopped, since not all leases could be paused")?;
+    let paused =
+        try_join_all(pauses).await.context("nothing was stopped, since not all leases could be paused")?;
     chain.close().await;
+    let note = DetachNote {
+        block: paused.iter().map(|lease| lease.at.number).max().unwrap_or_default(),
+        time: paused.iter().map(|lease| lease.at.timestamp).max().unwrap_or_default(),
+        leases: paused.iter().map(|lease| (lease.id.0, lease.unbilled_seconds)).collect(),
+    };
+    // A full disk may be the reason for a move, and must not prevent it.
+    if let Err(error) = DetachNoteFile::of(config, me).write(&note) {
+        output::message(&format!("warning: tenants will not be told if this copy is restored: {error}"));
+    }
     folders::detach(common.json, config, &*runtime).await
 }
 
-async fn pause(chain: &ChainClient, lease: LeaseId, downtime: Downtime, timeouts: Timeouts) -> Result<()> {
+/// A lease that is not billed.
+struct Unbilled {
+    id: LeaseId,
+    /// A block that shows this, and a time at or before which its pause began.
+    at: Head,
+    unbilled_seconds: u32,
+}
+
+async fn pause(
+    chain: &ChainClient,
+    lease: LeaseId,
+    downtime: Downtime,
+    timeouts: Timeouts,
+) -> Result<Unbilled> {
     let words = chain.reader.lease_words(lease).await?;
-    let now = chain.reader.head().await?.timestamp;
+    let head = chain.reader.head().await?;
+    let now = head.timestamp;
     if words.lease_state() != Some(LeaseState::Active) || words.end <= now {
-        return Ok(());
+        return Ok(Unbilled { id: lease, at: head, unbilled_seconds: words.unbilled });
     }
     // An older pause could cost a penalty. The daemon gives back the rest when it runs again.
     let earliest_safe = now.saturating_sub(timeouts.backdating.as_secs());
     let since = pause_start(&words, downtime, now, unix_now()).max(earliest_safe);
     let call = ILeaseBook::pauseCall { lease: lease.into(), since: U256::from(since) };
-    send_again(&chain.sender, &format!("detach:{lease}"), chain.reader.address_book().lease_book, call)
-        .await?;
-    Ok(())
+    let lease_book = chain.reader.address_book().lease_book;
+    let mined = send_again(&chain.sender, &format!("detach:{lease}"), lease_book, call).await?;
+    Ok(Unbilled {
+        id: lease,
+        at: Head { number: mined.block, timestamp: now },
+        unbilled_seconds: words.unbilled,
+    })
 }
 
 /// The pause covers what the daemon still owed, and the time since it stopped. The result is in the chain's time.

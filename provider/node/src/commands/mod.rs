@@ -1,9 +1,11 @@
 //! The commands of `provider`. Each takes the settings, does its work and prints one result.
 
+pub mod abuse;
 mod as_text;
 pub mod bids_and_leases;
 pub mod check;
 pub mod daemon;
+mod earnings;
 mod folders;
 pub mod gateway;
 mod gpu_trial;
@@ -18,6 +20,7 @@ mod replace_hot_key;
 mod setup;
 pub mod trial;
 pub mod uninstall;
+mod who;
 
 use anyhow::Result;
 use clap::CommandFactory as _;
@@ -70,16 +73,19 @@ async fn with_config(common: &Common, config: &Config, command: Command) -> Resu
         Command::ReplaceHotKey(args) => replace_hot_key::run(common, config, &args).await,
         Command::Stake { amount, owner } => owner::stake(common, config, amount, &owner).await,
         Command::Pledge { state, owner } => pledge::run(common, config, state == OnOff::On, &owner).await,
-        Command::Drain { state, at } => {
-            daemon::drain(common, config, state == OnOff::On, at.as_deref()).await
+        Command::Drain { state, at, duration } => {
+            daemon::drain(common, config, state == OnOff::On, at.as_deref(), duration).await
         }
         Command::CashOut { token } => money::cash_out(common, config, token.as_deref()).await,
-        Command::Close { lease } => daemon::run_request(common, config, &Request::Close(lease)).await,
+        Command::Who(args) => who::run(common, config, &args).await,
+        Command::Cut(args) => abuse::cut(common, config, args).await,
+        Command::Deny(args) => abuse::deny(common, config, args).await,
+        Command::Close(args) => abuse::close(common, config, args).await,
         Command::RotatePin => daemon::run_request(common, config, &Request::RotatePin).await,
         Command::Admit { owner } => daemon::run_request(common, config, &Request::Admit(owner)).await,
         Command::Status => daemon::status(common, config).await,
         Command::Gateway => gateway::run(common, config).await,
-        Command::Earnings => money::earnings(common, config).await,
+        Command::Earnings(args) => earnings::run(common, config, &args).await,
         Command::Bids { order, limit } => bids_and_leases::bids(common, config, order, limit).await,
         Command::Price(order) => price::run(common, config, &order).await,
         Command::RemoveEnded => remove_ended::run(common, config).await,

@@ -17,6 +17,7 @@ use crate::cli::{Common, UninstallArgs};
 use crate::{acme, hot_key, requests};
 use iono_host::config::Config;
 use iono_host::data_folder::DataFolder;
+use iono_host::detach_note::DetachNoteFile;
 use iono_host::market::state::MarketState;
 use iono_host::program::{output, sources};
 
@@ -59,6 +60,7 @@ pub async fn run(common: &Common, config: &Config, options: &UninstallArgs) -> R
     for observed in stopped.runtime.observe().await? {
         stopped.runtime.remove(observed.lease).await?;
     }
+    DetachNoteFile::of(config, stopped.me).remove()?;
     stopped.leave_engine().await?;
     drop(stopped);
 

@@ -2,6 +2,7 @@
 
 #![allow(clippy::unwrap_used)]
 
+mod abuse;
 mod blame;
 mod breakages;
 mod cards;
@@ -10,6 +11,7 @@ mod common;
 mod contention;
 mod direct;
 mod disks;
+mod earnings;
 mod engine_checks;
 mod fast_blocks;
 mod gas;
@@ -19,6 +21,7 @@ mod https;
 mod install;
 mod kills;
 mod lease;
+mod maintenance;
 mod not_bidding;
 mod outages;
 mod own_files;
@@ -27,5 +30,7 @@ mod public_rpc;
 mod record;
 mod requests;
 mod restarts;
+mod restores;
 mod stops;
+mod traffic;
 mod unit;

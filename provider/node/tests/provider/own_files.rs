@@ -9,7 +9,7 @@ use iono_primitives::LeaseState;
 use crate::common::{Market, TEST_TIMEOUT};
 
 /// Copies a folder as docs/operating/maintenance.md does.
-fn copy(from: &Path, to: &Path) {
+pub(crate) fn copy(from: &Path, to: &Path) {
     assert!(Command::new("cp").args(["-aT", "--sparse=never"]).arg(from).arg(to).status().unwrap().success());
 }
 
@@ -103,6 +103,7 @@ async fn a_lease_goes_on_after_a_move_and_after_a_restore_on_an_empty_machine() 
     market.set.push(format!("data_dir={}", moved.display()));
     let mut daemon = market.start().await;
     assert_eq!(market.read_file(&ordered).await, "precious");
+    assert_eq!(market.restored_to(&ordered).await, None, "a move loses nothing");
     market.write_file(&ordered, "moved").await;
     daemon.terminate(TEST_TIMEOUT).await.unwrap();
     market.succeeds(&["detach"]).await;
@@ -119,5 +120,6 @@ async fn a_lease_goes_on_after_a_move_and_after_a_restore_on_an_empty_machine() 
     copy(&backup, &moved);
     let _daemon = market.start().await;
     assert_eq!(market.read_file(&ordered).await, "moved");
+    assert!(market.restored_to(&ordered).await.is_some(), "the tenant is not told");
     market.close_and_wait(ordered.lease).await;
 }

@@ -831,6 +831,8 @@ class ServiceStatus(TypedDict):
     """Starts after the first one, over all replicas."""
     urls: list[str]
     """Its HTTP and HTTPS URLs."""
+    volumes_restored_to: NotRequired[int | None]
+    """Present for a week after the provider has restored its persistent volumes from a backup: the time of that backup, in unix seconds. What was written later is lost."""
 
 
 class ServiceSummary(TypedDict):
@@ -850,6 +852,8 @@ class ServiceSummary(TypedDict):
     """Replicas that are ready."""
     restarts: int
     """Restarts of all replicas."""
+    volumes_restored_to: NotRequired[int | None]
+    """The time of the backup from which its provider has restored its volumes, in unix seconds."""
 
 
 Severity: TypeAlias = Literal["error", "unavailable", "warning"]

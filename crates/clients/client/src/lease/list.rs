@@ -15,7 +15,7 @@ use tokio::sync::OnceCell;
 
 use super::endpoints::WorkloadEndpoints;
 use super::notice::notices_of;
-use super::problems::service_warning;
+use super::problems::{restore_warning, service_warning};
 use crate::amount::HourlyRate;
 use crate::chain::Chain;
 use crate::client::Client;
@@ -135,6 +135,9 @@ pub struct ServiceSummary {
     pub problem: Option<Problem>,
     /// Set when more crashes would end the lease.
     pub crash_warning: Option<CrashWarning>,
+    /// The time of the backup from which its provider has restored its volumes, in unix seconds.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub volumes_restored_to: Option<u64>,
 }
 
 impl LeaseSummary {
@@ -145,7 +148,9 @@ impl LeaseSummary {
         let services = running.filter_map(|service| {
             service_warning(&service.name, service.crash_warning.as_ref(), service.problem.as_ref())
         });
-        let others = self.provider_error.iter().cloned().chain(services);
+        let all = self.services.iter().flatten();
+        let restores = all.filter_map(|service| restore_warning(&service.name, service.volumes_restored_to));
+        let others = self.provider_error.iter().cloned().chain(restores).chain(services);
         money.chain(others.map(|what| format!("lease {}: {what}", self.order))).collect()
     }
 }
@@ -316,7 +321,7 @@ impl Entry {
             ready,
             desired,
             urls: WorkloadEndpoints::from_services(services).urls,
-            services: workload.map(|_| services.iter().cloned().map(service_summary).collect()),
+            services: workload.map(|_| services.iter().cloned().map(ServiceSummary::from).collect()),
             provider_error: answer.and_then(Result::err).filter(|_| self.is_live()),
         }
     }
@@ -375,7 +380,17 @@ fn replicas(status: &LeaseStatus) -> (u32, u32) {
     })
 }
 
-fn service_summary(service: ServiceStatus) -> ServiceSummary {
-    let ServiceStatus { name, ready, desired, restarts, last_exit, problem, crash_warning, .. } = service;
-    ServiceSummary { name, ready, desired, restarts, last_exit, problem, crash_warning }
+impl From<ServiceStatus> for ServiceSummary {
+    fn from(service: ServiceStatus) -> Self {
+        Self {
+            name: service.name,
+            ready: service.ready,
+            desired: service.desired,
+            restarts: service.restarts,
+            last_exit: service.last_exit,
+            problem: service.problem,
+            crash_warning: service.crash_warning,
+            volumes_restored_to: service.volumes_restored_to,
+        }
+    }
 }

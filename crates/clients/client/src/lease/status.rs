@@ -9,7 +9,7 @@ use serde::Serialize;
 
 use super::endpoints::{PublicPort, WorkloadEndpoints};
 use super::manifest::put_manifest;
-use super::problems::service_warning;
+use super::problems::{restore_warning, service_warning};
 use super::usage::limits_hit;
 use super::{Lease, terms};
 use crate::amount::{Amount, HourlyRate};
@@ -117,6 +117,9 @@ impl LeaseDetails {
         let services = running.filter_map(|service| {
             service_warning(&service.name, service.crash_warning.as_ref(), service.problem.as_ref())
         });
+        let all = self.services.iter().flatten();
+        let restores = all.filter_map(|service| restore_warning(&service.name, service.volumes_restored_to));
+        let services = restores.chain(services);
         let limits = self.limits_hit.iter().map(|limit| limit.message.clone());
         let provider = self.provider_error.iter().map(Error::to_string);
         money.chain(provider).chain(self.missing_manifest_warning()).chain(services).chain(limits).collect()

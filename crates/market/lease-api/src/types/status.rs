@@ -78,6 +78,10 @@ pub struct ServiceStatus {
     /// Present when the service crashes repeatedly, for which the lease may be closed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub crash_warning: Option<CrashWarning>,
+    /// Present for a week after the provider has restored its persistent volumes from a backup: the time of that
+    /// backup, in unix seconds. What was written later is lost.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub volumes_restored_to: Option<u64>,
 }
 
 /// Why a service does not run.

@@ -15,6 +15,7 @@ use crate::text::{date, foreign};
 pub(super) fn of(lease: &LiveLease, history: &History, now: u64) -> Vec<Finding> {
     let services = lease.workload.as_deref().unwrap_or_default();
     let mut findings = Vec::from_iter(crash(lease.id, services, history, now));
+    findings.extend(restored(lease.id, services));
     // Its controller extends and replaces a replica, and the service's state says if that fails.
     if lease.is_replica {
         return findings;
@@ -81,6 +82,20 @@ fn crash(id: u64, services: &[ServiceSummary], history: &History, now: u64) -> O
     let finding = Finding::new(format!("lease:{id}:crash"), Kind::Crash, Subject::Workload(id), text, remedy);
     // A later series has a higher level, so it is reported even if no look fell between the two.
     Some(finding.with_level(crashing_since).critical_if(service.crash_warning.is_some()))
+}
+
+fn restored(id: u64, services: &[ServiceSummary]) -> Option<Finding> {
+    let restored_to = services.iter().find_map(|service| service.volumes_restored_to)?;
+    let text = format!(
+        "the volumes of lease {id} went back to {}, since its provider has restored a backup",
+        date(restored_to)
+    );
+    let remedy =
+        "What was written after that is lost; check the data, or restore a newer copy of your own".to_owned();
+    let finding =
+        Finding::new(format!("lease:{id}:restored"), Kind::Restored, Subject::Workload(id), text, remedy);
+    // The restore of a later backup is reported again.
+    Some(finding.with_level(restored_to).with_severity(Severity::Critical))
 }
 
 fn down(id: u64, services: &[ServiceSummary]) -> Option<Finding> {

@@ -43,6 +43,19 @@ fn silence(provider: u32, leases: &[&LiveLease]) -> Option<Finding> {
 
 fn notice(provider: u32, leases: &[&LiveLease], now: u64) -> Option<Finding> {
     let notice = leases.iter().find_map(|lease| lease.notice)?;
+    let name = format!("provider:{provider}:notice");
+    let first_end = leases.iter().map(|lease| lease.ends_at).min()?;
+    if let Some((start, end)) = notice.maintenance_at.zip(notice.end_to_wait_for(first_end)) {
+        let text = format!(
+            "provider {provider} expects to be down from {} to {}, and {} will then go on",
+            date(start),
+            date(end),
+            name_all(leases)
+        );
+        let remedy = "Wait: volumes stay, and downtime is not billed".to_owned();
+        let finding = Finding::new(name, Kind::Notice, Subject::Provider(provider), text, remedy);
+        return Some(finding.with_severity(Severity::Info));
+    }
     let maintenance = notice.maintenance_at.map(|at| format!(" of maintenance at {}", date(at)));
     let text = format!(
         "provider {provider} has given notice{}, so {} cannot be extended or renewed",
@@ -50,7 +63,6 @@ fn notice(provider: u32, leases: &[&LiveLease], now: u64) -> Option<Finding> {
         name_all(leases)
     );
     let remedy = "Copy your data with `iono cp`, and deploy at another provider".to_owned();
-    let name = format!("provider:{provider}:notice");
     let finding = Finding::new(name, Kind::Notice, Subject::Provider(provider), text, remedy);
     let Some(maintenance_at) = notice.maintenance_at else { return Some(finding) };
     let seconds_left = maintenance_at.saturating_sub(now);

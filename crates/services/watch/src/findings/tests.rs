@@ -43,6 +43,12 @@ fn end_in(lease: &mut LiveLease, seconds: u64) {
     lease.ends_at = NOW + seconds;
 }
 
+/// Maintenance that begins in an hour, and takes so many seconds.
+fn announce(lease: &mut LiveLease, seconds: Option<u64>) {
+    let maintenance_until = seconds.map(|seconds| NOW + HOUR + seconds);
+    lease.notice = Some(Notice { maintenance_at: Some(NOW + HOUR), maintenance_until });
+}
+
 fn stop(lease: &mut LiveLease, code: &str, message: &str) {
     container(lease).ready = 0;
     container(lease).problem = Some(Problem { code: code.into(), message: message.into() });
@@ -56,6 +62,10 @@ fn leases() {
         (|market| end_in(&mut market.leases[0], HOUR - 1), "lease:12:ending Critical"),
         (|market| market.leases[1].renewal_problem = Some("no money"), "lease:13:renewal Warning"),
         (|market| market.leases[0].is_paused = true, "lease:12:paused Critical"),
+        (
+            |market| container(&mut market.leases[0]).volumes_restored_to = Some(NOW),
+            "lease:12:restored Critical",
+        ),
         (|market| stop(&mut market.leases[0], Problem::EXITED, ""), "lease:12:down Critical"),
         (|market| stop(&mut market.leases[0], Problem::STARTING, ""), "lease:12:down Info"),
         (|market| container(&mut market.leases[0]).last_exit = exit(0, NOW), ""),
@@ -77,10 +87,9 @@ fn providers() {
     check(&[
         (|market| market.leases[0].workload = Err("refused".into()), "provider:3:silent Critical"),
         (|market| market.leases[0].notice = Some(Notice::default()), "provider:3:notice Warning"),
-        (
-            |market| market.leases[0].notice = Some(Notice { maintenance_at: Some(NOW + HOUR) }),
-            "provider:3:notice Critical",
-        ),
+        (|market| announce(&mut market.leases[0], None), "provider:3:notice Critical"),
+        (|market| announce(&mut market.leases[0], Some(600)), "provider:3:notice Info"),
+        (|market| announce(&mut market.leases[0], Some(2 * HOUR)), "provider:3:notice Critical"),
     ]);
 }
 

@@ -8,7 +8,7 @@ use futures::{StreamExt as _, stream};
 use iono_bindings::LeaseWords;
 use iono_client::chain::CONCURRENT_READS;
 use iono_client::funds::Access;
-use iono_client::lease::{LeaseOverview, LeaseSummary, ServiceStatus, ServiceSummary};
+use iono_client::lease::{LeaseOverview, LeaseSummary, ServiceSummary};
 use iono_client::spending_keys::{RenewalState, SpendingKey};
 use iono_client::{Client, Result};
 use iono_controller::groups;
@@ -145,11 +145,7 @@ async fn live_lease(
 async fn ask_provider(client: &Client, lease: u64) -> Result<Vec<ServiceSummary>, String> {
     let answer = tokio::time::timeout(PROVIDER_TIMEOUT, client.lease(lease).services()).await;
     let services = answer.map_err(|_| "no answer in time".to_owned())?.map_err(|failure| failure.message)?;
-    let summarise = |service| {
-        let ServiceStatus { name, ready, desired, restarts, last_exit, problem, crash_warning, .. } = service;
-        ServiceSummary { name, ready, desired, restarts, last_exit, problem, crash_warning }
-    };
-    Ok(services.into_iter().map(summarise).collect())
+    Ok(services.into_iter().map(ServiceSummary::from).collect())
 }
 
 #[cfg(test)]

@@ -12,7 +12,7 @@ use iono_primitives::{CloseReason, LeaseState};
 use iono_time::DAY;
 
 use super::Cut;
-use crate::lease::snapshot::ARBITER;
+use crate::market::lease::ARBITER;
 use crate::market::reader::CloseRules;
 use crate::transactor::LeaseAction;
 

@@ -11,7 +11,10 @@ use iono_runtime::{EventKind, ObservedLease};
 use super::Reconciler;
 use super::progress::PassTime;
 use crate::faults::Subject;
+use crate::lease::abuse::AbuseRecord;
+use crate::lease::abuse::billing::CutLease;
 use crate::lease::downtime::EndingPause;
+use crate::lease::gathering::{GatheringTerms, gather};
 use crate::lease::next::{FailureCause, LeaseSnapshot, ManifestState, Timeouts};
 use crate::lease::workload::WorkloadState;
 use crate::lease::{actions, billing, downtime, refund};
@@ -30,8 +33,9 @@ impl Reconciler {
 
     /// Reads the market's rules for closing, once a lease needs them. They never change.
     pub(super) async fn read_close_rules(&self) {
-        let needs_rules =
-            |lease: &Lease| lease.downtime.doubtful_seconds > 0 || lease.downtime.unrefunded_seconds() > 0;
+        let needs_rules = |lease: &Lease| {
+            lease.abuse.is_cut() || lease.downtime.doubtful_seconds > 0 || lease.downtime.has_debt()
+        };
         if self.close_rules.get().is_some() || !self.open_leases().iter().any(needs_rules) {
             return;
         }
@@ -95,11 +99,12 @@ impl Reconciler {
     /// Turns a debt that no pause can give back into a refund, in `now` and in the market state.
     pub(super) fn plan_refund(&self, lease: &Lease, now: &mut LeaseSnapshot) {
         let Some(rules) = self.close_rules.get() else { return };
-        if now.downtime.unrefunded_seconds() == 0 || self.is_changing(lease) {
+        if !now.downtime.has_debt() || self.is_changing(lease) {
             return;
         }
         // A gateway pauses the leases of an absent light node, which would refund the same time again.
         if rules.has_refunds && !self.node.is_light_node() {
+            self.gather_downtime(lease, now, rules.holdback_seconds);
             let watched_since = self.progress().get(&lease.id).and_then(|progress| progress.watched_since);
             now.downtime = refund::plan(now, watched_since.unwrap_or(now.host_now), self.timeouts());
         } else if now.state == LeaseState::Closed {
@@ -107,6 +112,22 @@ impl Reconciler {
         }
         if now.downtime.refund != lease.downtime.refund || now.state == LeaseState::Closed {
             self.node.market().change_lease(lease.id, |lease| lease.downtime = now.downtime);
+        }
+    }
+
+    /// Lets the debt of announced maintenance wait, or makes it due, in `now` and in the market state.
+    fn gather_downtime(&self, lease: &Lease, now: &mut LeaseSnapshot, holdback_seconds: u64) {
+        let Some(facts) = &lease.facts else { return };
+        let seconds = now.downtime.owed_seconds + now.downtime.gathered_seconds;
+        let terms = GatheringTerms {
+            is_maintenance: self.node.view().is_in_maintenance(now.host_now),
+            is_below_gas: self.node.is_below_gas_of_pause(&facts.words, seconds),
+            holdback_seconds,
+        };
+        let downtime = gather(now, terms, self.timeouts());
+        if downtime != now.downtime {
+            now.downtime = downtime;
+            self.node.market().change_lease(lease.id, |lease| lease.downtime = downtime);
         }
     }
 
@@ -157,11 +178,13 @@ impl Reconciler {
         self.node.faults.set(Subject::Workloads, breakage.filter(|_| !is_cluster));
         let owed_seconds: u64 = leases.iter().map(|lease| lease.downtime.unrefunded_seconds()).sum();
         metrics::gauge!("iono_host_owed_seconds").set(owed_seconds as f64);
+        let gathered_seconds: u64 = leases.iter().map(|lease| lease.downtime.gathered_seconds).sum();
+        metrics::gauge!("iono_host_gathered_seconds").set(gathered_seconds as f64);
     }
 
     /// Sends the change that the lease's billing needs in a task, unless one is under way.
     pub(super) fn start_billing(self: &Arc<Self>, lease: &Lease, facts: &LeaseFacts, now: &LeaseSnapshot) {
-        let Some(action) = billing::next_action(now, self.timeouts()) else { return };
+        let Some(action) = self.next_billing_action(lease, facts, now) else { return };
         if matches!(action, LeaseAction::Pause { .. }) {
             if self.node.is_behind_after_rest(now.chain_now) {
                 self.node.head_needed.notify_waiters();
@@ -189,6 +212,24 @@ impl Reconciler {
         }
     }
 
+    /// While a lease is cut, its own rule decides on pauses and on its end. Refunds go by the usual one.
+    fn next_billing_action(
+        &self,
+        lease: &Lease,
+        facts: &LeaseFacts,
+        now: &LeaseSnapshot,
+    ) -> Option<LeaseAction> {
+        let LeaseSnapshot { chain_now, host_now, .. } = *now;
+        match &lease.abuse.cut {
+            Some(cut) if chain_now < now.end && now.downtime.refund.is_none() => {
+                let owed_seconds = now.downtime.owed_seconds;
+                let lease = CutLease { words: &facts.words, cut, owed_seconds, chain_now, host_now };
+                lease.next_action(*self.close_rules.get()?)
+            }
+            _ => billing::next_action(now, self.timeouts()),
+        }
+    }
+
     fn can_date_pause(&self, lease: LeaseId, now: &LeaseSnapshot) -> bool {
         let knows_limit = self.close_rules.get().is_some() || now.chain_now >= now.end;
         // From a block of before the machine's sleep, the pause would reach back twice as far.
@@ -205,7 +246,9 @@ impl Reconciler {
         if sent.is_ok() && matches!(action, LeaseAction::Refund { .. }) {
             self.node.market().change_lease(lease, |lease| lease.downtime.refund = None);
         }
-        if sent.is_ok() && matches!(action, LeaseAction::Pause { .. } | LeaseAction::Refund { .. }) {
+        let gives_back = matches!(action, LeaseAction::Pause { .. } | LeaseAction::Refund { .. });
+        // The tenant of a lease that is cut was told the true reason.
+        if sent.is_ok() && gives_back && !AbuseRecord::of(&self.node, lease).is_cut() {
             let text = "the provider could not run the workload; that time is not billed";
             self.node.report(lease, EventKind::Failed, text.to_owned());
         }

@@ -7,6 +7,7 @@ mod last_pass;
 mod orphans;
 mod progress;
 mod refresh;
+pub(crate) mod restore;
 mod steps;
 
 use std::collections::{HashMap, HashSet};
@@ -27,6 +28,7 @@ use super::reservations;
 use super::snapshot::ObservedLeases;
 use super::workload::is_running;
 use crate::data_folder::DataFolder;
+use crate::detach_note::DetachNote;
 use crate::faults::Subject;
 use crate::machine;
 use crate::market::lease::Lease;
@@ -51,6 +53,8 @@ pub struct Reconciler {
     pub networks: Networks,
     close_rules: OnceLock<CloseRules>,
     count_file: CountFile,
+    /// The note of `detach` that was last compared with the chain.
+    checked_note: Mutex<Option<DetachNote>>,
     tasks: TaskTracker,
     token: CancellationToken,
     leases: Mutex<HashMap<LeaseId, Progress>>,
@@ -72,6 +76,7 @@ impl Reconciler {
             node,
             networks: Networks::default(),
             close_rules: OnceLock::new(),
+            checked_note: Mutex::default(),
             tasks,
             token,
             leases: Mutex::default(),
@@ -119,6 +124,9 @@ impl Reconciler {
         let mut refresh = std::pin::pin!(self.refresh());
         while tokio::time::timeout(SLOW_REFRESH, &mut refresh).await.is_err() {
             self.keep_running().await;
+        }
+        if !self.check_for_restore().await {
+            return self.keep_running().await;
         }
         self.read_close_rules().await;
         if self.is_reservation_check_due() {
@@ -168,7 +176,10 @@ impl Reconciler {
         for lease in self.open_leases() {
             let is_open =
                 matches!(lease.state(), LeaseState::Active | LeaseState::Paused) && lease.kept.is_none();
-            if is_open && let Ok(Some(manifest)) = self.node.manifests.get(lease.id).await {
+            if is_open
+                && !lease.abuse.is_cut()
+                && let Ok(Some(manifest)) = self.node.manifests.get(lease.id).await
+            {
                 self.update_replica_addresses(lease.id, observed.get(&lease.id), &manifest).await;
             }
         }

@@ -57,7 +57,9 @@ impl Reconciler {
             step = Step::Idle;
         }
         // After a restart, replicas that run are reached even if the start of the others takes long or fails.
-        if let Some(manifest) = &manifest
+        if lease.abuse.is_cut() {
+            self.forget_routes(lease.id);
+        } else if let Some(manifest) = &manifest
             && (step == Step::Idle || (step == Step::Apply && is_first_pass))
             && lease.kept.is_none()
             && !now.is_held
@@ -102,6 +104,7 @@ impl Reconciler {
             Step::Idle if now.state == LeaseState::Closed && !is_removed && now.workload.is_some() => {
                 Step::Remove
             }
+            Step::Idle | Step::Apply if lease.abuse.is_cut() => Step::Idle,
             Step::Idle if should_run && has_data_again => Step::Apply,
             step => step,
         }

@@ -20,6 +20,8 @@ pub struct CloseRules {
     pub fault_delay_seconds: u64,
     /// Not after a longer pause than this.
     pub max_pause_seconds: u64,
+    /// Settlements stay so far behind.
+    pub holdback_seconds: u64,
     /// Whether downtime can be refunded without a pause, and so after the end. Markets up to 0.3.0 lack that.
     pub has_refunds: bool,
 }
@@ -42,7 +44,9 @@ impl ChainReader {
     /// # Errors
     /// [`ReadError`].
     pub async fn close_rules(&self) -> Result<CloseRules, ReadError> {
-        let max_pause_seconds = self.leases().wiring().block(self.block_id()).call().await?.maxPause.to();
+        let wiring = self.leases().wiring().block(self.block_id()).call().await?;
+        let max_pause_seconds = wiring.maxPause.to();
+        let holdback_seconds = wiring.holdback.to();
         // Markets of the first release have neither an arbiter nor this delay.
         let fault_delay_seconds = match self.address_book.arbiter {
             Some(_) => self.leases().faultDelay().block(self.block_id()).call().await?.saturating_to(),
@@ -53,7 +57,7 @@ impl ChainReader {
             Err(error) if iono_bindings::revert_from_call(&error).is_some() => false,
             Err(error) => return Err(error.into()),
         };
-        Ok(CloseRules { fault_delay_seconds, max_pause_seconds, has_refunds })
+        Ok(CloseRules { fault_delay_seconds, max_pause_seconds, holdback_seconds, has_refunds })
     }
 
     /// A lease's packed words; their state is `None` when the lease does not exist.

@@ -2,6 +2,7 @@
 //! public endpoint may be behind. No state is cached. An error only means that the chain could not be read, never
 //! that something does not exist.
 
+mod abuse;
 mod contract_wallet;
 mod leases;
 mod orders;

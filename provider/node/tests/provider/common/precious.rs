@@ -30,6 +30,11 @@ impl Market {
         docker::run(&["exec", &self.containers(ordered.lease).await[0], "cat", "/data/file"]).await.unwrap()
     }
 
+    /// The time of the backup to which the provider says that the lease's volumes went back.
+    pub(crate) async fn restored_to(&self, ordered: &PlacedOrder) -> Option<u64> {
+        self.client().await.status(ordered.lease).await.unwrap().services[0].volumes_restored_to
+    }
+
     /// The result of a command that has to succeed. It gets the daemon's settings.
     pub(crate) async fn succeeds(&self, args: &[&str]) -> Value {
         let mut all: Vec<&str> = self.set.iter().flat_map(|set| ["--set", set]).collect();

@@ -1,0 +1,82 @@
+//! Gathers the downtime of announced maintenance: a pure function of a lease's snapshot.
+//!
+//! A pause and its end cost far more gas than a reboot's minutes of a small lease are worth. So such downtime waits for
+//! the next pause that is needed anyway, or for one refund after the lease's end.
+
+use iono_primitives::LeaseState;
+
+use super::next::{LeaseSnapshot, Timeouts};
+use crate::market::lease::Downtime;
+
+/// What decides whether a debt may wait.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct GatheringTerms {
+    /// Whether maintenance is announced for about this time.
+    pub(super) is_maintenance: bool,
+    /// Whether the rent of the owed and the gathered seconds is less than the gas of giving it back.
+    pub(super) is_below_gas: bool,
+    /// So many of a lease's last seconds cannot be settled, and are therefore left for a refund.
+    pub(super) holdback_seconds: u64,
+}
+
+/// The count in which the debt that may wait is gathered, and all other debt is due.
+pub(super) fn gather(now: &LeaseSnapshot, terms: GatheringTerms, timeouts: Timeouts) -> Downtime {
+    let downtime = now.downtime;
+    let seconds = downtime.owed_seconds + downtime.gathered_seconds;
+    // The other half is left for the downtime that is not gathered, and for a late refund.
+    let is_covered = seconds <= terms.holdback_seconds / 2;
+    let may_wait = terms.is_maintenance && terms.is_below_gas && is_covered;
+    let needs_pause = downtime.owed_seconds >= timeouts.pause.as_secs().max(1);
+    match now.state {
+        LeaseState::Active if may_wait => Downtime { owed_seconds: 0, gathered_seconds: seconds, ..downtime },
+        LeaseState::Active if needs_pause => {
+            Downtime { owed_seconds: seconds, gathered_seconds: 0, ..downtime }
+        }
+        LeaseState::Closed => {
+            let deferred_seconds = downtime.deferred_seconds + downtime.gathered_seconds;
+            Downtime { deferred_seconds, gathered_seconds: 0, ..downtime }
+        }
+        _ => downtime,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::lease::next::tests::{TIMEOUTS, running};
+    use crate::lease::refund;
+    use crate::market::lease::Refund;
+
+    const REBOOT: GatheringTerms =
+        GatheringTerms { is_maintenance: true, is_below_gas: true, holdback_seconds: 3_600 };
+
+    fn owing(owed_seconds: u64, gathered_seconds: u64) -> LeaseSnapshot {
+        LeaseSnapshot {
+            downtime: Downtime { owed_seconds, gathered_seconds, ..Downtime::default() },
+            ..running()
+        }
+    }
+
+    #[test]
+    fn only_small_debts_of_announced_maintenance_wait() {
+        let unannounced = GatheringTerms { is_maintenance: false, ..REBOOT };
+        for (case, now, terms, expected) in [
+            ("a reboot", owing(120, 0), REBOOT, (0, 120)),
+            ("another one", owing(120, 120), REBOOT, (0, 240)),
+            ("worth the gas", owing(120, 120), GatheringTerms { is_below_gas: false, ..REBOOT }, (240, 0)),
+            ("beyond half the holdback", owing(120, 1_700), REBOOT, (1_820, 0)),
+            ("afterwards", owing(0, 240), unannounced, (0, 240)),
+            ("a later outage", owing(60, 240), unannounced, (300, 0)),
+        ] {
+            let downtime = gather(&now, terms, TIMEOUTS);
+            assert_eq!((downtime.owed_seconds, downtime.gathered_seconds), expected, "{case}");
+        }
+    }
+
+    #[test]
+    fn one_refund_after_the_end_gives_back_all_that_was_gathered() {
+        let mut closed = LeaseSnapshot { state: LeaseState::Closed, paused_since: 2_000, ..owing(0, 240) };
+        closed.downtime = gather(&closed, REBOOT, TIMEOUTS);
+        assert_eq!(refund::plan(&closed, 0, TIMEOUTS).refund, Some(Refund { from: 1_760, to: 2_000 }));
+    }
+}
