@@ -6,8 +6,8 @@ use iono_primitives::ProviderId;
 use iono_runtime::{Owner, Vault};
 use iono_runtime_docker::{DockerConfig, DockerRuntime, Egress};
 
+use crate::allowance::Allowance;
 use crate::config::{self, Config};
-use crate::traffic::Allowance;
 
 /// The configuration of this machine's Docker engine.
 ///

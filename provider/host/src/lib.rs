@@ -14,7 +14,7 @@
 //! - [`faults`]: what is wrong with this host, for billing, bids and health checks.
 //! - [`node`]: the state that all parts of a running daemon share.
 //! - [`lease`]: leases, from the match to their end.
-//! - [`traffic`]: the limits on what they send and receive.
+//! - [`allowance`], [`traffic`]: the limits on what they send and receive.
 //! - [`earnings`]: what is left of the rent after gas and penalties.
 //! - [`orderly_stop`]: what a daemon sees through before it ends.
 //! - [`api`]: the lease API's methods.
@@ -24,6 +24,7 @@
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
+pub mod allowance;
 pub mod api;
 pub mod bid_decision;
 pub mod capacity;

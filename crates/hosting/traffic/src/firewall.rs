@@ -4,6 +4,7 @@
 //! kernel is the only state: each change begins with a listing, so deleted rules come back.
 
 mod chains;
+mod counters;
 mod listing;
 
 use std::process::Stdio;
@@ -11,7 +12,8 @@ use std::process::Stdio;
 use tokio::io::AsyncWriteExt as _;
 use tokio::process::Command;
 
-pub use chains::{Attachment, Chain, Counters, TrafficRules, chain_names};
+pub use chains::{Attachment, Chain, TrafficRules, chain_names};
+pub use counters::Counters;
 use listing::Listing;
 
 /// Makes iptables wait up to ten seconds for another program that changes the rules.

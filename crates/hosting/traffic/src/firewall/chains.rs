@@ -1,4 +1,4 @@
-//! The chains of one lease, and what their counters mean.
+//! The chains of one lease.
 
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
@@ -6,13 +6,11 @@ use std::net::Ipv4Addr;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
-use super::listing::Listing;
-
 /// The comments by which rules are found in a listing.
-const CLOSED_PORT: &str = "closed-port";
-const CONNECTIONS: &str = "connections";
-const BANDWIDTH: &str = "bandwidth";
-const PASSED: &str = "passed";
+pub(super) const CLOSED_PORT: &str = "closed-port";
+pub(super) const CONNECTIONS: &str = "connections";
+pub(super) const BANDWIDTH: &str = "bandwidth";
+pub(super) const PASSED: &str = "passed";
 
 /// Matches only the packet that opens a connection. The state `NEW` would match each packet of a flow of UDP that
 /// gets no answer.
@@ -187,35 +185,4 @@ fn drop_rule(matches: &str, comment: &str) -> String {
 /// Fourteen hex digits, which fit into the name of a bucket.
 fn short_hash(text: &str) -> String {
     hex::encode(&Sha256::digest(text)[..7])
-}
-
-/// What a lease's chains have counted since they were last written.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
-pub struct Counters {
-    /// Bytes that it sent and received, with their headers.
-    pub passed_bytes: u64,
-    /// Attempts to connect to a closed port.
-    pub closed_port_drops: u64,
-    /// Attempts to connect beyond the allowed rate.
-    pub connection_drops: u64,
-    /// Packets beyond the bandwidth.
-    pub bandwidth_drops: u64,
-}
-
-impl Counters {
-    pub(super) fn of(listing: &Listing, name: &str) -> Self {
-        let (chains, _) = chain_names(name);
-        let mut counters = Self::default();
-        for rule in chains.iter().flat_map(|chain| listing.rules_of(chain)) {
-            match rule.comment() {
-                CLOSED_PORT => counters.closed_port_drops += rule.packets,
-                CONNECTIONS => counters.connection_drops += rule.packets,
-                BANDWIDTH => counters.bandwidth_drops += rule.packets,
-                seal if seal.starts_with(PASSED) => counters.passed_bytes += rule.bytes,
-                _ => {}
-            }
-        }
-        counters
-    }
 }

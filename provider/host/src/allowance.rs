@@ -51,7 +51,7 @@ impl Allowance {
     }
 
     /// The allowance after these readings of each machine's counters.
-    pub(super) fn after(&self, counters: &BTreeMap<String, Counters>, now: u64) -> Self {
+    pub(crate) fn after(&self, counters: &BTreeMap<String, Counters>, now: u64) -> Self {
         let mut next = self.clone();
         if self.limits.monthly_traffic_mib.is_none() {
             return next;
@@ -72,7 +72,7 @@ impl Allowance {
     }
 
     /// What the tenant is told of the limits that the lease has reached. Each text stays the same while its cause does.
-    pub(super) fn events(&self, counters: &BTreeMap<String, Counters>) -> Vec<String> {
+    pub(crate) fn events(&self, counters: &BTreeMap<String, Counters>) -> Vec<String> {
         let has_dropped = |drops: fn(&Counters) -> u64| counters.values().any(|counted| drops(counted) > 0);
         let mut events = Vec::new();
         if let Some(ports) = self.limits.closed_ports_text()

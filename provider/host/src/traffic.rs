@@ -1,7 +1,5 @@
 //! Has the engine enforce each lease's limits on traffic, and tells tenants when they reach one.
 
-mod allowance;
-
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -13,9 +11,9 @@ use iono_time::{Periodic, unix_now};
 use iono_traffic_limits::TrafficLimits;
 use tokio_util::sync::CancellationToken;
 
+use crate::allowance::Allowance;
 use crate::market::lease::Lease;
 use crate::node::HostNode;
-pub use allowance::Allowance;
 
 /// A lease can exceed its monthly traffic by what it sends in this time.
 const COUNT_INTERVAL: Duration = Duration::from_secs(10);
