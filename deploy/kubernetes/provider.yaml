@@ -172,6 +172,60 @@ spec:
         - name: scratch
           emptyDir: {sizeLimit: 256Mi}
 ---
+# Source: ionosphere-provider/templates/guards.yaml
+apiVersion: apps/v1
+kind: DaemonSet
+metadata:
+  name: node-guard
+  namespace: ionosphere
+  labels:
+    network.ionosphere/part: node-guard
+    app.kubernetes.io/name: node-guard
+    app.kubernetes.io/part-of: ionosphere
+    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/managed-by: Helm
+spec:
+  selector:
+    matchLabels: {network.ionosphere/part: node-guard}
+  updateStrategy: {type: RollingUpdate, rollingUpdate: {maxUnavailable: "25%"}}
+  template:
+    metadata:
+      labels:
+        network.ionosphere/part: node-guard
+        app.kubernetes.io/name: node-guard
+        app.kubernetes.io/part-of: ionosphere
+        app.kubernetes.io/version: "0.5.0"
+        app.kubernetes.io/managed-by: Helm
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: 10
+      # The firewall and the connection tracking are those of the node's network.
+      hostNetwork: true
+      securityContext: {runAsUser: 0, runAsGroup: 0, seccompProfile: {type: RuntimeDefault}}
+      tolerations: [{operator: Exists}]
+      containers:
+        - name: node-guard
+          image: ionosphere/provider:0.5.0
+          imagePullPolicy: IfNotPresent
+          command: [/usr/bin/node-agent, guard, run]
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL], add: [NET_ADMIN, NET_RAW]}
+          resources:
+            requests: {cpu: 10m, memory: 32Mi}
+            limits: {memory: 256Mi}
+          volumeMounts:
+            - {name: record, mountPath: /var/lib/ionosphere}
+            - {name: run, mountPath: /run}
+      volumes:
+        - name: record
+          hostPath: {path: /var/lib/ionosphere-guard/ionosphere, type: DirectoryOrCreate}
+        # For the lock file of iptables.
+        - name: run
+          emptyDir: {sizeLimit: 1Mi}
+---
 # Source: ionosphere-provider/templates/provider.yaml
 apiVersion: apps/v1
 kind: StatefulSet
@@ -238,6 +292,7 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
             - {name: IONO_PROVIDER__RUNTIME__KUBERNETES__PROBE_IMAGE, value: "ionosphere/provider:0.5.0"}
             - {name: IONO_PROVIDER__RUNTIME__KUBERNETES__CHALLENGE_IMAGE, value: "ionosphere/provider:0.5.0"}
+            - {name: IONO_PROVIDER__RUNTIME__KUBERNETES__GUARDS, value: "true"}
             - {name: IONO_PROVIDER__TELEMETRY__LISTEN, value: "0.0.0.0:9464"}
           ports:
             - {name: metrics, containerPort: 9464, protocol: TCP}

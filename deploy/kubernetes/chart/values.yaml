@@ -58,3 +58,7 @@ agents:
   - name: node-agent
 # Addresses that should be reachable from each node, such as public.endpoint.
 reach: []
+
+# A guard on each node bounds the connections and the bandwidth of leases, and records their connections. Its pod is in the
+# node's network, with NET_ADMIN and a folder of the node. Without guards, only ports are closed.
+guards: true

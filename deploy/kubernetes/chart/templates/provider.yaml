@@ -63,6 +63,9 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
             - {name: IONO_PROVIDER__RUNTIME__KUBERNETES__PROBE_IMAGE, value: {{ include "ionosphere-provider.image" . | quote }}}
             - {name: IONO_PROVIDER__RUNTIME__KUBERNETES__CHALLENGE_IMAGE, value: {{ include "ionosphere-provider.image" . | quote }}}
+            {{- if .Values.guards }}
+            - {name: IONO_PROVIDER__RUNTIME__KUBERNETES__GUARDS, value: "true"}
+            {{- end }}
             - {name: IONO_PROVIDER__TELEMETRY__LISTEN, value: "0.0.0.0:9464"}
           ports:
             - {name: metrics, containerPort: 9464, protocol: TCP}

@@ -9,6 +9,7 @@ use anyhow::{Context as _, Result, ensure};
 use iono_e2e::engine::{self, Engine};
 use iono_e2e::market::TEST_TIMEOUT;
 use iono_e2e::{Market, Network, ProviderPlan, hello, http};
+use iono_testkit::lab::Outside;
 use iono_testkit::{Proxy, binary, cache_dir, eventually, repo_root};
 use serde_json::{Value, json};
 use tokio::process::Command;
@@ -96,9 +97,14 @@ impl Release {
     }
 
     async fn is_bidding(&self) -> Result<bool> {
-        let command = ["provider", "--config", "/etc/ionosphere/provider.toml", "--json", "status"];
-        let output = self.kubectl(&[&["exec", "provider-0", "--"], &command[..]].concat()).await?;
-        Ok(serde_json::from_str::<Value>(&output)?["bidding"] == "yes")
+        Ok(self.command(&["status"]).await?["bidding"] == "yes")
+    }
+
+    /// Runs a command of `provider` in its pod.
+    async fn command(&self, args: &[&str]) -> Result<Value> {
+        let provider =
+            ["exec", "provider-0", "--", "provider", "--config", "/etc/ionosphere/provider.toml", "--json"];
+        Ok(serde_json::from_str(&self.kubectl(&[&provider, args].concat()).await?)?)
     }
 
     /// Adds the log and the description of the provider's pod to an error.
@@ -126,6 +132,8 @@ impl Drop for Release {
         ] {
             let _ = std::process::Command::new(program).env("KUBECONFIG", &config).args(args).output();
         }
+        // The guard's record outlasts the chart.
+        let _ = std::fs::remove_dir_all(Path::new("/var/lib/ionosphere-guard").join(&self.namespace));
     }
 }
 
@@ -136,6 +144,50 @@ async fn load_image() -> Result<()> {
     let tag = format!("{name}:{}", PROVIDER_IMAGE.1);
     run(repo_root()?.join("tools/image"), &["provider", "--tag", &tag, "--from", &from]).await?;
     Engine::Kubernetes.load(&tag).await
+}
+
+/// The guard enforces the limits that the market shows, names the lease of a connection, and cuts its network.
+async fn check_traffic(market: &Market, release: &Release, lease: u64) -> Result<()> {
+    let (outside, number) = (Outside::start()?, lease.to_string());
+    let offers = market.tenant.json(&["market"]).await?.to_string();
+    ensure!(offers.contains("closed-ports=25,465") && offers.contains("bandwidth-mbit=8"), "{offers}");
+    let selector = format!("network.ionosphere/lease={lease}");
+    let place = "jsonpath={.items[0].metadata.namespace} {.items[0].metadata.name}";
+    let place = run("kubectl", &["get", "pods", "-A", "-l", &selector, "-o", place]).await?;
+    let (namespace, pod) = place.split_once(' ').context("no pod")?;
+    let sh = async |line: String| {
+        let line = format!("{line}; true");
+        run("kubectl", &["exec", "-n", namespace, pod, "--", "sh", "-c", &line]).await.unwrap_or_default()
+    };
+    let until_told = async |text: &str| {
+        let is_told = || async {
+            let events = market.tenant.json(&["events", &number]).await.ok()?;
+            events.to_string().contains(text).then_some(())
+        };
+        eventually(text, TEST_TIMEOUT, is_told).await
+    };
+
+    // The policy closes the port from the start, and the event shows that the guard has learned of the pod.
+    let guard_has_counted = || async {
+        assert!(!outside.takes_mail(&sh).await);
+        let events = market.tenant.json(&["events", &number]).await.ok()?;
+        events.to_string().contains("closes the ports 25,465").then_some(())
+    };
+    eventually("an event about the closed port", POD_TIMEOUT, guard_has_counted).await?;
+    let visit = outside.check_limits(&sh).await?;
+    until_told("may open 2 a second").await?;
+    until_told("has 8 Mbit/s").await?;
+
+    let found =
+        release.command(&["who", "--at", &visit.time(), "--port", &visit.from.port().to_string()]).await?;
+    assert_eq!(found[0]["lease"], lease);
+    assert_eq!(found[0]["source"], visit.from.to_string());
+
+    release.command(&["cut", &number, "--reason", "a test"]).await?;
+    assert!(outside.visit(&sh).await.is_none());
+    release.command(&["cut", &number, "--undo"]).await?;
+    eventually("a connection after the cut", TEST_TIMEOUT, || outside.visit(&sh)).await?;
+    Ok(())
 }
 
 fn find_check<'a>(checks: &'a [Value], name: &str) -> Option<(bool, &'a str)> {
@@ -175,8 +227,10 @@ async fn the_chart_runs_a_provider_on_kubernetes() -> Result<()> {
     network.rpc = format!("http://{}:{}", IpAddr::from(CLUSTER_NODE), chain.port());
     hello::build(network.engine).await?;
     let matchmaker = network.matchmaker("matchmaker").await?;
-    let provider =
-        network.provider(ProviderPlan { host: CLUSTER_NODE.into(), ..ProviderPlan::new("packed") }).await?;
+    let extra = Outside::SETTINGS.to_owned();
+    let provider = network
+        .provider(ProviderPlan { host: CLUSTER_NODE.into(), extra, ..ProviderPlan::new("packed") })
+        .await?;
 
     // Outside the cluster the provider needs a kubeconfig; in the pod it uses its service account.
     let text = std::fs::read_to_string(&provider.config)?;
@@ -221,6 +275,8 @@ async fn the_chart_runs_a_provider_on_kubernetes() -> Result<()> {
     let user = release.kubectl(&["exec", "provider-0", "--", "id", "-u"]).await?;
     assert_eq!(user, "65532");
     assert!(release.kubectl(&["exec", "provider-0", "--", "sh", "-c", "echo > /usr/bin/x"]).await.is_err());
+
+    release.with_pod_log(check_traffic(&market, &release, lease).await).await?;
 
     // The lease survives the loss of pod and disk, and the next pod finds it.
     release.kubectl(&["delete", "pod", "provider-0", "--wait=false"]).await?;
