@@ -7,6 +7,7 @@
 mod backfill;
 mod ballots;
 mod cluster;
+mod connection_record;
 mod copy;
 mod direct_order;
 mod economy;
@@ -126,6 +127,8 @@ enum Part {
     Restart,
     /// The speed that operators measure of a distant provider's network.
     NetworkTest,
+    /// The connections a second that a lease loses to their record.
+    ConnectionRecord,
     /// Checks of GPUs: the speeds of an OpenCL device, and what it shows when it answers for four cards.
     Gpu,
     /// A simulated year of rewards, with its curves in docs/concepts/rewards; gas of claims, slashes and eras.
@@ -187,6 +190,7 @@ impl Part {
             Self::Ballots => ballots::measure().await,
             Self::Restart => restart::measure().await,
             Self::NetworkTest => network_test::measure().await,
+            Self::ConnectionRecord => connection_record::measure().await,
             Self::Economy => economy::measure().await,
             Self::Cluster => cluster::measure().await,
             Self::Tunnel => tunnel::lines().await,
