@@ -75,7 +75,8 @@ pub(super) async fn run(common: &Common, config: &Config, args: &MoveArgs) -> Re
         owner: args.owner.clone(),
         host: None,
     };
-    setup::run(common, &ProviderSetupArgs { common: market, domain: None, stake: Some(stake) }).await?;
+    let setup_args = ProviderSetupArgs { common: market, domain: None, stake: Some(stake), invited: false };
+    setup::run(common, &setup_args).await?;
     let Some(until) = unbonding else { return configuration::finish(&common.config) };
     let time = format_timestamp(until.saturating_mul(1_000));
     print_done(&format!("the former stake unbonds until {time}; the same command withdraws it then"));
