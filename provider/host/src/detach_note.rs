@@ -37,6 +37,11 @@ impl DetachNote {
             // A lease whose time was over was left as it was.
             Some(LeaseState::Active) => words.end > self.time,
             Some(LeaseState::Paused) => words.stopped_at > self.time || was_refunded,
+            // Its volumes may be kept. One that was never confirmed has stopped at its start.
+            Some(LeaseState::Closed) => {
+                let start = words.end.saturating_sub(words.duration.into());
+                words.stopped_at > self.time.max(start)
+            }
             _ => false,
         }
     }
@@ -96,9 +101,18 @@ mod tests {
             ("the second pause was dated back", LeaseState::Paused, 1_900, 70, 9_000, true),
             ("over before the note", LeaseState::Active, 0, 10, 2_000, false),
             ("not confirmed", LeaseState::Pending, 0, 10, 9_000, false),
+            ("closed during the pause", LeaseState::Closed, 2_000, 10, 9_000, false),
+            ("resumed and closed", LeaseState::Closed, 3_000, 10, 9_000, true),
+            ("closed without a confirmation", LeaseState::Closed, 3_000, 0, 11_000, false),
         ] {
-            let words =
-                LeaseWords { state: state.code(), stopped_at, unbilled, end, ..LeaseWords::default() };
+            let words = LeaseWords {
+                state: state.code(),
+                stopped_at,
+                unbilled,
+                end,
+                duration: 8_000,
+                ..LeaseWords::default()
+            };
             assert_eq!(note.has_run_since(LeaseId(1), &words), expected, "{case}");
             assert!(!note.has_run_since(LeaseId(2), &words), "{case}");
         }

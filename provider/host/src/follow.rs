@@ -45,13 +45,15 @@ pub async fn run(node: Arc<HostNode>, mut follower: Follower, check: Check, toke
         };
         let done = match &update {
             Ok(update) => {
-                catch_up.take_if(|_| node.view().caught_up);
                 pending |= apply(&node, update);
                 if let Some(catch_up) = &mut catch_up {
                     // The chain's clock may be ahead of this machine's, and the lease may have begun in this block.
                     let now = unix_now().max(node.view().head.timestamp + 1);
                     catch_up.mark_missed_leases(&mut node.market(), now);
+                    catch_up.mark_missed_service(&mut node.market());
                 }
+                // From now on the bids are this daemon's own, also if it falls behind again.
+                catch_up.take_if(|_| update.is_caught_up());
                 let written = commit(&node, &mut follower, update).await;
                 written.map(|()| update.is_caught_up()).map_err(|error| error.to_string())
             }

@@ -62,6 +62,7 @@ pub mod quote;
 pub mod reason;
 pub mod reload;
 pub mod runner_source;
+pub mod service_note;
 pub mod start_block;
 pub mod startup;
 pub mod stored;

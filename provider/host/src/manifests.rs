@@ -94,14 +94,6 @@ impl ManifestStore {
         Ok(())
     }
 
-    /// Has a lease's manifest count as lost. An engine removes one only with its workload, so an empty one replaces it.
-    pub(crate) async fn discard(&self, lease: LeaseId) -> Result<(), RuntimeError> {
-        let _writing = self.lock_writes().await;
-        self.runtime.store_manifest(lease, &self.vault.seal(lease, &[])).await?;
-        self.cache().insert(lease, None);
-        Ok(())
-    }
-
     /// Returns when the lease has a manifest with another hash.
     pub async fn wait_until_replaced(&self, lease: LeaseId, hash: B256) {
         let is_other = |_: &u64| {

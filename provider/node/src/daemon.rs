@@ -134,7 +134,7 @@ pub async fn run(config: Config, source: reload::ConfigSource) -> Result<()> {
         shutdown.spawn("speed", speed.run(challenges.measured_speed(), shutdown.token()));
         shutdown.spawn("challenges", Arc::clone(challenges).run(rpc));
     }
-    let abuse_desk = AbuseDesk::open(&node).await?;
+    let abuse_desk = AbuseDesk::open(&node, &source.path).await?;
     let services = Services {
         sender,
         gateway: gateway.clone(),

@@ -87,7 +87,7 @@ contract_enum! {
         CrashLoop = 6, "the workload keeps failing";
         ManifestMissing = 7, "no manifest was sent in time";
         ProviderLost = 8, "the provider was proven down";
-        PolicyViolation = 9, "the manifest breaks the provider's rules";
+        PolicyViolation = 9, "stopped for abuse or a refused manifest";
         WrongMatch = 10, "its match was proven wrong, and the escrow account could not pay for the right one";
         Completed = 11, "its workload has ended";
     }

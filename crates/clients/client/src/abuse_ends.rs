@@ -3,10 +3,11 @@
 //! Such an end costs no stake, and the chain cannot check its reason. So it would be a free way out of a cheap lease if
 //! tenants did not weigh it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use alloy::eips::BlockId;
 use alloy::primitives::U256;
+use iono_bindings::ILeaseBook::{changesOfCall, paidSecondsCall};
 use iono_bindings::LeaseWords;
 use iono_lease_api::Problem;
 use iono_primitives::CloseReason;
@@ -48,6 +49,15 @@ struct CountedLease {
     rent_cents: u64,
 }
 
+/// What the settlements of a lease have paid.
+#[derive(Debug, Clone, Copy, Default)]
+struct Settled {
+    /// Seconds at the present rate.
+    seconds: u64,
+    /// The price of the time before the last update, in the token's smallest unit.
+    before_update: U256,
+}
+
 impl AbuseEnds {
     /// The providers that have such ends, by their number.
     pub async fn all(chain: &Chain) -> Result<BTreeMap<u32, Self>> {
@@ -56,18 +66,20 @@ impl AbuseEnds {
         let now = unix_now();
         let mut leases = many_lease_words(chain, (oldest..=newest).collect()).await?;
         leases.retain(|(_, words)| is_recent(words, now));
-        if !leases.iter().any(|(_, words)| is_ended_for_abuse(words)) {
+        let ended = leases.iter().filter(|(_, words)| is_ended_for_abuse(words));
+        let providers: BTreeSet<u32> = ended.map(|(_, words)| words.provider).collect();
+        if providers.is_empty() {
             return Ok(BTreeMap::new());
         }
-        let tokens = Tokens::load(chain).await?;
+        leases.retain(|(_, words)| providers.contains(&words.provider));
+        let (tokens, settlements) = tokio::try_join!(Tokens::load(chain), read_settled(chain, &leases))?;
         let mut by_provider: BTreeMap<u32, Vec<CountedLease>> = BTreeMap::new();
-        for (_, words) in leases {
-            let rent_cents = rent_cents(&words, tokens.by_id(words.token)?.price, now);
+        for ((_, words), settled) in leases.into_iter().zip(settlements) {
+            let rent_cents = rent_cents(&words, settled, tokens.by_id(words.token)?.price);
             let counted = CountedLease { is_ended_for_abuse: is_ended_for_abuse(&words), rent_cents };
             by_provider.entry(words.provider).or_default().push(counted);
         }
-        let weighed = by_provider.into_iter().map(|(provider, leases)| (provider, Self::weigh(&leases)));
-        Ok(weighed.filter(|(_, ends)| ends.ended > 0).collect())
+        Ok(by_provider.into_iter().map(|(provider, leases)| (provider, Self::weigh(&leases))).collect())
     }
 
     /// A lease weighs its rent. A rival that provokes such ends has to pay that rent to its victim, and a provider that
@@ -109,11 +121,29 @@ fn is_recent(words: &LeaseWords, now: u64) -> bool {
     words.settled_to != 0 && billed_until(words, now) + MEMORY_SECONDS >= now
 }
 
-/// The price of a lease's time until now, at its present rate. `price` is that of a whole token, as in [`Tokens`].
-fn rent_cents(words: &LeaseWords, price: u128, now: u64) -> u64 {
-    let start = words.end.saturating_sub(words.duration.into());
-    let seconds = billed_until(words, now).saturating_sub(start);
-    let units = words.rate().gross(seconds, words.decimals);
+/// In the order of `leases`. What a market of an earlier release does not tell counts as nothing.
+async fn read_settled(chain: &Chain, leases: &[(u64, LeaseWords)]) -> Result<Vec<Settled>> {
+    let ids = || leases.iter().map(|(lease, _)| U256::from(*lease));
+    let paid_calls: Vec<_> = ids().map(|lease| paidSecondsCall { lease }).collect();
+    let change_calls: Vec<_> = ids().map(|lease| changesOfCall { lease }).collect();
+    let book = chain.book.lease_book;
+    let (seconds, changes) =
+        tokio::try_join!(chain.try_view_all(book, paid_calls), chain.try_view_all(book, change_calls))?;
+    let settled = seconds.into_iter().zip(changes).map(|(seconds, changes)| Settled {
+        seconds: seconds.unwrap_or_default().saturating_to(),
+        before_update: changes.map(|changes| changes.paidBefore).unwrap_or_default(),
+    });
+    Ok(settled.collect())
+}
+
+/// The rent that a lease has really brought. Its age and its present rate would not do, since a pause takes time back,
+/// and an update raises the rate of a lease that has cost next to nothing. `price` is that of a whole token, as in
+/// [`Tokens`].
+fn rent_cents(words: &LeaseWords, settled: Settled, price: u128) -> u64 {
+    // A provider can take back what is not settled without a fee, so that counts only against it.
+    let unsettled_seconds = if is_ended_for_abuse(words) { words.payable_seconds() } else { 0 };
+    let seconds = settled.seconds.saturating_add(unsettled_seconds);
+    let units = words.rate().gross(seconds, words.decimals).saturating_add(settled.before_update);
     let units_per_token = U256::from(10).saturating_pow(U256::from(words.decimals));
     let value = units.saturating_mul(U256::from(price)) / units_per_token;
     (value / U256::from(DOLLAR / CENTS_PER_DOLLAR)).saturating_to()
@@ -121,7 +151,7 @@ fn rent_cents(words: &LeaseWords, price: u128, now: u64) -> u64 {
 
 #[cfg(test)]
 mod tests {
-    use iono_primitives::Rate;
+    use iono_primitives::{LeaseState, Rate};
     use iono_time::HOUR;
 
     use super::*;
@@ -148,22 +178,47 @@ mod tests {
         }
     }
 
-    #[test]
-    fn a_lease_counts_with_the_time_that_it_ran_and_for_a_month() {
-        let start = 1_000;
-        let stopped_at = start + 2 * HOUR;
-        let words = LeaseWords {
+    /// A lease at 3.6 tokens an hour that was closed after two hours, of which the first is settled.
+    fn closed(reason: CloseReason) -> LeaseWords {
+        LeaseWords {
+            state: LeaseState::Closed.code(),
+            reason: reason.code(),
             rate: Rate::from_hourly("3.6").unwrap().0,
             decimals: 6,
             duration: 86_400,
-            end: start + DAY,
-            settled_to: start,
-            stopped_at,
+            end: DAY,
+            settled_to: HOUR,
+            stopped_at: 2 * HOUR,
             ..LeaseWords::default()
-        };
-        assert_eq!(rent_cents(&words, DOLLAR / 2, start + 9 * DAY), 360);
-        assert!(is_recent(&words, stopped_at + MEMORY_SECONDS));
-        assert!(!is_recent(&words, stopped_at + MEMORY_SECONDS + 1));
-        assert!(!is_recent(&LeaseWords { settled_to: 0, ..words }, start));
+        }
+    }
+
+    #[test]
+    fn a_lease_counts_with_what_was_paid_for_it() {
+        let (ended, served) = (closed(CloseReason::PolicyViolation), closed(CloseReason::TenantClosed));
+        let hour = Settled { seconds: HOUR, ..Settled::default() };
+        let cent = Settled { before_update: U256::from(10_000), ..Settled::default() };
+        for (case, words, settled, expected_cents) in [
+            ("ended for abuse", ended, hour, 720),
+            ("served, and the second hour could be taken back", served, hour, 360),
+            ("the provider's own lease was paused all the time", served, Settled::default(), 0),
+            (
+                "a rival's cheap lease was updated at its end",
+                LeaseWords { settled_to: 2 * HOUR, ..ended },
+                cent,
+                1,
+            ),
+        ] {
+            assert_eq!(rent_cents(&words, settled, DOLLAR), expected_cents, "{case}");
+        }
+        assert_eq!(rent_cents(&ended, hour, DOLLAR / 2), 360);
+    }
+
+    #[test]
+    fn a_lease_counts_for_a_month() {
+        let words = closed(CloseReason::PolicyViolation);
+        assert!(is_recent(&words, words.stopped_at + MEMORY_SECONDS));
+        assert!(!is_recent(&words, words.stopped_at + MEMORY_SECONDS + 1));
+        assert!(!is_recent(&LeaseWords { settled_to: 0, ..words }, HOUR));
     }
 }

@@ -23,12 +23,13 @@ use tokio::sync::Semaphore;
 
 use super::stream::{self, api_error};
 use super::{forward, public_info, stats, status};
-use crate::earnings::PublishedEarnings;
+use crate::earnings::{self, PublishedEarnings};
 use crate::faults::Subject;
 use crate::lease::abuse::AbuseRecord;
 use crate::lease::actions::RouterUpdater;
 use crate::lease::holds::Turn;
 use crate::lease::reconcile::Reconciler;
+use crate::lease::reconcile::restore::usable_manifest;
 use crate::lease::routes;
 use crate::market::lease::LeaseFacts;
 use crate::market::reader::ReadError;
@@ -161,9 +162,8 @@ impl LeaseService for LeaseApiService {
         if self.node.is_light_node() {
             return Err(ApiError::unsupported());
         }
-        self.earnings.get(&self.node).await.map_err(|error| {
-            // The cause may name the owner's files or RPC.
-            tracing::warn!(%error, "the earnings cannot be added up");
+        let published = self.earnings.get(earnings::last_days(Arc::clone(&self.node))).await;
+        published.ok_or_else(|| {
             ApiError::unavailable("earnings_unavailable", "the provider cannot read its records", 10)
         })
     }
@@ -251,7 +251,7 @@ impl LeaseService for LeaseApiService {
         }
         let observed = self.node.runtime.observe().await.map_err(|error| api_error(&error))?;
         let observed = observed.into_iter().find(|seen| seen.lease == lease);
-        let manifest = self.node.manifests.get(lease).await.map_err(|error| api_error(&error))?;
+        let manifest = usable_manifest(&self.node, lease).await.map_err(|error| api_error(&error))?;
         // Without a manifest there is no service that could show the cause.
         if let Some(fault) = self.node.faults.outage(lease).filter(|_| manifest.is_none()) {
             return Err(ApiError::unavailable("provider_fault", fault.message, 5));

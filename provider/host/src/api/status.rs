@@ -75,8 +75,19 @@ pub fn status(
             .collect(),
         volumes_kept_until: kept.and_then(|lease| lease.kept).map(|kept| kept.until),
     };
+    if manifest.is_none() && kept.is_some() {
+        // Without the manifest, nothing says which of the services had the volumes.
+        let restored_to = volumes_restored_to(node, lease);
+        status.services.iter_mut().for_each(|service| service.volumes_restored_to = restored_to);
+    }
     name_abuse(&AbuseRecord::of(node, lease), runs, &mut status);
     status
+}
+
+/// The time of the backup that a lease's volumes went back to, as long as its tenant is warned of that.
+fn volumes_restored_to(node: &HostNode, lease: LeaseId) -> Option<u64> {
+    let restore = node.market().leases().get(&lease)?.restore?;
+    (iono_time::unix_now() < restore.noticed_at + RESTORE_WARNING_SECONDS).then_some(restore.backup_at)
 }
 
 /// What the owner has decided against a lease is the problem of every service, since clients of all releases show those.
@@ -185,9 +196,7 @@ fn services(
         .map(|observed| observed.services.iter().map(|service| (service.name.as_str(), service)).collect())
         .unwrap_or_default();
     let routes = node.router.routes(lease);
-    let restore = node.market().leases().get(&lease).and_then(|known| known.restore);
-    let restore =
-        restore.filter(|restore| iono_time::unix_now() < restore.noticed_at + RESTORE_WARNING_SECONDS);
+    let restored_to = volumes_restored_to(node, lease);
     let of = |service: &iono_manifest::Service| {
         let seen = seen.get(service.name.as_str()).copied().filter(|seen| !has_stand_in(seen));
         let replicas: Vec<ReplicaStatus> =
@@ -204,9 +213,7 @@ fn services(
             replicas,
             problem: None,
             crash_warning: None,
-            volumes_restored_to: restore
-                .filter(|_| has_persistent_volume(service))
-                .map(|restore| restore.backup_at),
+            volumes_restored_to: restored_to.filter(|_| has_persistent_volume(service)),
         }
     };
     manifest.services.iter().map(of).collect()

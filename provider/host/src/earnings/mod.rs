@@ -2,12 +2,13 @@
 //! records, so its cost does not depend on the number of the chain's blocks.
 
 mod day;
+mod published;
 mod records;
 mod statement;
 #[cfg(test)]
 mod tests;
 
-use std::time::{Duration, Instant};
+use std::sync::Arc;
 
 use alloy::primitives::U256;
 use anyhow::Result;
@@ -17,14 +18,13 @@ use iono_lease_api::ProviderEarnings;
 use iono_time::unix_now;
 
 pub use self::day::Day;
+pub(crate) use self::published::PublishedEarnings;
 pub use self::records::{KnownLeases, Records, Sources};
 pub use self::statement::{Amounts, Prices, Statement};
 use crate::node::HostNode;
 
 /// Fees are counted in parts of this.
 const BASIS_POINTS: u64 = 10_000;
-/// Anybody may ask for the published earnings, so they are added up no more often than this.
-const PUBLISHED_LIFE: Duration = Duration::from_secs(10);
 
 /// What a lease has earned since its last settlement, less the market's fee.
 #[must_use]
@@ -65,24 +65,13 @@ pub(crate) async fn record_final_logs(node: &HostNode, end: u64) -> Result<()> {
     Records::store_before(sources_of(node, &leases), end).await
 }
 
-/// The last days as the lease API gives them, with the moment at which they were added up.
-#[derive(Default)]
-pub(crate) struct PublishedEarnings(tokio::sync::Mutex<Option<(Instant, ProviderEarnings)>>);
-
-impl PublishedEarnings {
-    pub(crate) async fn get(&self, node: &HostNode) -> Result<ProviderEarnings> {
-        let mut last = self.0.lock().await;
-        if let Some((_, earnings)) = last.as_ref().filter(|(at, _)| at.elapsed() < PUBLISHED_LIFE) {
-            return Ok(earnings.clone());
-        }
-        let view = node.view();
-        let prices = Prices::new(&node.config(), &view.tokens, &view.feeds);
-        let leases = node.market().leases().clone();
-        let now = unix_now().max(view.head.timestamp);
-        let today = Day::of(now);
-        let period = today.first_of_last(ProviderEarnings::PUBLISHED_DAYS)..=today;
-        let earnings = statement(sources_of(node, &leases), &prices, now).await?.of_period(&period);
-        *last = Some((Instant::now(), earnings.clone()));
-        Ok(earnings)
-    }
+/// The last days, as the lease API gives them.
+pub(crate) async fn last_days(node: Arc<HostNode>) -> Result<ProviderEarnings> {
+    let view = node.view();
+    let prices = Prices::new(&node.config(), &view.tokens, &view.feeds);
+    let leases = node.market().leases().clone();
+    let now = unix_now().max(view.head.timestamp);
+    let today = Day::of(now);
+    let period = today.first_of_last(ProviderEarnings::PUBLISHED_DAYS)..=today;
+    Ok(statement(sources_of(&node, &leases), &prices, now).await?.of_period(&period))
 }

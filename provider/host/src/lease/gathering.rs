@@ -27,11 +27,11 @@ pub(super) fn gather(now: &LeaseSnapshot, terms: GatheringTerms, timeouts: Timeo
     let is_covered = seconds <= terms.holdback_seconds / 2;
     let may_wait = terms.is_maintenance && terms.is_below_gas && is_covered;
     let needs_pause = downtime.owed_seconds >= timeouts.pause.as_secs().max(1);
+    // The first passes after a reboot gather any sum, since they do not know the price of gas yet.
+    let is_due = needs_pause || !terms.is_below_gas;
     match now.state {
         LeaseState::Active if may_wait => Downtime { owed_seconds: 0, gathered_seconds: seconds, ..downtime },
-        LeaseState::Active if needs_pause => {
-            Downtime { owed_seconds: seconds, gathered_seconds: 0, ..downtime }
-        }
+        LeaseState::Active if is_due => Downtime { owed_seconds: seconds, gathered_seconds: 0, ..downtime },
         LeaseState::Closed => {
             let deferred_seconds = downtime.deferred_seconds + downtime.gathered_seconds;
             Downtime { deferred_seconds, gathered_seconds: 0, ..downtime }
@@ -42,10 +42,15 @@ pub(super) fn gather(now: &LeaseSnapshot, terms: GatheringTerms, timeouts: Timeo
 
 #[cfg(test)]
 mod tests {
+    use alloy::primitives::B256;
+    use iono_bindings::LeaseWords;
+    use iono_primitives::{LeaseId, Resources};
+
     use super::*;
     use crate::lease::next::tests::{TIMEOUTS, running};
     use crate::lease::refund;
-    use crate::market::lease::Refund;
+    use crate::market::lease::{Lease, LeaseFacts, Refund};
+    use crate::order::LeaseSpec;
 
     const REBOOT: GatheringTerms =
         GatheringTerms { is_maintenance: true, is_below_gas: true, holdback_seconds: 3_600 };
@@ -66,10 +71,36 @@ mod tests {
             ("worth the gas", owing(120, 120), GatheringTerms { is_below_gas: false, ..REBOOT }, (240, 0)),
             ("beyond half the holdback", owing(120, 1_700), REBOOT, (1_820, 0)),
             ("afterwards", owing(0, 240), unannounced, (0, 240)),
+            (
+                "found to be worth the gas",
+                owing(0, 240),
+                GatheringTerms { is_below_gas: false, ..REBOOT },
+                (240, 0),
+            ),
             ("a later outage", owing(60, 240), unannounced, (300, 0)),
         ] {
             let downtime = gather(&now, terms, TIMEOUTS);
             assert_eq!((downtime.owed_seconds, downtime.gathered_seconds), expected, "{case}");
+        }
+    }
+
+    #[test]
+    fn a_paused_lease_is_not_settled_while_something_is_gathered() {
+        let words = LeaseWords { state: LeaseState::Paused.code(), ..LeaseWords::default() };
+        let facts = LeaseFacts {
+            words,
+            spec: LeaseSpec {
+                resources: Resources::default(),
+                groups: Vec::new(),
+                manifest_hash: B256::ZERO,
+                providers: Vec::new(),
+            },
+            manifest_hash: B256::ZERO,
+        };
+        for (gathered_seconds, may_be_settled) in [(0, true), (240, false)] {
+            let downtime = Downtime { gathered_seconds, ..Downtime::default() };
+            let lease = Lease { facts: Some(facts.clone()), downtime, ..Lease::new(LeaseId(1), 1) };
+            assert_eq!(lease.may_be_settled(2_000), may_be_settled);
         }
     }
 

@@ -1,20 +1,22 @@
-//! Finds the leases that a store from a backup has missed.
+//! Finds the leases and bids that a store from a backup has missed.
 //!
 //! A host stores each bid before it sends it, and bids only once it has caught up with the chain. So a lease that turns
 //! up earlier without a stored bid was won by a daemon whose records are gone, and its manifest may be gone with them.
 
 use std::collections::BTreeSet;
 
-use iono_primitives::LeaseId;
+use iono_primitives::{LeaseId, OrderId};
 
 use super::state::MarketState;
-use super::tracked_order::TrackedOrder;
+use super::tracked_order::{BidStage, TrackedOrder};
 use crate::order::Decision;
 
 /// The time from a daemon's start until it has followed all past blocks.
 pub(crate) struct CatchUp {
     /// The leases that the store had or expected, and those that were found to be missing from it.
     known: BTreeSet<LeaseId>,
+    /// The newest order that the store had; `None` once a later one has shown that the store is a backup.
+    newest_order: Option<OrderId>,
 }
 
 impl CatchUp {
@@ -23,7 +25,26 @@ impl CatchUp {
         let has_bid = |tracked: &&TrackedOrder| matches!(tracked.decision, Some(Decision::Bid { .. }));
         let expected =
             market.orders().values().filter(has_bid).map(|tracked| LeaseId::from(tracked.order.id));
-        Self { known: market.leases().keys().copied().chain(expected).collect() }
+        let known = market.leases().keys().copied().chain(expected).collect();
+        Self { known, newest_order: market.orders().keys().next_back().copied() }
+    }
+
+    /// A bid or a lease for an order that the store has never seen shows that a daemon has run on after the store's last
+    /// service note. For how long is unknown, so each lease counts as served for a second more.
+    pub(crate) fn mark_missed_service(&mut self, market: &mut MarketState) {
+        let Some(newest) = self.newest_order else { return };
+        let was_taken = |tracked: &TrackedOrder| {
+            tracked.bid != BidStage::None || market.leases().contains_key(&LeaseId::from(tracked.order.id))
+        };
+        if !market.orders().values().any(|tracked| tracked.order.id > newest && was_taken(tracked)) {
+            return;
+        }
+        self.newest_order = None;
+        let noted = market.leases().values().filter(|lease| lease.served_at > 0);
+        let noted: Vec<LeaseId> = noted.map(|lease| lease.id).collect();
+        for lease in noted {
+            market.change_lease(lease, |lease| lease.served_at += 1);
+        }
     }
 
     /// Notes that the records of all other leases begin at this unix time.
@@ -41,6 +62,22 @@ mod tests {
     use super::*;
     use crate::market::events::MarketEvent;
     use crate::market::state::tests::{HOST, bid, order};
+
+    #[test]
+    fn only_a_bid_for_an_unseen_order_shows_that_the_leases_were_served_for_longer() {
+        for (bid_for, expected) in [(2, 1_000), (3, 1_001)] {
+            let mut market = MarketState::new(HOST);
+            market.adopt(LeaseId(1), 1);
+            market.change_lease(LeaseId(1), |lease| lease.served_at = 1_000);
+            market.apply(1, order(2));
+            let mut catch_up = CatchUp::begin(&market);
+            for event in [order(3), bid(bid_for, HOST, 0), order(4)] {
+                market.apply(2, event);
+                catch_up.mark_missed_service(&mut market);
+            }
+            assert_eq!(market.leases()[&LeaseId(1)].served_at, expected, "a bid for order {bid_for}");
+        }
+    }
 
     #[test]
     fn a_lease_without_a_stored_bid_was_missed() {

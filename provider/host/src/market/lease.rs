@@ -84,6 +84,9 @@ pub struct Lease {
     /// Set when its volumes were replaced with those of a backup.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restore: Option<VolumeRestore>,
+    /// The time of the last [`crate::service_note::ServiceNote`] that was written beside its volumes; 0 for none.
+    #[serde(default)]
+    pub served_at: u64,
     /// Who its tenant is, and what the owner of this host has decided against it.
     #[serde(default)]
     pub abuse: AbuseRecord,
@@ -99,6 +102,9 @@ pub struct VolumeRestore {
     pub backup_at: u64,
     /// When the daemon noticed the restore.
     pub noticed_at: u64,
+    /// Whether the stored manifest may be that of the backup, and older than the one on chain.
+    #[serde(default)]
+    pub may_lack_manifest: bool,
 }
 
 /// What it cost that a lease was not confirmed in time.
@@ -346,6 +352,7 @@ impl Lease {
             missed_confirmation: None,
             records_since: 0,
             restore: None,
+            served_at: 0,
             abuse: AbuseRecord::default(),
             traffic: None,
         }
@@ -381,7 +388,8 @@ impl Lease {
     pub fn may_be_settled(&self, host_now: u64) -> bool {
         match self.state() {
             LeaseState::Active => self.downtime.allows_settlement(host_now),
-            LeaseState::Paused => self.downtime.unrefunded_seconds() == 0,
+            // The holdback does not protect the last seconds before a long pause.
+            LeaseState::Paused => !self.downtime.has_debt(),
             LeaseState::Closed => {
                 let is_counted = self.removed || self.downtime.allows_settlement(host_now);
                 is_counted && !self.downtime.has_debt()

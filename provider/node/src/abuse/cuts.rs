@@ -23,6 +23,9 @@ use crate::notice::format_time;
 const MAX_REASON_CHARS: usize = 300;
 /// A cut is applied again after this time, since a start that was under way may have brought new containers and routes.
 const REAPPLY_INTERVAL: Duration = Duration::from_secs(10);
+/// After a start, the firewall is read once for each lease. A round stops with that after this time, since commands wait
+/// for its end.
+const MAX_CHECK_TIME: Duration = Duration::from_secs(1);
 
 /// How a lease is kept from the network.
 #[derive(Debug, Clone, Copy, Serialize)]
@@ -110,7 +113,11 @@ impl Cuts {
         for lease in &cut {
             self.apply_again(lease).await;
         }
+        let began = Instant::now();
         for lease in &others {
+            if began.elapsed() >= MAX_CHECK_TIME {
+                break;
+            }
             self.lift_forgotten_cut(lease).await;
         }
     }

@@ -1,18 +1,19 @@
 //! The owners that get no lease here, and whether an order is one of theirs.
 
 use std::collections::{BTreeSet, HashMap};
+use std::path::Path;
 use std::sync::Arc;
 
 use alloy::primitives::Address;
 use anyhow::{Result, ensure};
 use futures::future::join_all;
-use iono_database::Change;
 use iono_host::node::HostNode;
 use iono_primitives::WalletId;
+use iono_time::unix_now;
 use parking_lot::Mutex;
 
-/// Namespace of the denied owners in the store.
-const NAMESPACE: &str = "denied-owner";
+use super::denial_list::{DenialList, DenialPlaces};
+
 /// Largest number of denied owners.
 const MAX_DENIED: usize = 10_000;
 /// Largest number of escrow accounts whose owners are remembered. Anybody can open accounts.
@@ -34,44 +35,53 @@ pub enum Admission {
 /// The tenants that are kept out.
 pub struct Denials {
     node: Arc<HostNode>,
-    denied: Mutex<BTreeSet<Address>>,
+    denied: Mutex<DenialList>,
+    /// Its lock keeps one change from overwriting another.
+    places: tokio::sync::Mutex<DenialPlaces>,
     /// The owners of the accounts that have ordered. A later transfer is missed, which gives a denied owner nothing that a
     /// new key would not.
     owners: Mutex<HashMap<WalletId, Address>>,
 }
 
 impl Denials {
-    pub(super) async fn load(node: Arc<HostNode>) -> Result<Self> {
-        let documents = node.store.documents(NAMESPACE).await?;
-        let denied: Result<BTreeSet<Address>, _> =
-            documents.iter().map(|document| document.parse()).collect();
-        let denials = Self { node, denied: Mutex::new(denied?), owners: Mutex::default() };
+    pub(super) async fn load(node: Arc<HostNode>, config_file: &Path) -> Result<Self> {
+        let places = DenialPlaces::new(node.store.clone(), config_file);
+        let denied = Mutex::new(places.load().await?);
+        let denials = Self { node, denied, places: places.into(), owners: Mutex::default() };
         denials.report();
         Ok(denials)
     }
 
-    pub(super) fn owners(&self) -> Vec<Address> {
-        self.denied.lock().iter().copied().collect()
+    pub(super) fn owners(&self) -> BTreeSet<Address> {
+        self.denied.lock().owners.clone()
     }
 
     pub(super) async fn deny(&self, owner: Address) -> Result<()> {
-        let has_room = self.denied.lock().len() < MAX_DENIED;
-        ensure!(has_room, "{MAX_DENIED} owners are denied already; `provider deny --undo` makes room");
-        self.node.store.change(&[Change::put(NAMESPACE, format!("{owner:#x}"), &owner)?]).await?;
-        self.denied.lock().insert(owner);
-        self.report();
-        Ok(())
+        self.change(|owners| owners.insert(owner)).await
     }
 
     pub(super) async fn allow(&self, owner: Address) -> Result<()> {
-        self.node.store.change(&[Change::delete(NAMESPACE, format!("{owner:#x}"))]).await?;
-        self.denied.lock().remove(&owner);
+        self.change(|owners| owners.remove(&owner)).await
+    }
+
+    /// `change` returns whether it has changed anything.
+    async fn change(&self, change: impl FnOnce(&mut BTreeSet<Address>) -> bool) -> Result<()> {
+        let places = self.places.lock().await;
+        let mut owners = self.owners();
+        if !change(&mut owners) {
+            return Ok(());
+        }
+        let has_room = owners.len() <= MAX_DENIED;
+        ensure!(has_room, "{MAX_DENIED} owners are denied already; `provider deny --undo` makes room");
+        let list = self.denied.lock().replaced_by(owners, unix_now());
+        places.save(&list).await?;
+        *self.denied.lock() = list;
         self.report();
         Ok(())
     }
 
     fn report(&self) {
-        metrics::gauge!("iono_provider_denied_owners").set(self.denied.lock().len() as f64);
+        metrics::gauge!("iono_provider_denied_owners").set(self.denied.lock().owners.len() as f64);
     }
 
     /// Decides on an escrow account by its owner, as far as that is known.
@@ -79,7 +89,7 @@ impl Denials {
         if self.node.config().bidding.deny_wallets.contains(&wallet.0) {
             return Admission::Denied;
         }
-        let denied = self.denied.lock();
+        let denied = &self.denied.lock().owners;
         match owner {
             Some(owner) if denied.contains(&owner) => Admission::Denied,
             None if !denied.is_empty() => Admission::Unknown,

@@ -4,9 +4,11 @@
 //! by [`iono_host::lease::abuse::billing`].
 
 mod cuts;
+mod denial_list;
 mod denials;
 mod denied_leases;
 
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -69,12 +71,12 @@ pub struct AbuseDesk {
 }
 
 impl AbuseDesk {
-    /// Reads the denied owners from the store.
+    /// Reads the denied owners from the store, or from their copy beside the configuration.
     ///
     /// # Errors
     /// The store's errors.
-    pub async fn open(node: &Arc<HostNode>) -> Result<Arc<Self>> {
-        let denials = Arc::new(Denials::load(Arc::clone(node)).await?);
+    pub async fn open(node: &Arc<HostNode>, config_file: &Path) -> Result<Arc<Self>> {
+        let denials = Arc::new(Denials::load(Arc::clone(node), config_file).await?);
         let cuts = Cuts::new(Arc::clone(node)).into();
         Ok(Arc::new(Self { node: Arc::clone(node), denials, cuts }))
     }

@@ -20,6 +20,7 @@ use iono_host::data_folder::DataFolder;
 use iono_host::detach_note::DetachNoteFile;
 use iono_host::market::state::MarketState;
 use iono_host::program::{output, sources};
+use iono_host::service_note::ServiceNoteFile;
 
 /// Files that `tools/install-provider` installs, besides the configuration.
 const INSTALLED: [&str; 12] = [
@@ -61,6 +62,7 @@ pub async fn run(common: &Common, config: &Config, options: &UninstallArgs) -> R
         stopped.runtime.remove(observed.lease).await?;
     }
     DetachNoteFile::of(config, stopped.me).remove()?;
+    ServiceNoteFile::of(config, stopped.me).remove()?;
     stopped.leave_engine().await?;
     drop(stopped);
 

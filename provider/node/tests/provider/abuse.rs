@@ -255,3 +255,14 @@ async fn a_tenant_cannot_pass_the_blame_on_with_its_account() {
     let denied = market.succeeds(&["deny", "--lease", &lease.to_string()]).await;
     assert_eq!(denied["denied"], json!(market.key.address()));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_denial_outlives_the_daemons_folder() {
+    let market = Market::open().await;
+    let mut daemon = market.start().await;
+    market.succeeds(&["deny", &market.key.address().to_string()]).await;
+    daemon.terminate(TEST_TIMEOUT).await.unwrap();
+    market.wipe_disk().await;
+    let _daemon = market.start().await;
+    market.assert_declined("is not served here").await;
+}

@@ -25,6 +25,8 @@ pub(super) struct ProviderReport {
     pub(super) awaits_restore: bool,
     /// Whether a container runs or has ended, so that the volumes are in use.
     pub(super) has_run: bool,
+    /// Whether the provider has cut its network for abuse.
+    pub(super) is_cut: bool,
 }
 
 /// What the search for a replica's manifest has found.
@@ -99,6 +101,7 @@ pub(super) async fn ask_provider(api: ApiClient, id: u64) -> Option<ProviderRepo
             has_lost_manifest: false,
             awaits_restore: false,
             has_run: false,
+            is_cut: false,
         }),
         Err(_) => None,
     }
@@ -115,6 +118,7 @@ fn report_of(status: &LeaseStatus) -> ProviderReport {
         has_lost_manifest: status.paused_reason == Some(PausedReason::AwaitingManifest),
         awaits_restore: awaits_restore(&status.services),
         has_run: status.services.iter().any(|service| service.ready > 0 || service.last_exit.is_some()),
+        is_cut: codes.contains(&api::Problem::ABUSE),
     }
 }
 

@@ -119,7 +119,7 @@ impl Replica {
     }
 
     pub(super) fn has_lasting_problem(&self) -> bool {
-        self.report.as_ref().is_some_and(|report| report.problem != Problem::NoAnswer)
+        self.report.as_ref().is_some_and(|report| report.is_cut || report.problem != Problem::NoAnswer)
     }
 
     fn activity(&self) -> Activity {
@@ -138,6 +138,8 @@ impl Replica {
     fn health(&self) -> Health {
         match &self.report {
             _ if self.is_serving() => Health::Serving,
+            // The rules then give it up, and do not blame the version.
+            Some(report) if report.is_cut => Health::Unreachable,
             Some(report) => Health::NotServing(report.problem),
             None => Health::Unreachable,
         }
@@ -375,6 +377,23 @@ fn end_cause(stage: &Stage) -> EndCause {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_replica_whose_network_is_cut_shows_no_problem_of_its_version() {
+        for (is_cut, expected) in
+            [(true, Health::Unreachable), (false, Health::NotServing(Problem::NoAnswer))]
+        {
+            let report = ProviderReport {
+                problem: Problem::NoAnswer,
+                message: None,
+                has_lost_manifest: false,
+                awaits_restore: false,
+                has_run: true,
+                is_cut,
+            };
+            assert_eq!(Replica { report: Some(report), ..Replica::default() }.health(), expected);
+        }
+    }
 
     #[test]
     fn an_end_for_abuse_counts_against_the_provider_and_not_the_version() {

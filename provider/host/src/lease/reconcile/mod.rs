@@ -55,6 +55,8 @@ pub struct Reconciler {
     count_file: CountFile,
     /// The note of `detach` that was last compared with the chain.
     checked_note: Mutex<Option<DetachNote>>,
+    /// When a service note was last due.
+    noted_at: Mutex<Option<Instant>>,
     tasks: TaskTracker,
     token: CancellationToken,
     leases: Mutex<HashMap<LeaseId, Progress>>,
@@ -77,6 +79,7 @@ impl Reconciler {
             networks: Networks::default(),
             close_rules: OnceLock::new(),
             checked_note: Mutex::default(),
+            noted_at: Mutex::default(),
             tasks,
             token,
             leases: Mutex::default(),
@@ -147,6 +150,7 @@ impl Reconciler {
         }
         if let Some(observed) = observed {
             self.handle_orphans(&observed).await;
+            self.renew_service_note().await;
             let open: HashSet<LeaseId> = self.open_leases().iter().map(|lease| lease.id).collect();
             progress::forget_ended(&mut self.progress(), |lease| {
                 open.contains(lease) || observed.contains_key(lease)
@@ -178,7 +182,7 @@ impl Reconciler {
                 matches!(lease.state(), LeaseState::Active | LeaseState::Paused) && lease.kept.is_none();
             if is_open
                 && !lease.abuse.is_cut()
-                && let Ok(Some(manifest)) = self.node.manifests.get(lease.id).await
+                && let Ok(Some(manifest)) = restore::usable_manifest(&self.node, lease.id).await
             {
                 self.update_replica_addresses(lease.id, observed.get(&lease.id), &manifest).await;
             }

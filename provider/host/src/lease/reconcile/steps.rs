@@ -11,6 +11,7 @@ use iono_runtime::{ObservedLease, RuntimeError};
 use iono_time::unix_now;
 
 use super::Reconciler;
+use super::restore::usable_manifest;
 use crate::faults::Subject;
 use crate::lease::actions::{self, StepError};
 use crate::lease::next::{LeaseSnapshot, ManifestState, Step, next};
@@ -33,7 +34,7 @@ impl Reconciler {
             return;
         };
         let manifest = match observed {
-            Some(_) => self.node.manifests.get(lease.id).await,
+            Some(_) => usable_manifest(&self.node, lease.id).await,
             None => Err(RuntimeError::Unreachable("it was not asked".to_owned())),
         };
         let fault_delay_seconds = self.close_rules.get().map_or(0, |rules| rules.fault_delay_seconds);
