@@ -16,11 +16,12 @@ use tempfile::TempDir;
 
 use crate::Network;
 use crate::engine::Engine;
-use crate::market::TEST_TIMEOUT;
 use crate::network::path;
 
 /// The ether that an owner gets, in wei.
 const OWNER_WEI: u128 = 10_u128.pow(19);
+/// A provider looks at its stake only once a minute.
+const STATUS_TIMEOUT: Duration = Duration::from_secs(180);
 /// Starts and stops the unit's command, which reads its files from the folder of the configuration.
 const SYSTEMCTL: &str = r#"
     case $1 in
@@ -63,7 +64,45 @@ impl GuideMachine {
     /// # Errors
     /// As [`GuideMachine::matchmaker`].
     pub async fn provider(network: &Network) -> Result<Self> {
-        let mut machine = Self::install(network, "provider", "docs/operating/provider.md")?;
+        let mut machine = Self::install_provider(network, "docs/operating/provider.md")?;
+        machine.make_owner(network).await?;
+        machine.guide.check("iono faucet --token SPON").await?;
+        machine.run_section("Set up").await?;
+        machine.note_registration(network).await?;
+        machine.run_section("Start").await?;
+        machine.until_bidding().await?;
+        Ok(machine)
+    }
+
+    /// A provider without SPON that has registered by docs/operating/invited.md. It runs, and waits for its invitation.
+    ///
+    /// # Errors
+    /// As [`GuideMachine::matchmaker`].
+    pub async fn invited_provider(network: &Network) -> Result<Self> {
+        let mut machine = Self::install_provider(network, "docs/operating/invited.md")?;
+        let (rpc, market) = (&network.rpc, network.anvil.key(0).address());
+        machine
+            .guide
+            .check(&format!("iono init --rpc {rpc} --address-book {market}\niono wallet new"))
+            .await?;
+        network.anvil.fund(machine.owner()?, OWNER_WEI).await?;
+        machine.run_section("The owner registers").await?;
+        machine.note_registration(network).await?;
+        machine.guide.check("sudo systemctl enable --now provider").await?;
+        machine.wait_for("the daemon", |status| status["bidding"].is_string()).await?;
+        Ok(machine)
+    }
+
+    /// Waits until the provider bids.
+    ///
+    /// # Errors
+    /// With the daemon's log, if it does not.
+    pub async fn until_bidding(&mut self) -> Result<()> {
+        self.wait_for("a provider that bids", |status| status["bidding"] == "yes").await
+    }
+
+    fn install_provider(network: &Network, page: &str) -> Result<Self> {
+        let mut machine = Self::install(network, "provider", page)?;
         let first_port = free_port_range()?;
         machine.set("listen.ports", &format!("{first_port}-{}", first_port + 99));
         for key in ["listen.lease_api", "listen.http"] {
@@ -77,17 +116,17 @@ impl GuideMachine {
         machine.set("offer.memory", "2Gi");
         machine.set("offer.storage", "1Gi");
         machine.guide.value("YOUR_DOMAIN", "guide.localhost")?;
-
-        machine.make_owner(network).await?;
-        machine.guide.check("iono faucet --token SPON").await?;
-        machine.run_section("Set up").await?;
-        let setup: Value = serde_json::from_str(&machine.guide.check("provider setup --json").await?)?;
-        let number = u32::try_from(crate::cli::number(&setup, "/provider")?)?;
-        machine.guide.value("YOUR_PROVIDER", &number.to_string())?;
-        machine.provider_objects = Some(ProviderObjects::of(&network.book, number, machine.root()));
-        machine.run_section("Start").await?;
-        machine.wait_for("a provider that bids", |status| status["bidding"] == "yes").await?;
         Ok(machine)
+    }
+
+    /// Learns the provider's number, for the page and for the removal of its containers.
+    async fn note_registration(&mut self, network: &Network) -> Result<()> {
+        // With `--invited`, the setup asks for no stake.
+        let setup: Value = serde_json::from_str(&self.guide.check("provider setup --invited --json").await?)?;
+        let number = u32::try_from(crate::cli::number(&setup, "/provider")?)?;
+        self.guide.value("YOUR_PROVIDER", &number.to_string())?;
+        self.provider_objects = Some(ProviderObjects::of(&network.book, number, self.root()));
+        Ok(())
     }
 
     /// A Slark node that runs by docs/operating/slark-node.md, with so many licenses that its owner buys.
@@ -177,7 +216,7 @@ impl GuideMachine {
     async fn wait_for(&mut self, what: &str, holds: impl Fn(&Value) -> bool) -> Result<()> {
         let start = Instant::now();
         while !self.status().await.is_some_and(|status| holds(&status)) {
-            ensure!(start.elapsed() < TEST_TIMEOUT, "waited in vain for {what}\n{}", self.log());
+            ensure!(start.elapsed() < STATUS_TIMEOUT, "waited in vain for {what}\n{}", self.log());
             tokio::time::sleep(Duration::from_millis(500)).await;
         }
         Ok(())

@@ -9,6 +9,7 @@ mod devnet;
 mod economy;
 mod faults;
 mod gas;
+mod invited;
 mod large_market;
 mod lease;
 mod manifests;
