@@ -98,7 +98,8 @@ async fn deploy(context: &Context, client: &Client, args: &Deploy) -> Result<Rep
     let client = if args.attested { &client.attested_only() } else { client };
     let plan = args.renewal.plan();
     let client = plan.map_or_else(|| client.clone(), |plan| client.renewing(plan));
-    let deployed = LeaseKeeper::new(&client).rent(Workload::new(manifest, options)).await?;
+    let workload = Workload::new(manifest, options).preferring_ready_images();
+    let deployed = LeaseKeeper::new(&client).rent(workload).await?;
     let running = if args.renewal.renew {
         Running::read(&client, deployed).await
     } else {

@@ -1,4 +1,4 @@
-//! Orders go only to providers whose processors and drivers fit the image.
+//! Orders go only to providers whose processors and drivers fit the image, and rather to one that has it ready.
 
 use axum::extract::Path;
 use axum::http::{HeaderMap, StatusCode};
@@ -39,6 +39,9 @@ async fn answer(Path(resource): Path<String>, headers: HeaderMap) -> Response {
             { "digest": "sha256:cc", "platform": { "os": "unknown", "architecture": "unknown" } },
         ] }),
         "manifests/single" | "manifests/sha256:aa" => json!({ "config": { "digest": "sha256:dd" } }),
+        "manifests/large" => {
+            json!({ "config": { "digest": "sha256:dd" }, "layers": [{ "size": 12_000_000_000_u64 }] })
+        }
         "blobs/sha256:dd" => return Redirect::temporary("/v2/app/stored").into_response(),
         "stored" => json!({
             "os": "linux",
@@ -106,6 +109,50 @@ async fn listed_providers(devnet: &Devnet) -> Vec<u32> {
     let mut listed: Vec<u32> = ids.filter(|id| *id != 0).collect();
     listed.sort_unstable();
     listed
+}
+
+/// The features of a provider that has this image ready.
+fn having_ready(image: &str) -> &'static [&'static str] {
+    let feature: &str = format!("ready={image}@sha256:{}", "a".repeat(64)).leak();
+    vec![feature].leak()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_ready_image_outweighs_a_slightly_higher_price() {
+    let devnet = quick_market().await;
+    let image = format!("{}:large", start_registry().await);
+    let priced = |gpu_prices, features| Behaviour { gpu_prices, ..bidding(features) };
+    // The pull takes five minutes, which is 4% of the two hours.
+    let _pulls =
+        FakeProvider::start(&devnet, 1, Behaviour { bid: None, ..priced(&[("l40s", "1")], &[]) }).await;
+    let _ready = FakeProvider::start(&devnet, 3, priced(&[("l40s", "1.02")], having_ready(&image))).await;
+    let too_dear = Behaviour { bid: None, ..priced(&[("l40s", "1.06")], having_ready(&image)) };
+    let _too_dear = FakeProvider::start(&devnet, 5, too_dear).await;
+    let ann = Person::funded(&devnet);
+    assert!(ann.run(&["provider", "show", "2"]).stdout.contains(&image));
+
+    let file = write_manifest(&ann, &format!("image: '{image}'"), &with_gpu("l40s"));
+    let deployed = ann.run(&["deploy", &file]);
+    assert_eq!(deployed.code, 0, "{}", deployed.stderr);
+    assert!(
+        deployed.stderr.contains("provider 2 has the image ready, which saves about 5"),
+        "{}",
+        deployed.stderr
+    );
+    assert_eq!(listed_providers(&devnet).await, [2]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_auction_follows_if_the_provider_with_the_image_does_not_bid() {
+    let devnet = quick_market().await;
+    let image = format!("{}:large", start_registry().await);
+    let _pulls = FakeProvider::start(&devnet, 1, Behaviour { declined_orders: 1, ..bidding(&[]) }).await;
+    let _ready = FakeProvider::start(&devnet, 3, idle(having_ready(&image))).await;
+    let ann = Person::funded(&devnet);
+    let file = write_manifest(&ann, &format!("image: '{image}'"), &with_gpu("l40s"));
+    let deployed = ann.json(&["deploy", &file]);
+    assert_eq!(listed_providers(&devnet).await, [2]);
+    assert_eq!((&deployed["lease"], &deployed["provider"]), (&json!(2), &json!(1)));
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -115,6 +115,7 @@ pub async fn run(config: Config, source: reload::ConfigSource) -> Result<()> {
     shutdown.spawn("reload", reload::run(Arc::clone(&node), source, reloaded, token()));
     shutdown.spawn("http-limits", http_limits::run(Arc::clone(&node), |_, _| {}, token()));
     shutdown.spawn("traffic", traffic::run(Arc::clone(&node), health.check("traffic"), token()));
+    shutdown.spawn("ready-images", iono_host::ready_images::run(Arc::clone(&node), token()));
     shutdown.spawn("prices", announced_prices::run(Arc::clone(&node), token()));
     shutdown.spawn("subnet", gateway_sync::run(Arc::clone(&node), client, messages, token()));
     tracing::info!(provider = %gateway.provider, fizz = %gateway.light_node, pin = %identity.pin(), "light node running");

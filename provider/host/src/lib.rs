@@ -15,6 +15,7 @@
 //! - [`node`]: the state that all parts of a running daemon share.
 //! - [`lease`]: leases, from the match to their end.
 //! - [`allowance`], [`traffic`]: the limits on what they send and receive.
+//! - [`ready_images`]: the images that are pulled before any lease needs them.
 //! - [`earnings`]: what is left of the rent after gas and penalties.
 //! - [`orderly_stop`]: what a daemon sees through before it ends.
 //! - [`api`]: the lease API's methods.
@@ -59,6 +60,7 @@ pub mod pricing;
 pub mod program;
 pub mod public_addresses;
 pub mod quote;
+pub mod ready_images;
 pub mod reason;
 pub mod reload;
 pub mod runner_source;

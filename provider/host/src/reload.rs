@@ -10,7 +10,7 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 
 use crate::certificates;
-use crate::config::{Config, Role};
+use crate::config::{Config, Role, Runtime};
 use crate::node::HostNode;
 
 /// Interval at which the files' modification times are checked.
@@ -135,6 +135,7 @@ fn merge(old: &Config, fresh: Config) -> Config {
         services: fresh.services,
         certificates: fresh.certificates,
         pause: fresh.pause,
+        runtime: Runtime { ready_images: fresh.runtime.ready_images, ..old.runtime.clone() },
         ..old.clone()
     }
 }

@@ -16,6 +16,7 @@ use iono_host::challenge::{ChallengeEngine, Challenges};
 use iono_host::gpu_check::trial::{self as gpu_trial, GpuTrial};
 use iono_host::node::HostNode;
 use iono_host::program::checks::{CheckResult, passed};
+use iono_host::ready_images;
 use iono_http::ErrorResponse;
 use iono_identity::ServerIdentity;
 use iono_lease_api::Notice;
@@ -120,8 +121,10 @@ async fn status(State(control): State<Control>) -> Json<Value> {
 
 async fn checks(State(control): State<Control>) -> Json<Vec<CheckResult>> {
     let mut checks = check::all(&control.node.config(), true).await;
+    let view = control.node.view();
+    checks.extend(ready_images::checks(&view));
     // The budget works as its owner has set it, so this check does not fail.
-    checks.extend(control.node.view().throttle_notice.map(|notice| passed("throttled", notice)));
+    checks.extend(view.throttle_notice.map(|notice| passed("throttled", notice)));
     Json(checks)
 }
 

@@ -326,6 +326,7 @@ fn start_tasks(
         shutdown.spawn("gateway", gateway.run());
     }
     shutdown.spawn("traffic", iono_host::traffic::run(Arc::clone(node), health.check("traffic"), token()));
+    shutdown.spawn("ready-images", iono_host::ready_images::run(Arc::clone(node), token()));
     shutdown.spawn("leases", reconciler.run());
     shutdown.spawn("feeds", feed_checkpoints::run(Arc::clone(node), sender.clone(), token()));
     shutdown.spawn("settlement", settlement::run(Arc::clone(node), sender.clone(), token()));

@@ -137,6 +137,7 @@ pub(super) async fn show(context: &Context, id: u32) -> Result<Report> {
     if let Some(Ok(offer)) = &offer {
         pairs.push(("GPUs", offer.format_gpus()));
         pairs.extend(offer.platforms().iter().map(|platform| ("platform", platform.to_string())));
+        pairs.extend(offer.ready_images().into_iter().map(|image| ("ready image", image.name)));
         if let Some([core, memory, disk, gpus]) = offer.prices.as_ref().map(ListPrices::columns) {
             let each = format!("a core {core}, a GiB of memory {memory}, of disk {disk}; GPUs: {gpus}");
             pairs.push(("an hour of", each));

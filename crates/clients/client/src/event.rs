@@ -5,6 +5,7 @@ mod details;
 mod sentence;
 
 use std::path::PathBuf;
+use std::time::Duration;
 
 use alloy::primitives::{Address, B256};
 use iono_lease_api::{Problem, ServiceStatus};
@@ -104,6 +105,8 @@ pub enum Event {
     Matching { bids: u32, ready_block: u64, head: u64 },
     /// An order got no bid for a reason that may pass, and another one takes its place.
     OrderingAgain { order: u64, reason: String },
+    /// The order goes to a provider that has its images, and so saves about this time of rent.
+    ImagesReady { provider: u32, time_saved: Duration },
     /// All known room is taken by the keeper's own direct orders, and the next order waits until they are decided.
     WaitingForOwnOrders,
     /// The client decides the order itself.

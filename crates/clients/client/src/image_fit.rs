@@ -44,6 +44,8 @@ pub(crate) struct ImageNeeds {
 #[derive(Debug, Clone)]
 struct ServiceNeeds {
     image: String,
+    /// What a provider has to download if it lacks the image; 0 if that is not known.
+    download_bytes: u64,
     /// The ordered model, if the service has GPUs.
     gpu: Option<GpuModel>,
     /// The architectures that the image is built for, each with its requirements of NVIDIA's driver.
@@ -72,6 +74,11 @@ impl ImageNeeds {
     /// Whether only a provider that says so can run the manifest.
     pub(crate) fn has_uploads(&self) -> bool {
         self.has_uploads
+    }
+
+    /// The bytes that a provider without any of the images has to download, by image.
+    pub(crate) fn downloads(&self) -> BTreeMap<String, u64> {
+        self.services.iter().map(|service| (service.image.clone(), service.download_bytes)).collect()
     }
 
     /// Whether every provider fits, so that none has to be asked.

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use iono_image_registry::ImageBuilds;
+use iono_image_registry::ImageSummary;
 use iono_manifest::Service;
 use parking_lot::Mutex;
 use tokio::sync::OnceCell;
@@ -25,7 +25,7 @@ struct Question {
 
 pub(crate) struct Inspection {
     started: Instant,
-    pub(crate) builds: OnceCell<Option<ImageBuilds>>,
+    pub(crate) summary: OnceCell<Option<ImageSummary>>,
 }
 
 impl InspectedImages {
@@ -38,7 +38,7 @@ impl InspectedImages {
         };
         let mut recent = self.0.lock();
         recent.retain(|_, inspection| inspection.started.elapsed() < ANSWER_LIFETIME);
-        let new = || Arc::new(Inspection { started: Instant::now(), builds: OnceCell::new() });
+        let new = || Arc::new(Inspection { started: Instant::now(), summary: OnceCell::new() });
         Arc::clone(recent.entry(question).or_insert_with(new))
     }
 }

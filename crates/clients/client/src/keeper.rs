@@ -44,12 +44,21 @@ pub struct Workload {
     pub max_cost: U256,
     /// How its provider is found.
     pub selection: Selection,
+    /// Whether a provider that has the images ready gets the order directly, if the rent that this saves outweighs its
+    /// price. This suits a lease that will not last much longer than it is ordered for.
+    pub prefers_ready_images: bool,
 }
 
 impl Workload {
     /// A workload that is auctioned, and whose cost only its price and duration limit.
     pub fn new(manifest: Manifest, options: OrderOptions) -> Self {
-        Self { manifest, options, max_cost: U256::MAX, selection: Selection::Auction }
+        Self {
+            manifest,
+            options,
+            max_cost: U256::MAX,
+            selection: Selection::Auction,
+            prefers_ready_images: false,
+        }
     }
 
     /// Sets [`Workload::max_cost`].
@@ -62,6 +71,12 @@ impl Workload {
     #[must_use]
     pub fn selected_by(self, selection: Selection) -> Self {
         Self { selection, ..self }
+    }
+
+    /// Sets [`Workload::prefers_ready_images`].
+    #[must_use]
+    pub fn preferring_ready_images(self) -> Self {
+        Self { prefers_ready_images: true, ..self }
     }
 }
 

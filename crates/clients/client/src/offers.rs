@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures::{StreamExt as _, stream};
-use iono_lease_api::{Capacity, GpuCount, Hosting, PriceList, ProviderEarnings, ProviderInfo};
+use iono_lease_api::{Capacity, GpuCount, Hosting, PriceList, ProviderEarnings, ProviderInfo, ReadyImage};
 use iono_primitives::money::parse_decimal;
 use iono_primitives::platform::Platform;
 use iono_primitives::{GpuModel, Resources};
@@ -160,6 +160,11 @@ impl ProviderOffer {
     /// The processors and drivers of its own machines; empty if it states none.
     pub fn platforms(&self) -> Vec<Platform> {
         Platform::stated_in(&self.hosting.features)
+    }
+
+    /// The images that it has pulled in advance.
+    pub fn ready_images(&self) -> Vec<ReadyImage> {
+        self.hosting.ready_images()
     }
 
     /// The dollars that it adds to the price of a whole lease, for its gas.

@@ -17,6 +17,7 @@ mod own_images;
 mod pending;
 mod place;
 mod prepare;
+mod pulls;
 mod renewal;
 mod resume;
 mod room;
@@ -28,6 +29,7 @@ use serde::Serialize;
 
 pub use self::bids::{Bids, DecliningProvider, ScoredBid};
 pub(crate) use self::bookings::Bookings;
+pub(crate) use self::direct::DirectPolicy;
 pub use self::features::Needs;
 pub use self::listed_prices::ListedPrice;
 pub use self::pending::{Blocks, Deployed, PendingOrder, Seconds};

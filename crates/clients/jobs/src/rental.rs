@@ -42,7 +42,7 @@ pub(crate) async fn start(context: &Context, index: usize, mut options: OrderOpt
     let may_rent_several = spec.array.is_some() || spec.max_leases() > 1;
     let selection = if may_rent_several { Selection::Direct } else { Selection::Auction };
     let workload = Workload::new(manifest, options).within(job.rental(index).cost).selected_by(selection);
-    let mut rental = context.keeper.rental(workload);
+    let mut rental = context.keeper.rental(workload.preferring_ready_images());
     let note_order = |order| job.update_rental(index, |rental| rental.order = Some(order));
     let deployed = tokio::select! {
         deployed = Box::pin(rental.run(note_order)) => deployed?,

@@ -26,7 +26,7 @@ use iono_runtime::error::with_causes;
 use iono_runtime::{Credentials, RuntimeError};
 pub use outage::is_outage_message;
 pub use parts::{Download, Part, RemoteImage};
-pub use platforms::{Environment, ImageBuilds, ImageQuery, Resolution, builds_of};
+pub use platforms::{Environment, ImageBuilds, ImageQuery, ImageSummary, Resolution, builds_of};
 pub use registries::{OwnAccess, Registries, Source};
 
 /// Time limit for all requests to a registry.
@@ -55,6 +55,13 @@ pub async fn resolve_digest(
     let reference = Reference::of(image);
     let allowed = allowed_addresses_of(&reference, private);
     to_lookup(image, ask(Method::HEAD, &reference, login, allowed).await)
+}
+
+/// Whether two references name the same image, as `nginx` and `docker.io/library/nginx:latest` do. Beside a digest, the
+/// tag does not count.
+#[must_use]
+pub fn is_same_image(one: &str, other: &str) -> bool {
+    Reference::of(one) == Reference::of(other)
 }
 
 fn allowed_addresses_of(reference: &Reference, private: &BTreeSet<String>) -> AllowedAddresses {

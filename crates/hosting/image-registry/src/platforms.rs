@@ -29,6 +29,15 @@ pub type Environment = BTreeMap<String, String>;
 /// An image's builds for Linux: the environment of each by its architecture, such as `amd64`.
 pub type ImageBuilds = BTreeMap<String, Environment>;
 
+/// What a tenant has to know of an image to choose a provider for it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ImageSummary {
+    /// Its builds for Linux.
+    pub builds: ImageBuilds,
+    /// The size of its compressed layers, for amd64 if it has several builds; 0 if the registry does not tell.
+    pub download_bytes: u64,
+}
+
 /// What a registry says of an image's name.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Resolution {
@@ -103,16 +112,18 @@ impl<'a> ImageQuery<'a> {
         Registry::new(&self.reference, self.login, self.allowed).map_err(|why| why.to_string())
     }
 
-    /// Reads the image's builds. An environment takes further requests, so it may be empty without `with_environment`.
+    /// Reads the image's builds and size. An environment takes further requests, so it may be empty without
+    /// `with_environment`.
     ///
     /// # Errors
     /// Why the registry does not tell.
-    pub async fn builds(&self, with_environment: bool) -> Result<ImageBuilds, String> {
+    pub async fn summary(&self, with_environment: bool) -> Result<ImageSummary, String> {
         let documents = within(MANIFEST_TIMEOUT, Documents::open(self.registry()?)).await?;
         let Some(entries) = documents.root["manifests"].as_array() else {
             let fetching = documents.fetch("blobs", &documents.root["config"]);
             let configuration = within(CONFIGURATION_TIMEOUT, fetching).await?;
-            return builds_of(&configuration);
+            let builds = builds_of(&configuration)?;
+            return Ok(ImageSummary { builds, download_bytes: bytes_of_layers(&documents.root) });
         };
         let mut builds = ImageBuilds::new();
         for entry in entries.iter().take(MAX_ENTRIES) {
@@ -128,8 +139,20 @@ impl<'a> ImageQuery<'a> {
             };
             builds.insert(architecture, environment);
         }
-        Ok(builds)
+        let download_bytes = download_bytes_of_index(&documents, entries).await.unwrap_or(0);
+        Ok(ImageSummary { builds, download_bytes })
     }
+}
+
+async fn download_bytes_of_index(documents: &Documents<'_>, entries: &[Value]) -> Option<u64> {
+    let entry = build_for("amd64", entries)?;
+    let manifest = within(MANIFEST_TIMEOUT, documents.fetch("manifests", entry)).await.ok()?;
+    Some(bytes_of_layers(&manifest))
+}
+
+fn bytes_of_layers(manifest: &Value) -> u64 {
+    let layers = manifest["layers"].as_array().into_iter().flatten();
+    layers.filter_map(|layer| layer["size"].as_u64()).fold(0, u64::saturating_add)
 }
 
 pub(crate) async fn within<T>(

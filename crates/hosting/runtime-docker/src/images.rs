@@ -3,6 +3,7 @@
 
 mod blob_hasher;
 mod load;
+mod prefetch;
 mod proof;
 
 use std::collections::HashMap;
@@ -18,6 +19,7 @@ use iono_image_registry::{DigestLookup, Registries, Source};
 use iono_primitives::LeaseId;
 use iono_runtime::blobs::BlobDigest;
 use iono_runtime::{EventKind, LeaseLocks, PullPolicy, RuntimeError, Service};
+use parking_lot::Mutex;
 
 use crate::engine::labels::UPLOADED_IMAGE;
 use crate::engine::{Engine, http_status, to_runtime_error};
@@ -113,6 +115,23 @@ impl Room {
     }
 }
 
+/// Why an image is wanted.
+#[derive(Clone, Copy)]
+enum Purpose {
+    Lease(LeaseId),
+    /// The owner keeps it ready for leases to come.
+    Prefetch,
+}
+
+impl Purpose {
+    fn lease(self) -> Option<LeaseId> {
+        match self {
+            Self::Lease(lease) => Some(lease),
+            Self::Prefetch => None,
+        }
+    }
+}
+
 /// Why a pull from one source failed.
 enum PullFailure {
     Oversize(Oversize),
@@ -139,6 +158,8 @@ pub(crate) struct Images {
     registries: Registries,
     oversized: OversizedImages,
     claims: LayerClaims,
+    /// The images that the owner keeps ready, by name. Each holds itself against eviction.
+    prefetched: Mutex<HashMap<String, Image>>,
 }
 
 impl Images {
@@ -161,6 +182,7 @@ impl Images {
             uploaded,
             registries,
             oversized: OversizedImages::default(),
+            prefetched: Mutex::default(),
         }
     }
 
@@ -184,7 +206,7 @@ impl Images {
             return Ok(image);
         }
         let permitted = Box::pin(async {
-            let image = self.find_or_fetch(lease, service).await?;
+            let image = self.find_or_fetch(Purpose::Lease(lease), service).await?;
             self.require_layers(service, &image).await?;
             Ok::<_, RuntimeError>(image)
         });
@@ -197,7 +219,7 @@ impl Images {
         }
     }
 
-    async fn find_or_fetch(&self, lease: LeaseId, service: &Service) -> Result<Image, RuntimeError> {
+    async fn find_or_fetch(&self, purpose: Purpose, service: &Service) -> Result<Image, RuntimeError> {
         let always_pull = service.pull == PullPolicy::Always;
         let local = self.inspect_named(&service.image).await?;
         if let Some(image) = local.clone().filter(|image| !always_pull && self.is_public(image)) {
@@ -226,7 +248,7 @@ impl Images {
                 _ => {}
             }
         }
-        self.fetch(lease, service, &found).await
+        self.fetch(purpose, service, &found).await
     }
 
     /// Whether an image on the node can be used without asking its registry.
@@ -252,17 +274,22 @@ impl Images {
     /// Fetches an image, unless it is known not to fit.
     async fn fetch(
         &self,
-        lease: LeaseId,
+        purpose: Purpose,
         service: &Service,
         found: &DigestLookup,
     ) -> Result<Image, RuntimeError> {
-        let room = self.make_room(&service.image).await?;
-        let content = Content::new(&service.image, found, lease);
+        let room = match purpose {
+            Purpose::Lease(_) => self.make_room(&service.image).await?,
+            Purpose::Prefetch => self.room_beside_prefetched(&service.image).await?,
+        };
+        let content = Content::new(&service.image, found, purpose.lease());
         if let Some(oversize) = self.oversized.find(&content, room.max_bytes) {
             return Err(room.refusal(&service.image, oversize));
         }
-        let message = format!("fetching {}", service.image);
-        self.events.log.emit(lease, Some((&service.name, 0)), EventKind::Pulling, message);
+        if let Some(lease) = purpose.lease() {
+            let message = format!("fetching {}", service.image);
+            self.events.log.emit(lease, Some((&service.name, 0)), EventKind::Pulling, message);
+        }
         let pulled = self.pull_from_any_source(service, found, &room).await;
         pulled.map_err(|failure| self.note_failure(failure, content, &room, &service.image))
     }

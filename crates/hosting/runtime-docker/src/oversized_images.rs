@@ -23,12 +23,12 @@ impl Content {
         Self(tag.to_owned())
     }
 
-    pub(crate) fn new(image: &str, found: &DigestLookup, lease: LeaseId) -> Self {
+    pub(crate) fn new(image: &str, found: &DigestLookup, lease: Option<LeaseId>) -> Self {
         match found {
             // With the digest alone, a tenant's registry could have another tenant's image refused.
             DigestLookup::Digest(digest) => Self(format!("{image} {digest}")),
             // The tag may move to a smaller image, which the next lease gets.
-            DigestLookup::Unknown(_) => Self(format!("{image} {lease}")),
+            DigestLookup::Unknown(_) => Self(format!("{image} {lease:?}")),
         }
     }
 }

@@ -232,6 +232,14 @@ impl Runtime for DockerRuntime {
         self.parts.guard.uninstall().await
     }
 
+    async fn prefetch_image(&self, image: &str) -> Result<String, RuntimeError> {
+        self.parts.leases.images.prefetch(image).await
+    }
+
+    fn release_image(&self, image: &str) {
+        self.parts.leases.images.release(image);
+    }
+
     async fn import_program_with(&self, program: &Path, files: &[PathBuf]) -> Result<String, RuntimeError> {
         program_images::import(&self.parts.engine, program, files).await
     }

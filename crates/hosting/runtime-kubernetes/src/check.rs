@@ -1,6 +1,5 @@
 //! Reports the cluster's versions and which limits it enforces. Network policies are tested with two pods.
 
-mod own_pod;
 mod policy_probe;
 mod rights;
 mod trial;

@@ -17,7 +17,9 @@ use iono_primitives::LeaseId;
 use iono_runtime::RuntimeError;
 use iono_time::Periodic;
 use k8s_openapi::NamespaceResourceScope;
-use kube::api::Api;
+use k8s_openapi::api::core::v1::Namespace;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
+use kube::api::{Api, PostParams};
 use kube::{Config, Resource};
 use tokio::sync::mpsc;
 
@@ -97,6 +99,18 @@ impl Cluster {
         K: Resource<DynamicType = (), Scope = NamespaceResourceScope>,
     {
         Ok(Api::namespaced(self.api.client().await?, &self.names.namespace(lease)))
+    }
+
+    /// Creates the provider's namespace, which does not exist yet if the provider runs outside the cluster.
+    pub(crate) async fn create_provider_namespace(&self, name: &str) -> Result<(), RuntimeError> {
+        let namespaces: Api<Namespace> = Api::all(self.api.client().await?);
+        let metadata = ObjectMeta { name: Some(name.to_owned()), ..ObjectMeta::default() };
+        let namespace = Namespace { metadata, ..Namespace::default() };
+        match requests::api_call(namespaces.create(&PostParams::default(), &namespace)).await {
+            // Created concurrently.
+            Err(RuntimeError::Engine(text)) if text.contains("already exists") => Ok(()),
+            other => other.map(drop),
+        }
     }
 
     /// The cached objects of a lease.

@@ -14,6 +14,7 @@
 //! - `claim_records`: which volumes hold the data of leases. `scheduling`: which nodes take their pods.
 //! - `volumes`: what snapshots of volumes and their restore need.
 //! - `traffic`, `guards`: limits on the traffic of leases, cut networks, and the record of connections.
+//! - `prefetch`: pulls of the images that the owner keeps ready.
 //! - `runtime` puts these together to an [`iono_runtime::Runtime`].
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
@@ -29,8 +30,10 @@ mod manifests;
 mod names;
 pub mod objects;
 mod own_files;
+mod own_pod;
 mod pod_events;
 mod pod_status;
+mod prefetch;
 mod quantity;
 mod replica;
 mod rollout;

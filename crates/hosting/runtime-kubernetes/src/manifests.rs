@@ -10,9 +10,9 @@ use iono_runtime::RuntimeError;
 use iono_runtime::api::MAX_SEALED_MANIFEST;
 use iono_telemetry::fail_point;
 use k8s_openapi::ByteString;
-use k8s_openapi::api::core::v1::{Namespace, Secret};
+use k8s_openapi::api::core::v1::Secret;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
-use kube::api::{Api, DeleteParams, PostParams};
+use kube::api::{Api, DeleteParams};
 
 use crate::cluster::Cluster;
 use crate::cluster::requests::{self, api_call, ignore_not_found};
@@ -64,7 +64,7 @@ impl Manifests {
         let secrets = self.secrets().await?;
         match requests::apply(&secrets, &name, &secret).await {
             Err(RuntimeError::NotFound(_)) => {
-                self.create_provider_namespace().await?;
+                self.cluster.create_provider_namespace(&self.namespace).await?;
                 requests::apply(&secrets, &name, &secret).await?;
             }
             other => drop(other?),
@@ -75,18 +75,6 @@ impl Manifests {
                 self.cluster.snapshot(lease).manifests.contains(&lease)
             })
             .await
-    }
-
-    /// Creates the provider's namespace, which does not exist yet if the provider runs outside the cluster.
-    async fn create_provider_namespace(&self) -> Result<(), RuntimeError> {
-        let namespaces: Api<Namespace> = Api::all(self.cluster.api.client().await?);
-        let metadata = ObjectMeta { name: Some(self.namespace.clone()), ..ObjectMeta::default() };
-        let namespace = Namespace { metadata, ..Namespace::default() };
-        match api_call(namespaces.create(&PostParams::default(), &namespace)).await {
-            // Created concurrently.
-            Err(RuntimeError::Engine(text)) if text.contains("already exists") => Ok(()),
-            other => other.map(drop),
-        }
     }
 
     /// See [`iono_runtime::Runtime::load_manifest`].

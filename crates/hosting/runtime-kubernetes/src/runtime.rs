@@ -28,6 +28,7 @@ use crate::manifests::Manifests;
 use crate::own_files::OwnFiles;
 use crate::pod_events::PodEvents;
 use crate::pod_status::name_of;
+use crate::prefetch::Prefetcher;
 use crate::rollout::Rollouts;
 use crate::session::{Commands, Logs, PodOutputs, PodShell, forward, kept, running_pod, running_replicas};
 use crate::traffic::Traffic;
@@ -55,6 +56,7 @@ struct Parts {
     inventory: Arc<Inventory>,
     traffic: Traffic,
     checks: Checks,
+    prefetcher: Prefetcher,
 }
 
 impl Parts {
@@ -87,6 +89,7 @@ impl Parts {
                 Arc::clone(&commands),
                 Arc::clone(&inventory),
             ),
+            prefetcher: Prefetcher::new(Arc::clone(&config), Arc::clone(&cluster), Arc::clone(&inventory)),
             manifests,
             inventory,
             traffic,
@@ -360,6 +363,10 @@ impl Runtime for KubernetesRuntime {
 
     async fn check(&self) -> Result<Capabilities, RuntimeError> {
         self.parts.checks.check().await
+    }
+
+    async fn prefetch_image(&self, image: &str) -> Result<String, RuntimeError> {
+        self.parts.prefetcher.prefetch(image).await
     }
 
     async fn try_container(&self, gpus: &[String], beside: Option<LeaseId>) -> Result<(), RuntimeError> {

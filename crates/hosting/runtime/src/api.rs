@@ -141,6 +141,16 @@ pub trait Runtime: Send + Sync {
         Err(RuntimeError::Refused(text))
     }
 
+    /// Pulls a public image to every machine that lacks it, and returns its digest. An engine that removes unused images
+    /// keeps this one until [`Runtime::release_image`]. Dropping the future ends the pull, as far as the engine allows.
+    ///
+    /// # Errors
+    /// [`RuntimeError::ImageUnavailable`], [`RuntimeError::RegistryUnavailable`], [`RuntimeError::NoSpace`].
+    async fn prefetch_image(&self, image: &str) -> Result<String, RuntimeError>;
+
+    /// Lets an image of [`Runtime::prefetch_image`] be removed like any other.
+    fn release_image(&self, _image: &str) {}
+
     /// The store from which [`Runtime::apply`] takes the images that tenants have uploaded.
     ///
     /// # Errors

@@ -26,6 +26,7 @@ mod ndjson;
 pub mod openapi;
 mod peer;
 mod query;
+mod ready_images;
 mod request;
 mod routes;
 #[cfg(test)]
@@ -48,6 +49,7 @@ pub use gpu_check::GpuCheckService;
 pub use iono_manifest::BlobDigest;
 pub use light::{LightNodes, light_node_name};
 pub use limits::Limits;
+pub use ready_images::ReadyImage;
 pub use server::{LeaseApi, Server};
 pub use service::{ByteStream, EventStream, LeaseService, LogStream};
 pub use shell::{ShellInput, ShellOutput, ShellRequest, ShellSession, TtySize};

@@ -57,6 +57,7 @@ pub use load::load;
 pub use parse::{parse, required_architecture, requires_attestation};
 pub use price::Price;
 pub use project::{FileKind, Project, Surroundings};
+pub use rules::image as check_image_reference;
 pub use secret::Secret;
 #[allow(deprecated)]
 pub use text::decode;

@@ -52,8 +52,11 @@ pub(crate) fn text(text: &str) -> RuleResult {
     Ok(())
 }
 
-/// Image references: `[host[:port]/]path[:tag][@sha256:digest]`.
-pub(crate) fn image(reference: &str) -> RuleResult {
+/// Checks the form of an image reference: `[host[:port]/]path[:tag][@sha256:digest]`.
+///
+/// # Errors
+/// What is wrong with it, for people.
+pub fn image(reference: &str) -> Result<(), String> {
     let bad = |why: &str| Err(format!("`{reference}` is no image reference: {why}"));
     if reference.is_empty() || reference.len() > 512 {
         return bad("it must have 1 to 512 characters");

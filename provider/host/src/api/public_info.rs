@@ -56,6 +56,7 @@ pub fn provider_info(node: &HostNode) -> ProviderInfo {
                 .chain(node.gas_of_lease().map(|dollars| Hosting::gas_feature(&dollars.to_string())))
                 .chain(renewal)
                 .chain(crate::traffic::features(node))
+                .chain(crate::ready_images::features(&view))
                 .chain(config.public.abuse_policy().to_features())
                 .chain(notice.into_iter().flat_map(Notice::to_features))
                 .collect(),

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::path::PathBuf;
 
+use iono_lease_api::ReadyImage;
 use iono_primitives::StorageClass;
 use serde::{Deserialize, Serialize};
 
@@ -51,6 +52,9 @@ pub struct Runtime {
     /// MiB of Docker's disk for the images of leases; a quarter of the free space when left out.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub image_space: Option<Mebibytes>,
+    /// Public images that are pulled in advance, kept, and named in the offer.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub ready_images: Vec<String>,
     /// MiB in `data_dir` for the layers and inputs that tenants upload; an eighth of the free space when left out.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub upload_space: Option<Mebibytes>,
@@ -133,6 +137,17 @@ pub struct Kubernetes {
 }
 
 impl Runtime {
+    pub(super) fn validate(&self) -> Result<(), ConfigError> {
+        let wrong_images = |why| ConfigError::Value { key: "runtime.ready_images", why };
+        if self.ready_images.len() > ReadyImage::MAX_PUBLISHED {
+            return Err(wrong_images(format!("name at most {} images", ReadyImage::MAX_PUBLISHED)));
+        }
+        for image in &self.ready_images {
+            iono_manifest::check_image_reference(image).map_err(wrong_images)?;
+        }
+        self.kubernetes.validate()
+    }
+
     /// Whether tenants can upload blobs. The nodes of a cluster take images from registries only.
     #[must_use]
     pub fn takes_uploads(&self) -> bool {
@@ -157,7 +172,7 @@ fn is_sandbox_class(class: &str) -> bool {
 }
 
 impl Kubernetes {
-    pub(super) fn validate(&self) -> Result<(), ConfigError> {
+    fn validate(&self) -> Result<(), ConfigError> {
         let wrong = |block: &&String| !is_block(block);
         match self.routers.iter().find(wrong) {
             Some(block) => Err(ConfigError::Value {
@@ -190,6 +205,7 @@ impl Default for Runtime {
             own_registries: Vec::new(),
             sandbox: None,
             image_space: None,
+            ready_images: Vec::new(),
             upload_space: None,
             storage_path: "/var/lib/docker".into(),
             disk_floor: Mebibytes(2_048),

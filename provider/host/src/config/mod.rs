@@ -218,7 +218,7 @@ impl Config {
         self.validate_role(role)?;
         self.certificates.iter().try_for_each(HostCertificate::validate)?;
         self.acme.iter().try_for_each(Acme::validate)?;
-        self.runtime.kubernetes.validate()?;
+        self.runtime.validate()?;
         self.traffic.validate()?;
         if let Err(error) = self.runtime.addresses.parse::<iono_runtime_docker::Ipv4Network>() {
             return wrong("runtime.addresses", &error.to_string());

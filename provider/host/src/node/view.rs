@@ -1,5 +1,6 @@
 //! What a host last saw of the chain, the engine and the machine.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Instant;
 
@@ -51,6 +52,8 @@ pub struct View {
     pub storage: Option<u64>,
     /// The most bytes that uploaded images may have; `None` until known, and for a cluster.
     pub upload_room: Option<u64>,
+    /// For each image that the owner keeps ready and that was tried: its digest, or why it is not there.
+    pub prefetched: BTreeMap<String, Result<String, String>>,
     /// Directories on the disks that the engine writes to.
     pub disks: Vec<PathBuf>,
     /// Why transactions cannot be sent, if so: the hot key lacks gas, or the gateway is unreachable.

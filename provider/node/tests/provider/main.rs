@@ -27,6 +27,7 @@ mod outages;
 mod own_files;
 mod pricing;
 mod public_rpc;
+mod ready_images;
 mod record;
 mod requests;
 mod restarts;

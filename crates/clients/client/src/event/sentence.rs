@@ -169,6 +169,10 @@ impl fmt::Display for Event {
                 write!(f, "{bids} bids, waiting for the match from block {ready_block} on (now {head})")
             }
             Self::OrderingAgain { order, reason } => write!(f, "order {order} got no bid: {reason}; ordering again"),
+            Self::ImagesReady { provider, time_saved } => {
+                let span = time::format_span(time_saved.as_secs());
+                write!(f, "provider {provider} has the image ready, which saves about {span} of rent")
+            }
             Self::WaitingForOwnOrders => write!(f, "waiting for the providers' answers to the earlier orders"),
             Self::Resolving => write!(f, "no matchmaker decided: resolving the order"),
             Self::Matched { lease, provider } => write!(f, "lease {lease} goes to provider {provider}"),

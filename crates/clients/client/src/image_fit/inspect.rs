@@ -2,7 +2,7 @@
 //! or reach a registry that the tenant does not.
 
 use futures::future::join_all;
-use iono_image_registry::{Environment, ImageBuilds, builds_of};
+use iono_image_registry::{Environment, ImageSummary, builds_of};
 use iono_manifest::{BlobDigest, Deployment, PullPolicy, Service, UNBUILT_IMAGE};
 use iono_primitives::GpuModel;
 
@@ -37,9 +37,11 @@ async fn needs_of(client: &Client, service: &Service, model: GpuModel) -> Option
         return None;
     }
     let inspection = client.inspected_images().of(service);
-    let builds = inspection.builds.get_or_init(|| Box::pin(read_builds(client, service))).await.clone()?;
+    let summary = inspection.summary.get_or_init(|| Box::pin(read_summary(client, service))).await;
+    let ImageSummary { builds, download_bytes } = summary.clone()?;
     Some(ServiceNeeds {
         image: service.image.clone(),
+        download_bytes,
         gpu: service.resources.gpu.is_some().then_some(model),
         builds: builds.into_iter().map(|(name, of_image)| (name, requirements(service, of_image))).collect(),
     })
@@ -56,13 +58,14 @@ fn requirements(service: &Service, mut environment: Environment) -> Vec<String> 
     cuda::requirements(&environment)
 }
 
-async fn read_builds(client: &Client, service: &Service) -> Option<ImageBuilds> {
+async fn read_summary(client: &Client, service: &Service) -> Option<ImageSummary> {
     if let Some(digest) = BlobDigest::of_image_name(&service.image) {
-        return builds_of(&own::configuration(client, digest).await.ok()?.document).ok();
+        let builds = builds_of(&own::configuration(client, digest).await.ok()?.document).ok()?;
+        return Some(ImageSummary { builds, download_bytes: 0 });
     }
     let query = registry::query(client, &service.image, service.credentials.as_ref())?;
-    match query.builds(service.resources.gpu.is_some()).await {
-        Ok(builds) => Some(builds),
+    match query.summary(service.resources.gpu.is_some()).await {
+        Ok(summary) => Some(summary),
         Err(reason) => {
             client.emit(Event::ImageNotInspected { image: service.image.clone(), reason });
             None

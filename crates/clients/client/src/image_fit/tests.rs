@@ -17,6 +17,7 @@ fn needs(architectures: &[&str], gpu: Option<&str>) -> ImageNeeds {
     let requirements = Vec::from_iter(gpu.map(|_| CUDA_12_4.to_owned()));
     let service = ServiceNeeds {
         image: "app".to_owned(),
+        download_bytes: 0,
         gpu: gpu.map(|model| model.parse().unwrap()),
         builds: architectures.iter().map(|name| ((*name).to_owned(), requirements.clone())).collect(),
     };

@@ -13,7 +13,7 @@ use crate::client::Client;
 use crate::error::{Error, ErrorKind, Result};
 use crate::event::{Event, Unfinished};
 use crate::leases::order_words;
-use crate::order::{Deployed, PendingOrder};
+use crate::order::{Deployed, DirectPolicy, PendingOrder};
 use crate::store::DeploymentRecord;
 use crate::time::format_span;
 use crate::tx::StepReceipt;
@@ -91,10 +91,14 @@ impl Rental {
     /// Sends an order, and returns when it is in a block.
     pub async fn place(&mut self) -> Result<PendingOrder> {
         // Each order gets the whole time limit. With only a rest of it, the last one would be left open and could be billed.
-        let Workload { manifest, options, max_cost, selection } = &self.workload;
-        let bookings = (*selection == Selection::Direct).then_some(&self.keeper.bookings);
+        let Workload { manifest, options, max_cost, selection, prefers_ready_images } = &self.workload;
+        let policy = DirectPolicy {
+            bookings: &self.keeper.bookings,
+            avoids_auctions: *selection == Selection::Direct,
+            prefers_ready_images: *prefers_ready_images,
+        };
         let client = self.client_for_next_order();
-        let placed = Box::pin(client.place_order_with(manifest, options, *max_cost, bookings)).await;
+        let placed = Box::pin(client.place_order_with(manifest, options, *max_cost, Some(policy))).await;
         if placed.is_err() {
             self.end_revived_orders().await;
         }
@@ -192,6 +196,7 @@ impl Rental {
         }
         // Its reason may hold for all providers, and one auction asks them all.
         self.workload.selection = Selection::Auction;
+        self.workload.prefers_ready_images = false;
         format!("provider {provider} did not take it")
     }
 

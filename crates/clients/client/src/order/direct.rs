@@ -2,6 +2,7 @@
 //! transaction, or is its only bidder if it or the market is too old for that.
 
 use std::cmp::Reverse;
+use std::time::Duration;
 
 use alloy::primitives::B256;
 use iono_bindings::order_flags;
@@ -10,10 +11,12 @@ use rand::seq::SliceRandom as _;
 
 use super::bookings::{Booking, Bookings, Candidate, Destination};
 use super::features::Wanted;
+use super::pulls::{self, Pulls, WeighedOffer};
 use crate::client::Client;
 use crate::draft::OrderDraft;
 use crate::error::Result;
 use crate::event::Event;
+use crate::image_fit::ImageNeeds;
 use crate::market::eligibility::eligible_providers;
 use crate::prices::{per_hour, rate_of_dollars};
 use crate::remote::CONCURRENT_REQUESTS;
@@ -26,18 +29,43 @@ const GAS_MARGIN: f64 = 2.0;
 /// Added for ports and for a provider's lowest price, which are not in its list.
 const UNLISTED_DOLLARS_PER_HOUR: f64 = 0.02;
 
+/// When a keeper's order goes to one provider.
+#[derive(Clone, Copy)]
+pub(crate) struct DirectPolicy<'a> {
+    pub(crate) bookings: &'a Bookings,
+    /// Whether it does so whenever a provider has room.
+    pub(crate) avoids_auctions: bool,
+    /// Whether it does so if a provider is cheaper for having the images ready.
+    pub(crate) prefers_ready_images: bool,
+}
+
+impl DirectPolicy<'_> {
+    /// The pulls that count for the choice. Those of a lease that renews are as nothing beside its rent.
+    fn pulls(&self, client: &Client, draft: &OrderDraft, images: &ImageNeeds) -> Pulls {
+        if !self.prefers_ready_images || client.renewable_only {
+            return Pulls::default();
+        }
+        Pulls::new(images.downloads(), Duration::from_secs(draft.duration.into()))
+    }
+}
+
 /// A provider's offer as the bid that is to be expected of it.
 struct ExpectedBid {
     candidate: Candidate,
     score: BidScore,
     /// The most that it should ask.
     max_dollars_per_hour: f64,
+    weighed: WeighedOffer,
+    /// The time of pulls that its ready images save.
+    time_saved: Duration,
+    /// Whether these make it the better choice.
+    is_preferred: bool,
 }
 
 /// Narrows a draft to one provider. Returns `None`, and leaves it as it is, if the order has to be an auction.
 pub(super) async fn narrow(
     client: &Client,
-    bookings: &Bookings,
+    policy: DirectPolicy<'_>,
     draft: &mut OrderDraft,
     wanted: &Wanted<'_>,
     screening: &Screening,
@@ -46,22 +74,30 @@ pub(super) async fn narrow(
     if draft.flags & order_flags::FIZZ != 0 {
         return Ok(None);
     }
+    let pulls = policy.pulls(client, draft, wanted.images);
+    if !policy.avoids_auctions && !pulls.matter() {
+        return Ok(None);
+    }
     loop {
-        let bids = expected_bids(client, draft, wanted, screening).await?;
-        let candidates: Vec<Candidate> = bids.iter().map(|bid| bid.candidate).collect();
-        let booking = match bookings.book(&candidates) {
+        let bids = expected_bids(client, draft, wanted, screening, &pulls).await?;
+        let chosen_from = bids.iter().filter(|bid| policy.avoids_auctions || bid.is_preferred);
+        let candidates: Vec<Candidate> = chosen_from.map(|bid| bid.candidate).collect();
+        let booking = match policy.bookings.book(&candidates) {
             Destination::Direct(booking) => booking,
-            Destination::Auction => return Ok(None),
-            Destination::AfterOpenOrders => {
+            Destination::AfterOpenOrders if policy.avoids_auctions => {
                 client.emit(Event::WaitingForOwnOrders);
-                bookings.wait_for_open_orders().await;
+                policy.bookings.wait_for_open_orders().await;
                 continue;
             }
+            Destination::AfterOpenOrders | Destination::Auction => return Ok(None),
         };
         draft.allow_only(booking.provider());
         // Without rivals, nothing else holds a provider to its list.
         if let Some(bid) = bids.iter().find(|bid| bid.candidate.provider == booking.provider()) {
             draft.rate = draft.rate.min(rate_of_dollars(bid.max_dollars_per_hour, draft.token.price));
+            if bid.is_preferred {
+                client.emit(Event::ImagesReady { provider: booking.provider(), time_saved: bid.time_saved });
+            }
         }
         return Ok(Some(booking));
     }
@@ -74,6 +110,7 @@ async fn expected_bids(
     draft: &OrderDraft,
     wanted: &Wanted<'_>,
     screening: &Screening,
+    pulls: &Pulls,
 ) -> Result<Vec<ExpectedBid>> {
     let chain = client.chain();
     let (admitted, terms) = tokio::try_join!(draft.provider_filter.load(chain), draft.scoring_terms(chain))?;
@@ -94,14 +131,33 @@ async fn expected_bids(
         let gas = per_hour(offer.gas_dollars(), draft.duration);
         // The margins count for the score too, or a provider would gain by listing its rent as gas.
         let with_margins = rent * RENT_MARGIN + gas * GAS_MARGIN;
-        let rate = rate_of_dollars(with_margins, draft.token.price);
+        let ready = offer.ready_images();
+        let with_pulls = with_margins + rent * pulls.share_of_rent(&ready);
         let [profile] = provider.profile.packed();
+        let bid = Bid::pack(profile, 0, rate_of_dollars(with_pulls, draft.token.price).0);
         bids.push(ExpectedBid {
             candidate: Candidate { provider: provider.id, room: offer.room_for(resources) },
-            score: terms.score(&Bid::pack(profile, 0, rate.0), &seed),
+            score: terms.score(&bid, &seed),
             max_dollars_per_hour: with_margins + UNLISTED_DOLLARS_PER_HOUR,
+            weighed: WeighedOffer {
+                has_images_ready: pulls.are_shortened_by(&ready),
+                static_score: terms.static_score(&bid),
+                dollars_per_hour: with_pulls,
+            },
+            time_saved: pulls.time(&[]).saturating_sub(pulls.time(&ready)),
+            is_preferred: false,
         });
     }
-    bids.sort_by_key(|bid| Reverse(bid.score));
+    mark_preferred(&mut bids);
+    bids.sort_by_key(|bid| Reverse((bid.is_preferred, bid.score)));
     Ok(bids)
+}
+
+/// If all providers have the images, none is preferred.
+fn mark_preferred(bids: &mut [ExpectedBid]) {
+    let offers: Vec<WeighedOffer> = bids.iter().map(|bid| bid.weighed).collect();
+    let Some(rival) = pulls::best_rival(&offers) else { return };
+    for bid in bids {
+        bid.is_preferred = bid.weighed.is_preferred_to(&rival);
+    }
 }

@@ -81,7 +81,7 @@ pub(super) struct Wanted<'a> {
     /// The features of the manifest's version and of renewal, which a gateway states for its light nodes too.
     features: Vec<String>,
     needs: Needs,
-    images: &'a ImageNeeds,
+    pub(super) images: &'a ImageNeeds,
     resources: Resources,
     duration_seconds: u32,
     max_dollars_per_hour: f64,

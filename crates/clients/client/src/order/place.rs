@@ -10,9 +10,9 @@ use iono_primitives::Region;
 
 use super::addresses::filter_providers;
 use super::availability::require_provider;
-use super::bookings::Bookings;
 use super::checkpoint::Checkpoint;
 use super::direct;
+use super::direct::DirectPolicy;
 use super::features::{self, Needs, Wanted};
 use super::funding::{Funds, Payer, explain_needed};
 use super::pending::{PendingOrder, Placement};
@@ -90,13 +90,13 @@ impl Client {
         Box::pin(self.place_order_with(manifest, options, limit, None)).await
     }
 
-    /// [`Client::place_order_within`] that may turn the order into a direct one, if it gets a keeper's bookings.
+    /// [`Client::place_order_within`] that may turn the order into a direct one, if it gets a keeper's policy.
     pub(crate) async fn place_order_with(
         &self,
         manifest: &Manifest,
         options: &OrderOptions,
         limit: U256,
-        bookings: Option<&Bookings>,
+        policy: Option<DirectPolicy<'_>>,
     ) -> Result<PendingOrder> {
         let (chain, tokens) = (self.chain(), self.tokens_at_feed_prices().await?);
         let account = self.account().await?.address();
@@ -141,10 +141,8 @@ impl Client {
         let record = DeploymentRecord::new(chain, account, &salted, deployment.name.as_deref())?;
 
         self.report_unfinished().await?;
-        let booking = match bookings {
-            Some(bookings) => {
-                Box::pin(direct::narrow(self, bookings, &mut draft, &wanted, &screening)).await?
-            }
+        let booking = match policy {
+            Some(policy) => Box::pin(direct::narrow(self, policy, &mut draft, &wanted, &screening)).await?,
             None => None,
         };
         if booking.is_none() {

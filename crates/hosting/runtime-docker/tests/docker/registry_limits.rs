@@ -33,6 +33,21 @@ async fn an_image_that_is_too_large_when_unpacked_is_downloaded_once() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_lease_of_a_prefetched_image_downloads_nothing() {
+    let docker = Docker::with(|config| config);
+    let registry = MockRegistry::start(Pulls::Free).await;
+    let digest = docker.runtime().prefetch_image(&format!("{}/app:1", registry.host)).await.unwrap();
+    let downloads = registry.downloads();
+    for name in ["app:1".to_owned(), format!("app:1@{digest}")] {
+        run(&docker, &registry, &name).await.unwrap();
+    }
+    assert_eq!(registry.downloads(), downloads);
+
+    let private = format!("{}/secret/app:1", registry.host);
+    docker.runtime().prefetch_image(&private).await.unwrap_err();
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_mirror_and_then_the_providers_login_serve_public_images_only() {
     for pulls_of_mirror in [Pulls::Free, Pulls::Limited] {
         let registry = MockRegistry::start(Pulls::Limited).await;

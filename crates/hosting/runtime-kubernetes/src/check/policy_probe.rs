@@ -14,11 +14,11 @@ use kube::core::NamespaceResourceScope;
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
-use super::own_pod;
 use crate::KubernetesConfig;
 use crate::cluster::Cluster;
 use crate::cluster::requests::{self, api_call, ignore_not_found};
 use crate::names::key;
+use crate::own_pod;
 use crate::replica::is_serving;
 use crate::session::Commands;
 

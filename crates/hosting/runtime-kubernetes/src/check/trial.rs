@@ -14,11 +14,11 @@ use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tokio::time::Instant;
 
-use super::own_pod;
 use crate::KubernetesConfig;
 use crate::cluster::Cluster;
 use crate::cluster::requests::{api_call, ignore_not_found};
 use crate::names::{background_label, key};
+use crate::own_pod;
 use crate::pod_status::{condition, name_of, phase, pull_error, start_error};
 use crate::scheduling::affinity;
 

@@ -23,6 +23,13 @@ const USERS: &str = "user:$2y$05$abcdefghijklmnopqrstuulQElbHkP7vjLqXxb3Lzm18cJs
 /// Longest time for a refusal that depends on the registry alone.
 const REFUSAL_SECONDS: u64 = 30;
 
+/// Who may pull from a registry.
+#[derive(Clone, Copy)]
+enum Audience {
+    User,
+    Everybody,
+}
+
 struct Registry {
     dir: tempfile::TempDir,
     process: Child,
@@ -40,17 +47,34 @@ impl Drop for Registry {
 
 impl Registry {
     fn start() -> Self {
+        Self::start_for(Audience::User)
+    }
+
+    fn start_for(audience: Audience) -> Self {
         let lock = File::create(std::env::temp_dir().join("iono-test-registry-5000.lock")).unwrap();
         lock.lock().unwrap();
         let dir = tempfile::tempdir().unwrap();
         let image = format!("{HOST}/private/app-{}:1", std::process::id());
-        Self { process: serve(dir.path()), dir, image, _lock: lock }
+        Self { process: serve(dir.path(), audience), dir, image, _lock: lock }
     }
 
     /// Stops the registry; its data stays.
     fn stop(&mut self) {
         self.process.kill().unwrap();
         self.process.wait().unwrap();
+    }
+
+    /// Leaves only a manifest, so that the registry confirms a digest and can deliver nothing.
+    fn remove_blobs_except(&self, manifest_digest: &str) {
+        let kept = manifest_digest.trim_start_matches("sha256:");
+        let blobs = self.dir.path().join("data/docker/registry/v2/blobs/sha256");
+        let folders_in =
+            |folder: &Path| std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
+        for blob in folders_in(&blobs).flat_map(|prefix| folders_in(&prefix)) {
+            if !blob.ends_with(kept) {
+                std::fs::remove_dir_all(blob).unwrap();
+            }
+        }
     }
 
     /// Builds an image, pushes it under the tag, and deletes it here.
@@ -64,11 +88,15 @@ impl Registry {
     }
 }
 
-fn serve(dir: &Path) -> Child {
+fn serve(dir: &Path, audience: Audience) -> Child {
     std::fs::write(dir.join("users"), USERS).unwrap();
+    let login = match audience {
+        Audience::User => format!("auth:\n  htpasswd:\n    realm: test\n    path: {}/users\n", dir.display()),
+        Audience::Everybody => String::new(),
+    };
     let config = format!(
         "version: 0.1\nlog:\n  level: error\nstorage:\n  filesystem:\n    rootdirectory: {dir}/data\nhttp:\n  \
-         addr: 127.0.0.1:5000\nauth:\n  htpasswd:\n    realm: test\n    path: {dir}/users\n",
+         addr: 127.0.0.1:5000\n{login}",
         dir = dir.display()
     );
     std::fs::write(dir.join("config.yml"), config).unwrap();
@@ -114,6 +142,22 @@ async fn assert_withheld(cluster: &Cluster, image: &str, pull: PullPolicy) {
             ),
             "{image} with {pull:?}: {applied:?}"
         );
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_lease_of_a_prefetched_image_needs_no_layers_from_the_registry() {
+    let cluster = Cluster::new();
+    let registry = Registry::start_for(Audience::Everybody);
+    registry.push("prefetched");
+    let runtime = cluster.runtime();
+    let digest = runtime.prefetch_image(&registry.image).await.unwrap();
+    registry.remove_blobs_except(&digest);
+    with_lease(&cluster, async |lease| {
+        let mut desired = workload(lease, "1", &registry.image, "", PullPolicy::IfNotPresent);
+        desired.services[0].credentials = None;
+        runtime.apply(&desired, &NoEndpointUpdater).await.unwrap();
     })
     .await;
 }

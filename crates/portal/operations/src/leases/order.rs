@@ -65,7 +65,8 @@ impl Operations {
         let quote = QuoteOptions { price: order.options.price.clone(), blocks: 0, timeout: None };
         let max_cost = client.quote(&order.manifest, &quote).await?.reserve.units;
         let reserved = max_cost.saturating_add(renewal_budget.unwrap_or_default());
-        let workload = Workload::new(order.manifest, order.options).within(max_cost);
+        let workload =
+            Workload::new(order.manifest, order.options).within(max_cost).preferring_ready_images();
         let mut rental = LeaseKeeper::new(&client).rental(workload);
         // A lease that waits for its snapshot has no data of its own, and no request could send it again.
         let closes_failed_lease = is_temporary || origin.is_some();

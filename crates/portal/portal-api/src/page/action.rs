@@ -179,7 +179,8 @@ impl TenantAction {
                 }
                 let timeout = DEPLOY_TIMEOUT + manifest.ready_within();
                 let options = OrderOptions { price, region, verified, timeout, ..OrderOptions::default() };
-                document(LeaseKeeper::new(client).rent(Workload::new(manifest, options)).await?)
+                let workload = Workload::new(manifest, options).preferring_ready_images();
+                document(LeaseKeeper::new(client).rent(workload).await?)
             }
             Self::Resume {} => document(client.resume(DEPLOY_TIMEOUT).await?),
             Self::Update { lease, manifest, max_rate } => {

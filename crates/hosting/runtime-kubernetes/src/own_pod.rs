@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use crate::KubernetesConfig;
 use crate::scheduling::tolerations;
 
-pub(super) fn spec(config: &KubernetesConfig, image: &str, script: &str) -> Value {
+pub(crate) fn spec(config: &KubernetesConfig, image: &str, script: &str) -> Value {
     // Low requests fit on a full node; higher limits let it start fast.
     let requests = json!({"cpu": "10m", "memory": "32Mi", "ephemeral-storage": "16Mi"});
     let limits = json!({"cpu": "500m", "memory": "32Mi", "ephemeral-storage": "16Mi"});
