@@ -11,6 +11,8 @@ pub(crate) enum Rank {
     Suspected,
     /// It is unhealthy, and is due to show whether it serves again.
     DueForTrial,
+    /// It answers no probes while it works on a long request, so a further one would have to wait.
+    Busy,
     Unhealthy,
 }
 
@@ -48,7 +50,7 @@ pub(crate) fn choose(
     toss_coin: impl FnOnce() -> bool,
 ) -> Option<Choice> {
     let mut is_any_healthy = false;
-    let mut least_busy_by_rank: [Option<Candidate>; 4] = [None; 4];
+    let mut least_busy_by_rank: [Option<Candidate>; 5] = [None; 5];
     let mut least_busy_healthy = None;
     for candidate in candidates {
         let is_healthy = matches!(candidate.rank, Rank::Trusted | Rank::Suspected);
@@ -60,7 +62,7 @@ pub(crate) fn choose(
             keep_less_busy(&mut least_busy_healthy, candidate);
         }
     }
-    let [trusted, suspect, due_for_trial, unhealthy] = least_busy_by_rank;
+    let [trusted, suspect, due_for_trial, busy, unhealthy] = least_busy_by_rank;
 
     if tolerance.draw
         && let (Some(trusted), Some(suspect)) = (trusted, suspect)
@@ -69,12 +71,11 @@ pub(crate) fn choose(
         let replica = if toss_coin() { suspect } else { trusted };
         return Some(Choice { replica, suspect: Some(suspect.index) });
     }
-    let replica = if !tolerance.unhealthy {
-        least_busy_healthy
-    } else if is_any_healthy {
-        due_for_trial.or(least_busy_healthy)
-    } else {
-        due_for_trial.or(unhealthy)
+    let replica = match (tolerance.unhealthy, is_any_healthy) {
+        (false, true) => least_busy_healthy,
+        (false, false) => busy,
+        (true, true) => due_for_trial.or(least_busy_healthy),
+        (true, false) => due_for_trial.or(busy).or(unhealthy),
     };
     replica.map(|replica| Choice { replica, suspect: None })
 }
@@ -97,6 +98,7 @@ mod tests {
                 "T" => Rank::Trusted,
                 "S" => Rank::Suspected,
                 "D" => Rank::DueForTrial,
+                "B" => Rank::Busy,
                 _ => Rank::Unhealthy,
             };
             let is_available = letter.chars().all(char::is_uppercase);
@@ -119,6 +121,9 @@ mod tests {
             ("U3 U1", strict, None),
             ("T0 D4", tolerant, Some(1)),
             ("T0 D4", strict, Some(0)),
+            ("B1 T9", tolerant, Some(1)),
+            ("U0 B3 B2", tolerant, Some(2)),
+            ("U0 B3", strict, Some(1)),
         ];
         for (text, tolerance, expected) in cases {
             let choice = choose(candidates(text), tolerance, || unreachable!());

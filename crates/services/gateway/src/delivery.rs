@@ -16,13 +16,17 @@ use crate::choice::Tolerance;
 use crate::evidence::Comparison;
 use crate::health::is_failure;
 use crate::load::Visit;
+use crate::member::LongRequest;
 use crate::refusal::Refusal;
 use crate::replica::ReplicaId;
-use crate::retry::{OVERDUE_AT_SILENT_REPLICA, Pending, is_outrun, may_send_again, needs_parallel_attempt};
+use crate::response_times::Route;
+use crate::retry::may_send_again;
 use crate::rotation::{Rotation, Slot};
 
-/// How often the attempts of a slow request are looked at.
+/// How often the attempts of a slow request are looked at. The first look has to come before a probe can be late.
 const CHECK_INTERVAL: Duration = Duration::from_millis(250);
+/// A request that is given up after this long speaks against its replica.
+const SUSPICIOUS_WAIT: Duration = Duration::from_secs(2);
 /// The pauses after all replicas were tried in vain. Providers limit how often they are asked for a connection.
 const ROUND_PAUSES: Backoff =
     Backoff::doubling(Duration::from_millis(100), Duration::from_secs(2)).with_jitter();
@@ -41,6 +45,8 @@ pub(crate) struct Answer {
 struct Running<'a> {
     slot: Slot,
     started: Instant,
+    /// Is present while this attempt can explain why its replica is silent.
+    long_request: Option<LongRequest>,
     result: Pin<Box<dyn Future<Output = AttemptResult> + Send + 'a>>,
 }
 
@@ -90,7 +96,7 @@ impl<'a> Delivery<'a> {
 
     pub(crate) async fn run(&mut self, first: Slot) -> Result<Answer, Refusal> {
         let started = self.start(first);
-        let mut next_check = pin!(sleep_until(started + OVERDUE_AT_SILENT_REPLICA));
+        let mut next_check = pin!(sleep_until(started + CHECK_INTERVAL));
         loop {
             let (ended, result) = tokio::select! {
                 biased;
@@ -118,7 +124,7 @@ impl<'a> Delivery<'a> {
         let member = Arc::clone(&slot.member);
         let result = Box::pin(async move { attempt(request, &member).await });
         let started = Instant::now();
-        self.running.push(Running { slot, started, result });
+        self.running.push(Running { slot, started, long_request: None, result });
         started
     }
 
@@ -131,7 +137,12 @@ impl<'a> Delivery<'a> {
     fn conclude(&mut self, ended: Running<'_>, result: AttemptResult) -> Result<Option<Answer>, Refusal> {
         match result {
             Ok(response) if !is_failure(response.status()) => {
-                self.record_success(&ended);
+                // Refusals are quick on any route, and say nothing about the time of its work.
+                if response.status().is_success() {
+                    let route = self.route();
+                    self.rotation.response_times.lock().record(route, ended.started.elapsed());
+                }
+                self.record_success(&ended.slot);
                 return Ok(Some(Answer { response, slot: ended.slot }));
             }
             Ok(response) => {
@@ -168,27 +179,44 @@ impl<'a> Delivery<'a> {
         self.rotation.wait_for_slot(self.visit, self.limits.deadline).await.map(Some)
     }
 
-    /// Ends a request that has waited too long, or starts a parallel attempt.
+    /// Ends a request that has waited too long, or sends it elsewhere if its replicas have failed.
     fn check_running(&mut self) -> Result<(), Refusal> {
-        let pending: Vec<Pending> = self.running.iter().map(Running::pending).collect();
-        let shortest_wait = pending.iter().map(|attempt| attempt.waited).min().unwrap_or_default();
-        if shortest_wait.min(self.request.upload.idle_time()) >= self.limits.silence {
+        let shortest_wait = self.running.iter().map(|running| running.started.elapsed()).min();
+        if shortest_wait.unwrap_or_default().min(self.request.upload.idle_time()) >= self.limits.silence {
             return Err(Refusal::ReplicaTimeout);
         }
+        self.update_long_requests();
+        let have_all_failed = self.running.iter().all(|running| running.slot.member.has_failed());
         // Probes can be wrong, so they never end a request that would be lost by that.
-        if !self.request.is_repeatable || !needs_parallel_attempt(&pending, self.failures) {
+        if !self.request.is_repeatable || !have_all_failed {
             return Ok(());
         }
+        // For the same reason the earlier attempts go on, and the first answer wins.
         let mut tried = self.failed_at.clone();
         tried.extend(self.running.iter().map(|running| running.slot.member.id()));
         let now = Instant::now();
-        if let Some(slot) = self.rotation.pick(&tried, Tolerance::default(), now) {
-            self.start_again(slot);
-        } else if now >= self.limits.deadline && pending.iter().all(|attempt| !attempt.replica_passes_probes)
-        {
-            return Err(Refusal::NoReplica);
+        match self.rotation.pick(&tried, Tolerance::default(), now) {
+            Some(slot) => self.start_again(slot),
+            None if now >= self.limits.deadline => return Err(Refusal::NoReplica),
+            None => {}
         }
         Ok(())
+    }
+
+    fn update_long_requests(&mut self) {
+        let route = self.route();
+        let response_times = self.rotation.response_times.lock();
+        for running in &mut self.running {
+            let member = &running.slot.member;
+            // Until the replica's last answer, the request may have waited in its queue.
+            let silence = running.started.elapsed().min(member.activity.idle_time());
+            running.long_request =
+                response_times.explains(route, silence).then(|| member.count_long_request());
+        }
+    }
+
+    fn route(&self) -> Route {
+        Route::of(&self.request.method, self.request.uri.path())
     }
 
     fn record_failure(&mut self, slot: &Slot, reason: &str) {
@@ -197,14 +225,9 @@ impl<'a> Delivery<'a> {
     }
 
     /// The same request was served, so its failures were the fault of those replicas.
-    fn record_success(&mut self, served: &Running<'_>) {
-        served.slot.record_success();
-        for slower in self.running.drain(..) {
-            if is_outrun(slower.started.elapsed(), served.started.elapsed()) {
-                slower.slot.record_failure(NO_ANSWER);
-                self.failed_at.push(slower.slot.member.id());
-            }
-        }
+    fn record_success(&mut self, served: &Slot) {
+        served.record_success();
+        self.running.clear();
         for id in &self.failed_at {
             self.rotation.record_comparison(*id, Comparison::FailedHere);
             self.rotation.record_comparison(*id, Comparison::ServedElsewhere);
@@ -222,26 +245,12 @@ impl<'a> Delivery<'a> {
 }
 
 impl Drop for Delivery<'_> {
-    /// A request that cannot be repeated shows a hanging replica only in this way: the visitor or the gateway gives up.
+    /// A replica that passes probes and hangs for visitors shows only in this way: the visitor or the gateway gives up.
     fn drop(&mut self) {
-        if self.request.is_repeatable {
-            return;
-        }
         for abandoned in &self.running {
-            if abandoned.started.elapsed() >= OVERDUE_AT_SILENT_REPLICA {
+            if abandoned.started.elapsed() >= SUSPICIOUS_WAIT {
                 abandoned.slot.record_failure(NO_ANSWER);
             }
-        }
-    }
-}
-
-impl Running<'_> {
-    fn pending(&self) -> Pending {
-        let member = &self.slot.member;
-        Pending {
-            waited: self.started.elapsed(),
-            replica_silent_for: member.activity.idle_time(),
-            replica_passes_probes: member.passes_probes(),
         }
     }
 }

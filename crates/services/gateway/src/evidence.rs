@@ -4,7 +4,7 @@
 //! by keeping the others busy. So only fair comparisons count, of which there are two kinds:
 //!
 //! - A repeatable request fails here, and the same request is served elsewhere.
-//! - Any other request goes by the toss of a coin either to the suspect or to a trusted replica.
+//! - A request of any kind goes by the toss of a coin either to the suspect or to a trusted replica.
 //!
 //! A request that is served here, or a compared one that fails elsewhere, refutes all evidence so far. A visitor
 //! would have to guess every toss, and each refutation brings more of them.

@@ -123,7 +123,7 @@ impl Front {
         let visit = load.begin_visit(arrived);
         let limits = TimeLimits { deadline: arrived + config.max_wait, silence: config.silence_timeout };
         let is_repeatable = head.method.is_idempotent() && Upload::keeps(&body);
-        let slot = match rotation.pick(&[], Tolerance { unhealthy: true, draw: !is_repeatable }, arrived) {
+        let slot = match rotation.pick(&[], Tolerance { unhealthy: true, draw: true }, arrived) {
             Some(slot) => slot,
             None => Box::pin(rotation.wait_for_slot(&visit, limits.deadline)).await?,
         };

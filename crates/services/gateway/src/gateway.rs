@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use http::HeaderValue;
+use iono_proxy::activity::Activity;
 use iono_proxy::tls::{CertificateError, Certificates};
 use iono_proxy::workers::Workers;
 use iono_proxy::{listener, sockets};
@@ -160,8 +161,10 @@ impl Gateway {
         let host = domain.unwrap_or(HeaderValue::from_static("localhost"));
         for member in self.shared.rotation.set_replicas(replicas) {
             let rotation = Arc::clone(&self.shared.rotation);
-            self.workers
-                .spawn(|front| Prober { member, rotation, worker: front.worker, host: host.clone() }.run());
+            let answers = Activity::default();
+            self.workers.spawn(|front| {
+                Prober { member, rotation, worker: front.worker, host: host.clone(), answers }.run()
+            });
         }
     }
 
@@ -173,6 +176,12 @@ impl Gateway {
     /// Changes who may send requests, from the next one on.
     pub fn set_access(&self, access: Access) {
         *self.shared.access.write() = access;
+    }
+
+    /// Sets for how long a [busy](crate::Health::Busy) replica may answer nothing before it has failed. At first that is
+    /// two minutes.
+    pub fn set_busy_timeout(&self, timeout: Duration) {
+        self.shared.rotation.set_busy_timeout(timeout);
     }
 
     /// The state of each replica.

@@ -26,6 +26,9 @@ pub enum Health {
     },
     /// It gets requests.
     Healthy,
+    /// It answers no probes while it works on a long request, as a server with one worker does. It keeps its requests,
+    /// and gets new ones while no replica is healthy.
+    Busy,
     /// It is out of the rotation, and is tried only while no replica is healthy.
     FailsProbes {
         /// Why the last probe failed.
@@ -40,13 +43,20 @@ pub enum Health {
 
 impl Health {
     /// The values of [`Self::name`].
-    pub(crate) const NAMES: [&str; 4] = ["starting", "healthy", "fails_probes", "fails_requests"];
+    pub(crate) const NAMES: [&str; 5] = ["starting", "healthy", "busy", "fails_probes", "fails_requests"];
+
+    /// Whether it does its work, so that it needs no replacement.
+    #[must_use]
+    pub fn is_serving(&self) -> bool {
+        matches!(self, Self::Healthy | Self::Busy)
+    }
 
     /// The variant, as metrics and logs call it.
     pub(crate) fn name(&self) -> &'static str {
         match self {
             Self::Starting { .. } => "starting",
             Self::Healthy => "healthy",
+            Self::Busy => "busy",
             Self::FailsProbes { .. } => "fails_probes",
             Self::FailsRequests { .. } => "fails_requests",
         }
@@ -62,9 +72,16 @@ pub(crate) fn is_failure(status: StatusCode) -> bool {
 #[derive(Debug, Clone)]
 pub(crate) enum ProbeResult {
     Passed,
+    /// The replica has answered, and says that it is not ready.
+    NotReady(StatusCode),
+    /// It has ended without an answer.
     Failed(String),
     /// It has had no answer for this long, and neither has any visitor. It goes on waiting.
     Late(Duration),
+    /// It has no answer, and the replica holds a long request.
+    Busy,
+    /// The same, but the replica's provider does not answer either.
+    CutOff,
 }
 
 /// A replica's health by its probes alone.
@@ -73,37 +90,82 @@ pub(crate) struct ProbeRecord {
     health: Health,
     /// The number of the latest results that speak against `health`.
     contrary_results: u32,
+    /// Whether the latest probe has got no answer of any kind.
+    is_silent: bool,
+    /// A request does not excuse a replica that was failing before it.
+    may_be_busy: bool,
 }
 
 impl ProbeRecord {
     pub(crate) fn new() -> Self {
-        Self { health: Health::Starting { reason: None }, contrary_results: 0 }
+        Self {
+            health: Health::Starting { reason: None },
+            contrary_results: 0,
+            is_silent: true,
+            may_be_busy: false,
+        }
     }
 
     pub(crate) fn health(&self) -> &Health {
         &self.health
     }
 
+    /// Whether it has stopped answering. One that only says that it is not ready can still finish its requests.
+    pub(crate) fn is_lost(&self) -> bool {
+        self.is_silent && matches!(self.health, Health::FailsProbes { .. })
+    }
+
     pub(crate) fn record(&mut self, result: ProbeResult) {
-        let is_confirmed = self.contrary_results + 1 >= PROBES_IN_A_ROW;
-        let late = |waited: Duration| format!("it has not answered for {:.1} s", waited.as_secs_f64());
-        let next = match (&self.health, result) {
-            (Health::Starting { .. }, ProbeResult::Failed(reason)) => {
-                Some(Health::Starting { reason: Some(reason) })
+        self.is_silent = !matches!(result, ProbeResult::Passed | ProbeResult::NotReady(_));
+        match result {
+            ProbeResult::Passed => self.pass(),
+            ProbeResult::NotReady(status) => {
+                self.fail_if_confirmed(format!("it answers probes with {status}"))
             }
-            (Health::Starting { .. }, ProbeResult::Late(waited)) => {
-                Some(Health::Starting { reason: Some(late(waited)) })
+            ProbeResult::Failed(reason) => self.fail_if_confirmed(reason),
+            ProbeResult::Late(waited) => {
+                self.fail(format!("it has not answered for {:.1} s", waited.as_secs_f64()))
             }
-            (Health::FailsProbes { .. }, ProbeResult::Passed) if !is_confirmed => None,
-            (Health::Healthy, ProbeResult::Failed(_)) if !is_confirmed => None,
-            (_, ProbeResult::Passed) => Some(Health::Healthy),
-            (_, ProbeResult::Failed(reason)) => Some(Health::FailsProbes { reason }),
-            (_, ProbeResult::Late(waited)) => Some(Health::FailsProbes { reason: late(waited) }),
-        };
-        match next {
-            Some(health) => *self = Self { health, contrary_results: 0 },
-            None => self.contrary_results += 1,
+            ProbeResult::Busy if self.may_be_busy => self.set(Health::Busy),
+            ProbeResult::Busy => {}
+            // It may still be at work when its provider answers again.
+            ProbeResult::CutOff => {
+                self.set(Health::FailsProbes { reason: "its provider does not answer".to_owned() })
+            }
         }
+    }
+
+    fn pass(&mut self) {
+        self.may_be_busy = true;
+        let was_failing = matches!(self.health, Health::FailsProbes { .. });
+        if !was_failing || self.count_contrary_result() {
+            self.set(Health::Healthy);
+        }
+    }
+
+    fn fail_if_confirmed(&mut self, reason: String) {
+        if !self.health.is_serving() || self.count_contrary_result() {
+            self.fail(reason);
+        }
+    }
+
+    fn fail(&mut self, reason: String) {
+        self.may_be_busy = false;
+        self.set(match self.health {
+            Health::Starting { .. } => Health::Starting { reason: Some(reason) },
+            _ => Health::FailsProbes { reason },
+        });
+    }
+
+    /// Returns whether there are now enough of them to change the health.
+    fn count_contrary_result(&mut self) -> bool {
+        self.contrary_results += 1;
+        self.contrary_results >= PROBES_IN_A_ROW
+    }
+
+    fn set(&mut self, health: Health) {
+        self.health = health;
+        self.contrary_results = 0;
     }
 
     /// The pause before the next probe.
@@ -140,13 +202,16 @@ impl Patience {
 mod tests {
     use super::*;
 
-    /// Each letter is a result: passed, failed or late.
+    /// Each letter is a result: passed, not ready, failed, busy, cut off or late.
     fn record_after(results: &str) -> ProbeRecord {
         let mut record = ProbeRecord::new();
         for letter in results.chars() {
             record.record(match letter {
                 'p' => ProbeResult::Passed,
+                'n' => ProbeResult::NotReady(StatusCode::SERVICE_UNAVAILABLE),
                 'f' => ProbeResult::Failed("refused".to_owned()),
+                'b' => ProbeResult::Busy,
+                'c' => ProbeResult::CutOff,
                 _ => ProbeResult::Late(LEAST_PATIENCE),
             });
         }
@@ -166,9 +231,36 @@ mod tests {
             ("plp", "fails_probes"),
             ("plpfp", "fails_probes"),
             ("plpp", "healthy"),
+            ("pnn", "fails_probes"),
+            ("pb", "busy"),
+            ("pbp", "healthy"),
+            ("pbf", "busy"),
+            ("pbff", "fails_probes"),
+            ("pbl", "fails_probes"),
+            ("pbc", "fails_probes"),
+            ("pbcb", "busy"),
+            ("plb", "fails_probes"),
+            ("pffb", "fails_probes"),
+            ("plpb", "busy"),
         ];
         for (results, expected) in cases {
             assert_eq!(record_after(results).health().name(), expected, "{results}");
+        }
+    }
+
+    #[test]
+    fn requests_are_lost_only_at_a_replica_that_is_silent_without_a_reason() {
+        let cases = [
+            ("pb", false),
+            ("pf", false),
+            ("pnn", false),
+            ("plp", false),
+            ("pl", true),
+            ("pbc", true),
+            ("pff", true),
+        ];
+        for (results, expected) in cases {
+            assert_eq!(record_after(results).is_lost(), expected, "{results}");
         }
     }
 

@@ -2,8 +2,9 @@
 //! [`Connector`], probes it over that same path, and reports health and load to whoever orders replicas.
 //!
 //! - The least busy healthy replica gets a request. Streams and WebSockets pass as they come.
-//! - A request goes to another replica only if it was never sent, or if it is idempotent and has a body of a known length
-//!   up to 1 MiB. An answer that is streamed or larger than that cannot move once it has begun.
+//! - A request goes to another replica only if its own has failed. It must then never have been sent, or be idempotent with
+//!   a body of a known length up to 1 MiB. An answer that is streamed or larger than that cannot move once it has begun.
+//! - A replica that answers no probe during a long request is [busy](Health::Busy), and has not failed.
 //! - While no replica is ready, requests wait, and [`Gateway::changed`] wakes the controller.
 //! - A request without a valid API key neither waits nor counts as load.
 //! - Metrics go to the process's recorder, and are never served to visitors.
@@ -54,6 +55,7 @@ mod redirect;
 mod refusal;
 mod replica;
 mod response;
+mod response_times;
 mod retry;
 mod rotation;
 mod standing;

@@ -58,7 +58,7 @@ fn is_safe(idle_time: Duration, longest_kept: Duration) -> bool {
 
 /// The connections to one replica.
 pub(crate) struct Pool {
-    connector: Arc<dyn Connector>,
+    pub(crate) connector: Arc<dyn Connector>,
     idle: Mutex<Idle>,
     /// Cuts all connections, also those in use.
     closed: CancellationToken,

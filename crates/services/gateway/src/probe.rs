@@ -1,6 +1,6 @@
 //! Probes a replica over the connections that visitors use.
 
-use std::pin::pin;
+use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -9,6 +9,7 @@ use http::header::{HOST, HeaderValue, USER_AGENT};
 use http::{Request, Response, StatusCode};
 use http_body_util::{BodyExt as _, Limited};
 use hyper::body::Incoming;
+use iono_proxy::activity::Activity;
 use iono_proxy::body::root_cause;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -26,6 +27,9 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
 /// Visitors can use up the connections that a provider allows. So a refused connection says nothing against a replica
 /// that has sent something to a visitor within this time.
 const BUSY_WITHIN: Duration = Duration::from_millis(250);
+/// How long the provider of a busy replica may take to answer, and the pause until it is asked again.
+const PROVIDER_TIMEOUT: Duration = Duration::from_secs(5);
+const PROVIDER_PAUSE: Duration = Duration::from_secs(1);
 /// The body of an answer is read only to keep its connection, which is not worth more than this.
 const MAX_BODY_BYTES: usize = 256 << 10;
 const BODY_TIMEOUT: Duration = Duration::from_millis(500);
@@ -36,6 +40,8 @@ pub(crate) struct Prober {
     pub(crate) rotation: Arc<Rotation>,
     pub(crate) worker: WorkerId,
     pub(crate) host: HeaderValue,
+    /// When the replica last answered a probe.
+    pub(crate) answers: Activity,
 }
 
 /// Opening a connection takes several times as long as a request, so each has its own patience.
@@ -59,11 +65,16 @@ impl Prober {
             patiences.answer.forget_a_little();
             let (result, answer) = match self.probe(&mut patiences).await {
                 Ok(Some((response, connection))) => {
+                    self.answers.touch();
                     (self.judge(response.status()), Some((response.into_body(), connection)))
                 }
                 Ok(None) => {
                     sleep(TICK).await;
                     continue;
+                }
+                // The queue of connections at a busy server can be full of earlier probes.
+                Err(_) if !self.member.passes_probes() && self.member.has_long_request() => {
+                    (self.judge_busy_replica().await, None)
                 }
                 Err(reason) => (ProbeResult::Failed(reason), None),
             };
@@ -100,21 +111,51 @@ impl Prober {
         step: impl Future<Output = Result<T, E>>,
         patience: &mut Patience,
     ) -> Result<T, E> {
-        let mut step = pin!(step);
         let started = Instant::now();
         // A probe is given up before a longer patience would end, and its replica would never be found late.
         let limit = patience.limit().min(ANSWER_TIMEOUT / 2);
+        tokio::select! {
+            biased;
+            result = step => result.inspect(|_| patience.observe(started.elapsed())),
+            never = self.report_silence(limit) => match never {},
+        }
+    }
+
+    /// Reports the replica again and again, once `limit` has passed.
+    async fn report_silence(&self, limit: Duration) -> Infallible {
+        let id = || self.member.id();
         let mut waited = Duration::ZERO;
         loop {
-            if let Ok(result) = timeout(TICK, step.as_mut()).await {
-                return result.inspect(|_| patience.observe(started.elapsed()));
-            }
+            sleep(TICK).await;
             waited += TICK;
-            // A replica that sends answers to visitors is busy, and does not hang.
-            if waited >= limit && self.member.activity.idle_time() >= limit {
-                self.rotation.record_probe(self.member.id(), ProbeResult::Late(waited));
+            // A replica that sends answers to visitors does not hang.
+            if waited < limit || self.member.activity.idle_time() < limit {
+                continue;
             }
+            if !self.member.has_long_request() {
+                self.rotation.record_probe(id(), ProbeResult::Late(waited));
+                continue;
+            }
+            // New requests must not wait for the provider's answer before they go elsewhere.
+            if self.member.passes_probes() {
+                self.rotation.record_probe(id(), ProbeResult::Busy);
+            }
+            self.rotation.record_probe(id(), self.judge_busy_replica().await);
+            sleep(PROVIDER_PAUSE).await;
         }
+    }
+
+    /// What it means that a replica with a long request has not answered a probe.
+    async fn judge_busy_replica(&self) -> ProbeResult {
+        let silence = self.answers.idle_time().min(self.member.activity.idle_time());
+        if silence >= self.rotation.busy_timeout() {
+            let seconds = silence.as_secs();
+            return ProbeResult::Failed(format!(
+                "it has answered neither its requests nor a probe for {seconds} s; if a request may take so long, raise --drain"
+            ));
+        }
+        let reached = timeout(PROVIDER_TIMEOUT, self.member.pool.connector.reaches_provider()).await;
+        if reached.unwrap_or(false) { ProbeResult::Busy } else { ProbeResult::CutOff }
     }
 
     fn request(&self) -> Request<OutgoingBody> {
@@ -136,11 +177,7 @@ impl Prober {
             Some(_) => status.is_success() || status.is_redirection(),
             None => !is_failure(status),
         };
-        if passes {
-            ProbeResult::Passed
-        } else {
-            ProbeResult::Failed(format!("it answers probes with {status}"))
-        }
+        if passes { ProbeResult::Passed } else { ProbeResult::NotReady(status) }
     }
 
     async fn keep_connection(&self, answer: Option<(Incoming, Connection)>) {

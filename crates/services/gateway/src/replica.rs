@@ -36,6 +36,12 @@ pub trait Connector: Send + Sync + 'static {
     /// # Errors
     /// When the replica's port has not accepted it. The owner sees the text, and visitors do not.
     async fn connect(&self) -> io::Result<Box<dyn ByteStream>>;
+
+    /// Whether what lies between the gateway and the replica answers. This is asked while the replica is too busy to
+    /// answer a probe, so it must not need the replica.
+    async fn reaches_provider(&self) -> bool {
+        true
+    }
 }
 
 #[async_trait]

@@ -15,6 +15,7 @@ use iono_proxy::{copy, headers};
 use crate::attempt::AnswerBody;
 use crate::delivery::Answer;
 use crate::load::Visit;
+use crate::member::LongRequest;
 use crate::pool::Connection;
 use crate::refusal::Refusal;
 use crate::rotation::Slot;
@@ -31,6 +32,7 @@ pub(crate) struct Streamed {
     connection: Option<Connection>,
     slot: Slot,
     _visit: Visit,
+    _long_request: LongRequest,
 }
 
 impl Drop for Streamed {
@@ -89,6 +91,7 @@ pub(crate) fn pass_on(
             ResponseBody::Streamed(Box::new(Streamed {
                 body,
                 connection: Some(connection),
+                _long_request: slot.member.count_long_request(),
                 slot,
                 _visit: visit,
             }))

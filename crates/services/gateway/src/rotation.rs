@@ -17,7 +17,10 @@ use crate::load::Visit;
 use crate::member::Member;
 use crate::refusal::Refusal;
 use crate::replica::{Replica, ReplicaId};
+use crate::response_times::ResponseTimes;
 use crate::standing::{ReplicaStatus, Standing};
+
+const DEFAULT_BUSY_TIMEOUT: Duration = Duration::from_secs(120);
 
 #[derive(Default)]
 struct Replicas {
@@ -31,6 +34,8 @@ pub(crate) struct Rotation {
     replicas: Mutex<Replicas>,
     max_in_flight: usize,
     max_waiting: usize,
+    busy_timeout: Mutex<Duration>,
+    pub(crate) response_times: Mutex<ResponseTimes>,
     /// Wakes requests that wait.
     available: Notify,
     /// Wakes the controller.
@@ -79,10 +84,21 @@ impl Rotation {
             replicas: Mutex::default(),
             max_in_flight,
             max_waiting,
+            busy_timeout: Mutex::new(DEFAULT_BUSY_TIMEOUT),
+            response_times: Mutex::default(),
             available: Notify::new(),
             changed: Notify::new(),
             shutting_down,
         }
+    }
+
+    /// For how long a busy replica may answer nothing before it has failed.
+    pub(crate) fn busy_timeout(&self) -> Duration {
+        *self.busy_timeout.lock()
+    }
+
+    pub(crate) fn set_busy_timeout(&self, timeout: Duration) {
+        *self.busy_timeout.lock() = timeout;
     }
 
     /// Replaces the replicas, and returns the new ones. Those that are left out lose their connections.

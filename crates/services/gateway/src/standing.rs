@@ -61,6 +61,8 @@ impl Standing {
             // Otherwise a replica that was only away would still be condemned when it is back.
             self.evidence.acquit();
         }
+        let is_condemned = self.evidence.condemned_for().is_some();
+        self.member.set_has_failed(is_condemned || self.probes.is_lost());
         let health = self.health();
         if health.name() == self.health_name {
             return false;
@@ -81,6 +83,7 @@ impl Standing {
             (Health::Healthy, Verdict::Trusted) => Some(Rank::Trusted),
             (Health::Healthy, Verdict::Suspected) => Some(Rank::Suspected),
             (Health::Healthy, Verdict::DueForTrial) => Some(Rank::DueForTrial),
+            (Health::Busy, _) => Some(Rank::Busy),
             _ => Some(Rank::Unhealthy),
         }
     }

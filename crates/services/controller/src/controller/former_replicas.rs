@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use iono_gateway::{Health, Replica, ReplicaId, ReplicaStatus};
+use iono_gateway::{Replica, ReplicaId, ReplicaStatus};
 
 /// Both markets number their leases from 1, so the former ones get this bit.
 const FORMER: u64 = 1 << 63;
@@ -37,7 +37,7 @@ impl FormerReplicas {
         now: Instant,
     ) -> &[Replica] {
         let is_replacement = |status: &ReplicaStatus| {
-            status.id.0 & FORMER == 0 && status.health == Health::Healthy && !status.is_draining
+            status.id.0 & FORMER == 0 && status.health.is_serving() && !status.is_draining
         };
         if statuses.iter().any(is_replacement) {
             self.draining_since.get_or_insert(now);
@@ -57,6 +57,8 @@ impl FormerReplicas {
 mod tests {
     use std::net::SocketAddr;
     use std::sync::Arc;
+
+    use iono_gateway::Health;
 
     use super::*;
 

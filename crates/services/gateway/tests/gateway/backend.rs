@@ -44,6 +44,8 @@ pub(crate) enum Mode {
     HangsForVisitors,
     /// It sends half of an answer to a visitor, and closes the connection.
     CutsAnswers,
+    /// It answers no probe during a request for `/hold`.
+    HasOneWorker,
 }
 
 pub(crate) struct Backend {
@@ -52,6 +54,8 @@ pub(crate) struct Backend {
     round_trip: Mutex<Duration>,
     /// Each permit ends one request for `/hold`, or sends one further event of `/events`.
     pub(crate) releases: Semaphore,
+    /// A request for `/hold` has it until its end.
+    worker: tokio::sync::RwLock<()>,
     connections: AtomicUsize,
     /// Each open stream holds a clone.
     stream_marker: Arc<()>,
@@ -83,6 +87,11 @@ impl Connector for BackendConnector {
         });
         Ok(Box::new(near))
     }
+
+    async fn reaches_provider(&self) -> bool {
+        self.0.until(|mode| mode != Mode::Unreachable).await;
+        true
+    }
 }
 
 impl Backend {
@@ -92,6 +101,7 @@ impl Backend {
             mode: watch::Sender::new(Mode::Serves),
             round_trip: Mutex::default(),
             releases: Semaphore::new(0),
+            worker: tokio::sync::RwLock::default(),
             connections: AtomicUsize::new(0),
             stream_marker: Arc::new(()),
             probes: Mutex::default(),
@@ -156,6 +166,9 @@ impl Backend {
         self.travel(1).await;
         self.until(|mode| !matches!(mode, Mode::Hangs | Mode::Unreachable)).await;
         if is_probe {
+            if self.mode() == Mode::HasOneWorker {
+                drop(self.worker.write().await);
+            }
             let fails = self.mode() == Mode::FailsProbes;
             let mut response =
                 self.text(if fails { StatusCode::SERVICE_UNAVAILABLE } else { StatusCode::OK }, b"");
@@ -173,6 +186,7 @@ impl Backend {
             (_, "/events") => self.events(),
             (_, "/socket") => echo_socket(request),
             (_, "/hold") => {
+                let _working = self.worker.read().await;
                 self.released().await;
                 self.text(StatusCode::OK, b"")
             }

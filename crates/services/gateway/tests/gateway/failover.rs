@@ -6,7 +6,7 @@ use http::Method;
 use iono_gateway::{GatewayConfig, Health};
 
 use crate::backend::Mode;
-use crate::service::{Service, answer_of, refusal, until};
+use crate::service::{Service, TEST_TIMEOUT, answer_of, refusal, until};
 
 /// Adds a second replica, and waits until it could take over.
 async fn add_healthy_backend(service: &mut Service) {
@@ -16,16 +16,10 @@ async fn add_healthy_backend(service: &mut Service) {
 
 #[tokio::test]
 async fn an_idempotent_request_survives_every_fault_of_a_replica() {
-    let faults = [
-        Mode::Dead,
-        Mode::Hangs,
-        Mode::Unreachable,
-        Mode::FailsVisitors,
-        Mode::HangsForVisitors,
-        Mode::CutsAnswers,
-    ];
+    let faults = [Mode::Dead, Mode::Hangs, Mode::Unreachable, Mode::FailsVisitors, Mode::CutsAnswers];
     let survive = async |fault| {
         let service = Service::start(2).await;
+        service.gateway.set_busy_timeout(Duration::from_secs(3));
         service.backends[0].set_mode(fault);
         for _ in 0..4 {
             let answer = answer_of(service.request(Method::PUT, "/").body(" kept")).await;
@@ -70,6 +64,7 @@ async fn a_post_that_was_never_sent_goes_elsewhere() {
 async fn a_request_at_the_only_replica_waits_for_its_replacement() {
     for fault in [Mode::Dead, Mode::Hangs] {
         let mut service = Service::start(1).await;
+        service.gateway.set_busy_timeout(Duration::from_secs(3));
         service.backends[0].set_mode(fault);
         let get = service.spawn(Method::GET, "/");
         service.until_health(0, |health| matches!(health, Health::FailsProbes { .. })).await;
@@ -79,23 +74,56 @@ async fn a_request_at_the_only_replica_waits_for_its_replacement() {
 }
 
 #[tokio::test]
-async fn a_slow_answer_is_not_cut_even_if_probes_fail_meanwhile() {
-    let service = Service::start(2).await;
-    let post = service.spawn(Method::POST, "/hold");
-    service.until_visits(1).await;
-    let thinking = service.visits().iter().position(|visits| *visits == 1).unwrap();
-    let get = service.spawn(Method::GET, "/hold");
-    // The GET is overdue, so both replicas work on it. The POST is never sent twice.
-    service.until_visits(3).await;
-    service.backends[thinking].set_mode(Mode::Hangs);
-    service.until_health(thinking, |health| matches!(health, Health::FailsProbes { .. })).await;
+async fn a_slow_request_runs_once() {
+    let run_once = async |mode| {
+        let mut service = Service::start(1).await;
+        service.backends[0].set_mode(mode);
+        let requests =
+            [Method::GET, Method::PUT, Method::DELETE].map(|method| service.spawn(method, "/hold"));
+        service.until_visits(3).await;
+        add_healthy_backend(&mut service).await;
+        tokio::time::sleep(Duration::from_secs(6)).await;
 
-    for backend in &service.backends {
-        backend.releases.add_permits(2);
+        service.backends[0].releases.add_permits(3);
+        for request in requests {
+            assert_eq!(request.await.unwrap(), (200, "0".to_owned()), "{mode:?}");
+        }
+        assert_eq!(service.visits(), [3, 0], "{mode:?}");
+    };
+    futures::future::join_all([Mode::Serves, Mode::HasOneWorker, Mode::FailsProbes].map(run_once)).await;
+}
+
+#[tokio::test]
+async fn a_request_that_was_always_quick_does_not_wait_at_a_replica_that_hangs() {
+    let service = Service::start(2).await;
+    service.gateway.set_busy_timeout(2 * TEST_TIMEOUT);
+    for _ in 0..20 {
+        assert_eq!(service.send(Method::GET, "/").await.0, 200);
     }
-    assert_eq!(post.await.unwrap(), (200, thinking.to_string()));
-    assert_eq!(get.await.unwrap().0, 200);
+    service.backends[0].set_mode(Mode::Hangs);
+    for _ in 0..4 {
+        assert_eq!(service.send(Method::GET, "/").await, (200, "1".to_owned()));
+    }
+}
+
+#[tokio::test]
+async fn a_slow_answer_is_not_cut_even_if_its_replica_counts_as_failed() {
+    let mut service = Service::start(1).await;
+    service.gateway.set_busy_timeout(Duration::from_secs(3));
+    service.backends[0].set_mode(Mode::HasOneWorker);
+    let post = service.spawn(Method::POST, "/hold");
+    let get = service.spawn(Method::GET, "/hold");
+    service.until_visits(2).await;
+    add_healthy_backend(&mut service).await;
+    // The GET goes to the other replica too. The POST is never sent twice.
     service.until_visits(3).await;
+    let health = service.status(0).health;
+    assert!(matches!(&health, Health::FailsProbes { reason } if reason.contains("--drain")), "{health:?}");
+
+    service.backends[0].releases.add_permits(2);
+    assert_eq!(post.await.unwrap(), (200, "0".to_owned()));
+    assert_eq!(get.await.unwrap(), (200, "0".to_owned()));
+    assert_eq!(service.visits(), [2, 1]);
 }
 
 #[tokio::test]

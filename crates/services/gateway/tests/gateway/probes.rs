@@ -76,9 +76,33 @@ async fn a_replica_that_is_too_busy_for_probes_stays_while_it_streams() {
             longest_gap = longest_gap.max(start.elapsed());
             assert!(service.status(0).health == Health::Healthy || longest_gap > Duration::from_millis(100));
         }
+        drop(stream);
         service.until_health(0, fails_probes).await;
     };
     tokio::join!(stay(Mode::Hangs), stay(Mode::RateLimited));
+}
+
+#[tokio::test]
+async fn a_replica_with_one_worker_is_busy_for_as_long_as_its_provider_answers() {
+    let mut service = Service::start(1).await;
+    service.backends[0].set_mode(Mode::HasOneWorker);
+    let prediction = service.spawn(Method::POST, "/hold");
+    service.until_health(0, |health| *health == Health::Busy).await;
+
+    service.add_backend(|_| {});
+    service.until_health(1, |health| *health == Health::Healthy).await;
+    for _ in 0..4 {
+        assert_eq!(service.send(Method::POST, "/").await, (200, "1".to_owned()));
+    }
+
+    service.backends[0].set_mode(Mode::Unreachable);
+    service.until_health(0, fails_probes).await;
+    service.backends[0].set_mode(Mode::HasOneWorker);
+    service.until_health(0, |health| *health == Health::Busy).await;
+
+    service.backends[0].releases.add_permits(1);
+    assert_eq!(prediction.await.unwrap(), (200, "0".to_owned()));
+    service.until_health(0, |health| *health == Health::Healthy).await;
 }
 
 #[tokio::test]
@@ -91,10 +115,11 @@ async fn a_replica_that_answers_only_probes_is_reported_until_it_serves_again() 
     ];
     let report = async |(fault, method): (Mode, Method)| {
         let service = Service::start(2).await;
-        let patience = if method == Method::POST { Duration::from_secs(3) } else { TEST_TIMEOUT };
+        let patience = if fault == Mode::HangsForVisitors { Duration::from_secs(3) } else { TEST_TIMEOUT };
         let visit_for_ever = async || loop {
             let answer = service.request(method.clone(), "/").timeout(patience).send().await;
-            assert!(method == Method::POST || answer.unwrap().status() == 200);
+            let is_repeated = method == Method::GET && fault == Mode::FailsVisitors;
+            assert!(!is_repeated || answer.unwrap().status() == 200);
             tokio::time::sleep(Duration::from_millis(20)).await;
         };
         let judge = async {
