@@ -99,6 +99,8 @@ enum Part {
     Router,
     /// A service's gateway against HAProxy, and its delay of a stream's first token.
     Gateway,
+    /// A request through a service's gateway and its provider to the container, against HAProxy in front of nginx.
+    RequestPath,
     /// The time until a service's dead replica leaves the rotation, and until it is replaced.
     Services,
     /// Requests over mTLS against plain HTTP.
@@ -175,6 +177,7 @@ impl Part {
             Self::DirectOrder => direct_order::measure().await,
             Self::Router => router::measure().await,
             Self::Gateway => gateway::measure().await,
+            Self::RequestPath => gateway::request_path::measure().await,
             Self::Services => services::measure().await,
             Self::Tls => tls::measure().await,
             Self::Memory => memory::measure().await,

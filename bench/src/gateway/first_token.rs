@@ -32,7 +32,7 @@ pub(super) async fn measure() -> Result<Vec<Figure>> {
         // Another way starts each round.
         for place in 0..urls.len() {
             let way = (place + round) % urls.len();
-            times[way].push(first_event_milliseconds(&proxies.client, urls[way]).await?);
+            times[way].push(first_event_milliseconds(&proxies.credentials.client, urls[way]).await?);
         }
     }
     let [straight, gateway, haproxy] = times.map(|times| median(&times));

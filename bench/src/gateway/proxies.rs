@@ -1,7 +1,7 @@
 //! The gateway and HAProxy in front of one server, with the same certificate, cipher and API key.
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context as _, Result};
@@ -10,50 +10,72 @@ use iono_testkit::{eventually, free_port};
 use reqwest::{Certificate, Client};
 use tokio::process::{Child, Command};
 
+use super::rates::Way;
+
 pub(super) const API_KEY: &str = "iono-0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef";
-const DOMAIN: &str = "gateway.example";
+pub(super) const DOMAIN: &str = "gateway.example";
 const START_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A proxy in a process of its own, which ends when this is dropped.
 pub(super) struct Proxy {
     pub(super) url: String,
-    pub(super) process_id: u32,
+    process_id: u32,
     _process: Child,
 }
 
 pub(super) struct Proxies {
     pub(super) gateway: Proxy,
     pub(super) haproxy: Proxy,
-    /// Trusts their certificate.
+    pub(super) credentials: Credentials,
+}
+
+/// A certificate for [`DOMAIN`] and the loopback address, and a client that trusts it.
+pub(super) struct Credentials {
+    pub(super) chain_and_key: PathBuf,
     pub(super) client: Client,
     _dir: tempfile::TempDir,
 }
 
-impl Proxies {
-    /// Returns when both pass requests to the server at this port.
-    pub(super) async fn start(server_port: u16) -> Result<Self> {
+impl Credentials {
+    pub(super) fn make() -> Result<Self> {
         let dir = tempfile::tempdir()?;
         let made = rcgen::generate_simple_self_signed([DOMAIN, "127.0.0.1"].map(str::to_owned))?;
         let chain_and_key = dir.path().join("certificate.pem");
         fs::write(&chain_and_key, made.cert.pem() + &made.signing_key.serialize_pem())?;
         let root = Certificate::from_der(made.cert.der())?;
         let client = Client::builder().no_proxy().http1_only().tls_certs_only([root]).build()?;
+        Ok(Self { chain_and_key, client, _dir: dir })
+    }
 
+    pub(super) async fn until_answering(&self, url: &str, api_key: &str) -> Result<()> {
+        let answers = || async {
+            let request = self.client.get(url).bearer_auth(api_key).timeout(START_TIMEOUT);
+            request.send().await.ok()?.error_for_status().ok()
+        };
+        eventually(url, START_TIMEOUT, answers).await?;
+        Ok(())
+    }
+}
+
+impl Proxies {
+    /// Returns when both pass requests to the server at this port.
+    pub(super) async fn start(server_port: u16) -> Result<Self> {
+        let credentials = Credentials::make()?;
         let server = format!("127.0.0.1:{server_port}");
-        let gateway = start_gateway(&chain_and_key, &server)?;
-        let haproxy = start_haproxy(&chain_and_key, &server)?;
+        let gateway = start_gateway(&credentials.chain_and_key, &server)?;
+        let haproxy = start_haproxy(&credentials.chain_and_key, &server, API_KEY)?;
         for proxy in [&gateway, &haproxy] {
-            let answers = || async {
-                let request = client.get(&proxy.url).bearer_auth(API_KEY).timeout(START_TIMEOUT);
-                request.send().await.ok()?.error_for_status().ok()
-            };
-            eventually(&proxy.url, START_TIMEOUT, answers).await?;
+            credentials.until_answering(&proxy.url, API_KEY).await?;
         }
-        Ok(Self { gateway, haproxy, client, _dir: dir })
+        Ok(Self { gateway, haproxy, credentials })
     }
 }
 
 impl Proxy {
+    pub(super) fn way(&self, label: &'static str) -> Way {
+        Way { label, url: self.url.clone(), process_ids: vec![self.process_id] }
+    }
+
     fn spawn(command: &mut Command, listen: &str) -> Result<Self> {
         let program = command.as_std().get_program().display().to_string();
         let process =
@@ -75,7 +97,7 @@ fn start_gateway(chain_and_key: &Path, server: &str) -> Result<Proxy> {
 }
 
 /// It has a thread for each core, as the gateway has. The gateway takes the client's first cipher, which is this one.
-fn start_haproxy(chain_and_key: &Path, server: &str) -> Result<Proxy> {
+pub(super) fn start_haproxy(chain_and_key: &Path, server: &str, api_key: &str) -> Result<Proxy> {
     let listen = format!("127.0.0.1:{}", free_port()?);
     let config = format!(
         "global
@@ -89,7 +111,7 @@ fn start_haproxy(chain_and_key: &Path, server: &str) -> Result<Proxy> {
            option forwardfor
          listen service
            bind {listen} ssl crt {}
-           http-request deny deny_status 401 unless {{ req.fhdr(authorization) -m str 'Bearer {API_KEY}' }}
+           http-request deny deny_status 401 unless {{ req.fhdr(authorization) -m str 'Bearer {api_key}' }}
            balance leastconn
            http-reuse always
            server one {server}\n",

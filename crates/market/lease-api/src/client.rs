@@ -8,6 +8,7 @@ mod error;
 mod files;
 mod gpu_check;
 mod network;
+mod port;
 mod round;
 mod shell;
 mod speed;

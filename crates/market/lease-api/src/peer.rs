@@ -16,6 +16,7 @@ use iono_identity::authenticate::Claim;
 use iono_identity::{Authenticator, Refusal};
 use parking_lot::RwLock;
 use rustls_pki_types::CertificateDer;
+use socket2::{SockRef, TcpKeepalive};
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _, ReadBuf};
 use tokio::net::TcpStream;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
@@ -30,6 +31,11 @@ use crate::light::{LightNodes, requested_light_node};
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 /// Maximum number of bytes read and dropped after a failed handshake.
 const MAX_DISCARDED: u64 = 64 * 1024;
+/// A forwarded connection without frames has no pings. These probes end it a minute after its client has vanished.
+const KEEPALIVE: TcpKeepalive = TcpKeepalive::new()
+    .with_time(Duration::from_secs(15))
+    .with_interval(Duration::from_secs(15))
+    .with_retries(3);
 
 /// The client of a connection. Cheap to clone.
 #[derive(Clone)]
@@ -109,6 +115,7 @@ impl<S: Send + 'static> Accept<TcpStream, S> for Acceptor {
                 io::Error::other("too many connections")
             })?;
             stream.set_nodelay(true)?;
+            SockRef::from(&stream).set_tcp_keepalive(&KEEPALIVE)?;
             let address = stream.peer_addr()?;
             if let Some(light_nodes) = light_nodes
                 && let Some(fizz) =

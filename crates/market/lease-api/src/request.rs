@@ -11,6 +11,8 @@ use crate::{ApiError, ByteStream};
 
 /// Maximum size of a request's JSON body, in bytes.
 const MAX_JSON: usize = 16 * 1024;
+/// The code of the refusal of a request that asks for no upgrade that the provider knows.
+pub(crate) const WEBSOCKET_EXPECTED: &str = "websocket_expected";
 
 /// An id in the path. Anything but a number gives an error response with a message.
 pub(crate) struct Id<T>(pub(crate) T);
@@ -29,7 +31,7 @@ impl<T: std::str::FromStr, S: Send + Sync> FromRequestParts<S> for Id<T> {
 pub(crate) async fn upgrade(request: Request) -> Result<WebSocketUpgrade, ApiError> {
     let refused = |error: axum::extract::ws::rejection::WebSocketUpgradeRejection| {
         let hint = "connect with a WebSocket client (wss://)";
-        ApiError::new(error.status(), "websocket_expected", error.body_text(), hint)
+        ApiError::new(error.status(), WEBSOCKET_EXPECTED, error.body_text(), hint)
     };
     let (mut parts, _) = request.into_parts();
     WebSocketUpgrade::from_request_parts(&mut parts, &()).await.map_err(refused)

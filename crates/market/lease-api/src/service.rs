@@ -4,6 +4,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use futures::stream::BoxStream;
 use iono_primitives::{LeaseId, OrderId};
+use tokio::io::{AsyncRead, AsyncWrite};
 
 use crate::{
     ApiError, BidAnswer, BlobDigest, BlobStates, BlobUpload, DownloadRequest, EventQuery, FilePath,
@@ -18,6 +19,13 @@ pub type ByteStream = BoxStream<'static, Result<Bytes, ApiError>>;
 pub type LogStream = BoxStream<'static, Result<LogLine, ApiError>>;
 /// Events.
 pub type EventStream = BoxStream<'static, Result<LeaseEvent, ApiError>>;
+/// A connection to a port of a replica.
+pub type PortConnection = Box<dyn PortStream>;
+
+/// Both directions of a connection to a port.
+pub trait PortStream: AsyncRead + AsyncWrite + Send + Unpin {}
+
+impl<S: AsyncRead + AsyncWrite + Send + Unpin> PortStream for S {}
 
 /// The operations of a provider. Every method may fail with [`ApiError::unavailable`] when the chain or the
 /// runtime does not respond. Methods with a default belong to [`crate::Hosting::features`].
@@ -223,12 +231,11 @@ pub trait LeaseService: Send + Sync + 'static {
         Err(ApiError::unsupported())
     }
 
-    /// Connects to a port of a replica. Empty output marks the end of what the port sends, and the exit that of both
-    /// directions.
+    /// Connects to a port of a replica.
     ///
     /// # Errors
     /// `not_found` for an unknown service or replica, `refused` when nothing listens.
-    async fn forward(&self, _: LeaseId, _: ReplicaPort) -> Result<ShellSession<ApiError>, ApiError> {
+    async fn forward(&self, _: LeaseId, _: ReplicaPort) -> Result<PortConnection, ApiError> {
         Err(ApiError::unsupported())
     }
 

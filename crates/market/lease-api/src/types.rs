@@ -42,4 +42,4 @@ pub use status::{
 };
 pub use stream::{EventQuery, FilePath, LeaseEvent, LogLine, LogQuery, OutputKind};
 pub use transfer::{DownloadRequest, FileUpload, ReplicaPort, UploadState};
-pub use volumes::{RESTORE_VARIABLE, ReplicaVolume, restore_source};
+pub use volumes::{RESTORE_VARIABLE, RESTORED_BY_CONTROLLER, ReplicaVolume, restore_source};

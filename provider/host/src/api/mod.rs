@@ -2,7 +2,6 @@
 
 pub mod access;
 pub(crate) mod access_log;
-mod forward;
 pub mod problems;
 pub mod public_info;
 pub mod service;

@@ -12,9 +12,9 @@ use async_trait::async_trait;
 use iono_lease_api::{
     ApiError, BidAnswer, BlobDigest, BlobStates, BlobUpload, ByteStream, DownloadRequest, EventQuery,
     EventStream, FilePath, FileUpload, LeaseService, LeaseStats, LeaseStatus, LogQuery, LogStream,
-    ManifestReceipt, NetworkRequest, NetworkStatus, Problem, ProviderEarnings, ProviderInfo, QuoteRequest,
-    ReplicaPort, ReplicaVolume, RestartRequest, SaltedManifest, ShellRequest, ShellSession, SignedQuote,
-    UploadState,
+    ManifestReceipt, NetworkRequest, NetworkStatus, PortConnection, Problem, ProviderEarnings, ProviderInfo,
+    QuoteRequest, ReplicaPort, ReplicaVolume, RestartRequest, SaltedManifest, ShellRequest, ShellSession,
+    SignedQuote, UploadState,
 };
 use iono_primitives::{LeaseId, LeaseState, OrderId};
 use iono_telemetry::fail_point;
@@ -22,7 +22,7 @@ use iono_time::machine_unix_now;
 use tokio::sync::Semaphore;
 
 use super::stream::{self, api_error};
-use super::{forward, public_info, stats, status};
+use super::{public_info, stats, status};
 use crate::earnings::{self, PublishedEarnings};
 use crate::faults::Subject;
 use crate::lease::abuse::AbuseRecord;
@@ -292,11 +292,11 @@ impl LeaseService for LeaseApiService {
         stream::shell(&*self.node.runtime, lease, request, Some(user)).await
     }
 
-    async fn forward(&self, lease: LeaseId, to: ReplicaPort) -> Result<ShellSession<ApiError>, ApiError> {
+    async fn forward(&self, lease: LeaseId, to: ReplicaPort) -> Result<PortConnection, ApiError> {
         self.require_unsealed(lease).await?;
         self.require_uncut(lease)?;
         let connection = self.node.runtime.connect(lease, &to.service, to.replica, to.port).await;
-        connection.map(forward::session).map_err(|error| api_error(&error))
+        Ok(Box::new(connection.map_err(|error| api_error(&error))?))
     }
 
     async fn stats(&self, lease: LeaseId) -> Result<LeaseStats, ApiError> {

@@ -11,9 +11,9 @@ use crate::request::{Id, upgrade};
 #[cfg(test)]
 use crate::schemas::Failed;
 use crate::types::*;
-use crate::{Action, ndjson, query, shell_socket};
+use crate::{Action, forward_frames, forward_stream, ndjson, query, shell_socket};
 
-/// Connects to a port of a replica over a WebSocket (docs/reference/lease-api.md has the frames).
+/// Connects to a port of a replica over a WebSocket or an upgrade to `tcp` (docs/reference/lease-api.md has both).
 #[cfg_attr(test, utoipa::path(get, path = "/v1/leases/{lease}/forward", tag = "lease",
     params(("lease" = u64, Path), ReplicaPort), responses((status = 101, description = "WebSocket"), Failed)))]
 pub(crate) async fn forward(
@@ -25,8 +25,12 @@ pub(crate) async fn forward(
 ) -> Reply<Response> {
     let open = shared.open(&peer, lease.0, Action::Forward).await?;
     let port = query::port(text.as_deref())?;
+    if forward_stream::is_requested(&request) {
+        let connection = shared.service.forward(lease.0, port).await?;
+        return Ok(forward_stream::respond(request, connection, open, &shared));
+    }
     let upgrade = upgrade(request).await?;
-    let session = shared.service.forward(lease.0, port).await?;
+    let session = forward_frames::session(shared.service.forward(lease.0, port).await?);
     Ok(shell_socket::respond(upgrade, session, open, &shared))
 }
 

@@ -7,6 +7,8 @@ use iono_manifest::Service;
 /// A lease whose first manifest has this variable does not start before its tenant has restored its volumes. The value
 /// tells the tenant's programs from what.
 pub const RESTORE_VARIABLE: &str = "IONO_RESTORE";
+/// The value of [`RESTORE_VARIABLE`] in the replicas of a service.
+pub const RESTORED_BY_CONTROLLER: &str = "controller";
 
 /// The value of [`RESTORE_VARIABLE`], if one of the services has it.
 pub fn restore_source<'a>(services: impl IntoIterator<Item = &'a Service>) -> Option<&'a str> {

@@ -347,6 +347,19 @@ impl LeaseService for MemoryProvider {
         Ok(())
     }
 
+    /// Port 7 echoes, and nothing listens at the others.
+    async fn forward(&self, _: LeaseId, to: ReplicaPort) -> Result<PortConnection, ApiError> {
+        if to.port != 7 {
+            return Err(ApiError::conflict("refused", "nothing listens", ""));
+        }
+        let (near, far) = tokio::io::duplex(1_024);
+        tokio::spawn(async move {
+            let (mut input, mut output) = tokio::io::split(far);
+            tokio::io::copy(&mut input, &mut output).await
+        });
+        Ok(Box::new(near))
+    }
+
     async fn copy_in(&self, _: LeaseId, target: FilePath, archive: ByteStream) -> Result<(), ApiError> {
         let pieces: Vec<Bytes> = archive.try_collect().await?;
         self.files.lock().unwrap().insert(target.path, pieces.concat().into());

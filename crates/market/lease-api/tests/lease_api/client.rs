@@ -10,6 +10,7 @@ use futures::{StreamExt as _, TryStreamExt as _};
 use iono_identity::{Pin, ServerIdentity};
 use iono_lease_api::*;
 use iono_primitives::{LeaseId, OrderId};
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::time::timeout;
 
 use crate::fake::{DOMAIN, LEASE, WALLET, World, manifest};
@@ -199,6 +200,31 @@ async fn shells_and_streams_end_when_access_ends() {
         let cut: Vec<_> = world.audit.0.lock().unwrap().iter().map(|r| r.outcome.clone()).collect();
         assert!(cut.contains(&Outcome::CutOff(code.to_owned())), "{cut:?}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_port_without_frames_passes_bytes_until_access_ends() {
+    let world = World::start();
+    let client = world.client().await;
+    let port = |port| ReplicaPort { service: "web".into(), replica: None, port };
+    let refusal = client.connect_port(LEASE, &port(8)).await.map(drop).unwrap_err();
+    assert_eq!(refusal.code(), Some("refused"));
+    let refusal = client.connect_port(LeaseId(20), &port(7)).await.map(drop).unwrap_err();
+    assert_eq!(refusal.code(), Some("foreign_lease"));
+
+    let connection = client.connect_port(LEASE, &port(7)).await.unwrap().unwrap();
+    let (mut input, mut output) = tokio::io::split(connection);
+    let sent: Vec<u8> = (0..=250).cycle().take(300_000).collect();
+    let mut received = vec![0; sent.len()];
+    let send = async {
+        output.write_all(&sent).await?;
+        output.flush().await
+    };
+    tokio::try_join!(send, input.read_exact(&mut received)).unwrap();
+    assert!(received == sent);
+
+    world.access.revoke(WALLET);
+    assert!(timeout(TEST_TIMEOUT, input.read_u8()).await.unwrap().is_err());
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -5,6 +5,7 @@
 
 use std::io;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::time::{Duration, Instant};
 
 use alloy::primitives::{B256, Bytes, U256};
@@ -18,7 +19,7 @@ use iono_client::{ErrorContext as _, ErrorKind, Result};
 use iono_gateway::{ByteStream, Connector};
 use iono_identity::client::LIFETIME;
 use iono_identity::{Domain, IdentityRequest, Pin, UnsignedIdentity};
-use iono_lease_api::{Client as ApiClient, ReplicaPort};
+use iono_lease_api::{Client as ApiClient, ClientError, ReplicaPort};
 use iono_primitives::{LeaseId, WalletId};
 use iono_time::HOUR;
 use parking_lot::Mutex;
@@ -83,6 +84,8 @@ pub(super) struct Link {
     port: ReplicaPort,
     /// `None` while the provider's endpoint cannot be used.
     client: Mutex<Option<ApiClient>>,
+    /// Whether the provider's release forwards a port only over a WebSocket.
+    needs_frames: AtomicBool,
 }
 
 /// A link, and what its present client was made from.
@@ -94,7 +97,13 @@ pub(super) struct KeptLink {
 impl KeptLink {
     pub(super) fn new(lease: u64, target: &Target) -> Self {
         let port = ReplicaPort { service: target.service.clone(), replica: None, port: target.port };
-        Self { link: Arc::new(Link { lease: LeaseId(lease), port, client: Mutex::new(None) }), made: None }
+        let link = Link {
+            lease: LeaseId(lease),
+            port,
+            client: Mutex::new(None),
+            needs_frames: AtomicBool::new(false),
+        };
+        Self { link: Arc::new(link), made: None }
     }
 
     /// Gives the link a new client if the route has changed, or if its certificate is old.
@@ -116,6 +125,15 @@ impl Link {
     pub(super) fn client(&self) -> Option<ApiClient> {
         self.client.lock().clone()
     }
+
+    async fn connect_with_frames(&self, client: &ApiClient) -> io::Result<Box<dyn ByteStream>> {
+        let session = client.forward(self.lease, &self.port).await.map_err(io::Error::other)?;
+        let output =
+            session.output.map(|piece| piece.or_fail(ErrorKind::Provider, "the connection was cut off"));
+        let (near, far) = tokio::io::duplex(BUFFER_BYTES);
+        tokio::spawn(relay(ShellSession { input: session.input, output: output.boxed() }, far));
+        Ok(Box::new(near))
+    }
 }
 
 #[async_trait]
@@ -123,11 +141,17 @@ impl Connector for Link {
     async fn connect(&self) -> io::Result<Box<dyn ByteStream>> {
         let client =
             self.client().ok_or_else(|| io::Error::other("the provider's endpoint cannot be used"))?;
-        let session = client.forward(self.lease, &self.port).await.map_err(io::Error::other)?;
-        let output =
-            session.output.map(|piece| piece.or_fail(ErrorKind::Provider, "the connection was cut off"));
-        let (near, far) = tokio::io::duplex(BUFFER_BYTES);
-        tokio::spawn(relay(ShellSession { input: session.input, output: output.boxed() }, far));
-        Ok(Box::new(near))
+        if !self.needs_frames.load(Relaxed) {
+            match client.connect_port(self.lease, &self.port).await.map_err(io::Error::other)? {
+                Some(stream) => return Ok(Box::new(stream)),
+                None => self.needs_frames.store(true, Relaxed),
+            }
+        }
+        self.connect_with_frames(&client).await
+    }
+
+    async fn reaches_provider(&self) -> bool {
+        let Some(client) = self.client() else { return false };
+        matches!(client.status(self.lease).await, Ok(_) | Err(ClientError::Refused { .. }))
     }
 }

@@ -3,17 +3,18 @@
 
 use bytes::{Bytes, BytesMut};
 use futures::StreamExt as _;
-use iono_lease_api::{ApiError, ShellInput, ShellOutput, ShellSession};
-use iono_runtime::Connection;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::sync::mpsc;
+
+use crate::service::PortConnection;
+use crate::{ApiError, ShellInput, ShellOutput, ShellSession};
 
 const PIECE_BYTES: usize = 64 << 10;
 /// Pieces in flight in each direction.
 const QUEUE_LENGTH: usize = 4;
 
 /// The session of a connection. It ends when both directions have, or when it is dropped.
-pub(super) fn session(connection: Connection) -> ShellSession<ApiError> {
+pub(crate) fn session(connection: PortConnection) -> ShellSession<ApiError> {
     let ((input, mut inputs), (outputs, mut output)) =
         (mpsc::channel(QUEUE_LENGTH), mpsc::channel(QUEUE_LENGTH));
     tokio::spawn(async move {
