@@ -56,6 +56,7 @@ pub(crate) async fn extend(context: &Context, args: &Extend) -> Result<Report> {
         return start_renewal(&lease, &plan, args.duration).await;
     }
     let Some(seconds) = args.duration.filter(|_| !args.no_renew) else { return end_renewal(&lease).await };
+    Box::pin(lease.check_more_time_is_served()).await?;
     let extended = match &args.max_rate {
         Some(max_rate) => lease.extend_at_most(seconds, max_rate).await?,
         None => lease.extend(seconds).await?,

@@ -7,6 +7,7 @@ pub(crate) mod completion;
 mod copy;
 mod elsewhere;
 pub(crate) mod endpoints;
+mod extension_check;
 pub(crate) mod find_order;
 mod forward;
 mod gas;
