@@ -68,7 +68,7 @@ pub(crate) fn provider_count(services: &Services) -> u32 {
 pub(crate) async fn prepare(network: &mut Network, services: &Services, provider_count: u32) -> Result<()> {
     for service in services {
         match service {
-            Service::Storage => storage::prepare(network).await?,
+            Service::Storage => storage::prepare(network, services).await?,
             Service::Functions => functions::prepare(network)?,
             Service::Vpn => vpn::prepare(network).await?,
             Service::Hosted => hosted::prepare(network, provider_count)?,
@@ -81,7 +81,7 @@ pub(crate) async fn prepare(network: &mut Network, services: &Services, provider
 pub(crate) async fn start(network: &mut Network, services: &Services) -> Result<()> {
     for service in services {
         match service {
-            Service::Storage => storage::start(network).await?,
+            Service::Storage => storage::start(network, services).await?,
             // Providers run the nodes of functions and hosted controllers themselves.
             Service::Functions | Service::Hosted => {}
             Service::Vpn => vpn::start(network).await?,

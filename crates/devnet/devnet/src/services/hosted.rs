@@ -1,4 +1,7 @@
-//! Hosted services: a controller in a lease has to reach the chain and the providers, so they get an [`outside`](crate::outside) address.
+//! Hosted services: a controller in a lease has to reach the chain, the providers and its vault, so they get an
+//! [`outside`](crate::outside) address.
+
+use std::net::SocketAddr;
 
 use iono_client::Result;
 
@@ -25,14 +28,19 @@ pub(super) fn missing_on_machine() -> Vec<Missing> {
 }
 
 pub(super) fn prepare(network: &mut Network, provider_count: u32) -> Result<()> {
-    let address = network.slot().outside_link().address;
     network.forward_from_outside(network.chain_port())?;
     for number in 1..=provider_count {
         let port = providers::lease_api_port(network, number)?;
-        network.forward_from_outside(port)?;
-        network.change_provider(number, &format!("public.endpoint = '{address}:{port}'"));
+        let endpoint = publish(network, port)?;
+        network.change_provider(number, &format!("public.endpoint = '{endpoint}'"));
     }
     Ok(())
+}
+
+/// Lets containers reach a port of the loopback address. Returns the address for that, which this machine reaches too.
+pub(super) fn publish(network: &mut Network, port: u16) -> Result<SocketAddr> {
+    network.forward_from_outside(port)?;
+    Ok(SocketAddr::from((network.slot().outside_link().address, port)))
 }
 
 pub(super) fn next_steps(state: &State) -> Vec<String> {

@@ -1,15 +1,17 @@
 //! What holders, the indexer and the exit have in common: an address on this machine, and a key that pays for gas.
 
+use std::net::{Ipv4Addr, SocketAddr};
+
 use iono_client::{Error, ErrorKind, Result};
 
 use crate::daemon::Daemon;
 use crate::keys;
 use crate::network::Network;
 
-/// The address at which a daemon listens, as `HOST:PORT`. It is the same at every start.
-pub(super) fn listen_address(network: &mut Network, name: &str) -> Result<String> {
+/// The address at which a daemon listens. It is the same at every start.
+pub(super) fn listen_address(network: &mut Network, name: &str) -> Result<SocketAddr> {
     let port = network.port(&format!("{name} listen"))?;
-    Ok(format!("127.0.0.1:{port}"))
+    Ok(SocketAddr::from((Ipv4Addr::LOCALHOST, port)))
 }
 
 /// Gives a daemon a key and ether. Returns the endpoint by which others name it, as `KEY@HOST:PORT`.
