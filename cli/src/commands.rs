@@ -24,6 +24,7 @@ mod interrupt;
 #[cfg(feature = "jobs")]
 mod jobs;
 mod lease_name;
+mod lease_or_service;
 mod lifecycle;
 mod logs;
 mod manifest;
@@ -123,10 +124,10 @@ pub(crate) async fn run(context: &Context, command: Command) -> Result<Report> {
         Command::Manifest(args) => manifest::run(context, &args).await,
         Command::Bids(args) => bids::run(context, &args).await,
         Command::Ps(args) => ps::run(context, &args).await,
-        Command::Status(args) => status::run(context, &args).await,
-        Command::Logs(args) => logs::logs(context, &args).await,
+        Command::Status(args) => lease_or_service::status(context, &args).await,
+        Command::Logs(args) => lease_or_service::logs(context, &args).await,
         Command::Events(args) => logs::events(context, &args).await,
-        Command::Shell(args) => shell::run(context, &args).await,
+        Command::Shell(args) => lease_or_service::shell(context, &args).await,
         #[cfg(feature = "ssh")]
         Command::Ssh(args) => ssh::run(context, &args).await,
         Command::PortForward(args) => port_forward::run(context, &args).await,

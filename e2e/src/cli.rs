@@ -109,6 +109,20 @@ impl Iono {
         Ok(RunningCommand { lines, command: args.join(" "), _child: child })
     }
 
+    /// Lets `iono watch` look once without patience. Gives each message as its change and its finding, such as
+    /// `new lease:2:crash`.
+    ///
+    /// # Errors
+    /// When it takes too long, or prints anything but messages.
+    pub async fn watch_once(&self) -> Result<Vec<String>> {
+        let output = self.output(&["watch", "--once", "--json", "--patience", "0s"]).await?;
+        let describe = |line: &str| {
+            let message: Value = serde_json::from_str(line)?;
+            Ok(format!("{} {}", text(&message, "/change")?, text(&message, "/finding")?))
+        };
+        String::from_utf8_lossy(&output.stdout).lines().map(describe).collect()
+    }
+
     /// Runs a command that must fail, and gives its exit code and stderr.
     ///
     /// # Errors

@@ -1,5 +1,4 @@
-// How long money lasts, and which leases need their owner.
-import { span } from "./format";
+// How long money lasts, and which leases have ended.
 import type { Funds, LeaseSummary, LeaseTotals } from "./types";
 
 const ENDED_STATES = ["closed", "void", "cancelled"];
@@ -35,13 +34,4 @@ export function secondsOfMoney(totals: LeaseTotals, funds: Funds): number | null
     ({ token, per_hour, paid_ahead }) => (available(funds, token) + Number(paid_ahead)) / Number(per_hour),
   );
   return hours.length > 0 ? Math.min(...hours) * 3_600 : null;
-}
-
-/** What is wrong with a lease that has not ended, as the rest of a sentence about it; `null` if nothing is. */
-export function troubleOf(lease: LeaseSummary): string | null {
-  if (lease.warning && lease.seconds_left !== null) return `ends in ${span(lease.seconds_left)}`;
-  if (lease.state === "paused") return "is paused";
-  if (lease.provider_error) return `cannot be checked: ${lease.provider_error}`;
-  const problem = lease.services?.find((service) => service.problem)?.problem;
-  return problem ? `has a problem: ${problem.message}` : null;
 }

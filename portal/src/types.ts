@@ -384,6 +384,8 @@ export interface components {
         /** @description A function with the budgets of the connected account, and those of the key of `iono`. */
         FunctionDetails: {
             backlog: components["schemas"]["Backlog"];
+            /** @description What needs the attention of its owner, or of these payers. */
+            findings: components["schemas"]["HealthFinding"][];
             function: components["schemas"]["FunctionSummary"];
             life: components["schemas"]["FunctionLife"];
             terminal_budgets: components["schemas"]["BudgetSummary"][];
@@ -584,6 +586,8 @@ export interface components {
         /** @description What the chain and the providers know of a job that no process follows. */
         JobNews: {
             ended: components["schemas"]["UnfetchedEnd"] | null;
+            /** @description What needs its owner's attention. */
+            findings: components["schemas"]["HealthFinding"][];
             /** Format: uint64 */
             paid_until: number | null;
             summary: components["schemas"]["JobSummary"];
@@ -908,6 +912,71 @@ export interface components {
             state: string;
             /** @description With its key; `null` once it has ended. */
             url: string | null;
+        };
+        /** @description A lease in the list. */
+        ListedLease: {
+            /** @description The account's right to it. */
+            access: components["schemas"]["Access"];
+            /** @description Why the lease was closed. */
+            close_reason: string | null;
+            /**
+             * Format: uint32
+             * @description Desired replicas of a live lease.
+             */
+            desired: number | null;
+            /**
+             * Format: uint64
+             * @description End of the paid time in unix seconds.
+             */
+            ends_at: number | null;
+            /** @description What needs its tenant's attention. */
+            findings: components["schemas"]["HealthFinding"][];
+            /**
+             * Format: uint64
+             * @description The same number, once it is matched.
+             */
+            lease: number | null;
+            /** @description The manifest's name, else the names of its services. */
+            name: string | null;
+            /**
+             * Format: uint64
+             * @description The order's number.
+             */
+            order: number;
+            /**
+             * Format: uint32
+             * @description The provider's number.
+             */
+            provider: number | null;
+            /** @description Why the provider of a live lease gave no answer. */
+            provider_error: string | null;
+            /** @description The lease's price, or the order's highest one. */
+            rate_per_hour: components["schemas"]["HourlyRate"];
+            /**
+             * Format: uint32
+             * @description Ready replicas of a live lease.
+             */
+            ready: number | null;
+            /**
+             * Format: uint64
+             * @description Paid time that remains.
+             */
+            seconds_left: number | null;
+            /** @description Its services, if the provider was asked and answered. */
+            services: components["schemas"]["ServiceSummary"][] | null;
+            /** @description `bidding`, `void`, `cancelled`, `pending`, `active`, `paused` or `closed`. */
+            state: string;
+            /** @description Symbol of the payment token. */
+            token: string;
+            /** @description Public URLs. */
+            urls: string[];
+            /**
+             * Format: uint64
+             * @description The escrow wallet's number.
+             */
+            wallet: number;
+            /** @description Set when the paid time ends soon. */
+            warning: components["schemas"]["MoneyWarning"] | null;
         };
         /** @description An exit in a list, with its country. */
         LocatedExit: {
@@ -1561,12 +1630,143 @@ export interface components {
             links: components["schemas"]["LinkInfo"][];
             sites: components["schemas"]["SiteInfo"][];
         };
+        /** @description An order or a lease on its own page. */
+        ShownLease: components["schemas"]["OrderDetails"] | {
+            /** @description Why the lease was closed. */
+            close_reason: string | null;
+            /** @description All that it has cost until now: its time, and the match fee. `null` when `spent` is. */
+            cost: components["schemas"]["Amount"] | null;
+            /** @description Address of the provider's lease API. */
+            endpoint: string;
+            /**
+             * Format: uint64
+             * @description End of the paid time in unix seconds.
+             */
+            ends_at: number | null;
+            /** @description What needs its tenant's attention. */
+            findings: components["schemas"]["HealthFinding"][];
+            /**
+             * Format: uint64
+             * @description The lease's number.
+             */
+            lease: number;
+            /** @description Limits that replicas have reached, such as that of processes. */
+            limits_hit: components["schemas"]["LimitHit"][];
+            /** @description What it holds for the time that is not settled. */
+            locked: components["schemas"]["Amount"];
+            /** @description Hash of the manifest that the provider has. */
+            manifest_hash: string | null;
+            /** @description What its order paid to be matched. */
+            match_fee: components["schemas"]["Amount"];
+            /** @description Why it is paused. */
+            paused_reason: string | null;
+            /** @description Public ports. */
+            ports: components["schemas"]["PublicPort"][];
+            /**
+             * Format: uint32
+             * @description The provider's number.
+             */
+            provider: number;
+            /** @description Why the provider gave no answer. */
+            provider_error: components["schemas"]["Failure"] | null;
+            /** @description The price, before fees. */
+            rate_per_hour: components["schemas"]["HourlyRate"];
+            /**
+             * Format: uint64
+             * @description Paid time that remains.
+             */
+            seconds_left: number | null;
+            /** @description Its services, if the provider answers. */
+            services: components["schemas"]["ServiceStatus"][] | null;
+            /** @description The cost of its time until now, with the payer's fee; exact if its logs take few requests, else but for some of the token's smallest units. `null` for a changed lease on a market of an earlier release, without its logs. */
+            spent: components["schemas"]["Amount"] | null;
+            /** @description The same until its end. */
+            spent_at_end: components["schemas"]["Amount"] | null;
+            /** @description `pending`, `active`, `paused` or `closed`. */
+            state: string;
+            /** @description Symbol of the payment token. */
+            token: string;
+            /** @description Public URLs. */
+            urls: string[];
+            /**
+             * Format: uint64
+             * @description Until when the persistent volumes of an ended lease can be read, in unix seconds.
+             */
+            volumes_kept_until: number | null;
+            /**
+             * Format: uint64
+             * @description The escrow wallet's number.
+             */
+            wallet: number;
+            /** @description Set when the paid time ends soon, and no renewal will prolong it. */
+            warning: components["schemas"]["MoneyWarning"] | null;
+        };
         ShownProfile: {
             file_name: string;
             name: string;
             /** @description An SVG image, unless the protocol's clients read none. */
             qr: string | null;
             text: string;
+        };
+        /** @description A vault on its page. */
+        ShownVault: {
+            /**
+             * Format: uint64
+             * @description Of all objects.
+             */
+            bytes: number;
+            /**
+             * Format: uint64
+             * @description In its journal.
+             */
+            commits: number;
+            /**
+             * Format: uint64
+             * @description How long that pays rent and fee; `null` without them.
+             */
+            days_left: number | null;
+            /** @description What needs its owner's attention. */
+            findings: components["schemas"]["HealthFinding"][];
+            /** @description The id of its fund. */
+            fund: string;
+            /** @description Empty if the indexer does not answer, or the fund is closed. */
+            holders: components["schemas"]["HolderStatus"][];
+            /** @description Where its indexer is. */
+            indexer: string;
+            /** @description Whether large slices are ten shards, of which six restore them. */
+            is_coded: boolean;
+            /**
+             * Format: uint32
+             * @description The fewest that one has; `null` without slices, or if the indexer does not answer.
+             */
+            min_replicas: number | null;
+            /**
+             * Format: uint32
+             * @description The fewest shards that such a slice has.
+             */
+            min_shards: number | null;
+            /** @description The fund's money that no voucher has promised. */
+            money_left: components["schemas"]["Amount"];
+            /** @description That, for 30 days. */
+            monthly_fee: components["schemas"]["Amount"];
+            /** @description Of all holders, for 30 days. */
+            monthly_rent: components["schemas"]["Amount"];
+            /**
+             * Format: uint64
+             * @description Their number.
+             */
+            objects: number;
+            /** @description What the indexer cannot do, or why it does not answer. */
+            problem: string | null;
+            /**
+             * Format: uint8
+             * @description What each slice should have.
+             */
+            replicas: number;
+            /** @description Where its standby is. */
+            standby: string | null;
+            /** @description The symbol of the fund's token. */
+            token: string;
         };
         /** @description A site, for its owner. */
         SiteInfo: {
@@ -1832,64 +2032,6 @@ export interface components {
              */
             since: number;
         };
-        /** @description What the journal, the chain and the indexer say of a vault. */
-        VaultStatus: {
-            /**
-             * Format: uint64
-             * @description Of all objects.
-             */
-            bytes: number;
-            /**
-             * Format: uint64
-             * @description In its journal.
-             */
-            commits: number;
-            /**
-             * Format: uint64
-             * @description How long that pays rent and fee; `null` without them.
-             */
-            days_left: number | null;
-            /** @description The id of its fund. */
-            fund: string;
-            /** @description Empty if the indexer does not answer, or the fund is closed. */
-            holders: components["schemas"]["HolderStatus"][];
-            /** @description Where its indexer is. */
-            indexer: string;
-            /** @description Whether large slices are ten shards, of which six restore them. */
-            is_coded: boolean;
-            /**
-             * Format: uint32
-             * @description The fewest that one has; `null` without slices, or if the indexer does not answer.
-             */
-            min_replicas: number | null;
-            /**
-             * Format: uint32
-             * @description The fewest shards that such a slice has.
-             */
-            min_shards: number | null;
-            /** @description The fund's money that no voucher has promised. */
-            money_left: components["schemas"]["Amount"];
-            /** @description That, for 30 days. */
-            monthly_fee: components["schemas"]["Amount"];
-            /** @description Of all holders, for 30 days. */
-            monthly_rent: components["schemas"]["Amount"];
-            /**
-             * Format: uint64
-             * @description Their number.
-             */
-            objects: number;
-            /** @description What the indexer cannot do, or why it does not answer. */
-            problem: string | null;
-            /**
-             * Format: uint8
-             * @description What each slice should have.
-             */
-            replicas: number;
-            /** @description Where its standby is. */
-            standby: string | null;
-            /** @description The symbol of the fund's token. */
-            token: string;
-        };
         /** @description How a device connects. */
         VpnProtocol: "wireguard" | "openvpn" | "shadowsocks" | "shadowsocks2022";
         Access: Rest.Access;
@@ -1922,6 +2064,8 @@ export interface components {
         ExtendRequest: Rest.ExtendRequest;
         Extended: Rest.Extended;
         Failure: Rest.Failure;
+        FindingKind: Rest.FindingKind;
+        FindingSeverity: Rest.FindingSeverity;
         FreeCapacity: Rest.FreeCapacity;
         FreeGpus: Rest.FreeGpus;
         Funded: Rest.Funded;
@@ -1929,6 +2073,7 @@ export interface components {
         GpuCheck: Rest.GpuCheck;
         GpuSpeed: Rest.GpuSpeed;
         GpuStats: Rest.GpuStats;
+        HealthFinding: Rest.HealthFinding;
         HourlyRate: Rest.HourlyRate;
         Job: Rest.Job;
         JobEvent: Rest.JobEvent;
@@ -1984,6 +2129,7 @@ export interface components {
         ResumeRequest: Rest.ResumeRequest;
         ScaleRequest: Rest.ScaleRequest;
         Service: Rest.Service;
+        ServiceOutage: Rest.ServiceOutage;
         ServiceReplica: Rest.ServiceReplica;
         ServiceRequest: Rest.ServiceRequest;
         ServiceStatus: Rest.ServiceStatus;
@@ -2064,6 +2210,7 @@ export type LightNode = components['schemas']['LightNode'];
 export type LightNodeDelegation = components['schemas']['LightNodeDelegation'];
 export type LightNodeStatus = components['schemas']['LightNodeStatus'];
 export type LinkInfo = components['schemas']['LinkInfo'];
+export type ListedLease = components['schemas']['ListedLease'];
 export type LocatedExit = components['schemas']['LocatedExit'];
 export type Lock = components['schemas']['Lock'];
 export type ManifestCheck = components['schemas']['ManifestCheck'];
@@ -2097,7 +2244,9 @@ export type RewardStatement = components['schemas']['RewardStatement'];
 export type ServiceImage = components['schemas']['ServiceImage'];
 export type ServiceManifest = components['schemas']['ServiceManifest'];
 export type Shared = components['schemas']['Shared'];
+export type ShownLease = components['schemas']['ShownLease'];
 export type ShownProfile = components['schemas']['ShownProfile'];
+export type ShownVault = components['schemas']['ShownVault'];
 export type SiteInfo = components['schemas']['SiteInfo'];
 export type SiteState = components['schemas']['SiteState'];
 export type SizedTemplate = components['schemas']['SizedTemplate'];
@@ -2116,7 +2265,6 @@ export type TierStanding = components['schemas']['TierStanding'];
 export type TokenBalance = components['schemas']['TokenBalance'];
 export type UnbondingRequest = components['schemas']['UnbondingRequest'];
 export type UsePeriod = components['schemas']['UsePeriod'];
-export type VaultStatus = components['schemas']['VaultStatus'];
 export type VpnProtocol = components['schemas']['VpnProtocol'];
 export type Access = components['schemas']['Access'];
 export type Amount = components['schemas']['Amount'];
@@ -2148,6 +2296,8 @@ export type Executed = components['schemas']['Executed'];
 export type ExtendRequest = components['schemas']['ExtendRequest'];
 export type Extended = components['schemas']['Extended'];
 export type Failure = components['schemas']['Failure'];
+export type FindingKind = components['schemas']['FindingKind'];
+export type FindingSeverity = components['schemas']['FindingSeverity'];
 export type FreeCapacity = components['schemas']['FreeCapacity'];
 export type FreeGpus = components['schemas']['FreeGpus'];
 export type Funded = components['schemas']['Funded'];
@@ -2155,6 +2305,7 @@ export type FundsStatus = components['schemas']['FundsStatus'];
 export type GpuCheck = components['schemas']['GpuCheck'];
 export type GpuSpeed = components['schemas']['GpuSpeed'];
 export type GpuStats = components['schemas']['GpuStats'];
+export type HealthFinding = components['schemas']['HealthFinding'];
 export type HourlyRate = components['schemas']['HourlyRate'];
 export type Job = components['schemas']['Job'];
 export type JobEvent = components['schemas']['JobEvent'];
@@ -2210,6 +2361,7 @@ export type Restarted = components['schemas']['Restarted'];
 export type ResumeRequest = components['schemas']['ResumeRequest'];
 export type ScaleRequest = components['schemas']['ScaleRequest'];
 export type Service = components['schemas']['Service'];
+export type ServiceOutage = components['schemas']['ServiceOutage'];
 export type ServiceReplica = components['schemas']['ServiceReplica'];
 export type ServiceRequest = components['schemas']['ServiceRequest'];
 export type ServiceStatus = components['schemas']['ServiceStatus'];

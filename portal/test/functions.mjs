@@ -71,7 +71,9 @@ await usePortal(link, rpc, account, async ({ portal, page }) => {
     Object.assign(json.function, { name: text, code: text, hosts: [text] });
     Object.assign(json.function.nodes[0], { state: text, minority: 1, absent: 1 });
     Object.assign(json.function.calls[0], { status: "disagreed", time: 2 ** 63 });
-    json.life.warning = "price stops within 5 h";
+    json.findings = [
+      { name: "ending", severity: "warning", text: "it stops within 5 h", remedy: "Extend it" },
+    ];
     json.backlog.open_triggers = { count: 8, oldest_at: null, why: text };
     json.backlog.dropped_triggers = [{ reason: "queue_full", count: 3, last_at: 1 }];
     await route.fulfill({ json });
@@ -79,7 +81,7 @@ await usePortal(link, rpc, account, async ({ portal, page }) => {
   await open("price");
   await table("Calls").getByText("no agreement").waitFor();
   assert.equal(await page.getByText(`${MARKUP}\ufffd`).count(), 5);
-  await page.getByText("price stops within 5 h").waitFor();
+  await page.getByText("It stops within 5 h").waitFor();
   await table("Dropped triggers").getByText("queue full").waitFor();
   await portal.check("a stranger's function");
   return {};

@@ -135,7 +135,7 @@ pub(crate) struct Ps {
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:\n  iono status 12\n  iono status 12 --json")]
 pub(crate) struct Status {
-    /// The lease, by number or name
+    /// The lease, by number or name, or a service
     pub(crate) lease: String,
 }
 
@@ -147,7 +147,7 @@ Examples:
   iono logs 12 --service web --tail 20 -f
   iono logs 12 --since 10m --json")]
 pub(crate) struct Logs {
-    /// The lease, by number or name
+    /// The lease, by number or name, or a service
     pub(crate) lease: String,
     /// Follow
     #[arg(long, short)]
@@ -185,7 +185,7 @@ Examples:
   iono shell 12 --user root -- apt-get update
   echo hi | iono shell 12 --no-tty -- cat")]
 pub(crate) struct Shell {
-    /// The lease, by number or name
+    /// The lease, by number or name, or a service
     pub(crate) lease: String,
     #[command(flatten)]
     pub(crate) place: Place,

@@ -27,6 +27,11 @@ pub(crate) enum Service {
     /// How a service and its replicas are doing, and what it can still spend
     #[command(after_help = "Examples:\n  iono service status chat\n  iono service status chat --json")]
     Status(Named),
+    /// Acknowledge that a service has lost data, which ends the warning about it
+    ///
+    /// Until then `iono service status`, `iono watch`, /readyz and the portal report the loss. A later one is reported anew.
+    #[command(after_help = "Examples:\n  iono service ack shop")]
+    Ack(Named),
     Logs(Logs),
     Scale(Scale),
     /// Close all of a service's leases, revoke its spending key, and take back its tokens and ether

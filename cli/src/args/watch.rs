@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use clap::{Args, ValueEnum};
 
-/// Report low funds, ends, crashes, notices, and services and vaults in danger
+/// Report low funds, ends, crashes, outages and lost data of all that you rent
 ///
 /// Each finding is reported once, with what to do, and again when it gets worse or is resolved. A
 /// message that cannot be delivered is sent again. Nothing is sent to the chain.

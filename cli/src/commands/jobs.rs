@@ -13,6 +13,7 @@ mod view;
 
 use iono_client::{Error, ErrorKind, Result};
 use iono_jobs::{JobState, RunMode};
+use iono_time::unix_now;
 
 use self::follow::follow;
 use self::progress::JobProgress;
@@ -33,7 +34,7 @@ pub(crate) async fn run(context: &Context, args: Jobs) -> Result<Report> {
         JobsCommand::List { local: true } => Ok(view::list(&find::saved(context))),
         JobsCommand::List { local: false } => Ok(view::list(&find::all(context).await)),
         JobsCommand::Logs { id, task } => logs(context, &id.job, task).await,
-        JobsCommand::Show(JobId { job }) => Ok(view::report(&find::status(context, &job).await?)),
+        JobsCommand::Show(JobId { job }) => show(context, &job).await,
         JobsCommand::Stop(JobId { job }) => Box::pin(stop(context, &job)).await,
         JobsCommand::Cancel(JobId { job }) => {
             let job = store.take_over(&find::id(context, &job).await?).await?;
@@ -52,6 +53,15 @@ pub(crate) async fn run(context: &Context, args: Jobs) -> Result<Report> {
         JobsCommand::Resume { id, budget } => resume(context, &id.job, RunMode::Finish, budget).await,
         JobsCommand::Fetch(id) => resume(context, &id.job, RunMode::Fetch, None).await,
     }
+}
+
+async fn show(context: &Context, id: &str) -> Result<Report> {
+    let status = find::status(context, id).await?;
+    let findings = status.findings(unix_now());
+    findings.iter().for_each(|finding| context.output.warn(&finding.to_string()));
+    let mut report = view::report(&status);
+    report.json["findings"] = serde_json::json!(findings);
+    Ok(report)
 }
 
 async fn resume(context: &Context, id: &str, mode: RunMode, budget: Option<String>) -> Result<Report> {

@@ -5,11 +5,10 @@ use std::io::{IsTerminal as _, Write as _};
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use iono_client::{Lease, Result, time};
 use iono_lease_api::{LogLine, LogQuery};
-use iono_time::machine_unix_now;
 use serde::Serialize;
 
 use super::lease_name;
-use crate::args::lease::{Events, Logs};
+use crate::args::lease::Events;
 use crate::context::Context;
 use crate::output::{Output, Report, write_out};
 
@@ -46,19 +45,12 @@ impl Writer {
     }
 }
 
-pub(crate) async fn logs(context: &Context, args: &Logs) -> Result<Report> {
-    let lease = lease_name::find(context, &args.lease).await?;
-    let labels = args.service.is_none() && has_several_replicas(&lease).await;
-    let query = LogQuery {
-        service: args.service.clone(),
-        follow: args.follow,
-        tail: args.tail,
-        since: args.since.map(|since| machine_unix_now().saturating_sub(since.as_secs())),
-    };
-    let mut writer = Writer::new(context.output.clone(), args.follow);
-    let mut lines = if args.follow { lease.follow_logs(&query).await? } else { lease.logs(&query).await? };
-    let mut unfinished = if args.follow && !context.output.json {
-        lease.unfinished_lines(args.service.as_deref()).await?
+pub(super) async fn of_lease(context: &Context, lease: &Lease, query: &LogQuery) -> Result<Report> {
+    let labels = query.service.is_none() && has_several_replicas(lease).await;
+    let mut writer = Writer::new(context.output.clone(), query.follow);
+    let mut lines = if query.follow { lease.follow_logs(query).await? } else { lease.logs(query).await? };
+    let mut unfinished = if query.follow && !context.output.json {
+        lease.unfinished_lines(query.service.as_deref()).await?
     } else {
         stream::pending().boxed()
     };

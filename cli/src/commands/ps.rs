@@ -2,7 +2,7 @@
 
 use iono_client::costs::LeaseBill;
 use iono_client::funds::Access;
-use iono_client::lease::{LeaseList, LeaseSummary};
+use iono_client::lease::{LeaseHealth, LeaseList, LeaseSummary};
 use iono_client::{Result, time};
 use iono_primitives::CloseReason;
 use serde::Serialize;
@@ -37,17 +37,19 @@ struct Columns {
 pub(crate) async fn run(context: &Context, args: &Ps) -> Result<Report> {
     let owner = context.address().await?;
     let mut overview = context.client().await?.lease_overview(args.all).await?;
-    for (lease, until) in overview.volumes_kept_until {
+    for (lease, until) in &overview.volumes_kept_until {
         let until = time::format_timestamp(until.saturating_mul(1_000));
         context.output.warn(&format!(
             "lease {lease} has ended, and its files are deleted at {until}; \
              `iono cp` gets them, or `iono jobs fetch` for a job"
         ));
     }
-    let LeaseList { leases, omitted } = overview.list;
-    for warning in leases.iter().flat_map(LeaseSummary::warnings) {
-        context.output.warn(&warning);
+    let healths: Vec<LeaseHealth> =
+        overview.list.leases.iter().filter_map(|lease| overview.health_of(lease)).collect();
+    for finding in LeaseHealth::findings_of(&healths) {
+        context.output.warn(&finding.to_string());
     }
+    let LeaseList { leases, omitted } = overview.list;
     if leases.is_empty() {
         context.output.note(&if omitted == 0 {
             format!("{owner} has no leases")
@@ -61,7 +63,6 @@ pub(crate) async fn run(context: &Context, args: &Ps) -> Result<Report> {
     for summary in leases {
         let renewal = overview.renewals.remove(&summary.order);
         let outlook = Outlook { renewal, notice: overview.notices.remove(&summary.order) };
-        outlook.warn(context, summary.order, summary.ends_at);
         let spending_key = overview.key_names.get(&summary.wallet).cloned();
         listed.push(Listed { summary, bill: None, outlook, spending_key });
     }

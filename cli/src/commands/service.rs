@@ -1,7 +1,7 @@
 //! `iono service`.
 
 mod changes;
-mod logs;
+pub(super) mod logs;
 mod relocate;
 mod request;
 mod show;
@@ -11,7 +11,7 @@ mod waiting;
 use std::path::PathBuf;
 
 use async_trait::async_trait;
-use iono_client::{Client, Error, ErrorKind, PrivateKeySigner, Result};
+use iono_client::{Client, Error, ErrorKind, Lease, PrivateKeySigner, Result};
 use iono_controller::{Folder, RunOptions, State, Status};
 use iono_service_commands::{Ending, Tenant};
 use iono_storage::Access;
@@ -33,6 +33,7 @@ pub(super) async fn run(context: &Context, args: Service) -> Result<Report> {
         Service::Up(args) => Box::pin(up::run(context, &args)).await,
         Service::Ls { all, wallet } => list(context, all, wallet).await,
         Service::Status(args) => status(context, &args).await,
+        Service::Ack(args) => changes::acknowledge(context, &args).await,
         Service::Logs(args) => logs::run(context, &args).await,
         Service::Scale(args) => changes::scale(context, &args).await,
         Service::Down { service, no_snapshot } => Box::pin(down(context, &service, no_snapshot)).await,
@@ -94,10 +95,24 @@ async fn list(context: &Context, with_ended: bool, wallet: Option<u64>) -> Resul
     Ok(Report::new(&ServiceList { services }, text))
 }
 
-async fn status(context: &Context, args: &Named) -> Result<Report> {
+pub(super) async fn status(context: &Context, args: &Named) -> Result<Report> {
     let status = iono_service_commands::status(context, named(args)).await?;
     status.warnings.iter().for_each(|warning| context.output.warn(warning));
     Ok(Report::new(&status, show::status(&status, Vec::new())))
+}
+
+/// The replica in which a command runs when it is given only the service's name.
+pub(super) async fn main_replica(context: &Context, args: &Named) -> Result<Lease> {
+    let status = iono_service_commands::status(context, named(args)).await?;
+    let name = &status.name;
+    let lease = status.main_replica().ok_or_else(|| {
+        Error::new(ErrorKind::Workload, format!("the service {name} has no running replica"))
+            .hint(format!("`iono service status {name}` says why"))
+    })?;
+    if status.replicas.len() > 1 {
+        context.output.note(&format!("this is lease {lease}, one of the replicas of {name}"));
+    }
+    Ok(context.client().await?.lease(lease))
 }
 
 async fn down(context: &Context, args: &Named, skips_snapshot: bool) -> Result<Report> {

@@ -4,7 +4,7 @@ use std::io::IsTerminal as _;
 
 use futures::StreamExt as _;
 use iono_client::lease::Replica;
-use iono_client::{Error, ErrorContext, ErrorKind, Result};
+use iono_client::{Error, ErrorContext, ErrorKind, Lease, Result};
 use iono_lease_api::{ShellInput, ShellOutput, TtySize};
 use nix::sys::termios::{self, SetArg, Termios};
 use serde::Serialize;
@@ -12,7 +12,6 @@ use tokio::io::{AsyncRead, AsyncReadExt as _};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::mpsc;
 
-use super::lease_name;
 use crate::args::lease::Shell;
 use crate::context::Context;
 use crate::output::{Output, Report, write_out};
@@ -30,8 +29,7 @@ struct Exited {
     stderr: String,
 }
 
-pub(crate) async fn run(context: &Context, args: &Shell) -> Result<Report> {
-    let lease = lease_name::find(context, &args.lease).await?;
+pub(super) async fn in_lease(context: &Context, lease: &Lease, args: &Shell) -> Result<Report> {
     let replica = lease.replica(args.place.service.as_deref(), args.place.replica).await?;
     let command = if args.command.is_empty() { vec!["/bin/sh".to_owned()] } else { args.command.clone() };
     let at_terminal = std::io::stdin().is_terminal() && std::io::stdout().is_terminal();

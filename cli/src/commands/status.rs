@@ -5,12 +5,11 @@ pub(super) mod renewal;
 use iono_client::lease::{Lease, LeaseDetails, Notice, OrderDetails, Status};
 use iono_client::spending_keys::RenewalStatus;
 use iono_client::{Result, time};
+use iono_health::Finding;
 use iono_lease_api::PausedReason;
 use serde::Serialize;
 
-use super::lease_name;
 use super::text::of_which_match_fee;
-use crate::args;
 use crate::context::Context;
 use crate::output::{Report, format_pairs, table};
 
@@ -29,29 +28,19 @@ struct Shown<'a> {
     status: &'a Status,
     #[serde(flatten)]
     outlook: Outlook,
+    findings: Vec<Finding>,
 }
 
-impl Outlook {
-    pub(super) fn warn(&self, context: &Context, lease: u64, ends_at: Option<u64>) {
-        let of_notice =
-            self.notice.map(|notice| renewal::notice_warning(lease, notice, ends_at.unwrap_or_default()));
-        let of_renewal = self.renewal.as_ref().and_then(|status| renewal::warning(lease, status));
-        for warning in of_notice.into_iter().chain(of_renewal) {
-            context.output.warn(&warning);
-        }
-    }
-}
-
-pub(crate) async fn run(context: &Context, args: &args::lease::Status) -> Result<Report> {
-    let handle = lease_name::find(context, &args.lease).await?;
+pub(super) async fn of_lease(context: &Context, handle: &Lease) -> Result<Report> {
     let status = handle.status().await?;
     let verbose = context.output.verbose;
     let mut outlook = Outlook::default();
+    let mut findings = Vec::new();
     let text = match &status {
         Status::Order(order) => format_order(order, verbose),
         Status::Lease(lease) => {
-            for warning in lease.warnings() {
-                context.output.warn(&warning);
+            if lease.health().is_none() {
+                lease.warnings().iter().for_each(|warning| context.output.warn(warning));
             }
             if lease.close_reason.is_some() {
                 if let Some(reason) = lease.abuse_reason() {
@@ -60,8 +49,11 @@ pub(crate) async fn run(context: &Context, args: &args::lease::Status) -> Result
                 handle.suggest_mark().await;
             } else {
                 let (renewal, notice) = tokio::try_join!(handle.renewal(), handle.notice())?;
+                if let Some(health) = lease.health() {
+                    findings = health.with_outlook(renewal.as_ref(), notice).findings();
+                }
+                findings.iter().for_each(|finding| context.output.warn(&finding.to_string()));
                 outlook = Outlook { renewal, notice };
-                outlook.warn(context, lease.lease, lease.ends_at);
             }
             let state = match lease.close_reason {
                 None => lease.state.to_owned(),
@@ -73,7 +65,7 @@ pub(crate) async fn run(context: &Context, args: &args::lease::Status) -> Result
             format_lease(lease, state, &outlook, verbose) + &format_services(lease)
         }
     };
-    Ok(Report::new(&Shown { status: &status, outlook }, text))
+    Ok(Report::new(&Shown { status: &status, outlook, findings }, text))
 }
 
 fn format_order(order: &OrderDetails, verbose: bool) -> String {

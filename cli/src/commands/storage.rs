@@ -17,7 +17,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use iono_client::{Error, ErrorKind, Result};
-use iono_storage::{InitOptions, Vault};
+use iono_storage::{InitOptions, Vault, VaultHealth};
 
 use self::advice::{name_vault, name_vault_in_failure};
 use self::credential::ChosenAccess;
@@ -149,13 +149,15 @@ async fn perform(
     let with_name = |report: Report| Report { text: name_vault(&report.text, vault_name), ..report };
     match command {
         Command::Init { .. } | Command::Recover { .. } | Command::Status { check: false } => {
-            Ok(with_name(view::status(&vault.status().await?, &vault.undo_status().await?, vault.alarm())))
+            let status = vault.status().await?;
+            let health = VaultHealth::of(&vault, Some(vault_name)).with_status(&status);
+            Ok(with_name(view::status(&status, &vault.undo_status().await?, &health)))
         }
-        Command::Status { check: true } => Ok(with_name(view::checked_status(
-            &vault.checked_status().await?,
-            &vault.undo_status().await?,
-            &vault,
-        ))),
+        Command::Status { check: true } => {
+            let status = vault.checked_status().await?;
+            let health = VaultHealth::of(&vault, Some(vault_name)).with_status(&status);
+            Ok(with_name(view::checked_status(&status, &vault.undo_status().await?, &health)))
+        }
         Command::Lock | Command::Unlock => {
             let is_locked = matches!(command, Command::Lock);
             vault.set_locked(access.wallet()?, is_locked).await?;

@@ -25,6 +25,7 @@ pub(super) async fn run(context: &Context, args: &Watch) -> Result<Report> {
     let account = Account {
         signer: context.signer().await?,
         services_folder: context.home.services(),
+        jobs: context.home.jobs(),
         vaults_folder: context.home.root().join("storage"),
     };
     let address = account.signer.address();
@@ -33,14 +34,13 @@ pub(super) async fn run(context: &Context, args: &Watch) -> Result<Report> {
     let connect = async || context.client_with(drop).await;
     if args.once {
         let progress = output.progress();
-        progress.wait("looking at leases, spending keys, services and vaults");
+        progress.wait("looking at leases, jobs, spending keys, services, vaults and functions");
         let outcome = Box::pin(watcher.look(&connect)).await;
         drop(progress);
         return report_once(output, outcome);
     }
     output.note(&format!("watching {address}; Ctrl-C ends it"));
-    let interval = args.interval.map(|seconds| Duration::from_secs(seconds.into()));
-    Box::pin(watcher.run(&connect, interval, args.metrics, |outcome| show_troubles(output, outcome))).await?;
+    Box::pin(watcher.run(&connect, args.metrics, |outcome| show_troubles(output, outcome))).await?;
     Ok(Report::streamed(0))
 }
 
@@ -95,7 +95,8 @@ async fn settings(context: &Context, args: &Watch, destinations: &Destinations) 
         patience_seconds: args.patience.as_secs(),
         reminder_seconds: Some(args.remind.as_secs()).filter(|seconds| *seconds > 0),
     };
-    Ok(Settings { timing, ignored: args.ignore.clone(), state_file })
+    let interval = args.interval.map(|seconds| Duration::from_secs(seconds.into()));
+    Ok(Settings { timing, interval, ignored: args.ignore.clone(), state_file })
 }
 
 fn report_once(output: &Output, outcome: Option<Outcome>) -> Result<Report> {

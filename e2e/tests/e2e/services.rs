@@ -2,10 +2,13 @@
 
 mod faults;
 mod gas;
+mod health;
 mod hosted;
 mod models;
 mod renewal;
 mod scenario;
+mod silent_provider;
 mod snapshots;
 mod spending_keys;
+mod updates;
 mod watch;

@@ -1,5 +1,6 @@
 // One function: what it runs, how often each node agreed, its calls and its costs (SS-10).
 
+import { Findings } from "../findings";
 import { amount, date, fileName, short, span, spon } from "../format";
 import { useLoaded } from "../load";
 import { Pending } from "../states";
@@ -33,7 +34,7 @@ export function FunctionPage({ name, info }: { name: string; info: Info }) {
     <>
       <h1 class="wraps">Function {fileName(summary.name)}</h1>
       <Problem failure={failure} />
-      {data.life.warning && <p class="notice">{fileName(data.life.warning)}</p>}
+      <Findings findings={data.findings} />
       <Facts summary={summary} info={info} />
       <Nodes summary={summary} info={info} />
       <WaitingCalls backlog={data.backlog} />

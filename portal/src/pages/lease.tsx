@@ -2,18 +2,20 @@
 import { account, usesKey } from "../api";
 import { Badge } from "../badge";
 import { loginOf } from "../deployments";
+import { Findings } from "../findings";
 import { amount, counted, date, span, words } from "../format";
 import { start } from "../jobs";
 import { useLoaded } from "../load";
 import { NeedsWallet, PendingPage } from "../states";
 import type {
+  HealthFinding,
   Info,
   LeaseDetails,
   LeaseEvent,
   LeaseFacts,
   OrderDetails,
   ServiceStatus,
-  Status,
+  ShownLease,
 } from "../types";
 import { ActionButton, Fact, Figure, Problem, Table, Title, WebLink } from "../ui";
 import { Extend, LeaseButtons, Rating, type Run } from "./lease-actions";
@@ -26,7 +28,10 @@ const REFRESH_MS = 10_000;
 const MAX_EVENTS = 50;
 
 export function LeasePage({ lease, info }: { lease: number; info: Info }) {
-  const { data, failure, reload } = useLoaded<Status>(account.value ? `leases/${lease}` : null, REFRESH_MS);
+  const { data, failure, reload } = useLoaded<ShownLease>(
+    account.value ? `leases/${lease}` : null,
+    REFRESH_MS,
+  );
   if (!account.value) return <NeedsWallet title={`Lease ${lease}`} what="a lease that it pays" />;
   if (!data) return <PendingPage title={`Lease ${lease}`} failure={failure} />;
   const run: Run = (action, choices = {}) => start(info, { action, lease, ...choices }, reload);
@@ -35,7 +40,7 @@ export function LeasePage({ lease, info }: { lease: number; info: Info }) {
     <>
       <Problem failure={failure} />
       {"services" in data ? (
-        <Lease info={info} status={data} run={run} />
+        <Lease info={info} status={data} findings={data.findings} run={run} />
       ) : (
         <Order status={data} cancel={cancel} />
       )}
@@ -62,7 +67,9 @@ function Order({ status, cancel }: { status: OrderDetails; cancel: () => ReturnT
   );
 }
 
-function Lease({ info, status, run }: { info: Info; status: LeaseDetails; run: Run }) {
+type LeaseProps = { info: Info; status: LeaseDetails; findings: HealthFinding[]; run: Run };
+
+function Lease({ info, status, findings, run }: LeaseProps) {
   const { lease, state, provider_error } = status;
   const services = status.services ?? [];
   // The facts change with the manifest.
@@ -78,6 +85,8 @@ function Lease({ info, status, run }: { info: Info; status: LeaseDetails; run: R
   return (
     <>
       <Title name={name}>{isLive && <LeaseButtons lease={lease} facts={facts} run={run} />}</Title>
+      {/* The provider's error stands below, with the button that may mend it. */}
+      <Findings findings={findings.filter((finding) => finding.kind !== "provider")} />
       <Notices status={status} run={run} />
       {isLive && <LoginDetails of={lease} login={loginOf(info, lease)} url={status.urls[0]} />}
       <Figures status={status} />
@@ -102,15 +111,10 @@ function Lease({ info, status, run }: { info: Info; status: LeaseDetails; run: R
 }
 
 function Notices({ status, run }: { status: LeaseDetails; run: Run }) {
-  const { lease, warning, seconds_left, paused_reason, volumes_kept_until } = status;
+  const { lease, paused_reason, volumes_kept_until } = status;
   return (
     <>
-      {warning && seconds_left !== null && (
-        <p class="notice urgent">
-          This lease ends in {span(seconds_left)}. Extend it to keep it running and to keep its data.
-        </p>
-      )}
-      {paused_reason && <p class="notice urgent">It is paused, and not billed: {words(paused_reason)}.</p>}
+      {paused_reason && <p class="quiet">The reason for the pause: {words(paused_reason)}.</p>}
       {volumes_kept_until && (
         <div class="notice">
           <p>

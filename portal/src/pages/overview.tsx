@@ -1,17 +1,18 @@
 // The first page: what runs, what it costs and what needs attention. Without a lease it shows the next step.
 import { Coins, Wallet } from "lucide-preact";
 import { account, usesKey } from "../api";
+import { byUrgency, Finding, needsAttention } from "../findings";
 import { rounded, roundedDown, span } from "../format";
-import { available, hasEnded, secondsOfMoney, troubleOf } from "../lease-figures";
+import { available, hasEnded, secondsOfMoney } from "../lease-figures";
 import { useLoaded } from "../load";
 import { Empty, KeyCommand, Pending, PendingPage } from "../states";
-import type { Funds, Info, LeaseSummary, LeaseTotals, Service } from "../types";
-import { Figure, Message, Problem, Title } from "../ui";
+import type { Funds, Info, LeaseTotals, ListedLease, Service } from "../types";
+import { Figure, Problem, Title } from "../ui";
 import { wallets } from "../wallet";
 import { RecentCosts } from "./costs";
 import { FirstTemplates } from "./gallery";
 import { LeaseTable } from "./leases";
-import { ServiceTable, troublesOf } from "./services";
+import { ServiceTable } from "./services";
 
 const REFRESH_MS = 10_000;
 /** The overview shows so many entries of each list. */
@@ -116,7 +117,7 @@ function Figures({ totals, funds, token }: { totals: LeaseTotals; funds: Funds; 
 
 /** These lists take longer than the figures, since every provider is asked. */
 function Running({ hasLeases }: { hasLeases: boolean }) {
-  const { data, failure } = useLoaded<LeaseSummary[]>(hasLeases ? "leases" : null, REFRESH_MS);
+  const { data, failure } = useLoaded<ListedLease[]>(hasLeases ? "leases" : null, REFRESH_MS);
   const services = useLoaded<Service[]>(usesKey.value ? "services" : null, REFRESH_MS).data ?? [];
   const leases = hasLeases ? (data ?? []).filter((lease) => !hasEnded(lease)) : [];
   return (
@@ -141,26 +142,23 @@ function Running({ hasLeases }: { hasLeases: boolean }) {
   );
 }
 
-function Troubles({ leases, services }: { leases: LeaseSummary[]; services: Service[] }) {
-  const ofServices = services.flatMap((service) =>
-    troublesOf(service).map((text) => (
-      <p class="notice urgent" key={`${service.name} ${text}`}>
-        <a href={`#/services/${service.name}`}>Service {service.name}</a>: <Message text={text} />
-      </p>
-    )),
+function Troubles({ leases, services }: { leases: ListedLease[]; services: Service[] }) {
+  const ofServices = services.flatMap(({ name, findings = [] }) =>
+    findings.map((finding) => ({ finding, link: { to: `#/services/${name}`, name: `Service ${name}` } })),
   );
-  const soonestFirst = leases.toSorted((a, b) => (a.seconds_left ?? 0) - (b.seconds_left ?? 0));
-  const ofLeases = soonestFirst.filter(troubleOf).map((lease) => (
-    <p class="notice urgent" key={lease.order}>
-      <a href={`#/leases/${lease.order}`}>Lease {lease.order}</a> {troubleOf(lease)}
-    </p>
-  ));
-  const all = [...ofServices, ...ofLeases];
+  const ofLeases = leases.flatMap(({ order, findings }) =>
+    findings.map((finding) => ({ finding, link: { to: `#/leases/${order}`, name: `Lease ${order}` } })),
+  );
+  const all = [...ofServices, ...ofLeases]
+    .filter(({ finding }) => needsAttention(finding))
+    .sort((a, b) => byUrgency(a.finding, b.finding));
   if (all.length === 0) return null;
   return (
     <>
       <h2>Needs attention</h2>
-      {all.slice(0, MAX_ENTRIES)}
+      {all.slice(0, MAX_ENTRIES).map(({ finding, link }) => (
+        <Finding key={`${link.to} ${finding.name}`} finding={finding} link={link} />
+      ))}
       {all.length > MAX_ENTRIES && <p class="quiet">{all.length - MAX_ENTRIES} more need attention.</p>}
     </>
   );

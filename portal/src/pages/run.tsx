@@ -5,6 +5,7 @@ import { getFile, usesKey } from "../api";
 import { Badge } from "../badge";
 import { Download } from "../download";
 import { TextField } from "../fields";
+import { Findings } from "../findings";
 import { amount, bytes, date } from "../format";
 import { start } from "../jobs";
 import { keepReading, useLoaded } from "../load";
@@ -50,6 +51,7 @@ function Sections({ details, run }: { details: JobDetails; run: Run }) {
   const news = useNews(details.summary);
   return (
     <>
+      <Findings findings={news.findings} />
       <Overview news={news} />
       {usesKey.value && <Buttons news={news} run={run} />}
       <Outputs details={details} />

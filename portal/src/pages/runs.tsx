@@ -63,7 +63,7 @@ export function useNews(saved: JobSummary): JobNews {
   const isDetached = saved.state === "detached";
   const { data } = useLoaded<JobNews>(isDetached ? `runs/${saved.job}/news` : null, 60_000);
   if (isDetached && data && data.summary.job === saved.job) return data;
-  return { summary: saved, paid_until: null, ended: null };
+  return { summary: saved, paid_until: null, ended: null, findings: [] };
 }
 
 export function stateOf({ summary, ended }: JobNews): string {

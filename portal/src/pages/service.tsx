@@ -4,6 +4,7 @@ import { usesKey } from "../api";
 import { Badge } from "../badge";
 import { loginOf } from "../deployments";
 import { TextField } from "../fields";
+import { Findings, needsAttention } from "../findings";
 import { amount, date, rounded, roundedDown, span } from "../format";
 import { start } from "../jobs";
 import { useLoaded } from "../load";
@@ -11,7 +12,7 @@ import { NeedsKey, PendingPage } from "../states";
 import type { Failure, Info, ReplicaLine, Service, ServiceReplica, SnapshotStatus } from "../types";
 import { ActionButton, Figure, Message, Problem, Table, Title } from "../ui";
 import { LoginDetails } from "./login";
-import { replicaRange, troublesOf, WHY_KEY } from "./services";
+import { replicaRange, WHY_KEY } from "./services";
 
 const REFRESH_MS = 3_000;
 const LOG_REFRESH_MS = 10_000;
@@ -30,7 +31,8 @@ export function ServicePage({ name, info }: { name: string; info: Info }) {
   if (!data) return <PendingPage title={`Service ${name}`} failure={failure} />;
   const run = (action: string, more: object = {}) => start(info, { action, name, ...more }, reload);
   const hasEnded = data.state === "ended";
-  const troubles = troublesOf(data);
+  const troubles = (data.findings ?? []).filter(needsAttention);
+  const isStateTrouble = troubles.some((finding) => finding.name === `service:${name}:${data.state}`);
   const vaultNote = data.snapshots
     ? ` Its snapshots stay in the vault ${data.snapshots.vault}, which goes on billing.`
     : "";
@@ -51,17 +53,13 @@ export function ServicePage({ name, info }: { name: string; info: Info }) {
           />
         )}
       </Title>
-      {!troubles.includes(data.message) && (
+      {!isStateTrouble && (
         <p class="quiet">
           <Message text={data.message} />
         </p>
       )}
       <Problem failure={failure} />
-      {troubles.map((text) => (
-        <p class="notice urgent" key={text}>
-          <Message text={text} />
-        </p>
-      ))}
+      <Findings findings={troubles} />
       {!hasEnded && (
         <>
           <LoginDetails of={name} login={loginOf(info, name)} url={data.url ?? undefined} />

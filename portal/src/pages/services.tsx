@@ -1,7 +1,7 @@
 // The services of the key of `iono`.
 import { Layers } from "lucide-preact";
 import { usesKey } from "../api";
-import { Badge, toneOf } from "../badge";
+import { Badge } from "../badge";
 import { amount } from "../format";
 import { useLoaded } from "../load";
 import { Empty, NeedsKey, Pending } from "../states";
@@ -29,12 +29,6 @@ export function Services() {
       {data && data.length > 0 && <ServiceTable services={data} />}
     </>
   );
-}
-
-/** The sentences about a service that ask for its owner. */
-export function troublesOf({ state, message, warnings }: Service): string[] {
-  const isUnwell = toneOf(state) === "error" || toneOf(state) === "warning";
-  return isUnwell ? [message, ...warnings] : warnings;
 }
 
 /** The number of replicas as its owner writes it: `2`, or `0-4`. */

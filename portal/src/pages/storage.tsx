@@ -2,17 +2,16 @@
 
 import { Database } from "lucide-preact";
 import { useState } from "preact/hooks";
+import { Findings } from "../findings";
 import { amount, bytes } from "../format";
 import { useLoaded } from "../load";
 import { Empty, Pending } from "../states";
-import type { Failure, Shared, VaultStatus } from "../types";
+import type { Failure, Shared, ShownVault } from "../types";
 import { Copyable, Field, Problem, Table } from "../ui";
 import { Files } from "./storage-files";
 import { StorageKeys } from "./storage-keys";
 import { Links, Sites } from "./storage-sharing";
 
-/** With fewer days of money the page warns. */
-const FEW_DAYS = 30;
 const CENTURY_DAYS = 36_500;
 export const DEFAULT_VAULT = "default";
 
@@ -54,13 +53,13 @@ export function PendingVault({ failure }: { failure: Failure | null }) {
 }
 
 function Vault({ path }: { path: string }) {
-  const { data, failure, reload } = useLoaded<VaultStatus>(path, 15_000);
+  const { data, failure, reload } = useLoaded<ShownVault>(path, 15_000);
   const shared = useLoaded<Shared>(data && `${path}/shared`, 15_000);
   if (!data) return <PendingVault failure={failure} />;
   return (
     <>
       <Problem failure={failure} />
-      <Warnings status={data} />
+      <Findings findings={data.findings} />
       <Files path={path} onChange={reload} onShare={shared.reload} />
       <Problem failure={shared.failure} />
       {shared.data && <Links path={path} links={shared.data.links} onChange={shared.reload} />}
@@ -72,17 +71,7 @@ function Vault({ path }: { path: string }) {
   );
 }
 
-function Warnings({ status }: { status: VaultStatus }) {
-  const isShort = status.days_left !== null && status.days_left < FEW_DAYS;
-  return (
-    <>
-      {status.problem && <p class="notice bad">{status.problem}</p>}
-      {isShort && <p class="notice bad">The money lasts for {status.days_left} days.</p>}
-    </>
-  );
-}
-
-function Health({ status }: { status: VaultStatus }) {
+function Health({ status }: { status: ShownVault }) {
   const { objects, min_replicas, replicas, min_shards } = status;
   return (
     <>
@@ -112,7 +101,7 @@ function Health({ status }: { status: VaultStatus }) {
   );
 }
 
-function Costs({ status }: { status: VaultStatus }) {
+function Costs({ status }: { status: ShownVault }) {
   const { token, days_left } = status;
   const lasts = days_left !== null && days_left < CENTURY_DAYS ? `, for ${days_left} days` : "";
   return (

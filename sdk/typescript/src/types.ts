@@ -1148,6 +1148,10 @@ export interface components {
             /** @description What failed, and why. */
             message: string;
         };
+        /** @description What sort of thing a finding is about. */
+        FindingKind: "funds" | "ether" | "limit" | "expiry" | "renewal" | "ending" | "ended" | "paused" | "crash" | "down" | "restored" | "provider" | "notice" | "service" | "job" | "function" | "vault_unpaid" | "vault" | "chain" | "test";
+        /** @description How urgent a finding is. */
+        FindingSeverity: "info" | "warning" | "critical";
         /** @description Free resources of a provider. */
         FreeCapacity: {
             /**
@@ -1270,6 +1274,41 @@ export interface components {
              * @description All its memory.
              */
             memory_limit_bytes: number;
+        };
+        /** @description One thing that needs a tenant's attention. */
+        HealthFinding: {
+            /**
+             * @description The thing by the tenant's name for it, such as `service chat`.
+             * @default
+             */
+            about: string;
+            /**
+             * Format: uint64
+             * @description When something is lost unless the tenant acts, in unix seconds.
+             */
+            deadline: number | null;
+            /** @description What sort of thing it is about. */
+            kind: components["schemas"]["FindingKind"];
+            /**
+             * Format: uint64
+             * @description A number that rises when the matter gets worse.
+             */
+            level: number;
+            /** @description Whether the matter often passes by itself, so that it is worth an alarm only once it has lasted. */
+            may_pass: boolean;
+            /** @description A name that stays the same for as long as the matter lasts, such as `lease:12:ending`. */
+            name: string;
+            /** @description What to do, with a command that helps. */
+            remedy: string;
+            /** @description How urgent it is. */
+            severity: components["schemas"]["FindingSeverity"];
+            /**
+             * Format: uint64
+             * @description When the matter began, in unix seconds, if that is known.
+             */
+            since: number | null;
+            /** @description What is the matter, with its cause. */
+            text: string;
         };
         /** @description A price for time. It is displayed as `0.5 DUSD/h`, and is `"0.5"` in JSON. */
         HourlyRate: string;
@@ -2654,6 +2693,11 @@ export interface components {
             /** @description The controller that has written this. */
             controller: components["schemas"]["ControllerStatus"] | null;
             /**
+             * @description All that needs the owner's attention, whatever the state is.
+             * @default []
+             */
+            findings: components["schemas"]["HealthFinding"][];
+            /**
              * Format: uint32
              * @description The version of this format.
              */
@@ -2686,6 +2730,11 @@ export interface components {
             min: number | null;
             /** @description The service's name. */
             name: string;
+            /**
+             * @description The times of a minute or more in which no replica served, if they have ended within a day.
+             * @default []
+             */
+            outages: components["schemas"]["ServiceOutage"][];
             /** @description The open orders and leases. */
             replicas: components["schemas"]["ServiceReplica"][];
             /** @description The revision of the description that the controller follows. */
@@ -2718,13 +2767,26 @@ export interface components {
              * @description The number of replicas that the load asks for.
              */
             wanted: number | null;
-            /** @description What else needs the owner's attention. */
+            /** @description Those findings that the message does not tell, as sentences. */
             warnings: string[];
             /**
              * Format: uint64
              * @description When this was true, in unix seconds.
              */
             written_at: number;
+        };
+        /** @description A time in which no replica served, by the controller's clock. */
+        ServiceOutage: {
+            /**
+             * Format: uint64
+             * @description When it began, in unix seconds.
+             */
+            since: number;
+            /**
+             * Format: uint64
+             * @description When it ended, in unix seconds.
+             */
+            until: number;
         };
         /** @description An open order or lease of a service. */
         ServiceReplica: {
@@ -2767,7 +2829,7 @@ export interface components {
         /**
          * @description Replicas at several providers behind one address. Times are in seconds, and amounts in whole tokens.
          *
-         *     In an update, what is left out keeps its value. But what runs and where is replaced as a whole.
+         *     In an update, what is left out keeps its value. But what runs and where is replaced as a whole, except for the health path.
          */
         ServiceRequest: {
             /**
@@ -3044,8 +3106,15 @@ export interface components {
             api_key: string | null;
             /** @description Whether its description or its limits are new. */
             changed: boolean;
+            /** @description One line for each thing in which its description differs from the one before. */
+            changes: string[];
             /** @description The controller that has written this. */
             controller: components["schemas"]["ControllerStatus"] | null;
+            /**
+             * @description All that needs the owner's attention, whatever the state is.
+             * @default []
+             */
+            findings: components["schemas"]["HealthFinding"][];
             /**
              * Format: uint32
              * @description The version of this format.
@@ -3081,6 +3150,11 @@ export interface components {
             min: number | null;
             /** @description The service's name. */
             name: string;
+            /**
+             * @description The times of a minute or more in which no replica served, if they have ended within a day.
+             * @default []
+             */
+            outages: components["schemas"]["ServiceOutage"][];
             /** @description The open orders and leases. */
             replicas: components["schemas"]["ServiceReplica"][];
             /** @description The revision of the description that the controller follows. */
@@ -3113,7 +3187,7 @@ export interface components {
              * @description The number of replicas that the load asks for.
              */
             wanted: number | null;
-            /** @description What else needs the owner's attention. */
+            /** @description Those findings that the message does not tell, as sentences. */
             warnings: string[];
             /**
              * Format: uint64
@@ -3388,6 +3462,8 @@ export type Executed = components['schemas']['Executed'];
 export type ExtendRequest = components['schemas']['ExtendRequest'];
 export type Extended = components['schemas']['Extended'];
 export type Failure = components['schemas']['Failure'];
+export type FindingKind = components['schemas']['FindingKind'];
+export type FindingSeverity = components['schemas']['FindingSeverity'];
 export type FreeCapacity = components['schemas']['FreeCapacity'];
 export type FreeGpus = components['schemas']['FreeGpus'];
 export type Funded = components['schemas']['Funded'];
@@ -3395,6 +3471,7 @@ export type FundsStatus = components['schemas']['FundsStatus'];
 export type GpuCheck = components['schemas']['GpuCheck'];
 export type GpuSpeed = components['schemas']['GpuSpeed'];
 export type GpuStats = components['schemas']['GpuStats'];
+export type HealthFinding = components['schemas']['HealthFinding'];
 export type HourlyRate = components['schemas']['HourlyRate'];
 export type Job = components['schemas']['Job'];
 export type JobEvent = components['schemas']['JobEvent'];
@@ -3450,6 +3527,7 @@ export type Restarted = components['schemas']['Restarted'];
 export type ResumeRequest = components['schemas']['ResumeRequest'];
 export type ScaleRequest = components['schemas']['ScaleRequest'];
 export type Service = components['schemas']['Service'];
+export type ServiceOutage = components['schemas']['ServiceOutage'];
 export type ServiceReplica = components['schemas']['ServiceReplica'];
 export type ServiceRequest = components['schemas']['ServiceRequest'];
 export type ServiceStatus = components['schemas']['ServiceStatus'];

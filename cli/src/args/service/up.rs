@@ -23,8 +23,9 @@ use crate::args::vaults::Consistency;
 /// one address. Ctrl-C ends only the waiting.
 ///
 /// The same command again changes nothing. With another file or image it is an update, which goes back if the new
-/// version fails. With only the name, it starts the controller again. Options that are left out keep their values, but
-/// for those under "What runs" and "Providers", which belong to the file, template or image.
+/// version fails. With only the name, it starts the controller again, and a version that has failed stays out. Options
+/// that are left out keep their values, but for those under "What runs" and "Providers", which belong to the file,
+/// template or image.
 #[derive(Debug, Args)]
 #[command(group(ArgGroup::new("source").args(["file", "template", "image"]).multiple(true)))]
 #[command(group(ArgGroup::new("from_template").args(["template", "image"]).multiple(true).conflicts_with("file")))]
@@ -100,9 +101,6 @@ pub(crate) struct Workload {
     /// The port in the container that gets them [default: the public one]
     #[arg(long, requires = "source", value_parser = clap::value_parser!(u16).range(1..))]
     pub(crate) port: Option<u16>,
-    /// The path that a healthy replica answers with 2xx or 3xx [default: that of `ready`]
-    #[arg(long, value_name = "PATH", requires = "source")]
-    pub(crate) health_path: Option<String>,
 }
 
 #[derive(Debug, Args)]
@@ -138,7 +136,10 @@ pub(crate) struct Replicas {
     /// How long the load has to be low before it shrinks [default: 10m]
     #[arg(long, value_name = "TIME", value_parser = seconds)]
     pub(crate) idle: Option<u32>,
-    /// How long a replica may be down before it is replaced [default: 30s]
+    /// The path that a healthy replica answers with 2xx or 3xx; `none` takes an earlier one back [default: that of `ready`]
+    #[arg(long, value_name = "PATH", requires = "source")]
+    pub(crate) health_path: Option<String>,
+    /// How long a replica may be down before it is replaced; with volumes, a new version gets twice this [default: 30s]
     #[arg(long, value_name = "TIME", value_parser = seconds)]
     pub(crate) grace: Option<u32>,
     /// How long it may be down before it is closed without a replacement [default: 5m; with volumes 10m]

@@ -7,6 +7,7 @@ use iono_functions::interface::Interface;
 use iono_functions::local::{Run, TrialWithWrites};
 use iono_functions::summary::{CallSummary, FunctionReputation, FunctionSummary, NodeSummary};
 use iono_functions::{BudgetSummary, CallResult, Function, FunctionLife, Functions, RenewingNodes};
+use iono_health::Finding;
 use serde::Serialize;
 
 use crate::commands::text::{date, or_dash, or_none};
@@ -74,12 +75,14 @@ struct Details<'a> {
     interface: &'a Interface,
     pledged_providers: &'a [u32],
     book: Address,
+    findings: &'a [Finding],
 }
 
 pub(super) async fn show(context: &Context, function: &Function) -> Result<Report> {
     let summary = function.summary().await?;
     let life = function.life().await?;
-    warn_of_end(context, &life);
+    let findings = Box::pin(function.findings_from(&summary, &life)).await?;
+    findings.iter().for_each(|finding| context.output.warn(&finding.to_string()));
     let pledged_providers = function.pledged_providers(summary.version).await?;
     let backlog = Box::pin(function.backlog()).await?;
     let interface = function.interface().await?;
@@ -90,11 +93,12 @@ pub(super) async fn show(context: &Context, function: &Function) -> Result<Repor
         interface: &interface,
         pledged_providers: &pledged_providers,
         book: function.book_address(),
+        findings: &findings,
     }))
 }
 
 fn details(document: &Details<'_>) -> Report {
-    let Details { function, life, backlog, interface, pledged_providers, book } = *document;
+    let Details { function, life, backlog, interface, pledged_providers, book, .. } = *document;
     let mut facts = vec![
         ("function", format!("{}, {}", function.row.name, function.row.state)),
         ("id", function.row.id.to_string()),

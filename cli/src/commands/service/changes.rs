@@ -1,4 +1,4 @@
-//! `iono service scale` and `iono service api-key`, which change a service's description.
+//! `iono service scale`, `iono service ack` and `iono service api-key`, which change a service's description.
 
 use iono_client::Result;
 use iono_controller::Description;
@@ -26,6 +26,23 @@ struct KeyList<'a> {
     /// Whether requests need no key.
     open: bool,
     labels: Vec<&'a str>,
+}
+
+#[derive(Serialize)]
+struct Acknowledged<'a> {
+    name: &'a str,
+    /// What was lost, unless there was nothing to acknowledge.
+    loss: Option<&'a str>,
+}
+
+pub(super) async fn acknowledge(context: &Context, service: &Named) -> Result<Report> {
+    refuse_dry_run(context)?;
+    let loss = iono_service_commands::acknowledge_loss(context, named(service)).await?;
+    let text = match &loss {
+        Some(loss) => format!("acknowledged: {loss}"),
+        None => format!("{} reports no lost data", service.name),
+    };
+    Ok(Report::new(&Acknowledged { name: &service.name, loss: loss.as_deref() }, text))
 }
 
 pub(super) async fn scale(context: &Context, args: &Scale) -> Result<Report> {

@@ -8,7 +8,7 @@ use iono_time::machine_unix_now;
 use serde::Serialize;
 
 use super::named;
-use crate::args::service::Logs;
+use crate::args::service::{Logs, Named};
 use crate::commands::logs::Writer;
 use crate::context::Context;
 use crate::output::Report;
@@ -20,19 +20,24 @@ struct ControllerLine<'a> {
 }
 
 pub(super) async fn run(context: &Context, args: &Logs) -> Result<Report> {
-    let mut writer = Writer::new(context.output.clone(), args.follow);
-    if args.controller {
-        read_controller_log(context, args, |text| writer.item(&ControllerLine { text }, text)).await?;
-    } else {
+    if !args.controller {
         let since = args.since.map(|since| machine_unix_now().saturating_sub(since.as_secs()));
         let query = LogQuery { service: None, follow: args.follow, tail: args.tail, since };
-        let warn = |lease: u64, error: Error| context.output.warn(&format!("lease {lease}: {error}"));
-        let service = named(&args.service).find(context).await?;
-        let write = |entry: iono_controller::ReplicaLine| {
-            writer.item(&entry, &format!("{}/{} | {}", entry.lease, entry.line.service, entry.line.text))
-        };
-        service.read_logs(&query, write, warn).await?;
+        return of_replicas(context, &args.service, &query).await;
     }
+    let mut writer = Writer::new(context.output.clone(), args.follow);
+    read_controller_log(context, args, |text| writer.item(&ControllerLine { text }, text)).await?;
+    writer.end()?;
+    Ok(Report::streamed(0))
+}
+
+pub(crate) async fn of_replicas(context: &Context, service: &Named, query: &LogQuery) -> Result<Report> {
+    let mut writer = Writer::new(context.output.clone(), query.follow);
+    let warn = |lease: u64, error: Error| context.output.warn(&format!("lease {lease}: {error}"));
+    let write = |entry: iono_controller::ReplicaLine| {
+        writer.item(&entry, &format!("{}/{} | {}", entry.lease, entry.line.service, entry.line.text))
+    };
+    named(service).find(context).await?.read_logs(query, write, warn).await?;
     writer.end()?;
     Ok(Report::streamed(0))
 }

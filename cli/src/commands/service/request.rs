@@ -45,7 +45,7 @@ fn workload(args: &Up) -> Result<Option<WorkloadOptions>> {
     let target = TargetOptions {
         service: workload.service.clone(),
         port: workload.port,
-        health_path: workload.health_path.clone(),
+        health_path: args.replicas.health_path.clone(),
     };
     let providers = ProviderOptions {
         allowed: providers.allow.clone(),

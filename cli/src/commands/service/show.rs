@@ -1,9 +1,11 @@
 //! Services as text.
 
 use iono_client::time::format_span;
+use iono_controller::health::Outage;
 use iono_controller::{ControllerStatus, Ended, FundsStatus, ReplicaStatus, SnapshotStatus, Status};
 use iono_time::unix_now;
 
+use crate::commands::text::date;
 use crate::output::{format_pairs, table};
 
 /// Stands for a value that is not known.
@@ -24,6 +26,7 @@ pub(super) fn status(status: &Status, further: Vec<(&str, String)>) -> String {
     );
     pairs.extend(status.funds.as_ref().map(|funds| ("funds", money(funds))));
     pairs.extend(status.snapshots.as_ref().map(|all| ("snapshots", snapshots(all))));
+    pairs.extend(outages(&status.outages).map(|text| ("outages", text)));
     pairs.extend(further);
     let mut paragraphs = vec![format_pairs(&pairs)];
     if !status.replicas.is_empty() {
@@ -69,6 +72,12 @@ fn snapshots(status: &SnapshotStatus) -> String {
     });
     parts.extend(status.activity.clone());
     parts.join("; ")
+}
+
+fn outages(all: &[Outage]) -> Option<String> {
+    let latest = all.last()?;
+    let length = format_span(latest.duration().as_secs());
+    Some(format!("{} within a day; the latest lasted {length}, until {}", all.len(), date(latest.until)))
 }
 
 fn replica_row(replica: &ReplicaStatus) -> Vec<String> {

@@ -51,6 +51,7 @@ struct Progress {
     /// `None` before the first status, whose replicas are no news.
     serving: Option<BTreeSet<u64>>,
     trouble: Option<String>,
+    snapshot_failure: Option<String>,
     /// The replicas whose problem was shown.
     troubled: BTreeSet<u64>,
 }
@@ -75,6 +76,12 @@ impl Progress {
         if is_passing_trouble && self.trouble.as_ref() != Some(&status.message) {
             output.warn(&status.message);
             self.trouble = Some(status.message.clone());
+        }
+        // An update that replaces a container with a volume waits until a snapshot succeeds.
+        let failure = status.snapshots.as_ref().and_then(|snapshots| snapshots.failure.as_ref());
+        if let Some(failure) = failure.filter(|failure| self.snapshot_failure.as_ref() != Some(failure)) {
+            output.warn(failure);
+            self.snapshot_failure = Some(failure.clone());
         }
         let waiting = format!(
             "{}: {} of {} replicas serve",

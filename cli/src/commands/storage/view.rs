@@ -4,9 +4,11 @@ use std::fmt::Display;
 
 use iono_client::ErrorKind;
 use iono_client::size::format_bytes;
+use iono_health::Kind;
 use iono_storage::{
-    Alarm, Debt, HolderStatus, Matches, SnapshotInfo, Status, Transferred, UndoStatus, UndoTime, Vault,
+    Debt, HolderStatus, Matches, SnapshotInfo, Status, Transferred, UndoStatus, UndoTime, VaultHealth,
 };
+use iono_time::unix_now;
 
 use crate::commands::text::{date, or_dash, short_id};
 use crate::output::{Output, Report, format_pairs, table};
@@ -80,17 +82,17 @@ pub(super) fn printable_name(name: &impl Display) -> String {
 }
 
 /// The status, with an exit code for monitoring.
-pub(super) fn checked_status(found: &Status, undo: &UndoStatus, vault: &Vault) -> Report {
-    let mut report = status(found, undo, vault.alarm());
-    if vault.alarm().is_some() {
-        report.status = ErrorKind::Funds as u8;
-    } else if found.needs_attention() || vault.warning().is_some() {
-        report.status = ErrorKind::Provider as u8;
+pub(super) fn checked_status(found: &Status, undo: &UndoStatus, health: &VaultHealth) -> Report {
+    let mut report = status(found, undo, health);
+    match health.findings(unix_now()).first().map(|finding| finding.kind) {
+        Some(Kind::VaultUnpaid) => report.status = ErrorKind::Funds as u8,
+        Some(_) => report.status = ErrorKind::Provider as u8,
+        None => {}
     }
     report
 }
 
-pub(super) fn status(status: &Status, undo: &UndoStatus, alarm: Option<&Alarm>) -> Report {
+pub(super) fn status(status: &Status, undo: &UndoStatus, health: &VaultHealth) -> Report {
     let lasts = match status.days_left {
         Some(days) if days < MAX_SHOWN_DAYS => format!(", for {days} days"),
         _ => String::new(),
@@ -130,13 +132,14 @@ pub(super) fn status(status: &Status, undo: &UndoStatus, alarm: Option<&Alarm>) 
     if let Some(problem) = &status.problem {
         pairs.push(("problem", problem.clone()));
     }
-    if let Some(alarm) = alarm {
+    if let Some(alarm) = &health.alarm {
         pairs.push(("deletion", format!("from {}, since {}", date(alarm.deletes_at), alarm.cause)));
     }
     let head = ["PROVIDER", "HEALTH", "BILLED", "PER TB", "A MONTH", "EARNED", "BY TRAFFIC"];
     let holders = table(&head, status.holders.iter().map(holder_row));
     let mut report = Report::new(status, format!("{}\n\n{holders}", format_pairs(&pairs)));
-    report.json["alarm"] = serde_json::json!(alarm);
+    report.json["alarm"] = serde_json::json!(health.alarm);
+    report.json["findings"] = serde_json::json!(health.findings(unix_now()));
     report.json["undo"] = serde_json::json!(undo);
     report
 }

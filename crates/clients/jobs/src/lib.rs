@@ -79,6 +79,7 @@ mod workdir;
 
 // Jobs that no process follows, and jobs of other computers.
 mod elsewhere;
+mod health;
 mod label;
 mod logs;
 mod peek;

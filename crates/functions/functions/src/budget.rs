@@ -60,6 +60,14 @@ impl OwnBudget {
     pub(crate) fn funds(&self) -> u128 {
         self.record.balance + self.record.reserved
     }
+
+    /// Whether its payer still wants it to pay calls. That also holds for one that calls have emptied.
+    pub(crate) fn is_in_use(&self) -> bool {
+        let is_spare = self.key.kind == Kind::Trigger as u8 && !self.key.caller.is_zero();
+        // Each withdrawal begins a new epoch.
+        let is_withdrawn = self.funds() == 0 && self.record.epoch > 0;
+        self.record.closesAt == 0 && !is_withdrawn && !is_spare
+    }
 }
 
 /// The limit for work of a budget for calls over HTTP.
@@ -269,8 +277,15 @@ impl Function {
         self.functions.book.budgetOf(key.clone()).call().await.or_call("cannot read the budget")
     }
 
-    /// The account's budgets that hold money or have their notice. The contract has no list, so its events name them.
+    /// The account's budgets that hold money or have their notice.
     pub(crate) async fn own_budgets(&self) -> Result<Vec<OwnBudget>> {
+        let mut budgets = self.all_own_budgets().await?;
+        budgets.retain(|budget| budget.funds() != 0 || budget.record.closesAt != 0);
+        Ok(budgets)
+    }
+
+    /// Every budget that the account has ever filled. The contract has no list, so its events name them.
+    pub(crate) async fn all_own_budgets(&self) -> Result<Vec<OwnBudget>> {
         let payer = self.client().address().await?;
         let changes =
             self.events::<IFunctionBook::BudgetChanged>(Some(payer.into_word()), self.info.createdIn).await?;
@@ -282,7 +297,6 @@ impl Function {
                 budgets.push(OwnBudget { key, record });
             }
         }
-        budgets.retain(|budget| budget.funds() != 0 || budget.record.closesAt != 0);
         Ok(budgets)
     }
 

@@ -40,6 +40,7 @@ mod deploy;
 mod function;
 pub mod gas;
 mod gas_prices;
+mod health;
 pub mod interface;
 mod leases;
 mod life;

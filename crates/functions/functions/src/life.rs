@@ -9,6 +9,7 @@ use futures::future::try_join_all;
 use iono_bindings::LeaseWords;
 use iono_client::leases::lease_words;
 use iono_client::{Amount, Result};
+use iono_health::{About, Finding, Kind, Severity};
 use iono_primitives::LeaseState;
 use iono_rounds::quorum;
 use schemars::JsonSchema;
@@ -23,6 +24,7 @@ const HOUR_SECS: u64 = 3_600;
 const MONTH_SECS: u64 = 730 * HOUR_SECS;
 /// The warning begins so long before the end that a weekend does not hide it.
 const WARNING_SECS: u64 = 72 * HOUR_SECS;
+const CRITICAL_SECS: u64 = 6 * HOUR_SECS;
 
 /// What the leases of a function's current version, or else of its latest, say about it.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
@@ -38,6 +40,9 @@ pub struct FunctionLife {
     pub renewal: Option<RenewingNodes>,
     /// What the owner has to do, if the function has stopped or is about to.
     pub warning: Option<String>,
+    /// The finding that the warning tells.
+    #[serde(skip)]
+    pub(crate) finding: Option<Finding>,
 }
 
 impl Function {
@@ -60,11 +65,12 @@ impl Function {
         let paid_until = end_of_quorum(paid.values().map(|lease| lease.end).collect(), leases.len());
         let rent: U256 = paid.values().map(rent_a_month).sum();
         let outlook = Box::pin(self.outlook(&paid, leases.len())).await?;
-        let warning = match &outlook {
-            Outlook::NoRenewal => warning(&self.name(), paid_until, now),
-            Outlook::Paused => Some(renewing::warning_of_pause(&self.name())),
-            Outlook::Renewing(nodes) => renewing::warning(&self.name(), nodes, now),
+        let finding = match &outlook {
+            Outlook::NoRenewal => end_of_life(&self.name(), paid_until, now),
+            Outlook::Paused => Some(renewing::pause(&self.name())),
+            Outlook::Renewing(nodes) => renewing::end_of_funds(&self.name(), nodes, now),
         };
+        let finding = finding.filter(|_| !self.is_closed());
         Ok(FunctionLife {
             paid_until,
             rent_a_month: self.token.amount(rent),
@@ -72,7 +78,8 @@ impl Function {
                 Outlook::Renewing(nodes) => Some(nodes),
                 Outlook::NoRenewal | Outlook::Paused => None,
             },
-            warning: warning.filter(|_| !self.is_closed()),
+            warning: finding.as_ref().map(ToString::to_string),
+            finding,
         })
     }
 
@@ -108,18 +115,38 @@ fn end_of_quorum(mut ends: Vec<u64>, nodes: usize) -> Option<u64> {
     ends.into_iter().nth_back(quorum(nodes) - 1)
 }
 
-fn warning(name: &str, paid_until: Option<u64>, now: u64) -> Option<String> {
+/// A function as findings name it.
+pub(crate) fn about(name: &str) -> About {
+    About::new(format!("function:{name}"), format!("function {name}"))
+}
+
+fn end_of_life(name: &str, paid_until: Option<u64>, now: u64) -> Option<Finding> {
     let Some(end) = paid_until else {
-        return Some(format!(
-            "{name} has stopped, since too few nodes have a lease; its owner starts it with `iono fn deploy`, or a \
-             database with `iono fn repair`"
-        ));
+        let text = "it has stopped, since too few nodes have a lease";
+        let remedy =
+            format!("Its owner starts it with `iono fn deploy`, or a database with `iono fn repair {name}`");
+        let finding = about(name).finding(Kind::Function, "stopped", text, remedy);
+        // The leases of a first deployment have not begun yet.
+        return Some(finding.with_severity(Severity::Critical).once_it_has_lasted());
     };
+    ending(
+        name,
+        end,
+        now,
+        "",
+        &format!("Its owner extends the leases with `iono fn repair {name} --for 30d`"),
+    )
+}
+
+/// `cause` is a clause that follows the time, or empty.
+fn ending(name: &str, end: u64, now: u64, cause: &str, remedy: &str) -> Option<Finding> {
     let seconds_left = end.saturating_sub(now);
-    let hours_left = seconds_left.div_ceil(HOUR_SECS);
-    (seconds_left <= WARNING_SECS).then(|| {
-        format!("{name} stops within {hours_left} h; its owner extends the leases with `iono fn repair {name} --for 30d`")
-    })
+    if seconds_left > WARNING_SECS {
+        return None;
+    }
+    let text = format!("it stops within {} h{cause}", seconds_left.div_ceil(HOUR_SECS));
+    let finding = about(name).finding(Kind::Ending, "ending", text, remedy);
+    Some(finding.with_deadline(end, now).critical_if(seconds_left < CRITICAL_SECS))
 }
 
 #[cfg(test)]

@@ -175,8 +175,7 @@ impl Function {
         let has_account = self.client().address().await.is_ok();
         let budgets = if has_account { self.budgets().await? } else { Vec::new() };
         let mut row = self.row_with(&self.life().await?);
-        let ready_nodes = nodes.iter().filter(|node| node.state == "ready").count();
-        if row.state == "running" && ready_nodes < iono_rounds::quorum(nodes.len()) {
+        if row.state == "running" && ready_nodes(&nodes) < iono_rounds::quorum(nodes.len()) {
             row.state = "unavailable";
         }
         Ok(FunctionSummary {
@@ -324,4 +323,8 @@ fn describe(code: &Code) -> String {
             format!("proof of storage of {} bytes", files.iter().map(|file| file.bytes).sum::<u64>())
         }
     }
+}
+
+pub(crate) fn ready_nodes(nodes: &[NodeSummary]) -> usize {
+    nodes.iter().filter(|node| node.state == "ready").count()
 }

@@ -31,10 +31,12 @@ pub async fn down(tenant: &dyn Tenant, service: &ServiceKey, ending: Ending<'_>)
         Ok(())
     };
     let ended = Box::pin(service.end(tenant.signer().await?, &folder, save_data)).await?;
-    if let Some(primary) = saved
-        && let Err(failure) = primary.retire().await
-    {
-        tenant.warn(&format!("all data is saved, but the next start will report a loss: {failure}"));
+    if let Some(primary) = saved {
+        // Its provider would keep the volumes for a day. Those of a former primary stay, since they may have lost writes.
+        tenant.client().await?.lease(primary.lease).delete_volumes().await;
+        if let Err(failure) = primary.retire().await {
+            tenant.warn(&format!("all data is saved, but the next start will report a loss: {failure}"));
+        }
     }
     remove_staging(&folder, service).await?;
     // The folder outlasts the end only if it is that of another service.

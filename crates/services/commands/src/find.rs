@@ -1,7 +1,7 @@
 //! Finds a service and its controller, reads its status, and changes its description.
 
 use iono_client::{Error, ErrorKind, Result};
-use iono_controller::{Control, Description, Folder, Relocation, ServiceKey, Status, until_followed};
+use iono_controller::{Control, Description, Folder, Relocation, ServiceKey, Status, health, until_followed};
 use iono_hosted::{Host, OwnedHost};
 
 use crate::tenant::Tenant;
@@ -64,6 +64,19 @@ pub async fn status(tenant: &dyn Tenant, service: Named<'_>) -> Result<Status> {
     }
 }
 
+/// Ends the finding that the service has lost data, and returns what it said. A loss that the controller reports later
+/// is a new finding.
+pub async fn acknowledge_loss(tenant: &dyn Tenant, service: Named<'_>) -> Result<Option<String>> {
+    let status = status(tenant, service).await?;
+    let Some(loss) = status.finding(health::DATA_LOST) else { return Ok(None) };
+    let acknowledge = |description: &mut Description| {
+        description.acknowledged_loss = loss.since;
+        Ok(())
+    };
+    change(tenant, service, acknowledge).await?;
+    Ok(Some(loss.text.clone()))
+}
+
 /// The description that the service's controller was given last.
 pub async fn description(tenant: &dyn Tenant, service: Named<'_>) -> Result<Description> {
     described(&*control_of(tenant, service).await?, service).await
@@ -108,7 +121,11 @@ async fn status_from_elsewhere(tenant: &dyn Tenant, service: Named<'_>) -> Resul
     let service = service.find(tenant).await?;
     match Host::find(tenant.client().await?, &service).await? {
         Some(host) => Box::pin(host.report()).await,
-        None => service.status_on_chain().await,
+        None => {
+            let mut status = service.status_on_chain().await?;
+            tenant.folder_of(&service.name)?.complete(&mut status);
+            Ok(status)
+        }
     }
 }
 

@@ -11,7 +11,7 @@ mod up;
 mod vault;
 
 pub use self::down::{Ending, down};
-pub use self::find::{Changed, Named, change, description, status};
+pub use self::find::{Changed, Named, acknowledge_loss, change, description, status};
 pub use self::relocate::{MoveOptions, Moved, move_to_successor};
 pub use self::tenant::Tenant;
 pub use self::up::{Commitment, Installed, Started, UpOptions, up};

@@ -43,6 +43,7 @@ pub struct Installed {
     pub description: Description,
     controller: Controller,
     is_changed: bool,
+    changes: Vec<String>,
     api_key: Option<String>,
     funded: Option<Funded>,
 }
@@ -61,6 +62,8 @@ pub struct Started {
     pub status: Status,
     /// Whether its description or its limits are new.
     pub changed: bool,
+    /// One line for each thing in which its description differs from the one before.
+    pub changes: Vec<String>,
     /// A new API key, which is shown only here.
     pub api_key: Option<String>,
     /// What has gone from the tenant's account to the service.
@@ -89,7 +92,13 @@ impl Installed {
                 status
             }
         };
-        Ok(Started { status, changed: self.is_changed, api_key: self.api_key, funded: self.funded })
+        Ok(Started {
+            status,
+            changed: self.is_changed,
+            changes: self.changes,
+            api_key: self.api_key,
+            funded: self.funded,
+        })
     }
 }
 
@@ -123,7 +132,8 @@ impl Setup<'_> {
         let previous = self.folder.read_description()?;
         let mut draft = self.draft(request, &payer, previous.as_ref()).await?;
         let funding = Funding::plan(payer, &draft, &request.money, None).await?;
-        self.announce(&draft, &funding).await?;
+        let changes = draft.changes(previous.as_ref());
+        self.announce(&draft, &changes, &funding).await?;
 
         draft.save_images(client, &self.folder).await?;
         vault::provide(self.tenant, &self.options.vault, &mut draft.description).await?;
@@ -140,6 +150,7 @@ impl Setup<'_> {
             description: draft.description,
             controller: Controller::Local { folder: self.folder, service: Box::new(service) },
             is_changed: is_changed || funding.changes_limits(),
+            changes,
             api_key: draft.api_key,
             funded: funding.payments(),
         })
@@ -175,7 +186,8 @@ impl Setup<'_> {
             request.money.gas = Some(format_ether(gas.usual_wei(client).await?));
         }
         let funding = Funding::plan(payer, &draft, &request.money, Some(plan.max_rate())).await?;
-        self.announce(&draft, &funding).await?;
+        let changes = draft.changes(previous.as_ref());
+        self.announce(&draft, &changes, &funding).await?;
         if let Some(days) = gas.days(funding.gas_wei()).filter(|_| reported.is_none()) {
             tenant.note(&format!(
                 "at today's price of gas, the ether lasts about {days} days; `up` fills it again"
@@ -193,6 +205,7 @@ impl Setup<'_> {
             description: draft.description,
             controller: Controller::Hosted(Box::new(owned)),
             is_changed: is_changed || reported.is_none() || funding.changes_limits(),
+            changes,
             api_key: draft.api_key,
             funded: funding.payments(),
         })
@@ -207,7 +220,7 @@ impl Setup<'_> {
     }
 
     /// Has the payment approved, and tells the tenant of it.
-    async fn announce(&self, draft: &Draft, funding: &Funding) -> Result<()> {
+    async fn announce(&self, draft: &Draft, changes: &[String], funding: &Funding) -> Result<()> {
         let payer = funding.payer();
         let free = match payer.service() {
             Some(service) => Some(service.key.info().await?.free),
@@ -215,6 +228,8 @@ impl Setup<'_> {
         };
         (self.options.approve)(&Commitment { token: payer.token(), free, deposit: funding.deposit() })?;
         draft.warnings.iter().for_each(|warning| self.tenant.warn(warning));
+        funding.warning().into_iter().for_each(|warning| self.tenant.warn(warning));
+        changes.iter().for_each(|line| self.tenant.note(line));
         funding.announcements().iter().for_each(|line| self.tenant.note(line));
         Ok(())
     }

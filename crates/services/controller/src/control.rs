@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use async_trait::async_trait;
 use iono_client::time::format_span;
 use iono_client::{Error, ErrorKind, Result};
-use iono_service_rules::State as RuleState;
+use iono_service_rules::{ReplicaState, State as RuleState, Version};
 use iono_time::{MINUTE, Periodic};
 
 use crate::description::Description;
@@ -15,6 +15,8 @@ use crate::workload::version_name;
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// A controller in a lease may take this long to start, or to be reached again.
 const MAX_SILENCE: Duration = Duration::from_secs(2 * MINUTE);
+/// While a controller follows another description than a command's, the command reads this often which one it was given.
+const OVERTAKING_CHECK_PAUSE: Duration = Duration::from_secs(2);
 /// The time for a replica's order and for the requests of the one that it replaces.
 const ORDER_SECS: u64 = 5 * MINUTE;
 
@@ -40,7 +42,7 @@ pub fn usual_timeout(description: &Description) -> Duration {
 }
 
 /// Waits until the service runs as its description says, and passes on each status. It fails as soon as the service
-/// needs its owner.
+/// needs its owner, or a later command has asked for another version.
 pub async fn until_settled(
     control: &dyn Control,
     description: &Description,
@@ -48,7 +50,7 @@ pub async fn until_settled(
     mut on_status: impl FnMut(Status),
 ) -> Result<()> {
     let name = &description.name;
-    let revision = description.revision();
+    let mut awaited = Awaited::new(description);
     let started = Instant::now();
     let mut last_heard = started;
     let mut rounds = Periodic::starting_now(POLL_INTERVAL);
@@ -63,8 +65,11 @@ pub async fn until_settled(
             }
         };
         last_heard = Instant::now();
-        if status.revision.as_ref() != Some(&revision) {
+        if !awaited.is_followed(control, &status).await {
             continue;
+        }
+        if awaited.version != description.workload.version {
+            return Err(overtaken(description, awaited.version));
         }
         let outcome = outcome(&status, &version_name(description.workload.version));
         on_status(status);
@@ -77,14 +82,14 @@ pub async fn until_settled(
         .hint(format!("its controller goes on trying, and `iono service status {name}` shows how it does")))
 }
 
-/// Waits until the controller follows a description. Returns `false` if it does not run.
+/// Waits until the controller follows a description, or a later one. Returns `false` if it does not run.
 pub async fn until_followed(control: &dyn Control, description: &Description) -> Result<bool> {
-    let revision = description.revision();
+    let mut awaited = Awaited::new(description);
     let started = Instant::now();
     let mut rounds = Periodic::starting_now(POLL_INTERVAL);
     while started.elapsed() < MAX_SILENCE && rounds.next().await {
         let Some(status) = control.status().await? else { return Ok(false) };
-        if status.revision.as_ref() == Some(&revision) {
+        if awaited.is_followed(control, &status).await {
             return Ok(true);
         }
     }
@@ -93,13 +98,55 @@ pub async fn until_followed(control: &dyn Control, description: &Description) ->
         .hint(format!("`iono service status {name}` may say why")))
 }
 
+/// The description that a command waits for. A later command starts from it, and the controller may never report the
+/// earlier one, so the later one takes its place.
+struct Awaited {
+    revision: String,
+    version: Version,
+    read_at: Instant,
+}
+
+impl Awaited {
+    fn new(description: &Description) -> Self {
+        Self {
+            revision: description.revision(),
+            version: description.workload.version,
+            read_at: Instant::now(),
+        }
+    }
+
+    async fn is_followed(&mut self, control: &dyn Control, status: &Status) -> bool {
+        let is_behind = status.revision.as_ref() != Some(&self.revision);
+        if is_behind && self.read_at.elapsed() >= OVERTAKING_CHECK_PAUSE {
+            self.read_at = Instant::now();
+            if let Ok(Some(latest)) = control.description().await {
+                *self = Self::new(&latest);
+            }
+        }
+        status.revision.as_ref() == Some(&self.revision)
+    }
+}
+
+fn overtaken(description: &Description, later: Version) -> Error {
+    let name = &description.name;
+    let (own, later) = (version_name(description.workload.version), version_name(later));
+    Error::new(
+        ErrorKind::Refused,
+        format!("a later `up` has given {name} the version {later} in place of {own}"),
+    )
+    .hint(format!("`iono service status {name}` shows how that one does"))
+}
+
 /// `None` while the controller is still on its way to this version.
 fn outcome(status: &Status, version: &str) -> Option<Result<()>> {
     if has_arrived(status, version) {
         return Some(Ok(()));
     }
     let State::Known(state) = status.state else { return None };
+    let is_going_back = status.replicas.iter().any(|replica| replica.state == ReplicaState::Updating.name());
     let kind = match state {
+        // The command says that the earlier version runs only once it does.
+        RuleState::RolledBack if is_going_back => return None,
         RuleState::VersionFailed | RuleState::RolledBack => ErrorKind::Workload,
         // Going back is itself a replacement, which is the more important state meanwhile.
         _ if status.also.contains(&RuleState::RolledBack) => ErrorKind::Workload,
@@ -124,8 +171,6 @@ fn has_arrived(status: &Status, version: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use iono_service_rules::ReplicaState;
-
     use super::*;
     use crate::status::{ControllerStatus, ReplicaStatus};
 
@@ -159,6 +204,7 @@ mod tests {
             (status(RuleState::Idle, 0, &[]), Some(Ok(()))),
             (status(RuleState::NoCapacity, 1, &[]), None),
             (status(RuleState::RolledBack, 1, &[old]), Some(Err(ErrorKind::Workload))),
+            (status(RuleState::RolledBack, 1, &[("old", ReplicaState::Updating)]), None),
             (status(RuleState::HandoverFails, 1, &[old]), Some(Err(ErrorKind::Failed))),
             (status(RuleState::LimitReached, 2, &[new]), Some(Err(ErrorKind::Funds))),
             (status(RuleState::LimitReached, 1, &[new]), Some(Ok(()))),

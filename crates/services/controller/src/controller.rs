@@ -5,8 +5,10 @@ mod claim;
 mod connection;
 mod data;
 mod data_steps;
+mod findings;
 mod former_replicas;
 mod jobs;
+mod last_lines;
 mod link;
 mod order;
 mod releases;
@@ -17,6 +19,7 @@ mod run;
 mod saved;
 mod schedule;
 mod tidying;
+mod updates;
 mod view;
 
 use std::sync::Arc;
@@ -24,9 +27,10 @@ use std::time::{Duration, Instant};
 
 use iono_client::{Error, ErrorKind, Result};
 use iono_gateway::{Gateway, Load};
+use iono_service_rules::health::Outages;
 use iono_service_rules::{
-    self as rules, ChainView, Decision, Funds, LastOrder, Memory, Observation, Settings, Times, Version,
-    decide,
+    self as rules, ChainView, Decision, Funds, LastOrder, Memory, Observation, Rollout, Settings, Times,
+    Version, decide,
 };
 use iono_time::unix_now;
 
@@ -39,10 +43,11 @@ use self::jobs::Jobs;
 use self::order::{OrderCost, OrderFailure, PlacedOrder};
 use self::releases::Releases;
 use self::replica_steps::{Lookup, ProviderReport};
-use self::replicas::Replicas;
+use self::replicas::{Replica, Replicas};
 pub use self::run::{RunOptions, run};
 use self::saved::Saved;
 use self::schedule::Job;
+use self::updates::Refusals;
 use self::view::View;
 use crate::description::Description;
 use crate::folder::Folder;
@@ -61,11 +66,16 @@ enum Outcome {
     Ordered(Version, Result<PlacedOrder, OrderFailure>),
     /// A lease was extended or closed.
     Changed(Result<()>),
-    LookedUp(u64, Lookup),
+    /// The chain names this version for this lease.
+    Staged(u64, Version, Result<()>),
+    /// The manifest of a replica, as of this number of its changes.
+    LookedUp(u64, Option<u16>, Lookup),
     Routed(u64, Result<link::Route>),
     Delivered(u64, Result<()>),
     /// `None` if the provider has not answered.
     Asked(u64, Option<ProviderReport>),
+    /// `None` if the log has none, or cannot be read.
+    LastLines(u64, Option<String>),
     MarketAsked(bool),
     HostProlonged(Result<()>),
     Data(Box<DataOutcome>),
@@ -92,6 +102,8 @@ struct Causes {
     change: Option<String>,
     /// Why the last replica that did not serve did not.
     workload: Option<String>,
+    /// The last lines of the last replica of the wanted version that did not serve.
+    last_lines: Option<String>,
     description: Option<String>,
     disk: Option<String>,
 }
@@ -115,6 +127,7 @@ struct Controller {
     releases: Releases,
     /// It stays empty unless the description has snapshots.
     data: Data,
+    refusals: Refusals,
     memory: Memory,
     ordering: Ordering,
     order_cost: Option<OrderCost>,
@@ -125,6 +138,7 @@ struct Controller {
     /// The revision of the description on which a decision with a current view was based.
     revision: Option<String>,
     causes: Causes,
+    outages: Outages,
 }
 
 impl Controller {
@@ -135,7 +149,7 @@ impl Controller {
         gateway: Arc<Gateway>,
         claim: Claim,
     ) -> Self {
-        let Saved { memory, mut releases, orders_read, replicas, .. } =
+        let Saved { memory, mut releases, orders_read, replicas, outages, .. } =
             Saved::load(&folder, &description, secret.address());
         releases.follow(&description);
         Self {
@@ -153,6 +167,7 @@ impl Controller {
             changes: 0,
             changes_read: None,
             data: Data::default(),
+            refusals: Refusals::default(),
             releases,
             memory,
             ordering: Ordering::Told(LastOrder::Settled),
@@ -161,6 +176,7 @@ impl Controller {
             decision: None,
             revision: None,
             causes: Causes::default(),
+            outages,
         }
     }
 
@@ -176,7 +192,10 @@ impl Controller {
         self.revision = None;
         self.order_cost = None;
         self.causes.workload = None;
+        self.causes.last_lines = None;
         self.data.retry_now();
+        self.refusals = Refusals::default();
+        self.memory.end_pauses();
         self.changes += 1;
     }
 
@@ -204,6 +223,8 @@ impl Controller {
                 // A replica that this decision closes must not become the primary.
                 self.data.observe(self.replicas.members(Some(&decision)), start_timeout);
                 self.data.correct_actions(&mut decision.actions, self.is_in_charge());
+                self.time_snapshots(&decision);
+                self.explain_late_version(&decision);
             }
             if let Some(primary) = self.data.primary() {
                 // The rules never extend a replica that they believe closed, so one that returns would run out.
@@ -217,8 +238,14 @@ impl Controller {
             self.decision = Some(decision);
         }
         self.schedule();
+        self.route_requests();
+    }
+
+    /// Tells the gateway which replicas there are, and which of them get requests.
+    fn route_requests(&mut self) {
         let mut replicas = self.replicas.for_gateway(&self.draining());
         let max_drain = Duration::from_secs(self.description.replicas.times.drain_secs);
+        self.gateway.set_busy_timeout(max_drain);
         let former = self.former_replicas.update(&self.gateway.replicas(), max_drain, Instant::now());
         replicas.extend_from_slice(former);
         self.gateway.set_replicas(replicas);
@@ -231,6 +258,7 @@ impl Controller {
         }
         // Only the controller that moves the data knows which replica has it.
         let open = self.data.open_replica().filter(|_| self.claim.standing() != Standing::Other);
+        let open = open.filter(|id| !self.decision.iter().any(|decision| decision.held.contains(id)));
         self.replicas.iter().map(|(id, _)| id).filter(|id| Some(*id) != open).collect()
     }
 
@@ -254,6 +282,7 @@ impl Controller {
             max_replicas: replicas.max.max(replicas.min).max(1),
             surge: SURGE,
             requests_per_replica: replicas.requests_per_replica.max(1),
+            has_volumes: self.description.snapshots.is_some(),
             times: Times {
                 start_secs: replicas.times.start_secs + self.data.handover_time().as_secs(),
                 ..replicas.times
@@ -308,7 +337,10 @@ impl Controller {
             transactions_left: view.transactions_left(),
         };
         let mut replicas = self.replicas.live(view, self.releases.to_order().workload.version);
-        replicas.iter_mut().for_each(|replica| self.data.correct_health(replica));
+        for replica in &mut replicas {
+            self.data.correct_health(replica);
+            self.add_possible_updates(replica);
+        }
         Some(ChainView { claim, key, funds, replicas, ended: self.replicas.ended() })
     }
 
@@ -333,7 +365,10 @@ impl Controller {
                 note(&mut self.causes.change, changed);
                 self.changes += 1;
             }
-            Outcome::LookedUp(id, lookup) => self.replicas.note_lookup(id, lookup, &self.releases),
+            Outcome::Staged(id, version, staged) => self.take_staged_update(id, version, staged),
+            Outcome::LookedUp(id, changes, lookup) => {
+                self.replicas.note_lookup(id, changes, lookup, &self.releases)
+            }
             Outcome::Routed(id, Ok(route)) => self.replicas.set_route(id, route),
             Outcome::Routed(id, Err(error)) => {
                 tracing::warn!(lease = id, error = error.message, "cannot read a route")
@@ -342,12 +377,8 @@ impl Controller {
             Outcome::Delivered(id, Err(error)) => {
                 tracing::warn!(lease = id, error = error.message, "a replica has not started")
             }
-            Outcome::Asked(id, report) => {
-                if let Some(problem) = self.replicas.note_report(id, report) {
-                    tracing::warn!(lease = id, problem, "a replica does not serve");
-                    self.causes.workload = Some(problem);
-                }
-            }
+            Outcome::Asked(id, report) => self.take_report(id, report),
+            Outcome::LastLines(id, lines) => self.take_last_lines(id, lines),
             Outcome::MarketAsked(true) => self.market_answered = Some(Instant::now()),
             Outcome::MarketAsked(false) | Outcome::HostProlonged(Ok(())) => {}
             Outcome::HostProlonged(Err(error)) => {
@@ -355,6 +386,19 @@ impl Controller {
             }
             Outcome::Data(outcome) => self.data.end_task(*outcome),
             Outcome::Stored(stored) => note(&mut self.causes.disk, stored),
+        }
+    }
+
+    fn take_report(&mut self, id: u64, report: Option<ProviderReport>) {
+        let is_rolled_out =
+            |replicas: &Replicas| replicas.get(id).and_then(Replica::rollout) == Some(Rollout::Done);
+        let was_rolled_out = is_rolled_out(&self.replicas);
+        if let Some(problem) = self.replicas.note_report(id, report) {
+            tracing::warn!(lease = id, problem, "a replica does not serve");
+            self.causes.workload = Some(problem);
+        }
+        if !was_rolled_out && is_rolled_out(&self.replicas) {
+            self.reconnect_after_update(id);
         }
     }
 
@@ -413,7 +457,14 @@ impl Controller {
     }
 
     fn saved(&self) -> Saved {
-        Saved::new(&self.description, self.secret.address(), &self.memory, &self.releases, &self.replicas)
+        Saved::new(
+            &self.description,
+            self.secret.address(),
+            &self.memory,
+            &self.releases,
+            &self.replicas,
+            &self.outages,
+        )
     }
 }
 

@@ -48,6 +48,9 @@ pub struct Description {
     /// How its volumes are kept, if it has persistent ones.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub snapshots: Option<Snapshots>,
+    /// The time of the latest loss of data that the owner has acknowledged, in unix seconds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub acknowledged_loss: Option<u64>,
 }
 
 /// The snapshots of a service with persistent volumes.

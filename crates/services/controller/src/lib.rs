@@ -15,6 +15,7 @@ mod ending;
 pub mod folder;
 pub mod groups;
 mod host_renewal;
+mod in_place;
 mod listing;
 mod logs;
 mod orders;
@@ -27,7 +28,7 @@ mod stored;
 pub mod vault;
 mod workload;
 
-pub use iono_service_rules::State as RuleState;
+pub use iono_service_rules::{State as RuleState, health};
 
 pub use self::changes::ReplicaRange;
 pub use self::control::{Control, until_followed, until_settled, usual_timeout};

@@ -7,9 +7,11 @@ use iono_client::time::format_span;
 use iono_client::token::ether;
 use iono_client::{Client, Result};
 use iono_service_rules::State as RuleState;
+use iono_service_rules::health::{self, DATA_LOST};
+use iono_time::unix_now;
 
 use crate::control::Control as _;
-use crate::folder::Folder;
+use crate::folder::{DESCRIPTION_FILE, Folder, STATUS_FILE};
 use crate::groups;
 use crate::service_key::ServiceKey;
 use crate::status::{FundsStatus, ReplicaStatus, State, Status, explain};
@@ -26,7 +28,7 @@ pub async fn list(client: &Client, services_folder: &Path, wallet: Option<u64>) 
             }
             _ => {
                 let mut status = service.status_on_chain().await?;
-                status.warnings.extend(warning_of_unsaved_data(&folder, &status));
+                folder.complete(&mut status);
                 all.push(status);
             }
         }
@@ -39,6 +41,7 @@ impl ServiceKey {
     pub async fn status_on_chain(&self) -> Result<Status> {
         let chain = self.client.chain();
         let (_, now) = chain.head().await?;
+        let name = &self.name;
         let key = self.key.info().await?;
         let mut orders = self.open_orders(groups::replicas(&self.name)).await?;
         orders.retain(|order| order.is_live(now));
@@ -53,25 +56,39 @@ impl ServiceKey {
             _ => None,
         };
         let mut status = match known {
-            Some(state) => {
-                Status::new(&self.name, self.wallet, State::Known(state), explain(state, &self.name, None))
-            }
-            None => Status::new(&self.name, self.wallet, State::NoController, without_controller(&self.name)),
+            Some(state) => Status::new(name, self.wallet, State::Known(state), explain(state, name, None)),
+            None => Status::new(name, self.wallet, State::NoController, String::new()),
         };
-        if let Some(last_end) = replicas.iter().filter_map(|replica| replica.ends_at).max() {
-            status.warnings.push(format!(
-                "Unless a controller runs elsewhere, the replicas are billed but cannot be reached, and the last one ends in {}. \
-                 `iono service down {}` closes them now.",
+        status.replicas = replicas;
+        match known {
+            Some(state) => status.findings.extend(health::of_state(name, state, None)),
+            None => status.explain_missing_controller(
+                "No controller answers on this machine, and nothing replaces a lost controller",
+                &format!("Unless one runs on another machine, start it with `iono service up {name}`"),
+                now,
+            ),
+        }
+        if let Some(last_end) = status.replicas.iter().filter_map(|replica| replica.ends_at).max() {
+            let text = format!(
+                "Unless a controller runs elsewhere, the replicas are billed but cannot be reached, and the last one ends in {}",
                 format_span(last_end.saturating_sub(now)),
-                self.name
+            );
+            status.add(health::warning(
+                name,
+                "billed",
+                text,
+                format!("`iono service down {name}` closes them now"),
             ));
         }
         // An interrupted `down` leaves this, and so does a thief who ends the service.
         let is_in_use = key.signer.is_some() || !key.free.is_zero();
         if claim == groups::ENDED && self.key.name() == self.name && is_in_use {
-            status.warnings.push(format!(
-                "Its spending key still has a signer or money. `iono service down {}` revokes and empties it.",
-                self.name
+            let remedy = format!("`iono service down {name}` revokes and empties it");
+            status.add(health::warning(
+                name,
+                "key_left",
+                "Its spending key still has a signer or money",
+                remedy,
             ));
         }
         let wei = match key.signer {
@@ -80,24 +97,47 @@ impl ServiceKey {
         };
         status.funds = Some(FundsStatus::new(self.key.token(), &key, wei));
         status.host_lease = self.host_lease().await?;
-        status.replicas = replicas;
         Ok(status)
     }
 }
 
-fn warning_of_unsaved_data(folder: &Folder, status: &Status) -> Option<String> {
-    let has_volumes = folder.read_description().ok()??.snapshots.is_some();
-    let is_unattended = matches!(status.state, State::NoController) && status.host_lease.is_none();
-    (has_volumes && is_unattended).then(|| {
-        "Without a controller no snapshots are taken, and a provider keeps the volumes of an ended lease only for a \
-         while. `iono service up` and `iono service down` both save the latest writes."
-            .to_owned()
-    })
-}
+impl Folder {
+    /// Adds to a status from the chain what a controller has left here: when it stopped, and that data was lost.
+    pub fn complete(&self, status: &mut Status) {
+        if status.state == State::ENDED || status.host_lease.is_some() {
+            return;
+        }
+        let name = status.name.clone();
+        let description = self.read_description().ok().flatten();
+        let acknowledged = description.as_ref().and_then(|description| description.acknowledged_loss);
+        let last = self.last_status().filter(|last| last.wallet == status.wallet);
+        let since = match &last {
+            Some(last) => Some(health::unattended_since(&name, &last.findings, last.written_at)),
+            None => self.described_at(),
+        };
+        let of_state = health::about(&name).name_of(&status.state.to_string());
+        for finding in status.findings.iter_mut().filter(|finding| finding.name == of_state) {
+            finding.since = since;
+        }
+        let loss = last.as_ref().and_then(|last| last.finding(DATA_LOST));
+        if let Some(loss) = loss.filter(|loss| loss.since > acknowledged) {
+            status.add(loss.clone());
+        }
+        if description.is_some_and(|description| description.snapshots.is_some()) {
+            let text = "Without a controller no snapshots are taken, and a provider keeps the volumes of an ended \
+                        lease only for a while";
+            let remedy = "`iono service up` and `iono service down` both save the latest writes";
+            status.add(health::warning(&name, "unsaved", text, remedy));
+        }
+    }
 
-fn without_controller(name: &str) -> String {
-    format!(
-        "No controller answers on this machine, and nothing replaces a lost controller. Unless one runs on another \
-         machine, start it with `iono service up {name}`."
-    )
+    /// When the description was written, in unix seconds. A service whose controller has never run is down since then.
+    fn described_at(&self) -> Option<u64> {
+        let modified = self.path().join(DESCRIPTION_FILE).metadata().ok()?.modified().ok()?;
+        Some(unix_now().saturating_sub(modified.elapsed().ok()?.as_secs()))
+    }
+
+    fn last_status(&self) -> Option<Status> {
+        Status::from_json(&self.read(STATUS_FILE).ok()??).ok()
+    }
 }

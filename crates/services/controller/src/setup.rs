@@ -4,9 +4,11 @@
 //! then [`Funding::carry_out`] and [`install`]. Each of them reads what exists, so all can be repeated.
 
 mod background;
+mod differences;
 mod draft;
 mod entrance;
 mod funding;
+mod limit;
 pub(crate) mod market;
 mod payer;
 mod request;

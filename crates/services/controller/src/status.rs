@@ -6,10 +6,13 @@ use alloy::primitives::{Address, U256};
 use iono_client::Result;
 use iono_client::spending_keys::KeyState;
 use iono_client::token::Token;
+use iono_health::{Finding, Kind, Severity};
 use iono_primitives::money::format_decimal;
+use iono_service_rules::health::{self, NOTHING_SERVES, Outage, WARNINGS};
 use iono_service_rules::{ReplicaState, State as RuleState};
 use iono_time::{MINUTE, unix_now};
 use schemars::JsonSchema;
+use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 
 use crate::orders::{Order, Stage};
@@ -69,8 +72,14 @@ pub struct Status {
     /// The snapshots of a service with persistent volumes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub snapshots: Option<SnapshotStatus>,
-    /// What else needs the owner's attention.
+    /// All that needs the owner's attention, whatever the state is.
+    #[serde(default)]
+    pub findings: Vec<Finding>,
+    /// Those findings that the message does not tell, as sentences.
     pub warnings: Vec<String>,
+    /// The times of a minute or more in which no replica served, if they have ended within a day.
+    #[serde(default)]
+    pub outages: Vec<Outage>,
     /// When this was true, in unix seconds.
     pub written_at: u64,
 }
@@ -184,14 +193,89 @@ impl Status {
             replicas: Vec::new(),
             funds: None,
             snapshots: None,
+            findings: Vec::new(),
             warnings: Vec::new(),
+            outages: Vec::new(),
             written_at: unix_now(),
         }
     }
 
     /// Reads the content of a controller's status file.
     pub fn from_json(bytes: &[u8]) -> Result<Self> {
-        stored::decode(bytes, "the controller's status")
+        #[derive(Deserialize)]
+        struct Probe {
+            findings: Option<IgnoredAny>,
+        }
+
+        let what = "the controller's status";
+        let mut status: Self = stored::decode(bytes, what)?;
+        if stored::decode::<Probe>(bytes, what)?.findings.is_none() {
+            status.findings = status.findings_of_released_controller();
+        }
+        Ok(status)
+    }
+
+    /// Its finding about a matter, such as [`health::DATA_LOST`].
+    pub fn finding(&self, matter: &str) -> Option<&Finding> {
+        health::find(&self.findings, &self.name, matter)
+    }
+
+    /// Adds a finding, and its warning unless the message says the same.
+    pub fn add(&mut self, finding: Finding) {
+        let about = health::about(&self.name);
+        let is_state = finding.name == about.name_of(&self.state.to_string());
+        let is_usual_start =
+            finding.name == about.name_of(NOTHING_SERVES) && finding.severity == Severity::Info;
+        if !is_state && !is_usual_start {
+            self.warnings.push(finding.explanation());
+        }
+        self.findings.push(finding);
+    }
+
+    /// Says why no controller answers, in place of any earlier reason.
+    pub fn explain_missing_controller(&mut self, text: &str, remedy: &str, now: u64) {
+        let mut finding = health::no_controller(&self.name, text, remedy);
+        if let Some(first_end) = self.first_end() {
+            finding = finding.with_deadline(first_end, now);
+        }
+        self.message = finding.explanation();
+        self.findings.retain(|earlier| earlier.name != finding.name);
+        self.findings.insert(0, finding);
+    }
+
+    /// The running replica that has the data, or else the oldest that serves, or else the oldest.
+    pub fn main_replica(&self) -> Option<u64> {
+        let primary = self.snapshots.as_ref().and_then(|snapshots| snapshots.primary);
+        let running = self.replicas.iter().filter(|replica| replica.ends_at.is_some());
+        let rank =
+            |replica: &&ReplicaStatus| (Some(replica.lease) != primary, !replica.is_serving(), replica.lease);
+        running.min_by_key(rank).map(|replica| replica.lease)
+    }
+
+    /// When the paid time of the first replica ends, in unix seconds.
+    pub(crate) fn first_end(&self) -> Option<u64> {
+        self.replicas.iter().filter_map(|replica| replica.ends_at).min()
+    }
+
+    /// A controller of 0.4.0 writes only states and warnings.
+    fn findings_of_released_controller(&self) -> Vec<Finding> {
+        let State::Known(state) = self.state else { return Vec::new() };
+        let name = &self.name;
+        let is_needed = state != RuleState::Ended && self.wanted != Some(0);
+        let is_down = is_needed && self.serving == 0;
+        let mut findings = Vec::from_iter(is_down.then(|| health::nothing_serves(name, None)));
+        if let Some(mut finding) = health::of_state(name, state, None) {
+            finding.text.clone_from(&self.message);
+            finding.remedy = health::where_to_look(name);
+            findings.push(finding);
+        }
+        if !self.warnings.is_empty() {
+            let text = self.warnings.join(" ");
+            let finding =
+                health::about(name).finding(Kind::Service, WARNINGS, text, health::where_to_look(name));
+            findings.push(finding.worse_by(self.warnings.len() as u64).once_it_has_lasted());
+        }
+        findings
     }
 }
 
@@ -214,9 +298,10 @@ impl State {
 
     /// Whether the owner should hear of it.
     pub fn needs_attention(self) -> bool {
-        use RuleState::{Blind, ChainAway, NoCapacity, OrdersFail, StartsFail};
-        self.needs_owner()
-            || matches!(self, Self::Known(Blind | ChainAway | NoCapacity | OrdersFail | StartsFail))
+        match self {
+            Self::NoController => true,
+            Self::Known(state) => state.needs_attention(),
+        }
     }
 }
 
@@ -238,10 +323,11 @@ pub(crate) fn format_ether(wei: U256) -> String {
 
 /// What a state means, its cause if one is known, and what to do about it.
 pub(crate) fn explain(state: RuleState, service: &str, cause: Option<&str>) -> String {
-    let cause = cause.map(|cause| format!("The cause: {}.", cause.trim_end_matches('.')));
-    let advice = state.advice(service).map(|advice| format!("What to do: {advice}."));
-    let parts = [Some(state.sentence().to_owned()), cause, advice];
-    parts.into_iter().flatten().collect::<Vec<_>>().join(" ")
+    let meaning = health::with_cause(state.sentence(), cause);
+    match state.advice(service) {
+        Some(advice) => format!("{meaning} What to do: {advice}."),
+        None => meaning,
+    }
 }
 
 impl ReplicaStatus {
@@ -286,6 +372,23 @@ mod tests {
         let shown =
             [0, 35_155_445_999_155_446, 24_000_000_012_000_000].map(|wei: u64| format_ether(U256::from(wei)));
         assert_eq!(shown, ["0", "0.03515", "0.024"]);
+    }
+
+    #[test]
+    fn the_status_of_a_released_controller_gets_findings() {
+        let mut status = Status::new("chat", 1, State::Known(RuleState::RolledBack), String::new());
+        status.warnings.push("The ether ends.".to_owned());
+        let mut file = serde_json::to_value(&status).unwrap();
+        assert_eq!(Status::from_json(file.to_string().as_bytes()).unwrap(), status);
+
+        file.as_object_mut().unwrap().retain(|field, _| field != "findings" && field != "outages");
+        let read = Status::from_json(file.to_string().as_bytes()).unwrap();
+        let names: Vec<&str> = read.findings.iter().map(|finding| finding.name.as_str()).collect();
+        assert_eq!(
+            names,
+            ["service:chat:nothing_serves", "service:chat:rolled_back", "service:chat:warnings"]
+        );
+        assert_eq!(read.warnings, status.warnings);
     }
 
     #[test]

@@ -7,6 +7,7 @@ use futures::TryStreamExt as _;
 use futures::future::join_all;
 use iono_client::lease::awaits_restore;
 use iono_client::{Amount, Client, Error, ErrorKind, Lease, Result};
+use iono_service_rules::health::Losses;
 use iono_service_rules::succession::{Roles, Volumes, is_known_to_vault, lease_with_data};
 use iono_snapshots::{Method, Series, Snapshot, declared_volumes, take};
 use iono_storage::{Access, InitOptions, Vault};
@@ -27,13 +28,15 @@ pub(crate) struct StoredRoles {
     pub(crate) roles: Roles,
     /// Unix seconds.
     pub(crate) written_at: u64,
-    /// Says which writes the last handover has had to give up.
-    pub(crate) loss: Option<String>,
+    /// The writes that handovers have had to give up.
+    #[serde(flatten)]
+    pub(crate) losses: Losses,
 }
 
 impl StoredRoles {
     pub(crate) async fn read(series: &Series) -> Result<Self> {
-        Ok(Self::read_if_there(series).await?.unwrap_or_default())
+        let Self { roles, written_at, losses } = Self::read_if_there(series).await?.unwrap_or_default();
+        Ok(Self { roles, written_at, losses: losses.settled(roles, written_at) })
     }
 
     async fn read_if_there(series: &Series) -> Result<Option<Self>> {
@@ -41,8 +44,8 @@ impl StoredRoles {
         series.read_document(ROLES_FILE).await
     }
 
-    pub(crate) async fn write(series: &Series, roles: Roles, loss: Option<String>) -> Result<Self> {
-        let stored = Self { roles, written_at: unix_now(), loss };
+    pub(crate) async fn write(series: &Series, roles: Roles, losses: Losses) -> Result<Self> {
+        let stored = Self { roles, written_at: unix_now(), losses };
         series.write_document(ROLES_FILE, &stored).await?;
         Ok(stored)
     }
@@ -131,7 +134,8 @@ async fn require_nothing_else(series: &Series, vault_name: &str) -> Result<()> {
 pub struct Primary {
     /// Whether it runs. Otherwise its provider may still keep its volumes.
     pub is_open: bool,
-    lease: u64,
+    /// The lease's number.
+    pub lease: u64,
     /// Whether the vault knows this lease, and not only its provider says that it has data.
     is_known: bool,
     series: Series,
@@ -153,7 +157,7 @@ impl Primary {
 
     /// Records that no lease has newer data than the vault, so that a later start reports no loss.
     pub async fn retire(&self) -> Result<()> {
-        StoredRoles::write(&self.series, Roles::default(), None).await.map(drop)
+        StoredRoles::write(&self.series, Roles::default(), Losses::default()).await.map(drop)
     }
 }
 

@@ -1,7 +1,7 @@
 //! What each replica of a service runs: a manifest without public ports, and the port that the gateway uses.
 
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 
 use alloy::primitives::keccak256;
 use iono_client::images::is_own;
@@ -9,7 +9,7 @@ use iono_client::manifest::PreparedManifest;
 use iono_client::order::ProviderFilter;
 use iono_client::{Error, ErrorKind, Result};
 use iono_gateway::ProbePath;
-use iono_lease_api::RESTORE_VARIABLE;
+use iono_lease_api::{RESTORE_VARIABLE, RESTORED_BY_CONTROLLER};
 use iono_manifest::{LeaseManifest, Protocol, Secret, Service, Volume, VolumeKind};
 use iono_service_rules::Version;
 use serde::{Deserialize, Serialize};
@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 use crate::stored;
 
 /// Each replica has its version in this variable, so a controller without files can read it at the provider.
-const VERSION_VARIABLE: &str = "IONO_SERVICE_VERSION";
+pub(crate) const VERSION_VARIABLE: &str = "IONO_SERVICE_VERSION";
 /// The version of a replica whose manifest has not been read. Real versions have 32 bits.
 pub(crate) const UNKNOWN_VERSION: Version = Version(u64::MAX);
 
@@ -91,6 +91,18 @@ impl Workload {
         }
     }
 
+    /// Whether the owner lets this provider run it.
+    pub(crate) fn admits(&self, provider: u32) -> bool {
+        (self.allowed.is_empty() || self.allowed.contains(&provider)) && !self.denied.contains(&provider)
+    }
+
+    /// The health path, if the owner has named it and not the manifest.
+    pub(crate) fn named_health_path(&self) -> Option<&String> {
+        let service = self.manifest.lease.service(&self.target.service);
+        let of_manifest = service.and_then(|service| ready_path(service, self.target.port));
+        self.target.health_path.as_ref().filter(|path| Some(*path) != of_manifest)
+    }
+
     /// The longest time that the manifest gives one of its services to become ready.
     pub(crate) fn ready_within_secs(&self) -> u64 {
         let checks = self.manifest.lease.services.iter().filter_map(|service| service.ready.as_ref());
@@ -101,12 +113,6 @@ impl Workload {
 /// A version as people see it.
 pub(crate) fn version_name(version: Version) -> String {
     format!("{:08x}", version.0)
-}
-
-/// The version that a replica's manifest states.
-pub(crate) fn version_of(manifest: &LeaseManifest) -> Option<Version> {
-    let name = manifest.services.first()?.env.get(VERSION_VARIABLE)?;
-    u32::from_str_radix(name.expose(), 16).ok().map(|number| Version(number.into()))
 }
 
 /// A public port of a replica would let visitors pass by the gateway and its API keys.
@@ -128,7 +134,7 @@ fn leave_start_to_controller(manifest: &mut LeaseManifest) {
     for service in &mut manifest.services {
         service.env.remove(RESTORE_VARIABLE);
         if persistent_volume(service).is_some() {
-            service.env.insert(RESTORE_VARIABLE.to_owned(), Secret::from("controller"));
+            service.env.insert(RESTORE_VARIABLE.to_owned(), Secret::from(RESTORED_BY_CONTROLLER));
         }
     }
 }
@@ -176,14 +182,18 @@ impl Target {
                 format!("`{}` has {} containers, and a replica serves with one", service.name, service.count);
             return Err(refusal(why, "set its count to 1, and give the number with --replicas"));
         }
-        let ready_probe = service.ready.as_ref().and_then(|ready| ready.http.as_ref());
-        let ready_path = ready_probe.filter(|probe| probe.port == port).map(|probe| probe.path.clone());
-        let health_path = options.health_path.clone().or(ready_path);
+        let health_path = options.health_path.as_ref().or(ready_path(service, port)).cloned();
         if let Some(path) = &health_path {
             path.parse::<ProbePath>().map_err(|error| Error::new(ErrorKind::Usage, error))?;
         }
         Ok(Self { service: service.name.clone(), port, health_path })
     }
+}
+
+/// The path at which the manifest has the provider check this port.
+fn ready_path(service: &Service, port: u16) -> Option<&String> {
+    let probe = service.ready.as_ref()?.http.as_ref()?;
+    (probe.port == port).then_some(&probe.path)
 }
 
 fn choose_port<'a>(services: &'a [Service], options: &TargetOptions) -> Result<(&'a Service, u16)> {

@@ -6,7 +6,8 @@ use futures::future::try_join_all;
 use iono_client::leases::{lease_words, seconds_left};
 use iono_client::time::format_span;
 use iono_client::{Client, ErrorKind, Result};
-use iono_controller::{ServiceKey, State, Status};
+use iono_controller::{ServiceKey, State, Status, health};
+use iono_time::unix_now;
 use url::Url;
 
 use crate::host::Host;
@@ -21,7 +22,9 @@ pub async fn list(client: &Client, services_folder: &Path, wallet: Option<u64>) 
         let Some(host) = Host::find(client, &service).await? else { return Ok(status) };
         // A host that sends nonsense must not hide the other services.
         host.complete(status.clone()).await.or_else(|error| {
-            status.warnings.push(format!("The status of its host cannot be read: {}.", error.message));
+            let text = format!("The status of its host cannot be read: {}", error.message);
+            let remedy = format!("`iono service up {} --hosted` replaces a lost host", status.name);
+            status.add(health::warning(&status.name, "host_unreadable", text, remedy));
             Ok(status)
         })
     };
@@ -77,19 +80,25 @@ impl Host {
             }
             Condition::Silent(why) => {
                 let time = format_span(self.paid_seconds().await?);
-                on_chain.warnings.push(format!(
-                    "The host's lease is paid for another {time}, and its provider may go on renewing it. \
-                     Both `up --hosted` and `down` close it."
+                let text = format!(
+                    "The host's lease is paid for another {time}, and its provider may go on renewing it"
+                );
+                on_chain.add(health::warning(
+                    name,
+                    "host_billed",
+                    text,
+                    "Both `up --hosted` and `down` close it",
                 ));
                 format!("The host in lease {lease} does not answer: {}.", why.trim_end_matches('.'))
             }
             Condition::Ended => format!("The host's lease {lease} has ended."),
         };
         if on_chain.state == State::NoController {
-            on_chain.message = format!(
-                "{trouble} Nothing replaces a lost host. `iono service up {name} --hosted` starts a new one, which \
-                 keeps the replicas and has another address."
+            let text = format!("{trouble} Nothing replaces a lost host");
+            let remedy = format!(
+                "`iono service up {name} --hosted` starts a new one, which keeps the replicas and has another address"
             );
+            on_chain.explain_missing_controller(&text, &remedy, unix_now());
         }
         on_chain.host_lease = Some(lease);
         Ok(on_chain)
@@ -106,12 +115,18 @@ impl Host {
         if let Some(problem) = problem {
             let lease = self.lease.id();
             let time = format_span(paid_seconds);
-            status.warnings.push(format!(
-                "The host's lease {lease} ends in {time}, and the service with it: {problem}."
-            ));
+            let text = format!("The host's lease {lease} ends in {time}, and the service with it: {problem}");
+            let remedy = format!("`iono status {lease}` shows its renewal");
+            let now = unix_now();
+            status.add(
+                health::warning(name, "host_ending", text, remedy).with_deadline(now + paid_seconds, now),
+            );
         }
         status.url = public_url(&urls).or(status.url);
-        status.warnings.extend(domain_advice(&urls));
+        if let Some(advice) = domain_advice(&urls) {
+            let remedy = format!("`iono events {}` says why it has none", self.lease.id());
+            status.add(health::warning(name, "certificate", advice, remedy));
+        }
         Ok(status)
     }
 
@@ -133,8 +148,8 @@ pub(crate) fn domain_advice(urls: &[Url]) -> Option<String> {
     let domain = urls.get(1).filter(|url| url.scheme() != "https")?.host_str()?;
     let target = urls.first()?.host_str()?;
     Some(format!(
-        "{domain} has no certificate yet. Point it at {target} with a CNAME record, and the provider gets one if it has \
-         the feature `certificates`."
+        "The domain {domain} has no certificate yet. Point it at {target} with a CNAME record, and the provider gets one \
+         if it has the feature `certificates`."
     ))
 }
 

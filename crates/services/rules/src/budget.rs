@@ -15,14 +15,16 @@ use crate::settings::Settings;
 use crate::state::State;
 
 /// Longest time for which an amount counts against a spending key's daily limit.
-const COUNTED_SECS: u64 = 25 * HOUR;
+pub(crate) const COUNTED_SECS: u64 = 25 * HOUR;
 /// A lease is extended by its duration when less than this part of it is left.
 const EARLY_PART: u64 = 2;
 /// If money is short or the replica does not serve, the lease gets this part of its duration when less than that is
 /// left.
-const LATE_PART: u64 = 4;
+pub(crate) const LATE_PART: u64 = 4;
 /// The gas of an order, and of deciding it if no matchmaker does, in extensions.
 const TRANSACTIONS_PER_ORDER: u64 = 4;
+/// The gas of an update in place and of its way back, in extensions. A new size costs more than a new manifest.
+const TRANSACTIONS_PER_UPDATE: u64 = 4;
 /// An order leaves each lease the gas of an extension and a close.
 const TRANSACTIONS_KEPT_PER_LEASE: u64 = 2;
 /// The owner is warned when the ether pays no more than this for each lease: two days of extensions by default.
@@ -91,6 +93,12 @@ impl<'a> Budget<'a> {
         let amount = self.funds.order_reserve.saturating_add(next_extensions);
         shortages.extend(self.shortage(amount, staying < self.base_size()));
         shortages
+    }
+
+    /// Whether the ether pays for an update in place and its way back, beside what each lease keeps.
+    pub(crate) fn has_gas_for_update(&self) -> bool {
+        self.funds.transactions_left
+            >= TRANSACTIONS_PER_UPDATE + TRANSACTIONS_KEPT_PER_LEASE * self.open_count
     }
 
     pub(crate) fn is_ether_low(&self) -> bool {

@@ -1,10 +1,11 @@
-//! One decision: learn from the observation, plan closes, extensions and an order, and remember the plan.
+//! One decision: learn from the observation, plan closes, extensions, updates and an order, and remember the plan.
 
 use std::collections::BTreeSet;
 
 use crate::budget::Budget;
 use crate::decision::{Action, CloseReason, Decision, ReplicaState, ReplicaStatus};
 use crate::fleet::{Fleet, Member};
+use crate::in_place::UpdatePlan;
 use crate::memory::{Memory, Tick};
 use crate::observation::{ChainView, Claim, KeyState, LastOrder, Observation, Replica};
 use crate::order::{self, Need};
@@ -76,6 +77,11 @@ fn plan(
 
     let mut states = report::troubles(settings, &fleet, memory, key_secs_left);
     states.extend(&budget.shortages);
+    let updates = UpdatePlan::new(settings, &fleet, budget.has_gas_for_update());
+    actions.extend(updates.actions);
+    if updates.lacks_ether {
+        states.insert(State::OutOfEther);
+    }
     if let Some(need) = need
         && let Some(version) = fleet.version
         && has_room
@@ -99,7 +105,7 @@ fn plan(
         |replica: &&ReplicaStatus| matches!(replica.state, ReplicaState::Draining | ReplicaState::Closing);
     let draining = status.replicas.iter().filter(is_out).map(|replica| replica.id).collect();
     Plan {
-        decision: Decision { actions, draining, status },
+        decision: Decision { actions, draining, held: updates.held, status },
         retirement,
         is_complete: fleet.is_complete(),
         is_crowded: fleet.is_crowded(),
@@ -112,6 +118,7 @@ fn remember(plan: &Plan, tick: Tick, memory: &mut Memory) {
         let is_draining = plan.retirement.draining.contains(id);
         track.recent.draining_secs = is_draining.then(|| track.recent.draining_secs.unwrap_or(0));
         track.recent.closing = plan.retirement.reason_to_close(*id);
+        track.recent.is_held = plan.decision.held.contains(id);
     }
     memory.pace.note_completeness(plan.is_complete, tick.watched_secs);
     if plan.is_crowded && !plan.is_spreading {
@@ -121,7 +128,7 @@ fn remember(plan: &Plan, tick: Tick, memory: &mut Memory) {
     }
 }
 
-/// Sends nothing. A drain goes on through a few failed reads, and is called off when the chain stays away.
+/// Sends nothing. A drain or a hold goes on through a few failed reads, and is called off when the chain stays away.
 fn wait_for_chain(memory: &Memory) -> Decision {
     let draining = memory
         .tracks
@@ -129,8 +136,9 @@ fn wait_for_chain(memory: &Memory) -> Decision {
         .filter(|(_, track)| track.recent.draining_secs.is_some() || track.recent.closing.is_some())
         .map(|(id, _)| *id)
         .collect();
+    let held = memory.tracks.iter().filter(|(_, track)| track.recent.is_held).map(|(id, _)| *id).collect();
     let status = report::status(State::ChainAway, BTreeSet::new(), memory, Vec::new());
-    Decision { actions: Vec::new(), draining, status }
+    Decision { actions: Vec::new(), draining, held, status }
 }
 
 /// Sends nothing, and lets the gateway use all replicas.
@@ -138,7 +146,7 @@ fn stand_by(state: State, view: &ChainView, memory: &mut Memory) -> Decision {
     memory.forget_recent();
     let replicas = view.replicas.iter().map(report::plain_replica_state).collect();
     let status = report::status(state, BTreeSet::new(), memory, replicas);
-    Decision { actions: Vec::new(), draining: Vec::new(), status }
+    Decision { actions: Vec::new(), draining: Vec::new(), held: Vec::new(), status }
 }
 
 /// Closes what `iono service down` has left, in case it was interrupted.

@@ -10,16 +10,18 @@ use crate::state::State;
 /// The result of [`decide`](crate::decide).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Decision {
-    /// The transactions to send: closes first, then extensions, then at most one order. A close or an extension is
-    /// repeated in each decision until the chain shows it, so the controller skips one that it is still sending.
+    /// The transactions to send: closes first, then extensions, then updates, then at most one order. All but an order
+    /// are repeated in each decision until they show, so the controller skips one that it is still sending.
     pub actions: Vec<Action>,
     /// The replicas that get no new requests. The gateway may use every other one that answers its probes.
     pub draining: Vec<ReplicaId>,
+    /// The replicas whose containers are being replaced. They get no new requests either, and will again.
+    pub held: Vec<ReplicaId>,
     /// What `iono service status` shows.
     pub status: Status,
 }
 
-/// A transaction that the controller has to send.
+/// A transaction or a manifest that the controller has to send.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Action {
     /// Close a lease. An open order is cancelled, or resolved if its bidding is over.
@@ -35,6 +37,18 @@ pub enum Action {
         replica: ReplicaId,
         /// Seconds to add.
         secs: u64,
+    },
+    /// Agree on the chain that a lease runs another version. Its provider does not get the manifest yet.
+    Update {
+        /// The lease.
+        replica: ReplicaId,
+        /// The version that it will run.
+        version: Version,
+    },
+    /// Give a provider the manifest that the chain names, so that it replaces the containers that differ.
+    SendManifest {
+        /// The lease.
+        replica: ReplicaId,
     },
     /// Order one replica for [`Times::lease_secs`](crate::Times::lease_secs).
     Order {
@@ -134,6 +148,8 @@ pub enum ReplicaState {
     Serving,
     /// It answers, and will be closed when its replacement does.
     Leaving,
+    /// It gets another version in its own lease.
+    Updating,
     /// It does not answer, and may still return.
     Down,
     /// It does not answer, and is replaced.
@@ -153,6 +169,7 @@ impl ReplicaState {
             Self::Starting => "starting",
             Self::Serving => "serving",
             Self::Leaving => "leaving",
+            Self::Updating => "updating",
             Self::Down => "down",
             Self::Failed => "failed",
             Self::Draining => "draining",

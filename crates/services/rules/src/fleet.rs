@@ -4,13 +4,15 @@ use std::collections::BTreeSet;
 
 use crate::decision::{CloseReason, Trial};
 use crate::memory::{Memory, Sight, Track};
-use crate::observation::{Lease, Phase, ProviderId, Replica, ReplicaId};
+use crate::observation::{Health, Lease, Phase, ProviderId, Replica, ReplicaId};
 use crate::settings::{Settings, Version};
 
 /// How a replica is doing, the most useful first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Condition {
     Serving,
+    /// Its containers are being replaced, or it is about to go back from a version that has failed.
+    Updating,
     /// It has served, and its grace time is not over or the controller is blind.
     Down,
     /// It is ordered, or has not answered yet.
@@ -38,6 +40,8 @@ pub(crate) struct Member<'a> {
     pub(crate) flaw: Option<Flaw>,
     /// Whether it is sound, and an older sound replica serves at the same provider.
     pub(crate) is_crowded: bool,
+    /// The version that it should get in its own lease now.
+    pub(crate) next_version: Option<Version>,
 }
 
 /// A service's open orders and leases.
@@ -61,6 +65,15 @@ impl<'a> Fleet<'a> {
                 Some(Member::new(replica, memory.tracks.get(&replica.id)?, version, memory.sight))
             })
             .collect();
+
+        let has_replacement = members.iter().any(Member::stays);
+        for member in &mut members {
+            let trial = memory.trials.trial;
+            member.next_version = next_version(settings, member, version, trial, has_replacement);
+            if member.next_version.is_some() && member.condition != Condition::Serving {
+                member.condition = Condition::Updating;
+            }
+        }
 
         members.sort_by_key(Member::rank);
         let mut providers = BTreeSet::new();
@@ -116,10 +129,41 @@ pub(crate) fn target(memory: &Memory) -> u32 {
     memory.scaler.target.max(trial_replicas)
 }
 
+/// The version that a replica should get in its own lease now, if any. `version` is the one that the service should run.
+fn next_version(
+    settings: &Settings,
+    member: &Member,
+    version: Option<Version>,
+    trial: Trial,
+    has_replacement: bool,
+) -> Option<Version> {
+    let lease = member.lease().filter(|lease| lease.health != Health::Unreachable)?;
+    // Without a version to go back to, the old replica itself has to remain as the way back.
+    let fallback = settings.fallback.filter(|_| settings.has_volumes && member.track.has_served)?;
+    if matches!(member.condition, Condition::Updating | Condition::Closing(_)) {
+        return None;
+    }
+
+    let current = member.replica.version;
+    let is_rejected = current == settings.wanted && trial == Trial::Rejected;
+    let has_update_failed = member.track.update.is_some_and(|update| update.has_failed);
+    if (is_rejected || has_update_failed) && current != fallback {
+        return lease.takes_fallback.then_some(fallback);
+    }
+
+    let version = version?;
+    let is_only_outdated = member.condition == Condition::Serving && member.flaw == Some(Flaw::Outdated);
+    let takes_it = if version == settings.wanted { lease.takes_wanted } else { lease.takes_fallback };
+    (is_only_outdated && takes_it && !has_replacement).then_some(version)
+}
+
 impl<'a> Member<'a> {
     fn new(replica: &'a Replica, track: &'a Track, version: Option<Version>, sight: Sight) -> Self {
+        let has_provider = replica.lease().is_some_and(|lease| lease.health != Health::Unreachable);
         let condition = if let Some(reason) = track.recent.closing {
             Condition::Closing(reason)
+        } else if has_provider && track.update.is_some_and(|update| !update.has_failed) {
+            Condition::Updating
         } else if replica.is_serving() {
             Condition::Serving
         } else if track.has_failed && !(track.has_served && sight.is_blind()) {
@@ -141,7 +185,7 @@ impl<'a> Member<'a> {
         } else {
             is_outdated.then_some(Flaw::Outdated)
         };
-        Self { replica, track, condition, flaw, is_crowded: false }
+        Self { replica, track, condition, flaw, is_crowded: false, next_version: None }
     }
 
     /// Orders replicas by how much the service needs them. Of equal ones the newest goes first, unless one drains
@@ -166,11 +210,19 @@ impl<'a> Member<'a> {
 
     /// Whether it serves, or is expected to.
     pub(crate) fn is_alive(&self) -> bool {
-        matches!(self.condition, Condition::Serving | Condition::Down | Condition::Starting)
+        matches!(
+            self.condition,
+            Condition::Serving | Condition::Updating | Condition::Down | Condition::Starting
+        )
     }
 
     /// Whether it needs no replacement.
     pub(crate) fn stays(&self) -> bool {
-        self.is_alive() && self.flaw.is_none()
+        self.is_updated() || (self.is_alive() && self.flaw.is_none())
+    }
+
+    /// Whether it is getting another version in its own lease, or is about to.
+    pub(crate) fn is_updated(&self) -> bool {
+        self.condition == Condition::Updating || self.next_version.is_some()
     }
 }

@@ -11,12 +11,16 @@
 //! - It reports an order as [`LastOrder::Underway`] until a view lists it or it cannot land any more.
 //! - It takes each open replica forward by itself: it has the order decided, sends the manifest, and probes the lease.
 //!   Within 20 seconds of its start, or of the return of its link, it knows which replicas serve.
-//! - It applies [`Decision::draining`] before it counts the requests for the next observation.
+//! - It applies [`Decision::draining`] and [`Decision::held`] before it counts the requests for the next observation.
+//! - Once an update in place is [`Rollout::Done`], it calls the replica serving only after a probe of the new containers.
 
 mod budget;
 mod decide;
 mod decision;
 mod fleet;
+pub mod health;
+mod in_place;
+mod limit;
 mod memory;
 mod observation;
 mod order;
@@ -29,10 +33,11 @@ pub mod succession;
 
 pub use self::decide::decide;
 pub use self::decision::{Action, CloseReason, Decision, ReplicaState, ReplicaStatus, Status, Trial};
+pub use self::limit::{LimitNeeds, ReplicaCosts};
 pub use self::memory::Memory;
 pub use self::observation::{
     ChainView, Claim, EndCause, Ended, Funds, Health, KeyState, LastOrder, Lease, Observation, Phase,
-    Problem, ProviderId, Replica, ReplicaId,
+    Problem, ProviderId, Replica, ReplicaId, Rollout,
 };
 pub use self::placement::{Bidders, Eligibility, Placement, Provider};
 pub use self::settings::{Settings, Times, Version};

@@ -7,6 +7,7 @@ mod sight;
 mod strikes;
 mod track;
 mod trials;
+mod update;
 
 use std::collections::BTreeMap;
 
@@ -70,6 +71,12 @@ impl Memory {
         }
     }
 
+    /// Lets the next order go out at once, since the owner may have mended the cause of a pause. A rejected version
+    /// stays rejected.
+    pub fn end_pauses(&mut self) {
+        self.pace = Pace::default();
+    }
+
     /// Notes which replicas wait for the volumes of a primary that serves. If one of them fails, its version is not to
     /// blame, and nothing is lost by waiting before the next order.
     pub fn note_awaited_handovers(&mut self, waiting: &[ReplicaId]) {
@@ -90,7 +97,7 @@ impl Memory {
         if self.attempt != settings.attempt {
             self.attempt = settings.attempt;
             self.trials.try_again();
-            self.pace = Pace::default();
+            self.end_pauses();
         }
         match observation.last_order {
             LastOrder::NoProvider => self.pace.note_no_provider(),
@@ -121,6 +128,9 @@ impl Memory {
             // The load may return before the replicas would have been closed, so a lost memory closes none.
             self.scaler.target = u32::try_from(view.replicas.len()).unwrap_or(u32::MAX);
         }
+        let has_way_back = settings.fallback.is_some()
+            || view.replicas.iter().any(|replica| replica.is_serving() && replica.version != settings.wanted);
+        self.trials.has_single_try = settings.has_volumes && has_way_back;
         for ended in &view.ended {
             self.learn_end(settings, ended);
         }
@@ -137,12 +147,20 @@ impl Memory {
         let known = self.tracks.remove(&replica.id);
         let mut track = known.unwrap_or_else(|| Track::new(replica, &settings.times, self.sight));
         let is_wanted = replica.version == settings.wanted;
-        for change in track.update(&replica.phase, &settings.times, self.sight, tick.watched_secs) {
+        if settings.has_volumes {
+            track.notice_update(replica);
+        }
+        track.recent.has_single_try = is_wanted && self.trials.is_on_single_try();
+        for change in track.advance(&replica.phase, &settings.times, self.sight, tick.watched_secs) {
             match change {
                 Change::Matched => self.pace.note_match(),
                 Change::Proved if is_wanted => self.trials.note_proof(),
                 Change::Proved => {}
                 Change::GotNotice => self.learn_notice(replica, &track),
+                Change::UpdateFailed(provider, problem) if is_wanted => {
+                    self.trials.note_failed_start(provider, problem, settings.fallback.is_some());
+                }
+                Change::UpdateFailed(..) => {}
                 Change::Failed => {
                     let failure = Failure {
                         version: replica.version,
@@ -156,7 +174,9 @@ impl Memory {
         if replica.is_serving() {
             self.has_outage = false;
         }
-        if replica.is_serving() && is_wanted && self.trials.trial == Trial::Untried {
+        // During an update, the answers may be those of the old containers.
+        let has_answered = replica.is_serving() && track.update.is_none();
+        if has_answered && is_wanted && self.trials.trial == Trial::Untried {
             self.trials.trial = Trial::Answered;
             // An idle service keeps the replica that has tried the version, since its owner is about to use it.
             self.scaler.target = self.scaler.target.max(1);

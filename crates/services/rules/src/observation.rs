@@ -138,6 +138,28 @@ pub struct Lease {
     pub health: Health,
     /// Number of the gateway's requests that it is answering now.
     pub requests: u32,
+    /// How far its provider has come with the manifest that the chain names. It matters only with volumes.
+    pub rollout: Rollout,
+    /// Whether it can be updated in place to the wanted version.
+    pub takes_wanted: bool,
+    /// Whether it can be updated in place to the version to go back to.
+    pub takes_fallback: bool,
+}
+
+/// How far a provider has come with the manifest that the chain names for a lease.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Rollout {
+    /// The provider has not said, has no manifest at all, or waits for the lease's volumes.
+    #[default]
+    Unknown,
+    /// It runs an earlier manifest.
+    Unsent,
+    /// It fetches the images, and has not touched a container yet.
+    Fetching,
+    /// It replaces or starts containers, or cannot.
+    Starting(Problem),
+    /// All containers have been as the manifest says. That stays so until the next manifest.
+    Done,
 }
 
 /// Whether a replica serves, as far as the controller can tell.

@@ -40,7 +40,9 @@ pub(crate) fn activity(settings: &Settings, fleet: &Fleet, memory: &Memory) -> S
     let is_lost = |member: &Member| member.track.has_served && member.flaw == Some(Flaw::Unreliable);
     let is_any_down = fleet.count_in(Condition::Down) > 0 || fleet.count(is_lost) > 0;
     let is_none_serving = fleet.target > 0 && fleet.count_in(Condition::Serving) == 0;
-    if is_any_down {
+    if fleet.count(Member::is_updated) > 0 {
+        State::Updating
+    } else if is_any_down {
         State::Replacing
     } else if has_flaw(Flaw::MustMove) {
         State::Moving
@@ -101,6 +103,8 @@ fn replica_state(member: &Member, retirement: &Retirement) -> ReplicaState {
         return ReplicaState::Draining;
     }
     match member.condition {
+        Condition::Updating => ReplicaState::Updating,
+        Condition::Serving if member.is_updated() => ReplicaState::Updating,
         Condition::Serving if member.flaw.is_some() => ReplicaState::Leaving,
         Condition::Serving => ReplicaState::Serving,
         Condition::Down => ReplicaState::Down,

@@ -2,7 +2,7 @@
 
 use crate::decision::CloseReason;
 use crate::fleet::{Condition, Flaw, Fleet, Member};
-use crate::observation::ReplicaId;
+use crate::observation::{Health, ReplicaId};
 use crate::settings::{Settings, Times};
 
 /// A lease that has less than this part of its duration left has missed two chances of an extension.
@@ -83,6 +83,8 @@ impl Retirement {
         for member in failed.filter(|member| is_surely_idle(member, fleet)) {
             if !member.track.has_served {
                 self.closing.push((member.id(), CloseReason::NeverStarted));
+            } else if is_finishing_requests(member, times) {
+                // It is closed by a later decision.
             } else if waiting.len() >= unreplaced {
                 self.closing.push((member.id(), CloseReason::Replaced));
             } else if member.track.down_secs >= times.abandon_secs {
@@ -98,6 +100,15 @@ impl Retirement {
             self.closing.push((id, CloseReason::Abandoned));
         }
     }
+}
+
+/// A replica that fails its probes may still answer the requests that it has, so they get the time of a drain.
+fn is_finishing_requests(member: &Member, times: &Times) -> bool {
+    let has_requests =
+        member.lease().is_some_and(|lease| lease.requests > 0 && lease.health != Health::Unreachable);
+    // One that keeps coming and going is never down for long, and always has new requests.
+    let waited_secs = member.track.down_secs.max(member.track.failed_secs);
+    has_requests && waited_secs < times.drain_secs.min(times.abandon_secs)
 }
 
 /// Whether a replica that does not answer cannot be one that serves unseen.

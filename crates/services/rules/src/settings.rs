@@ -3,6 +3,11 @@
 use iono_time::{HOUR, MINUTE};
 use serde::{Deserialize, Serialize};
 
+/// An update stops containers and starts others, so it gets this many grace times.
+const GRACE_TIMES_FOR_UPDATE: u64 = 2;
+/// A short grace time must not fail every update, since stopping a container alone may take ten seconds.
+const MIN_UPDATE_SECS: u64 = MINUTE;
+
 /// Names one manifest of a service. The rules only compare versions for equality.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Version(pub u64);
@@ -14,7 +19,7 @@ pub struct Settings {
     pub wanted: Version,
     /// The version to go back to if the wanted one fails. It equals `wanted` once that is [proven](crate::Trial).
     pub fallback: Option<Version>,
-    /// Changes with each `iono service up`, which gives a rejected version another try and ends a pause.
+    /// Changes when `iono service up` gives a rejected version another try, or ends a pause.
     pub attempt: u64,
     /// Least number of replicas. With zero, an idle service has no lease.
     pub min_replicas: u32,
@@ -24,6 +29,9 @@ pub struct Settings {
     pub surge: u32,
     /// Number of requests in flight that one replica should have. It is at least 1.
     pub requests_per_replica: u32,
+    /// Whether the service has persistent volumes. Its one replica is then updated in place where its lease allows that.
+    /// Nothing serves while a new version starts, so that gets little time and a single try.
+    pub has_volumes: bool,
     /// How long the controller waits for each thing.
     pub times: Times,
 }
@@ -62,6 +70,14 @@ impl Default for Times {
             // Each new order costs a match fee and gas, so a short lull must not end a lease.
             scale_down_secs: 10 * MINUTE,
         }
+    }
+}
+
+impl Times {
+    /// How long the requests of a service with volumes wait for a new version, before that is given up.
+    #[must_use]
+    pub fn update_secs(&self) -> u64 {
+        self.grace_secs.saturating_mul(GRACE_TIMES_FOR_UPDATE).max(MIN_UPDATE_SECS)
     }
 }
 

@@ -191,12 +191,10 @@ impl State {
             Self::ChainAway => "if this lasts, check the controller's RPC endpoint".to_owned(),
             Self::OutOfEther | Self::LowEther => format!("{up} --gas ETHER` sends the controller more"),
             Self::Blind => "check the network of the controller's machine".to_owned(),
-            Self::VersionFailed | Self::RolledBack => {
-                format!("{logs} --controller` tells why; mend it, and run {up}` again")
-            }
+            Self::VersionFailed => format!("{logs} --controller` tells why; mend it, and run {up}` again"),
+            Self::RolledBack => format!("{logs} --controller` tells why; mend it, and run {up} FILE` again"),
             Self::LimitReached => format!(
-                "{up} --daily-limit AMOUNT` raises it; if the service cannot have spent that much, the key may be \
-                 stolen, and {down} revokes it"
+                "{up} --daily-limit AMOUNT` raises it, and a lower --max-rate or --duration needs less of it"
             ),
             Self::NoFunds => format!("{up} --deposit AMOUNT` adds money"),
             Self::NoCapacity => {
@@ -218,6 +216,25 @@ impl State {
             | Self::SharedProvider => return None,
         };
         Some(advice)
+    }
+
+    /// Whether the owner should hear of it, since the controller cannot keep the service as it is described for long.
+    #[must_use]
+    pub fn needs_attention(self) -> bool {
+        let may_pass = matches!(
+            self,
+            Self::Blind | Self::ChainAway | Self::NoCapacity | Self::OrdersFail | Self::StartsFail
+        );
+        may_pass || self.needs_owner()
+    }
+
+    /// Whether the replicas cannot be extended in it, and so end with their paid time.
+    #[must_use]
+    pub fn lets_replicas_run_out(self) -> bool {
+        matches!(
+            self,
+            Self::KeyRevoked | Self::KeyExpired | Self::OutOfEther | Self::LimitReached | Self::NoFunds
+        )
     }
 
     /// Whether the owner has to act, since waiting will not help, or only after hours.

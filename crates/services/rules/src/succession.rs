@@ -210,6 +210,13 @@ impl Roles {
         by_snapshot.or(oldest)
     }
 
+    /// The primary, if the roles `next` replace it by a successor that has all its data.
+    #[must_use]
+    pub fn saved_by(self, next: Self) -> Option<ReplicaId> {
+        let is_handed_over = self.successor.is_some() && next.primary == self.successor && !self.is_lossy;
+        self.primary.filter(|primary| is_handed_over && next.primary != Some(*primary))
+    }
+
     /// The replica that may get requests.
     #[must_use]
     pub fn open_replica(self, members: &[Member]) -> Option<ReplicaId> {

@@ -1,14 +1,13 @@
 //! A market in which nothing needs attention, for tests to change.
 
-use iono_client::lease::ServiceSummary;
+use iono_client::lease::{LeaseHealth, ServiceSummary};
 use iono_client::token::Token;
 use iono_client::{Address, B256, U256};
 use iono_lease_api::LastExit;
 use iono_time::DAY;
 
 use crate::observation::{
-    Condition, EscrowAccount, GasPayer, Key, LiveLease, Market, Observation, Reading, Service, Vault,
-    VaultHealth,
+    Controller, EscrowAccount, GasPayer, Key, LiveLease, Market, Observation, Reading, Service, Vault,
 };
 
 /// 2027-01-01T00:00:00Z.
@@ -41,24 +40,22 @@ pub(crate) fn lease(id: u64, wallet: u64) -> LiveLease {
         crash_warning: None,
         volumes_restored_to: None,
     };
-    LiveLease {
-        id,
-        wallet,
-        token: 1,
-        provider: 3,
-        is_replica: false,
-        is_paused: false,
-        ends_at: NOW + 2 * DAY,
-        ends_soon: false,
-        daily_rent: U256::from(24),
-        renewal_problem: None,
-        notice: None,
-        workload: Ok(vec![service]),
-    }
+    let mut health = LeaseHealth::default();
+    health.id = id;
+    health.provider = 3;
+    health.ends_at = NOW + 2 * DAY;
+    health.seconds_left = 2 * DAY;
+    health.services = vec![service];
+    LiveLease { health, wallet, token: 1, daily_rent: U256::from(24), will_renew: false }
 }
 
 pub(crate) fn container(lease: &mut LiveLease) -> &mut ServiceSummary {
-    &mut lease.workload.as_mut().unwrap()[0]
+    &mut lease.health.services[0]
+}
+
+pub(crate) fn go_silent(lease: &mut LiveLease) {
+    lease.health.services.clear();
+    lease.health.provider_error = Some("refused".into());
 }
 
 pub(crate) fn exit(code: i64, at: u64) -> Option<LastExit> {
@@ -102,22 +99,24 @@ pub(crate) fn market() -> Market {
 pub(crate) fn service() -> Service {
     Service {
         name: "chat".into(),
-        state: "no_capacity".into(),
-        condition: Condition::Good,
-        message: "No provider has room.".into(),
-        warnings: Vec::new(),
-        first_end: None,
+        controller: Controller::Answers,
+        knows_losses: true,
+        findings: Vec::new(),
+        outages: Vec::new(),
     }
 }
 
 pub(crate) fn vault() -> Vault {
-    Vault { fund: FUND, name: Some("photos".into()), health: Ok(VaultHealth::default()) }
+    Vault { fund: FUND, is_readable: true, findings: Vec::new() }
 }
 
 pub(crate) fn observation(market: Market, service: Service, vault: Vault) -> Observation {
     Observation {
         market: Ok(market),
         services: Reading::Read(vec![service]),
+        jobs: Reading::Read(Vec::new()),
         vaults: Reading::Read(vec![vault]),
+        functions: Reading::Read(Vec::new()),
+        budgets: Reading::Read(Vec::new()),
     }
 }

@@ -3,8 +3,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use iono_client::lease::ServiceSummary;
-use iono_lease_api::LastExit;
 use iono_time::{DAY, HOUR};
 use serde::{Deserialize, Serialize};
 
@@ -21,6 +19,9 @@ pub(crate) struct History {
     /// Nothing before this time is reported.
     begins_at: Option<u64>,
     live_leases: BTreeSet<u64>,
+    /// The tenant's names for those leases. A provider no longer tells them once a lease has ended.
+    #[serde(default)]
+    names: BTreeMap<u64, String>,
     known_ends: BTreeSet<u64>,
     crashes: BTreeMap<u64, CrashSeries>,
 }
@@ -44,14 +45,17 @@ impl History {
             // A lease that ends after a long pause has stopped long ago.
             let is_recent = end.stopped_at >= begins_at || self.live_leases.contains(&end.id);
             if is_new && is_recent && !end.is_replica {
-                news.push(end.clone());
+                let name = end.name.as_ref().or(self.names.get(&end.id)).cloned();
+                news.push(EndedLease { name, ..end.clone() });
             }
         }
-        self.live_leases = market.leases.iter().map(|lease| lease.id).collect();
+        let leases = || market.leases.iter().map(|lease| &lease.health);
+        self.live_leases = leases().map(|lease| lease.id).collect();
+        self.names.retain(|lease, _| self.live_leases.contains(lease));
+        self.names.extend(leases().filter_map(|lease| Some((lease.id, lease.name.clone()?))));
         self.crashes.retain(|lease, _| self.live_leases.contains(lease));
-        for lease in &market.leases {
-            let Ok(services) = &lease.workload else { continue };
-            let Some((_, exit)) = last_crash(services) else { continue };
+        for lease in leases() {
+            let Some((_, exit)) = lease.last_crash() else { continue };
             let crashed_at = exit.at_ms / 1_000 + market.clock_offset.as_secs();
             if crashed_at >= begins_at {
                 self.record_crash(lease.id, exit.at_ms, market.now);
@@ -78,12 +82,6 @@ impl History {
         let series = self.crashes.get(&lease)?;
         (now < series.last_seen_at + CRASH_SERIES_SECONDS).then_some(series.first_seen_at)
     }
-}
-
-/// The service that has failed last, and how.
-pub(crate) fn last_crash(services: &[ServiceSummary]) -> Option<(&ServiceSummary, &LastExit)> {
-    let exits = services.iter().filter_map(|service| Some((service, service.last_exit.as_ref()?)));
-    exits.filter(|(_, exit)| exit.code != 0).max_by_key(|(_, exit)| exit.at_ms)
 }
 
 #[cfg(test)]

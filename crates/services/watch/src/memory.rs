@@ -1,23 +1,28 @@
 //! What a watcher keeps across restarts, and its file. Findings and their undelivered messages are written together,
 //! so after a crash a finding is either still new or has its message.
 
+use std::collections::BTreeSet;
 use std::fs::{File, TryLockError};
 use std::io;
 use std::path::{Path, PathBuf};
 
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result, files};
+use iono_health::Tracker;
 use serde::{Deserialize, Serialize};
 
 use crate::history::History;
 use crate::outbox::Outbox;
-use crate::tracker::Tracker;
+use crate::subject::Subject;
 
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Memory {
     /// The newest block that the last look has seen.
     pub(crate) last_block: Option<u64>,
     pub(crate) history: History,
-    pub(crate) tracker: Tracker,
+    /// The account's services as of the last look that could list them.
+    #[serde(default)]
+    pub(crate) services: BTreeSet<String>,
+    pub(crate) tracker: Tracker<Subject>,
     pub(crate) outbox: Outbox,
 }
 
@@ -69,6 +74,24 @@ impl MemoryFile {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_released_memory_keeps_its_findings_and_messages() {
+        let finding = r#"{"name": "lease:12:ending", "kind": "ending", "subject": {"lease": 12}, "severity": "warning",
+            "level": 3, "may_pass": false, "text": "lease 12 ends in 9h", "remedy": "Extend it"}"#;
+        let message = r#"{"at": 5, "account": "0x0000000000000000000000000000000000000000", "finding": "lease:12:ending",
+            "kind": "ending", "change": "new", "severity": "warning", "text": "lease 12 ends in 9h", "remedy": null}"#;
+        let file = format!(
+            r#"{{"last_block": 7, "history": {{"begins_at": 1, "live_leases": [12], "known_ends": [], "crashes": {{}}}},
+            "tracker": {{"entries": {{"lease:12:ending": {{"finding": {finding}, "first_seen_at": 5, "absent_since": null,
+            "reported": {{"at": 5, "severity": "warning", "level": 3}}}}}}}},
+            "outbox": {{"queues": {{"webhook": [{message}]}}}}}}"#
+        );
+        let memory: Memory = serde_json::from_str(&file).unwrap();
+        let open: Vec<String> = memory.tracker.open().map(ToString::to_string).collect();
+        assert_eq!(open, ["lease 12 ends in 9h. Extend it."]);
+        assert_eq!(memory.outbox.count(crate::outbox::Queue::Webhook), 1);
+    }
 
     #[test]
     fn one_process_has_the_file_and_a_foreign_one_is_kept() {

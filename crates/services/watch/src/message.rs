@@ -3,34 +3,10 @@
 use std::fmt;
 
 use iono_client::Address;
+use iono_health::{Change, Finding, Kind, Severity};
 use serde::{Deserialize, Serialize};
 
-use crate::finding::{Finding, Kind, Severity};
-use crate::text::date;
-
-/// Why a finding is reported.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Change {
-    /// It has begun to hold.
-    New,
-    /// Its deadline has come nearer, or it has become more severe.
-    Worse,
-    /// It still holds.
-    Reminder,
-    /// It holds no longer.
-    Resolved,
-    /// Its lease, service or vault has ended.
-    Obsolete,
-    /// It has happened, and no further message follows.
-    Event,
-}
-
-impl Change {
-    fn ends_finding(self) -> bool {
-        matches!(self, Self::Resolved | Self::Obsolete)
-    }
-}
+use crate::text::{date, foreign};
 
 /// One message. It is displayed as one line.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -48,7 +24,12 @@ pub struct Message {
     pub change: Change,
     /// How urgent it is, or was before it ended.
     pub severity: Severity,
-    /// What is the matter.
+    /// The thing by the tenant's name for it, such as `service chat`.
+    #[serde(default)]
+    pub about: String,
+    /// When something is lost unless the tenant acts, in unix seconds.
+    pub deadline: Option<u64>,
+    /// That thing, and what is the matter with it.
     pub text: String,
     /// What to do; `None` once the finding has ended.
     pub remedy: Option<String>,
@@ -56,17 +37,18 @@ pub struct Message {
 
 impl Message {
     pub(crate) fn new(change: Change, finding: Finding, account: Address, at: u64) -> Self {
-        let has_ended = change.ends_finding();
-        let Finding { name, kind, severity, text, remedy, .. } = finding;
+        let holds = !ends_finding(change);
         Self {
             at,
             account,
-            finding: name,
-            kind,
+            kind: finding.kind,
             change,
-            severity,
-            text,
-            remedy: (!has_ended).then_some(remedy),
+            severity: finding.severity,
+            about: foreign(&finding.about),
+            deadline: finding.deadline.filter(|_| holds),
+            text: foreign(&finding.headline()),
+            remedy: holds.then(|| foreign(&finding.remedy)),
+            finding: finding.name,
         }
     }
 
@@ -79,10 +61,16 @@ impl Message {
             kind: Kind::Test,
             change: Change::Event,
             severity: Severity::Info,
+            about: String::new(),
+            deadline: None,
             text: format!("this is a test of the messages about {account}"),
             remedy: None,
         }
     }
+}
+
+fn ends_finding(change: Change) -> bool {
+    matches!(change, Change::Resolved | Change::Obsolete)
 }
 
 impl fmt::Display for Message {
@@ -100,10 +88,10 @@ impl fmt::Display for Message {
             Change::Resolved => f.write_str("resolved")?,
             Change::Obsolete => f.write_str("no longer applies")?,
         }
-        let tense = if self.change.ends_finding() { "this was: " } else { "" };
+        let tense = if ends_finding(self.change) { "this was: " } else { "" };
         write!(f, " [{}] {tense}{}.", self.finding, self.text.trim_end_matches('.'))?;
         match &self.remedy {
-            Some(remedy) => write!(f, " {remedy}."),
+            Some(remedy) => write!(f, " {}.", remedy.trim_end_matches('.')),
             None => Ok(()),
         }
     }

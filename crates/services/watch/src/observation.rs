@@ -1,15 +1,17 @@
-//! What one look at the chain, the providers, the services and the vaults has shown.
+//! What one look at the chain, the providers and all that the account rents has shown.
 
 use std::time::Duration;
 
 use iono_bindings::StageAnnouncement;
-use iono_client::lease::{Notice, ServiceSummary};
+use iono_client::lease::LeaseHealth;
 use iono_client::succession::Succession;
 use iono_client::token::Token;
 use iono_client::{Address, B256, U256};
+use iono_controller::health::Outage;
+use iono_health::{Finding, Sight};
 use iono_primitives::CloseReason;
 
-use crate::finding::Subject;
+use crate::subject::Subject;
 
 /// The result of one look.
 #[derive(Debug, Clone)]
@@ -17,13 +19,20 @@ pub(crate) struct Observation {
     /// The error says why the chain cannot be read.
     pub(crate) market: Result<Market, String>,
     pub(crate) services: Reading<Vec<Service>>,
+    pub(crate) jobs: Reading<Vec<Job>>,
     pub(crate) vaults: Reading<Vec<Vault>>,
+    /// With the findings of their leases and nodes.
+    pub(crate) functions: Reading<Vec<Function>>,
+    /// The same functions, with the findings of their budgets.
+    pub(crate) budgets: Reading<Vec<Function>>,
 }
 
 /// A part that is not read in every look.
 #[derive(Debug, Clone)]
 pub(crate) enum Reading<T> {
     Read(T),
+    /// What is missing from it may still exist.
+    Partial(T),
     /// With the reason.
     Failed(String),
     Skipped,
@@ -55,30 +64,20 @@ pub(crate) struct Market {
 /// A lease that is active or paused.
 #[derive(Debug, Clone)]
 pub(crate) struct LiveLease {
-    pub(crate) id: u64,
+    pub(crate) health: LeaseHealth,
     pub(crate) wallet: u64,
     pub(crate) token: u16,
-    pub(crate) provider: u32,
-    /// Whether a service's controller extends and replaces it.
-    pub(crate) is_replica: bool,
-    pub(crate) is_paused: bool,
-    /// The end of its paid time, in unix seconds.
-    pub(crate) ends_at: u64,
-    /// Whether `iono ps` warns of that end.
-    pub(crate) ends_soon: bool,
     /// With fees, in the token's smallest unit.
     pub(crate) daily_rent: U256,
-    /// Why it will not be renewed although it is marked, and what to do.
-    pub(crate) renewal_problem: Option<&'static str>,
-    pub(crate) notice: Option<Notice>,
-    /// The error says why its provider does not answer.
-    pub(crate) workload: Result<Vec<ServiceSummary>, String>,
+    pub(crate) will_renew: bool,
 }
 
 /// A lease that is closed, or past its end.
 #[derive(Debug, Clone)]
 pub(crate) struct EndedLease {
     pub(crate) id: u64,
+    /// The name of its job. The history fills in the tenant's name for any other.
+    pub(crate) name: Option<String>,
     pub(crate) provider: u32,
     pub(crate) is_replica: bool,
     pub(crate) reason: CloseReason,
@@ -123,98 +122,136 @@ pub(crate) struct GasPayer {
 #[derive(Debug, Clone)]
 pub(crate) struct Service {
     pub(crate) name: String,
-    /// The name of its state, such as `no_capacity`.
-    pub(crate) state: String,
-    pub(crate) condition: Condition,
-    /// What `iono service status` says about its state.
-    pub(crate) message: String,
-    pub(crate) warnings: Vec<String>,
-    /// When the paid time of the first replica ends, in unix seconds.
-    pub(crate) first_end: Option<u64>,
+    pub(crate) controller: Controller,
+    /// Whether its findings tell if it has lost data.
+    pub(crate) knows_losses: bool,
+    pub(crate) findings: Vec<Finding>,
+    pub(crate) outages: Vec<Outage>,
 }
 
-/// How a service is.
+/// Whether a service's status comes from its controller.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Condition {
-    Good,
-    /// Its state needs attention, and replicas serve.
-    Impaired,
-    /// Its state needs attention, and no replica serves.
-    Down,
-    NoController,
+pub(crate) enum Controller {
+    Answers,
+    /// It cannot be asked from here, and keeps its replicas paid.
+    Elsewhere,
+    Missing,
+}
+
+/// A job of this machine that has a process or open leases.
+#[derive(Debug, Clone)]
+pub(crate) struct Job {
+    pub(crate) id: String,
+    pub(crate) name: Option<String>,
+    pub(crate) leases: Vec<u64>,
+    /// Whether a process follows it, and extends its leases.
+    pub(crate) has_process: bool,
+    /// `None` if its provider does not tell.
+    pub(crate) findings: Option<Vec<Finding>>,
+}
+
+/// A function that is not closed.
+#[derive(Debug, Clone)]
+pub(crate) struct Function {
+    pub(crate) name: String,
+    pub(crate) findings: Vec<Finding>,
 }
 
 /// A vault that holders still have, or should have.
 #[derive(Debug, Clone)]
 pub(crate) struct Vault {
     pub(crate) fund: B256,
-    pub(crate) name: Option<String>,
-    /// The error says why it cannot be checked.
-    pub(crate) health: Result<VaultHealth, String>,
-}
-
-/// What `iono storage status --check` decides.
-#[derive(Debug, Clone, Default)]
-pub(crate) struct VaultHealth {
-    pub(crate) deletion: Option<Deletion>,
-    pub(crate) problem: Option<String>,
-}
-
-/// Why and when holders will delete a vault.
-#[derive(Debug, Clone)]
-pub(crate) struct Deletion {
-    pub(crate) cause: String,
-    /// In unix seconds.
-    pub(crate) at: u64,
-    pub(crate) remedy: String,
-}
-
-/// What the absence of a finding means.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Sight {
-    /// Its subject was read, so the matter is over.
-    Seen,
-    /// Its subject could not be read, so nothing is known.
-    Unseen,
-    /// Its subject has ended.
-    Gone,
+    /// If not, its only finding says why.
+    pub(crate) is_readable: bool,
+    pub(crate) findings: Vec<Finding>,
 }
 
 impl Observation {
+    /// A look at which the chain cannot be read, for this reason.
+    pub(crate) fn without_chain(reason: String, local_services: Vec<Service>) -> Self {
+        Self {
+            market: Err(reason),
+            services: Reading::Partial(local_services),
+            jobs: Reading::Skipped,
+            vaults: Reading::Skipped,
+            functions: Reading::Skipped,
+            budgets: Reading::Skipped,
+        }
+    }
+
     /// Whether this look says anything about a subject.
     pub(crate) fn sight(&self, subject: &Subject) -> Sight {
-        let leases = self.market.as_ref().ok().map(|market| market.leases.as_slice());
-        let services = self.services.list();
-        let vaults = self.vaults.list();
+        let Self { services, jobs, vaults, functions, budgets, .. } = self;
         match subject {
             Subject::Chain => Sight::Seen,
             Subject::Funds => seen_if(self.market.is_ok()),
-            Subject::Lease(id) => sight_in(leases, |lease| lease.id == *id, |_| true),
+            Subject::Lease(id) => self.sight_of_lease(|lease| lease.id == *id, |_| true),
             Subject::Workload(id) => {
-                sight_in(leases, |lease| lease.id == *id, |lease| lease.workload.is_ok())
+                self.sight_of_lease(|lease| lease.id == *id, |lease| lease.provider_error.is_none())
             }
-            Subject::Provider(id) => sight_in(leases, |lease| lease.provider == *id, |_| true),
-            Subject::Services => seen_if(services.is_some()),
-            Subject::Service(name) => sight_in(services, |service| service.name == *name, |_| true),
-            Subject::Controller(name) => sight_in(
-                services,
+            Subject::Provider(id) => self.sight_of_lease(|lease| lease.provider == *id, |_| true),
+            Subject::Services => services.sight(),
+            Subject::Service(name) => services.sight_of(|service| service.name == *name, |_| true),
+            Subject::Controller(name) => services.sight_of(
                 |service| service.name == *name,
-                |service| service.condition != Condition::NoController,
+                |service| service.controller != Controller::Missing,
             ),
-            Subject::Vaults => seen_if(vaults.is_some()),
-            Subject::Vault(fund) => sight_in(vaults, |vault| vault.fund == *fund, |_| true),
+            Subject::Data(name) => {
+                services.sight_of(|service| service.name == *name, |service| service.knows_losses)
+            }
+            Subject::Jobs => jobs.sight(),
+            Subject::Job(id) => jobs.sight_of(|job| job.id == *id, |job| job.findings.is_some()),
+            Subject::Functions => functions.sight(),
+            Subject::Function(name) => functions.sight_of(|function| function.name == *name, |_| true),
+            Subject::Budgets => budgets.sight(),
+            Subject::FunctionBudgets(name) => budgets.sight_of(|function| function.name == *name, |_| true),
+            Subject::Vaults => vaults.sight(),
+            Subject::Vault(fund) => vaults.sight_of(|vault| vault.fund == *fund, |_| true),
             Subject::VaultHealth(fund) => {
-                sight_in(vaults, |vault| vault.fund == *fund, |vault| vault.health.is_ok())
+                vaults.sight_of(|vault| vault.fund == *fund, |vault| vault.is_readable)
             }
         }
+    }
+
+    fn sight_of_lease(
+        &self,
+        is_subject: impl Fn(&LeaseHealth) -> bool,
+        was_read: impl Fn(&LeaseHealth) -> bool,
+    ) -> Sight {
+        let Ok(market) = &self.market else { return Sight::Unseen };
+        let found = market.leases.iter().map(|lease| &lease.health).find(|lease| is_subject(lease));
+        found.map_or(Sight::Gone, |lease| seen_if(was_read(lease)))
     }
 }
 
 impl<T> Reading<Vec<T>> {
-    fn list(&self) -> Option<&[T]> {
+    pub(crate) fn list(&self) -> Option<&[T]> {
         match self {
-            Self::Read(list) => Some(list),
+            Self::Read(list) | Self::Partial(list) => Some(list),
             Self::Failed(_) | Self::Skipped => None,
+        }
+    }
+
+    pub(crate) fn failure(&self) -> Option<&str> {
+        match self {
+            Self::Failed(reason) => Some(reason),
+            Self::Read(_) | Self::Partial(_) | Self::Skipped => None,
+        }
+    }
+
+    pub(crate) fn is_complete(&self) -> bool {
+        matches!(self, Self::Read(_))
+    }
+
+    fn sight(&self) -> Sight {
+        seen_if(self.is_complete())
+    }
+
+    fn sight_of(&self, is_subject: impl Fn(&T) -> bool, was_read: impl Fn(&T) -> bool) -> Sight {
+        match self.list().unwrap_or_default().iter().find(|entry| is_subject(entry)) {
+            Some(entry) => seen_if(was_read(entry)),
+            None if self.is_complete() => Sight::Gone,
+            None => Sight::Unseen,
         }
     }
 }
@@ -230,12 +267,4 @@ impl<T> From<iono_client::Result<T>> for Reading<T> {
 
 fn seen_if(was_read: bool) -> Sight {
     if was_read { Sight::Seen } else { Sight::Unseen }
-}
-
-fn sight_in<T>(list: Option<&[T]>, is_subject: impl Fn(&T) -> bool, was_read: impl Fn(&T) -> bool) -> Sight {
-    let Some(list) = list else { return Sight::Unseen };
-    match list.iter().find(|entry| is_subject(entry)) {
-        Some(entry) => seen_if(was_read(entry)),
-        None => Sight::Gone,
-    }
 }

@@ -3,9 +3,10 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use iono_health::Change;
 use serde::{Deserialize, Serialize};
 
-use crate::message::{Change, Message};
+use crate::message::Message;
 
 /// The name of a destination.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

@@ -1,10 +1,10 @@
 //! How things stand after a look: for the exit status, for metrics and for the user.
 
 use iono_client::{Error, ErrorKind};
+use iono_health::{Finding, Kind, Severity};
 use iono_telemetry::Check;
 use iono_time::unix_now;
 
-use crate::finding::{Finding, Severity};
 use crate::text::foreign;
 
 /// Of equally severe findings, the one whose class comes first here decides the exit status.
@@ -40,7 +40,7 @@ impl Outcome {
         let worst =
             findings().map(|finding| finding.severity).max().filter(|worst| *worst > Severity::Info)?;
         let has =
-            |class| findings().any(|finding| finding.severity == worst && finding.kind.failure() == class);
+            |class| findings().any(|finding| finding.severity == worst && class_of(finding.kind) == class);
         FAILURE_ORDER.into_iter().find(|class| has(*class))
     }
 
@@ -89,14 +89,31 @@ impl Outcome {
     }
 }
 
+/// The exit status that stands for findings of a kind.
+fn class_of(kind: Kind) -> ErrorKind {
+    match kind {
+        Kind::Chain => ErrorKind::Rpc,
+        Kind::Funds
+        | Kind::Ether
+        | Kind::Limit
+        | Kind::Expiry
+        | Kind::Renewal
+        | Kind::Ending
+        | Kind::VaultUnpaid => ErrorKind::Funds,
+        Kind::Paused | Kind::Restored | Kind::Provider | Kind::Notice | Kind::Vault => ErrorKind::Provider,
+        // Ends and crashes, and the matters of jobs, services and functions.
+        _ => ErrorKind::Workload,
+    }
+}
+
 #[cfg(test)]
 mod tests {
+    use iono_health::About;
+
     use super::*;
-    use crate::finding::{Kind, Subject};
 
     fn finding(kind: Kind, severity: Severity) -> Finding {
-        Finding::new(String::new(), kind, Subject::Chain, String::new(), String::new())
-            .with_severity(severity)
+        About::new("", "").finding(kind, "", "", "").with_severity(severity)
     }
 
     #[test]

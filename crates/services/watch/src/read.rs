@@ -1,6 +1,8 @@
 //! Reads an observation. It sends no transaction and changes nothing at a provider.
 
+mod functions;
 mod funds;
+mod jobs;
 mod leases;
 mod services;
 mod vaults;
@@ -11,17 +13,20 @@ use std::time::{Duration, Instant};
 use iono_client::chain::CallContext as _;
 use iono_client::time::format_span;
 use iono_client::{Client, Error, ErrorKind, PrivateKeySigner, Result};
+use iono_jobs::JobStore;
 use iono_time::{HOUR, MINUTE, clock_offset, unix_now};
 
+use self::functions::Part;
 use crate::history::History;
 use crate::memory::Memory;
-use crate::observation::{Market, Observation, Reading};
+use crate::observation::{Job, Market, Observation, Reading};
 use crate::text::date;
 
 /// A part that takes longer counts as unreadable, so that nothing that hangs stops the watching.
 const TIME_LIMIT: Duration = Duration::from_secs(10 * MINUTE);
-/// A check has all holders list their pieces, which is too much work for every look.
-const VAULT_INTERVAL: Duration = Duration::from_secs(HOUR);
+/// The check of a vault has all holders list their pieces, and that of budgets searches the chain's logs. Both are too
+/// much work for every look.
+const COSTLY_READ_INTERVAL: Duration = Duration::from_secs(HOUR);
 /// An RPC whose newest block is older than this, and stays the same, no longer shows what happens.
 const MAX_BLOCK_AGE_SECONDS: u64 = 10 * MINUTE;
 
@@ -31,6 +36,8 @@ pub struct Account {
     pub signer: PrivateKeySigner,
     /// Has a folder for each service whose controller runs here.
     pub services_folder: PathBuf,
+    /// The jobs that were started here.
+    pub jobs: JobStore,
     /// Has the caches of vaults.
     pub vaults_folder: PathBuf,
 }
@@ -38,12 +45,19 @@ pub struct Account {
 pub(crate) struct Reader {
     account: Account,
     client: Option<Client>,
-    vaults_read_at: Option<Instant>,
+    vault_checks: Hourly,
+    budget_checks: Hourly,
+}
+
+/// A part that is read only once an hour.
+#[derive(Default)]
+struct Hourly {
+    read_at: Option<Instant>,
 }
 
 impl Reader {
     pub(crate) fn new(account: Account) -> Self {
-        Self { account, client: None, vaults_read_at: None }
+        Self { account, client: None, vault_checks: Hourly::default(), budget_checks: Hourly::default() }
     }
 
     pub(crate) async fn observe(
@@ -69,27 +83,58 @@ impl Reader {
             };
             Ok((client, snapshot, market?))
         });
-        let (client, snapshot, market) = match reading.await {
+        let folder = &self.account.services_folder;
+        let (client, snapshot, mut market) = match reading.await {
             Ok(read) => read,
             Err(failure) => {
-                let market = Err(failure.message);
-                return Observation { market, services: Reading::Skipped, vaults: Reading::Skipped };
+                let local_services = services::read_local(&memory.services, folder).await;
+                return Observation::without_chain(failure.message, local_services);
             }
         };
-        let folder = &self.account.services_folder;
         let services = match within_limit(services::read(&snapshot, folder)).await {
             Err(failure) if may_have_outlived_snapshot(&failure) => {
                 within_limit(services::read(&client, folder)).await
             }
             services => services,
         };
-        let mut vaults = Reading::Skipped;
-        if self.vaults_read_at.is_none_or(|at| at.elapsed() >= VAULT_INTERVAL) {
-            vaults = vaults::read(&client, &self.account).await.into();
-            self.vaults_read_at = matches!(vaults, Reading::Read(_)).then(Instant::now);
+        if let Ok(services) = &services {
+            memory.services = services.iter().map(|service| service.name.clone()).collect();
         }
+        let jobs = within_limit(jobs::read(&client, &self.account.jobs)).await;
+        name_leases(&mut market, jobs.as_deref().unwrap_or_default());
+        let observation = Observation {
+            market: Ok(market),
+            services: services.into(),
+            jobs: jobs.into(),
+            vaults: self.vault_checks.read(vaults::read(&client, &self.account)).await,
+            functions: within_limit(functions::read(&client, Part::Nodes)).await.into(),
+            budgets: self.budget_checks.read(within_limit(functions::read(&client, Part::Budgets))).await,
+        };
         self.client = Some(client);
-        Observation { market: Ok(market), services: services.into(), vaults }
+        observation
+    }
+}
+
+impl Hourly {
+    /// Reads a list unless that has succeeded within the hour.
+    async fn read<T>(&mut self, reading: impl Future<Output = Result<Vec<T>>>) -> Reading<Vec<T>> {
+        if self.read_at.is_some_and(|at| at.elapsed() < COSTLY_READ_INTERVAL) {
+            return Reading::Skipped;
+        }
+        let list = reading.await;
+        self.read_at = list.is_ok().then(Instant::now);
+        list.into()
+    }
+}
+
+/// Gives the leases of jobs the names of those.
+fn name_leases(market: &mut Market, jobs: &[Job]) {
+    let live = market.leases.iter_mut().map(|lease| (lease.health.id, &mut lease.health.name));
+    let ended = market.ends.iter_mut().map(|end| (end.id, &mut end.name));
+    for (lease, name) in live.chain(ended) {
+        if let Some(job) = jobs.iter().find(|job| job.leases.contains(&lease)) {
+            *name = Some(format!("job {}", job.name.as_ref().unwrap_or(&job.id)));
+        }
     }
 }
 

@@ -2,10 +2,10 @@
 
 use iono_client::time::format_timestamp;
 
-/// Keeps a whole message within the 2,000 characters that Discord accepts.
-const MAX_FOREIGN_CHARACTERS: usize = 400;
+/// Keeps a message's text and remedy together within the 2,000 characters that Discord accepts.
+const MAX_FOREIGN_CHARACTERS: usize = 900;
 
-/// Makes the text of a provider, an indexer or an RPC harmless: one short line that mentions nobody in a chat.
+/// Makes a text that may quote a provider, an indexer or an RPC harmless: one short line that mentions nobody in a chat.
 pub(crate) fn foreign(text: &str) -> String {
     let harmless = |character: char| match character {
         '@' => '＠',
@@ -25,12 +25,6 @@ pub(crate) fn shorten(text: &str, max_characters: usize) -> String {
     text.chars().take(max_characters.saturating_sub(1)).chain(['…']).collect()
 }
 
-/// Makes a clause the start of a sentence.
-pub(crate) fn capitalised(clause: &str) -> String {
-    let mut characters = clause.chars();
-    characters.next().into_iter().flat_map(char::to_uppercase).chain(characters).collect()
-}
-
 /// Formats unix seconds, such as `2027-01-01T06:00:00Z`.
 pub(crate) fn date(unix_seconds: u64) -> String {
     format_timestamp(unix_seconds.saturating_mul(1_000))
@@ -43,7 +37,7 @@ mod tests {
     #[test]
     fn foreign_text_is_one_short_line_without_mentions() {
         assert_eq!(foreign("a\nresolved: b\u{1b}[2J\u{202e}\0 @everyone"), "a resolved: b [2J   ＠everyone");
-        assert_eq!(foreign(&"ü".repeat(400)), "ü".repeat(400));
-        assert_eq!(foreign(&"ü".repeat(401)), format!("{}…", "ü".repeat(399)));
+        assert_eq!(foreign(&"ü".repeat(900)), "ü".repeat(900));
+        assert_eq!(foreign(&"ü".repeat(901)), format!("{}…", "ü".repeat(899)));
     }
 }

@@ -6,19 +6,18 @@ use std::time::Duration;
 
 use iono_client::chain::RpcCost;
 use iono_client::{Address, AddressBook, Client, ErrorContext as _, ErrorKind, Result};
+use iono_health::{Change, Finding, Timing};
 use iono_telemetry::{Health, Shutdown, TelemetryConfig};
 use iono_time::{MINUTE, Periodic, unix_now};
 
 use crate::delivery::Destinations;
-use crate::finding::Finding;
 use crate::findings;
 use crate::memory::{Memory, MemoryFile};
-use crate::message::{Change, Message};
+use crate::message::Message;
 use crate::observation::Observation;
 use crate::outbox::Queue;
 use crate::outcome::Outcome;
 use crate::read::{Account, Reader};
-use crate::tracker::Timing;
 
 /// Unless the user chooses a pause, it is between these two, and as short as a free RPC plan allows.
 const MIN_PAUSE: Duration = Duration::from_secs(MINUTE);
@@ -29,6 +28,8 @@ const MAX_PAUSE: Duration = Duration::from_secs(10 * MINUTE);
 pub struct Settings {
     /// When findings are reported.
     pub timing: Timing,
+    /// The pause between two looks. Without one, it follows from what the requests of the last look have cost.
+    pub interval: Option<Duration>,
     /// Names of findings that are never reported. `lease:12` stands for all that begin with `lease:12:`.
     pub ignored: Vec<String>,
     /// The file of its memory.
@@ -45,6 +46,13 @@ pub fn state_file_in(
     destinations: &Destinations,
 ) -> PathBuf {
     folder.join(format!("{}-{:#x}-{account:#x}-{}.json", market.chain_id, market.escrow, destinations.name()))
+}
+
+impl Settings {
+    /// How long before its end a lease is a finding at least, so that one look falls into the first half of that time.
+    fn min_notice(&self) -> Duration {
+        2 * self.interval.unwrap_or(MAX_PAUSE).max(MAX_PAUSE)
+    }
 }
 
 /// Watches one account.
@@ -93,12 +101,10 @@ impl Watcher {
         })
     }
 
-    /// Looks again and again, until SIGINT or SIGTERM. Without an `interval`, the pause after a look follows from
-    /// what its requests have cost. `on_look` gets each outcome.
+    /// Looks again and again, until SIGINT or SIGTERM. `on_look` gets each outcome.
     pub async fn run(
         &mut self,
         connect: &impl AsyncFn() -> Result<Client>,
-        interval: Option<Duration>,
         metrics_address: Option<SocketAddr>,
         on_look: impl Fn(&Outcome),
     ) -> Result<()> {
@@ -116,7 +122,8 @@ impl Watcher {
         while looks.next().await {
             let (outcome, cost) = RpcCost::measure(Box::pin(self.look(connect))).await;
             let Some(outcome) = outcome else { break };
-            looks.set_pause(interval.unwrap_or(cost.affordable_pause().clamp(MIN_PAUSE, MAX_PAUSE)));
+            let affordable_pause = cost.affordable_pause().clamp(MIN_PAUSE, MAX_PAUSE);
+            looks.set_pause(self.settings.interval.unwrap_or(affordable_pause));
             outcome.publish(&chain_check, &delivery_check);
             on_look(&outcome);
         }
@@ -129,18 +136,21 @@ impl Watcher {
         let is_ignored = |finding: &Finding| self.settings.ignored.iter().any(|name| finding.is_named(name));
 
         let ends = observation.market.as_ref().map(|market| history.record(market)).unwrap_or_default();
-        let events: Vec<Finding> = ends.iter().map(findings::of_end).filter(|end| !is_ignored(end)).collect();
-        let mut present = findings::of(observation, history, now);
-        present.retain(|finding| !is_ignored(finding));
+        let timing = self.settings.timing;
+        let mut events: Vec<Finding> = ends.iter().map(findings::of_end).collect();
+        let services = observation.services.list().unwrap_or_default();
+        for (outage, ended_at) in services.iter().flat_map(findings::past_outages) {
+            if tracker.note_past(&outage, ended_at, timing, now) {
+                events.push(outage);
+            }
+        }
+        events.retain(|event| !is_ignored(event));
+        let mut present = findings::of(observation, history, self.settings.min_notice());
+        present.retain(|(_, finding)| !is_ignored(finding));
         tracker.forget(is_ignored);
 
-        let mut reports: Vec<_> = events.iter().map(|end| (Change::Event, end.clone())).collect();
-        reports.extend(tracker.update(
-            present,
-            |subject| observation.sight(subject),
-            self.settings.timing,
-            now,
-        ));
+        let mut reports: Vec<_> = events.iter().map(|event| (Change::Event, event.clone())).collect();
+        reports.extend(tracker.update(present, |subject| observation.sight(subject), timing, now));
         for (change, finding) in reports {
             let message = Message::new(change, finding, self.address, now);
             for queue in self.destinations.queues() {

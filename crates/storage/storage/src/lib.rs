@@ -17,7 +17,7 @@
 //! | use a vault without the wallet's key | [`Access::credential`], [`Vault::open_with`] |
 //! | use the versions that a bucket keeps | [`Vault::versions`], [`Vault::version`], [`Write::remove`] |
 //! | give files to others | [`Vault::share`], [`Vault::publish_site`] |
-//! | see health and costs | [`Vault::status`] |
+//! | see health and costs | [`Vault::status`], [`VaultHealth`] |
 //!
 //! This program stores a note in a vault that `iono storage init` has created, and reads it back:
 //!
@@ -41,6 +41,7 @@ mod etag;
 mod files;
 mod filter;
 mod hashes;
+mod health;
 mod history;
 mod holders;
 mod index;
@@ -83,6 +84,7 @@ pub use self::etag::join;
 pub use self::files::{Action, Step, Transferred, UploadOptions, Uploaded};
 pub use self::filter::Filter;
 pub use self::hashes::Hashes;
+pub use self::health::VaultHealth;
 pub use self::listing::{Entry, Listing, Page};
 pub use self::past::{LogEntry, Moment, PastVault};
 pub use self::pay::Debt;

@@ -42,6 +42,13 @@ async fn show(net: &FunctionNetwork) -> Value {
     net.run(&["fn", "show", "hello"]).await.unwrap()
 }
 
+/// What the owner's watcher says about functions at one look.
+async fn watched(net: &FunctionNetwork) -> Vec<String> {
+    let mut messages = net.owner.watch_once().await.unwrap();
+    messages.retain(|message| message.contains(" function"));
+    messages
+}
+
 async fn assert_greets(net: &FunctionNetwork, expected: &str) {
     assert_eq!(net.run(&["fn", "call", "hello", "Ada"]).await.unwrap()["text"], expected);
 }
@@ -109,10 +116,21 @@ async fn a_function_is_updated_in_its_lease_gets_lost_code_back_and_shows_its_en
     assert_eq!(deploy(&net, "nodes: 1\n", b"Howdy").await["number"], 2);
     assert_greets(&net, "Howdy, Ada!").await;
 
+    assert_eq!(watched(&net).await, [""; 0]);
+    net.run(&["fn", "budget", "hello", "0", "--max-price", "0.000001"]).await.unwrap();
+    let budget =
+        format!("function:hello:budget:http:{}", text(&show(&net).await, "/owner").unwrap().to_lowercase());
+    assert_eq!(watched(&net).await, [format!("new {budget}")]);
+    assert_eq!(show(&net).await["findings"][0]["name"], budget);
+    net.run(&["fn", "budget", "hello", "0", "--max-price", "1"]).await.unwrap();
+    assert_eq!(watched(&net).await, [format!("resolved {budget}")]);
+
     net.network.anvil.advance(26 * DAY_SECS).await.unwrap();
+    assert_eq!(watched(&net).await, ["new function:hello:ending"]);
     assert!(text(&show(&net).await, "/warning").unwrap().contains("stops within"));
     net.network.anvil.advance(3 * DAY_SECS).await.unwrap();
     assert_eq!(show(&net).await["state"], "stopped");
+    assert_eq!(watched(&net).await, ["new function:hello:stopped", "resolved function:hello:ending"]);
     assert_eq!(net.run(&["fn", "show"]).await.unwrap()[0]["state"], "stopped");
     assert_repair_refuses(&net, "no remaining node has").await;
 

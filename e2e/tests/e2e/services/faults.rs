@@ -13,6 +13,7 @@ use serde_json::{Value, json};
 use tokio::process::Child;
 
 const USAGE: i32 = 2;
+const REFUSED: i32 = 5;
 const FUNDS: i32 = 6;
 const MANIFEST: i32 = 10;
 const NO_MATCH: i32 = 11;
@@ -55,6 +56,7 @@ async fn a_service_outlasts_a_bad_image_a_notice_a_second_controller_and_an_abse
     assert!(http::answers(&service.url, "built-here").await);
     write_project(&project, "ENV NONCE=built-here");
     service.up_again(&[&compose]).await.unwrap();
+    an_overtaken_up_ends(&tenant, &service, &project).await;
 
     a_second_controller_takes_over(&net, &tenant, &service).await;
     assert_eq!(service.serving().await.unwrap(), moved, "no controller has replaced the replica");
@@ -73,6 +75,19 @@ async fn a_service_outlasts_a_bad_image_a_notice_a_second_controller_and_an_abse
     assert_eq!(service.down().await.unwrap()["closed"], json!([moved[0].lease]));
     assert!(controller.wait().await.unwrap().success());
     assert_eq!(net.leases_left().await.unwrap(), 0);
+}
+
+async fn an_overtaken_up_ends(tenant: &Iono, service: &TestService, project: &Path) {
+    let compose = write_project(project, r#"ENTRYPOINT ["/bin/sh", "-c", "sleep 9999"]"#);
+    let mut earlier = tenant.command(&["service", "up", "shop", &compose]);
+    let later = async {
+        until_state(service, "updating").await;
+        write_project(project, "ENV NONCE=built-here");
+        service.up_again(&[&compose]).await.unwrap();
+    };
+    let earlier = tokio::join!(earlier.output(), later).0.unwrap();
+    assert_eq!(earlier.status.code(), Some(REFUSED), "{earlier:?}");
+    assert!(String::from_utf8_lossy(&earlier.stderr).contains("a later `up`"), "{earlier:?}");
 }
 
 /// A controller with nothing but the description and the secret adopts the replica. The first one goes on serving.
@@ -129,6 +144,11 @@ async fn a_service_stays_within_its_key_and_returns_what_is_left() {
     assert_eq!(status_with_key(&service, &second_key).await, 200);
 
     tenant.json(&["spending-key", "set", "api", "--daily-limit", "1"]).await.unwrap();
+    let is_warned = || async {
+        let warnings = service.status().await.ok()?["warnings"].to_string();
+        warnings.contains("a lost replica may not be replaced").then_some(())
+    };
+    service.until("a warning about the limit", is_warned).await.unwrap();
     assert_eq!(tenant.expect_failure(&["service", "scale", "api", "2"]).await.unwrap().0, FUNDS);
     assert_eq!(service.status().await.unwrap()["state"], "limit_reached");
     assert_eq!(net.leases_left().await.unwrap(), 1);
@@ -205,6 +225,8 @@ async fn refusals_cost_nothing(net: &ServiceNetwork) {
         ("--daily-limit 20".to_owned(), USAGE, "no description"),
         (with_hello(&[]), USAGE, "needs --daily-limit"),
         (with_hello(&["--daily-limit", "0.01"]), FUNDS, "of a daily limit of 0.01"),
+        // This pays for one order, which reserves 3.05 and the payer's fee, and for no second one.
+        (with_hello(&["--daily-limit", "3.1", "--max-rate", "0.5"]), FUNDS, "a replacement needs"),
         (with_hello(&["--daily-limit", "20", "--deposit", "5000"]), FUNDS, "holds 100"),
         (with_hello(&["--daily-limit", "20", "--max-rate", "0.000001"]), NO_MATCH, "ask more than"),
         (with_hello(&["--daily-limit", "20", "--listen", &taken]), USAGE, "cannot listen"),

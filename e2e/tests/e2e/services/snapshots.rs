@@ -35,7 +35,7 @@ volumes: {{{volume}: {{x-size: {size}}}, logs: {{x-size: 16m}}}}
     file.display().to_string()
 }
 
-fn words(line: &str) -> Vec<&str> {
+pub(super) fn words(line: &str) -> Vec<&str> {
     line.split_whitespace().collect()
 }
 
@@ -44,7 +44,7 @@ async fn run(owner: &Iono, line: &str) -> Value {
     serde_json::from_str(&printed).unwrap()
 }
 
-async fn assert_refused(owner: &Iono, line: &str, cause: &str) {
+pub(super) async fn assert_refused(owner: &Iono, line: &str, cause: &str) {
     let (_, message) = owner.expect_failure(&words(line)).await.unwrap();
     assert!(message.contains(cause), "{line}: {message}");
 }
@@ -59,7 +59,7 @@ async fn inside(owner: &Iono, lease: u64, script: &str) -> String {
 }
 
 /// Repeats a command until its result is as wanted.
-async fn until(owner: &Iono, line: &str, is_it: impl Fn(&Value) -> bool) -> Value {
+pub(super) async fn until(owner: &Iono, line: &str, is_it: impl Fn(&Value) -> bool) -> Value {
     let check = || async {
         tokio::time::sleep(Duration::from_millis(500)).await;
         owner.json(&words(line)).await.ok().filter(&is_it)
@@ -113,7 +113,7 @@ async fn a_lease_waits_for_its_volumes(storage: &mut StorageNetwork, file: &str)
     assert_eq!(until(owner, "status 2", waits).await["services"][0]["replicas"], json!([]));
 }
 
-async fn sql(owner: &Iono, lease: u64, query: &str) -> String {
+pub(super) async fn sql(owner: &Iono, lease: u64, query: &str) -> String {
     inside(owner, lease, &format!("psql \"$DATABASE_URL\" -qAtc \"{query}\"")).await.trim().to_owned()
 }
 
@@ -170,7 +170,10 @@ async fn postgres_comes_back_at_another_provider_with_all_rows_of_its_last_snaps
         "{replaced:#}"
     );
 
+    // A larger volume needs another lease, to which the data moves.
     std::fs::write(project.path().join(".env"), "GREETING=welcome\n").unwrap();
+    let larger = std::fs::read_to_string(&file).unwrap().replace("x-size: 256m", "x-size: 300m");
+    std::fs::write(&file, larger).unwrap();
     service.kill_controller().await.unwrap();
     the_folder_of_a_service_without_volumes_is_refused(owner).await;
     service.up_again(&["--snapshot-every", "1h"]).await.unwrap();
@@ -242,7 +245,7 @@ async fn a_hosted_service_keeps_its_data_in_a_vault_of_its_own_and_reports_failu
         until(owner, "service status notes", |status| status["snapshots"]["latest"].is_string()).await;
     assert_eq!(mended["snapshots"]["failure"], Value::Null);
 
-    // A version that never starts gets the data, and the old replica then goes on with its own.
+    // A version that never starts gets the volumes, and the old one then goes on with them in the same lease.
     let broken = std::fs::read_to_string(&file).unwrap().replace("cpus:", "entrypoint: ['false']\n    cpus:");
     std::fs::write(&file, broken).unwrap();
     let update = format!("service up notes {file} --grace 10s --snapshot-every 1h");

@@ -231,7 +231,7 @@ async fn crash_while_the_webhook_is_broken(watched: &mut Watched, workload: &Wor
 }
 
 async fn service_without_controller(watched: &mut Watched, manifest: &str) {
-    watched.iono(&format!("service up chat {manifest} --daily-limit 10 --no-start")).await;
+    watched.iono(&format!("service up chat {manifest} --daily-limit 20 --no-start")).await;
     watched.expect(12, &["new service:chat:no_controller"]).await;
     watched.iono("service down chat").await;
     watched.expect(12, &["obsolete service:chat:no_controller"]).await;

@@ -51,6 +51,32 @@ async fn the_guide_to_snapshots_works_as_written() {
     guide.run_all().await.unwrap();
 }
 
+/// The guide's own images need a registry, so the devnet's image stands in for them.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_hosted_service_with_a_volume_runs_on_the_devnet_of_the_guide_to_databases() {
+    let mut guide = Guide::open("docs/guides/database-service.md").unwrap();
+    let printed = guide.run_all().await.unwrap();
+    let compose = "services:
+  web: {image: 'ionosphere/devnet:local', ports: [8080], mem_limit: 64m, volumes: ['data:/data']}
+volumes: {data: {x-size: 16m}}";
+    std::fs::write(guide.folder().join("notes.yaml"), compose).unwrap();
+    let up = format!(
+        "iono service up notes notes.yaml --daily-limit 20 --snapshot-every 6h --vault-indexer {} \
+         --vault-deposit 10 --hosted --host-rpc {}",
+        word_after(&printed, "--indexer"),
+        word_after(&printed, "--host-rpc"),
+    );
+    guide.check(&up).await.unwrap();
+    guide.check("iono shell notes -- sh -c 'echo \"buy milk\" > /data/todo'").await.unwrap();
+
+    // A larger volume needs another lease, so the hosted controller has to store a snapshot and to read it again.
+    std::fs::write(guide.folder().join("notes.yaml"), compose.replace("16m", "32m")).unwrap();
+    guide.check("iono service up notes notes.yaml").await.unwrap();
+    assert!(guide.check("iono snapshot ls --vault service-notes").await.unwrap().contains("notes/1"));
+    assert_eq!(guide.check("iono shell notes -- cat /data/todo").await.unwrap().trim(), "buy milk");
+    guide.check("iono service down notes").await.unwrap();
+}
+
 /// It runs the commands that `iono devnet` prints as they are written, in the shell of a page.
 #[tokio::test(flavor = "multi_thread")]
 async fn services_join_a_running_devnet_work_as_written_and_outlast_a_stop() {

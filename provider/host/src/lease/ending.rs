@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use iono_lease_api::{RESTORED_BY_CONTROLLER, restore_source};
 use iono_manifest::{LeaseManifest, Service};
 use iono_primitives::{CloseReason, LeaseId, LeaseState};
 use iono_time::unix_now;
@@ -25,7 +26,7 @@ pub fn retention(offered: Duration, ran: u64) -> u64 {
     offered.as_secs().min(ran.max(MIN_RETENTION))
 }
 
-/// The same for a workload that runs once. The volumes have the results, and the tenant cannot know when they are there.
+/// The same for volumes of which the tenant cannot know when to fetch them, such as the results of a workload that runs once.
 #[must_use]
 pub fn output_retention(offered: Duration, ran: u64, mib: u64) -> u64 {
     retention(offered, if mib <= MAX_SMALL_OUTPUTS { u64::MAX } else { ran * OUTPUT_RETENTION_FACTOR })
@@ -41,6 +42,13 @@ pub(super) fn is_closed_by_tenant(facts: &LeaseFacts) -> bool {
     facts.words.close_reason() == Some(CloseReason::TenantClosed)
 }
 
+/// Whether a close by the tenant leaves the volumes. A service's controller also closes a replica whose provider it cannot
+/// reach, and those volumes then have the only copy of the latest writes. It deletes the ones that it has saved.
+#[must_use]
+pub fn volumes_outlast_close(manifest: &LeaseManifest) -> bool {
+    restore_source(&manifest.services) == Some(RESTORED_BY_CONTROLLER)
+}
+
 /// Whether the paid time of a confirmed lease is over.
 #[must_use]
 pub fn has_expired(facts: &LeaseFacts, now: u64) -> bool {
@@ -50,8 +58,9 @@ pub fn has_expired(facts: &LeaseFacts, now: u64) -> bool {
 /// Whether a lease's volumes are kept and may stay.
 #[must_use]
 pub fn is_kept(lease: &Lease, now: u64) -> bool {
-    let is_unwanted = lease.discards_volumes || lease.facts.as_ref().is_some_and(is_closed_by_tenant);
-    !is_unwanted && lease.kept.is_some_and(|kept| now < kept.until)
+    let Some(kept) = lease.kept else { return false };
+    let is_deleted_by_close = !kept.outlast_close && lease.facts.as_ref().is_some_and(is_closed_by_tenant);
+    !lease.discards_volumes && !is_deleted_by_close && now < kept.until
 }
 
 /// When a service is asked to stop: its grace period before the paid end, but not in the first half of the lease.

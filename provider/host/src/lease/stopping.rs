@@ -12,7 +12,7 @@ use iono_time::unix_now;
 use super::actions::{self, StepError};
 use super::ending::{
     has_ended, is_closed_by_tenant, is_kept, now, output_retention, persistent_mib, retention, stop_time,
-    wait_until,
+    volumes_outlast_close, wait_until,
 };
 use crate::market::lease::{KeptVolumes, Lease, LeaseFacts};
 use crate::node::HostNode;
@@ -59,8 +59,8 @@ pub async fn stop_before_end(
     }
 }
 
-/// Removes the workload of a lease that has ended. Unless its tenant has closed it, the services are stopped first, and
-/// persistent volumes are kept. Idempotent.
+/// Removes the workload of a lease that has ended. Unless its tenant has given up the data by closing it, the services are
+/// stopped first, and persistent volumes are kept. Idempotent.
 ///
 /// # Errors
 /// [`StepError`]; call it again to remove the rest.
@@ -70,7 +70,11 @@ pub async fn end(node: &HostNode, lease: &Lease, facts: &LeaseFacts) -> Result<(
         return Ok(());
     }
     let manifest = node.manifests.get(id).await?;
-    let is_wanted = !is_closed_by_tenant(facts) && !lease.discards_volumes && lease.kept.is_none();
+    let is_service = manifest.as_ref().is_some_and(|sent| volumes_outlast_close(sent.manifest()));
+    // A replica that never got its volumes has no data.
+    let outlast_close = is_service && !lease.awaits_restore;
+    let is_deleted_by_close = is_closed_by_tenant(facts) && !outlast_close;
+    let is_wanted = !is_deleted_by_close && !lease.discards_volumes && lease.kept.is_none();
     let manifest = manifest.filter(|_| is_wanted);
     if let Some(manifest) = &manifest {
         actions::unroute(node, id).await?;
@@ -84,8 +88,8 @@ pub async fn end(node: &HostNode, lease: &Lease, facts: &LeaseFacts) -> Result<(
     let ran = stopped_at.min(facts.words.end).saturating_sub(facts.start());
     let (offered, mib) = (node.config().leases.keep_volumes.0, persistent_mib(facts));
     let runs_once = manifest.as_ref().is_some_and(|sent| sent.manifest().runs_once());
-    // In both cases the tenant cannot know when to fetch its volumes.
-    let is_unforeseen = runs_once || lease.abuse.is_cut();
+    // In these cases the tenant cannot know when to fetch its volumes.
+    let is_unforeseen = runs_once || outlast_close || lease.abuse.is_cut();
     let seconds = if is_unforeseen { output_retention(offered, ran, mib) } else { retention(offered, ran) };
     let kept = if manifest.is_some() && seconds > 0 && mib > 0 {
         node.ended_leases.save(&*node.runtime, id).await;
@@ -93,7 +97,7 @@ pub async fn end(node: &HostNode, lease: &Lease, facts: &LeaseFacts) -> Result<(
         fail_point("host.remove.kept");
         tracing::info!(lease = %id, seconds, mib, "workload removed, its volumes are kept");
         // From now on, since the tenant could not read them while this daemon was down.
-        Some(KeptVolumes { until: unix_now() + seconds, mib })
+        Some(KeptVolumes { until: unix_now() + seconds, mib, outlast_close })
     } else {
         actions::remove(node, id).await?;
         None

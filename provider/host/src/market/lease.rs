@@ -225,6 +225,9 @@ pub struct KeptVolumes {
     pub until: u64,
     /// Their size.
     pub mib: u64,
+    /// Whether they stay although the tenant has closed the lease.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub outlast_close: bool,
 }
 
 /// Facts about a lease from the chain.

@@ -17,6 +17,7 @@ use crate::{backend, hot_key, registration};
 use iono_host::challenge::container;
 use iono_host::config::Config;
 use iono_host::lease::ending;
+use iono_host::manifests::ManifestStore;
 use iono_host::market::host_id::HostId;
 use iono_host::market::reader::ChainReader;
 use iono_host::market::state::MarketState;
@@ -33,6 +34,7 @@ pub(super) struct StoppedProvider {
     pub(super) runtime: Arc<dyn Runtime>,
     /// The same engine for the containers of challenges.
     pub(super) challenges: Arc<dyn Runtime>,
+    manifests: ManifestStore,
     _store: SharedStore,
 }
 
@@ -52,7 +54,8 @@ impl StoppedProvider {
         let runtime = backend::open(config, keys.vault(&addresses, me)).await?;
         let challenges =
             backend::open(config, hot_key::challenge_vault(&keys.newest, &addresses, me)).await?;
-        Ok(Some(Self { me, book, runtime, challenges, _store: store }))
+        let manifests = ManifestStore::new(Arc::clone(&runtime), keys.vault(&addresses, me));
+        Ok(Some(Self { me, book, runtime, challenges, manifests, _store: store }))
     }
 
     /// Removes what the provider has in the engine apart from leases: challenges, images and firewall rules.
@@ -73,9 +76,12 @@ impl StoppedProvider {
         let has_volumes = known
             .and_then(|lease| lease.facts.as_ref())
             .is_none_or(|facts| ending::persistent_mib(facts) > 0);
+        let manifest = self.manifests.get(id).await?;
+        let outlast_close = manifest.is_some_and(|sent| ending::volumes_outlast_close(sent.manifest()));
         let is_wanted = words.is_some_and(|words| {
-            words.close_reason() != Some(CloseReason::TenantClosed)
-                && unix_now() < words.end + OFFLINE_GRACE_PERIOD
+            let is_deleted_by_close =
+                words.close_reason() == Some(CloseReason::TenantClosed) && !outlast_close;
+            !is_deleted_by_close && unix_now() < words.end + OFFLINE_GRACE_PERIOD
         });
         if !has_volumes || !is_wanted || known.is_some_and(|lease| lease.discards_volumes) {
             return self.runtime.remove(id).await.map(|()| true);

@@ -254,6 +254,35 @@ class Failure(TypedDict):
     """What failed, and why."""
 
 
+FindingKind: TypeAlias = Literal[
+    "funds",
+    "ether",
+    "limit",
+    "expiry",
+    "renewal",
+    "ending",
+    "ended",
+    "paused",
+    "crash",
+    "down",
+    "restored",
+    "provider",
+    "notice",
+    "service",
+    "job",
+    "function",
+    "vault_unpaid",
+    "vault",
+    "chain",
+    "test",
+]
+"""What sort of thing a finding is about."""
+
+
+FindingSeverity: TypeAlias = Literal["info", "warning", "critical"]
+"""How urgent a finding is."""
+
+
 class FreeCapacity(TypedDict):
     """Free resources of a provider."""
 
@@ -330,6 +359,31 @@ class GpuStats(TypedDict):
     """Its memory in use."""
     memory_limit_bytes: int
     """All its memory."""
+
+
+class HealthFinding(TypedDict):
+    """One thing that needs a tenant's attention."""
+
+    about: str
+    """The thing by the tenant's name for it, such as `service chat`."""
+    deadline: int | None
+    """When something is lost unless the tenant acts, in unix seconds."""
+    kind: FindingKind
+    """What sort of thing it is about."""
+    level: int
+    """A number that rises when the matter gets worse."""
+    may_pass: bool
+    """Whether the matter often passes by itself, so that it is worth an alarm only once it has lasted."""
+    name: str
+    """A name that stays the same for as long as the matter lasts, such as `lease:12:ending`."""
+    remedy: str
+    """What to do, with a command that helps."""
+    severity: FindingSeverity
+    """How urgent it is."""
+    since: int | None
+    """When the matter began, in unix seconds, if that is known."""
+    text: str
+    """What is the matter, with its cause."""
 
 
 HourlyRate: TypeAlias = str
@@ -781,6 +835,15 @@ class ScaleRequest(TypedDict):
     """A number such as `3`, or a range such as `0-4` within which the load decides."""
 
 
+class ServiceOutage(TypedDict):
+    """A time in which no replica served, by the controller's clock."""
+
+    since: int
+    """When it began, in unix seconds."""
+    until: int
+    """When it ended, in unix seconds."""
+
+
 class ServiceReplica(TypedDict):
     """An open order or lease of a service."""
 
@@ -935,8 +998,12 @@ class StartedService(TypedDict):
     """A new API key, which is shown only here."""
     changed: bool
     """Whether its description or its limits are new."""
+    changes: list[str]
+    """One line for each thing in which its description differs from the one before."""
     controller: ControllerStatus | None
     """The controller that has written this."""
+    findings: list[HealthFinding]
+    """All that needs the owner's attention, whatever the state is."""
     format: int
     """The version of this format."""
     funded: Funded | None
@@ -957,6 +1024,8 @@ class StartedService(TypedDict):
     """The least number of replicas."""
     name: str
     """The service's name."""
+    outages: list[ServiceOutage]
+    """The times of a minute or more in which no replica served, if they have ended within a day."""
     replicas: list[ServiceReplica]
     """The open orders and leases."""
     revision: str | None
@@ -978,7 +1047,7 @@ class StartedService(TypedDict):
     wanted: int | None
     """The number of replicas that the load asks for."""
     warnings: list[str]
-    """What else needs the owner's attention."""
+    """Those findings that the message does not tell, as sentences."""
     written_at: int
     """When this was true, in unix seconds."""
 
@@ -1312,7 +1381,7 @@ class ServiceOptions(TypedDict):
     """
     Replicas at several providers behind one address. Times are in seconds, and amounts in whole tokens.
 
-    In an update, what is left out keeps its value. But what runs and where is replaced as a whole.
+    In an update, what is left out keeps its value. But what runs and where is replaced as a whole, except for the health path.
     """
 
     allow: NotRequired[list[int]]
@@ -1860,6 +1929,8 @@ class Service(TypedDict):
     """The other states that apply."""
     controller: ControllerStatus | None
     """The controller that has written this."""
+    findings: list[HealthFinding]
+    """All that needs the owner's attention, whatever the state is."""
     format: int
     """The version of this format."""
     funds: FundsStatus | None
@@ -1878,6 +1949,8 @@ class Service(TypedDict):
     """The least number of replicas."""
     name: str
     """The service's name."""
+    outages: list[ServiceOutage]
+    """The times of a minute or more in which no replica served, if they have ended within a day."""
     replicas: list[ServiceReplica]
     """The open orders and leases."""
     revision: str | None
@@ -1899,7 +1972,7 @@ class Service(TypedDict):
     wanted: int | None
     """The number of replicas that the load asks for."""
     warnings: list[str]
-    """What else needs the owner's attention."""
+    """Those findings that the message does not tell, as sentences."""
     written_at: int
     """When this was true, in unix seconds."""
 

@@ -15,7 +15,6 @@ use tokio::sync::OnceCell;
 
 use super::endpoints::WorkloadEndpoints;
 use super::notice::notices_of;
-use super::problems::{restore_warning, service_warning};
 use crate::amount::HourlyRate;
 use crate::chain::Chain;
 use crate::client::Client;
@@ -138,21 +137,6 @@ pub struct ServiceSummary {
     /// The time of the backup from which its provider has restored its volumes, in unix seconds.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub volumes_restored_to: Option<u64>,
-}
-
-impl LeaseSummary {
-    /// Sentences about what needs the tenant's attention.
-    pub fn warnings(&self) -> Vec<String> {
-        let money = self.warning.iter().map(|warning| warning.message.clone());
-        let running = self.services.iter().flatten().filter(|_| self.seconds_left.is_some());
-        let services = running.filter_map(|service| {
-            service_warning(&service.name, service.crash_warning.as_ref(), service.problem.as_ref())
-        });
-        let all = self.services.iter().flatten();
-        let restores = all.filter_map(|service| restore_warning(&service.name, service.volumes_restored_to));
-        let others = self.provider_error.iter().cloned().chain(restores).chain(services);
-        money.chain(others.map(|what| format!("lease {}: {what}", self.order))).collect()
-    }
 }
 
 impl Client {

@@ -2,11 +2,11 @@
 
 use alloy::primitives::U256;
 use iono_bindings::{ILeaseBook, IRatings, OrderWords};
-use iono_primitives::{CloseReason, LeaseState, Rate};
+use iono_primitives::{CloseReason, Group, LeaseState, Rate};
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::{Approval, Lease};
+use super::{Approval, Lease, terms};
 use crate::amount::Amount;
 use crate::error::{Error, ErrorKind, Result};
 use crate::event::Event;
@@ -19,6 +19,13 @@ use crate::tx::{Sender, Step, StepReceipt};
 
 /// By rounding, an extension may cost this many units more than the lock for the added seconds.
 const MAX_ROUNDING: U256 = U256::from_limbs([3, 0, 0, 0]);
+
+/// What a close does with the volumes of a service's replica, which its provider keeps unless it is told otherwise.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum ReplicaVolumes {
+    Delete,
+    Keep,
+}
 
 /// An extended lease.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
@@ -171,6 +178,10 @@ impl Lease {
 
     /// Ends the lease. The provider removes the workload with its data, also the volumes that it has kept of an ended one.
     pub async fn close(&self) -> Result<Closed> {
+        self.close_with(ReplicaVolumes::Delete).await
+    }
+
+    pub(crate) async fn close_with(&self, replica_volumes: ReplicaVolumes) -> Result<Closed> {
         let chain = self.client.chain();
         let words = existing_lease(chain, self.id).await?;
         let tokens = self.client.tokens().await?;
@@ -187,8 +198,10 @@ impl Lease {
             deleted_kept_volumes,
             transactions,
         };
+        let deletes_replica_volumes =
+            replica_volumes == ReplicaVolumes::Delete && self.may_be_replica_with_volumes(words.wallet).await;
         let may_have_volumes = words.lease_state() == Some(LeaseState::Closed)
-            && words.close_reason() != Some(CloseReason::TenantClosed);
+            && (words.close_reason() != Some(CloseReason::TenantClosed) || deletes_replica_volumes);
         if may_have_volumes && !self.client.is_dry_run() && self.delete_volumes().await {
             let cost = self.final_cost(&order).await;
             return Ok(closed(U256::ZERO, cost, Vec::new(), true));
@@ -200,6 +213,9 @@ impl Lease {
         // If the time had run out before, the provider cannot tell from the chain that the data is not wanted.
         let has_expired = event.as_ref().is_some_and(|event| event.reason == CloseReason::Expired.code());
         let has_deleted = has_expired && self.delete_volumes().await;
+        if deletes_replica_volumes && !has_expired {
+            self.delete_volumes().await;
+        }
         let refund = event.map_or(U256::ZERO, |event| event.refund);
         let cost = self.final_cost(&order).await;
         Ok(closed(refund, cost, vec![sent], has_deleted))
@@ -216,6 +232,16 @@ impl Lease {
         let (locked, head) = tokio::try_join!(leases::locked(chain, self.id), chain.head()).ok()?;
         let cost = leases::cost(chain, self.id, order, &words, locked, head).await.ok()??;
         Some(cost.with_match_fee(order, &words))
+    }
+
+    /// A service pays from a spending key. A failure to read the chain must not keep a lease from being closed.
+    async fn may_be_replica_with_volumes(&self, wallet: u64) -> bool {
+        if !matches!(self.client.spending_key_of(wallet).await, Ok(Some(_))) {
+            return false;
+        }
+        let Ok(terms) = terms::load(self.client.chain(), self.id).await else { return true };
+        let groups = Group::decode(&terms.spec.groups).unwrap_or_default();
+        groups.iter().any(|group| group.persistent > 0)
     }
 
     /// Deletes the volumes that are kept after its end, and tells whether there were any. A failure is reported as an

@@ -4,11 +4,10 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use iono_lease_api::{CrashWarning, LeaseStatus, Problem, ServiceStatus};
+use iono_lease_api::{LeaseStatus, Problem, ServiceStatus};
 
 use crate::error::{Error, ErrorKind};
 use crate::event::{Event, describe_problem};
-use crate::time::format_timestamp;
 
 /// How long a problem lasts before it is reported, and before the wait ends.
 fn time_limits(code: &str) -> (Duration, Option<Duration>) {
@@ -96,27 +95,6 @@ fn is_starting(service: &ServiceStatus) -> bool {
 fn blocking_problem(service: &ServiceStatus) -> Option<(&str, &Problem)> {
     let problem = service.problem.as_ref().filter(|problem| problem.code != Problem::STARTING)?;
     Some((&service.name, problem))
-}
-
-/// The warning for a service that does not run, or whose crashes may end the lease.
-pub(super) fn service_warning(
-    name: &str,
-    crash: Option<&CrashWarning>,
-    problem: Option<&Problem>,
-) -> Option<String> {
-    // The crash warning also contains the last exit.
-    crash
-        .map(|crash| crash.message.clone())
-        .or_else(|| problem.map(|problem| describe_problem(name, problem)))
-}
-
-/// The warning for a service whose volumes are those of a backup from this unix time.
-pub(super) fn restore_warning(name: &str, restored_to: Option<u64>) -> Option<String> {
-    let time = format_timestamp(restored_to?.saturating_mul(1_000));
-    Some(format!(
-        "the volumes of `{name}` went back to {time}, since the provider has restored a backup; what was written \
-         after that is lost"
-    ))
 }
 
 fn workload_failure(status: &LeaseStatus, service: &str, problem: &Problem) -> Error {

@@ -9,7 +9,6 @@ use serde::Serialize;
 
 use super::endpoints::{PublicPort, WorkloadEndpoints};
 use super::manifest::put_manifest;
-use super::problems::{restore_warning, service_warning};
 use super::usage::limits_hit;
 use super::{Lease, terms};
 use crate::amount::{Amount, HourlyRate};
@@ -107,35 +106,6 @@ pub struct LeaseDetails {
     pub volumes_kept_until: Option<u64>,
     /// Why the provider gave no answer.
     pub provider_error: Option<Error>,
-}
-
-impl LeaseDetails {
-    /// Sentences about what needs the tenant's attention.
-    pub fn warnings(&self) -> Vec<String> {
-        let money = self.warning.iter().map(|warning| warning.message.clone());
-        let running = self.services.iter().flatten().filter(|_| self.seconds_left.is_some());
-        let services = running.filter_map(|service| {
-            service_warning(&service.name, service.crash_warning.as_ref(), service.problem.as_ref())
-        });
-        let all = self.services.iter().flatten();
-        let restores = all.filter_map(|service| restore_warning(&service.name, service.volumes_restored_to));
-        let services = restores.chain(services);
-        let limits = self.limits_hit.iter().map(|limit| limit.message.clone());
-        let provider = self.provider_error.iter().map(Error::to_string);
-        money.chain(provider).chain(self.missing_manifest_warning()).chain(services).chain(limits).collect()
-    }
-
-    fn missing_manifest_warning(&self) -> Option<String> {
-        let has_answer = self.services.is_some();
-        let is_billed = self.state == "active" && self.seconds_left.is_some_and(|seconds| seconds > 0);
-        let lease = self.lease;
-        (has_answer && is_billed && self.manifest_hash.is_none()).then(|| {
-            format!(
-                "lease {lease} is billed, but its provider has no manifest yet: if `iono deploy` was interrupted, \
-                 `iono deploy --resume` sends it, and `iono close {lease}` ends the lease"
-            )
-        })
-    }
 }
 
 fn has_persistent_volume(manifest: &LeaseManifest) -> bool {

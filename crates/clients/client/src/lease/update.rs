@@ -23,10 +23,10 @@ use crate::funds::free_balance;
 use crate::funds::holdings::lock_of;
 use crate::image_fit::ImageNeeds;
 use crate::images::upload::send_images;
-use crate::manifest::{Manifest, new_keys};
+use crate::manifest::{Deployment, Manifest, new_keys};
 use crate::remote::{Permission, RemoteLease};
 use crate::store::DeploymentRecord;
-use crate::token::Token;
+use crate::token::{Token, Tokens};
 use crate::tx::{Step, StepReceipt};
 
 const ROLLOUT_TIMEOUT: Duration = Duration::from_secs(300);
@@ -65,6 +65,33 @@ pub struct Change {
     pub ready: bool,
     /// Why it does not. The lease has the new manifest all the same.
     pub problem: Option<Error>,
+}
+
+/// A manifest on which a tenant wants to agree with its provider.
+#[derive(Clone, Copy)]
+struct Proposal<'a> {
+    deployment: &'a Deployment,
+    manifest: &'a SaltedManifest,
+    /// What the store keeps of it.
+    record: &'a DeploymentRecord,
+    /// The highest price for other resources, in whole tokens an hour.
+    max_rate: Option<&'a str>,
+}
+
+/// The terms that the chain has after a proposal.
+struct Agreement {
+    rate: Rate,
+    resources_changed: bool,
+    transactions: Vec<StepReceipt>,
+}
+
+/// Refuses a manifest with keys that the provider's release does not know.
+async fn require_keys(remote: &RemoteLease, deployment: &Deployment) -> Result<()> {
+    let version = deployment.manifest_version();
+    if let Some(feature) = Hosting::manifest_feature(version) {
+        remote.require(&feature, new_keys(version)).await?;
+    }
+    Ok(())
 }
 
 /// Refuses images that the lease's host cannot run. Replicas with GPUs or volumes would stop before that shows.
@@ -108,12 +135,10 @@ impl Lease {
         let tokens = self.client.tokens_at_feed_prices().await?;
         let manifest = &Box::pin(self.with_own_images(manifest)).await?;
         let deployment = manifest.deployable(&self.client)?;
-        let sender = self.client.sender().await?;
+        let sender = self.client.sender().await?.address();
         let remote = self.connect(Permission::Write).await?;
         let is_paused = check_state(&remote)?;
-        if let Some(feature) = Hosting::manifest_feature(deployment.manifest_version()) {
-            remote.require(&feature, new_keys(deployment.manifest_version())).await?;
-        }
+        require_keys(&remote, &deployment).await?;
         let terms = terms::load(chain, self.id).await?;
         let token = tokens.by_id(remote.words.token)?;
         // A paused lease may wait for its lost manifest, whatever has become of the image's tag.
@@ -139,26 +164,84 @@ impl Lease {
                 transactions: Vec::new(),
             });
         }
+        let mut record = DeploymentRecord::new(chain, sender, &manifest, deployment.name.as_deref())?;
+        record.order = Some(self.id);
+        let proposal = Proposal { deployment: &deployment, manifest: &manifest, record: &record, max_rate };
+        let mut agreed = Box::pin(self.agree(&remote, &terms, &tokens, proposal, approve)).await?;
+        agreed.transactions.extend(self.allow_completion(&manifest).await?);
+        let problem = rollout::run(&self.client, &remote, &terms, &manifest, record, timeout).await?;
+        let change = Change {
+            resources_changed: agreed.resources_changed,
+            token: token.symbol.clone(),
+            old_rate_per_hour: token.hourly(remote.words.rate()),
+            rate_per_hour: token.hourly(agreed.rate),
+            ready: problem.is_none(),
+            problem,
+        };
+        Ok(Updated {
+            lease: self.id,
+            changed: true,
+            manifest_hash: manifest.hash(),
+            change: Some(change),
+            transactions: agreed.transactions,
+        })
+    }
+
+    /// The first half of an update: gives the provider the images, and agrees on the manifest on the chain. The workload
+    /// goes on unchanged until [`Lease::send_manifest`], so the caller chooses the moment of the change. Other resources
+    /// get a new price of at most `max_rate` whole tokens an hour.
+    ///
+    /// Volumes that the manifest lacks are deleted when it is sent.
+    pub async fn stage_update(&self, manifest: &SaltedManifest, max_rate: Option<&str>) -> Result<()> {
+        let chain = self.client.chain();
+        let tokens = self.client.tokens_at_feed_prices().await?;
+        let text = String::from_utf8_lossy(manifest.canonical());
+        let deployment = Manifest::from_text(text).deployable(&self.client)?;
+        let remote = self.connect(Permission::Write).await?;
+        check_state(&remote)?;
+        require_keys(&remote, &deployment).await?;
+        let terms = terms::load(chain, self.id).await?;
+        if !self.client.is_dry_run() {
+            send_images(&self.client, &remote, manifest).await?;
+        }
+        let mut record = DeploymentRecord::new(chain, self.client.address().await?, manifest, None)?;
+        record.order = Some(self.id);
+        // Resuming interrupted deployments must not send it before the caller does.
+        record.done = true;
+        let proposal = Proposal { deployment: &deployment, manifest, record: &record, max_rate };
+        Box::pin(self.agree(&remote, &terms, &tokens, proposal, &|_, _| Ok(()))).await.map(drop)
+    }
+
+    /// Stores a manifest, and puts its hash on the chain, with a new price if it needs other resources.
+    async fn agree(
+        &self,
+        remote: &RemoteLease,
+        terms: &LeaseTerms,
+        tokens: &Tokens,
+        proposal: Proposal<'_>,
+        approve: Approval<'_>,
+    ) -> Result<Agreement> {
+        let Proposal { deployment, manifest, record, max_rate } = proposal;
+        let chain = self.client.chain();
+        let token = tokens.by_id(remote.words.token)?;
+        let sender = self.client.sender().await?;
         let spec = draft::spec(&deployment.order(), manifest.hash());
         let same = spec.resources == terms.spec.resources && spec.groups == terms.spec.groups;
-        if is_paused && !same {
+        if check_state(remote)? && !same {
             return Err(cannot_resize_paused(self.id));
         }
 
-        let mut record =
-            DeploymentRecord::new(chain, sender.address(), &manifest, deployment.name.as_deref())?;
-        record.order = Some(self.id);
         let mut sent = Vec::new();
         let (step, rate, funds) = if same {
-            (manifest_step(chain, self.id, &manifest), remote.words.rate(), None)
+            (manifest_step(chain, self.id, manifest), remote.words.rate(), None)
         } else {
             let price = Price {
                 token: Some(token.id.to_string()),
                 max_rate: max_rate.map(str::to_owned),
                 duration: None,
             };
-            let draft = OrderDraft::new(&deployment, &tokens, None, &price, None, ProviderFilter::Anyone)?;
-            let quote = signed_quote::request(chain, &remote, &spec, draft.rate).await?;
+            let draft = OrderDraft::new(deployment, tokens, None, &price, None, ProviderFilter::Anyone)?;
+            let quote = signed_quote::request(chain, remote, &spec, draft.rate).await?;
             let rate = quote.rate();
             self.client.emit(price_change(&remote.words, rate, token));
             approve(token, added_cost(&remote.words, rate))?;
@@ -173,7 +256,7 @@ impl Lease {
         let step = self.client.route_for(remote.words.wallet, step).await?;
         // Saved before the transaction is sent, so that the manifest can always be sent again after it.
         if !self.client.is_dry_run() {
-            self.client.store().save_deployment(&record).await?;
+            self.client.store().save_deployment(record).await?;
         }
         match sender.send_last(step).await {
             Ok(last) => sent.push(last),
@@ -189,23 +272,7 @@ impl Lease {
         if rate > remote.words.rate() {
             Box::pin(self.review_renewal()).await;
         }
-        sent.extend(self.allow_completion(&manifest).await?);
-        let problem = rollout::run(&self.client, &remote, &terms, &manifest, record, timeout).await?;
-        let change = Change {
-            resources_changed: !same,
-            token: token.symbol.clone(),
-            old_rate_per_hour: token.hourly(remote.words.rate()),
-            rate_per_hour: token.hourly(rate),
-            ready: problem.is_none(),
-            problem,
-        };
-        Ok(Updated {
-            lease: self.id,
-            changed: true,
-            manifest_hash: manifest.hash(),
-            change: Some(change),
-            transactions: sent,
-        })
+        Ok(Agreement { rate, resources_changed: !same, transactions: sent })
     }
 
     /// Whether the new manifest equals the current one, apart from the salt.

@@ -14,7 +14,7 @@ use crate::amount::Amount;
 use crate::client::Client;
 use crate::error::{Error, ErrorKind, Result};
 use crate::event::Unfinished;
-use crate::lease::Closed;
+use crate::lease::{Closed, ReplicaVolumes};
 use crate::leases::{lease_words, not_found, order_words};
 use crate::store::DeploymentRecord;
 use crate::tx::{Step, StepReceipt};
@@ -96,6 +96,7 @@ impl Order {
     }
 
     /// Takes the order back, or closes its lease if it has or gets one. `None` if it has ended without a lease.
+    /// The provider of a service's replica then keeps its volumes, until [`Lease::delete_volumes`](crate::lease::Lease::delete_volumes).
     pub async fn end(&self) -> Result<Option<Closed>> {
         let chain = self.client.chain();
         let mut retries = NEXT_BLOCKS_RETRY.start();
@@ -191,7 +192,7 @@ impl Order {
     async fn close_lease(&self) -> Result<Closed> {
         // Reads go to the newest block whose number the RPC has named, and the match may be in a later one.
         self.client.chain().block_number().await?;
-        Box::pin(self.client.lease(self.id).close()).await
+        Box::pin(self.client.lease(self.id).close_with(ReplicaVolumes::Keep)).await
     }
 }
 

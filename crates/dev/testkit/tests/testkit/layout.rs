@@ -20,7 +20,7 @@ const GROUPS: [(&str, &[&str]); 15] = [
     ("usage", &["base", "chain", "clients"]),
     ("storage", &["base", "market", "hosting", "clients", "usage"]),
     ("functions", &["base", "chain", "market", "hosting", "clients"]),
-    ("services", &["base", "chain", "market", "hosting", "clients", "usage", "storage"]),
+    ("services", &["base", "chain", "market", "hosting", "clients", "usage", "storage", "functions"]),
     ("portal", &["base", "chain", "market", "clients", "usage", "storage", "functions", "services"]),
     ("devnet", &["base", "chain", "clients"]),
     ("dev", &["base", "chain", "market", "slark", "devnet"]),

@@ -7,9 +7,10 @@ use iono_bindings::LeaseWords;
 use iono_client::chain::CallContext as _;
 use iono_client::spending_keys::RenewalState;
 use iono_client::{Amount, Result};
+use iono_health::{Finding, Kind};
 use serde::Serialize;
 
-use super::{HOUR_SECS, WARNING_SECS, end_of_quorum};
+use super::{about, end_of_quorum, ending};
 use crate::function::Function;
 use crate::rent_key::owner_of_wallet;
 
@@ -94,23 +95,18 @@ fn funded_ends(leases: &[Renews], balance: U256) -> Vec<u64> {
     leases.iter().map(|lease| lease.end + u64::from(seconds - seconds % lease.period_seconds)).collect()
 }
 
-pub(super) fn warning(name: &str, renewing: &RenewingNodes, now: u64) -> Option<String> {
-    let seconds_left = renewing.funded_until.saturating_sub(now);
-    let hours_left = seconds_left.div_ceil(HOUR_SECS);
-    (seconds_left <= WARNING_SECS).then(|| {
-        format!(
-            "{name} stops within {hours_left} h, since too few of its nodes can renew; `iono fn repair {name} --renew` \
-             fills their escrow account {}, and replaces those that are lost",
-            renewing.wallet
-        )
-    })
+pub(super) fn end_of_funds(name: &str, renewing: &RenewingNodes, now: u64) -> Option<Finding> {
+    let remedy = format!(
+        "`iono fn repair {name} --renew` fills their escrow account {}, and replaces those that are lost",
+        renewing.wallet
+    );
+    ending(name, renewing.funded_until, now, ", since too few of its nodes can renew", &remedy)
 }
 
-pub(super) fn warning_of_pause(name: &str) -> String {
-    format!(
-        "the leases of {name} do not renew while a deployment waits for its nodes; if none runs, its owner has to run \
-         `iono fn repair {name}`"
-    )
+pub(super) fn pause(name: &str) -> Finding {
+    let text = "its leases do not renew while a deployment waits for its nodes";
+    let remedy = format!("If none runs, its owner has to run `iono fn repair {name}`");
+    about(name).finding(Kind::Renewal, "renewal", text, remedy).once_it_has_lasted()
 }
 
 #[cfg(test)]

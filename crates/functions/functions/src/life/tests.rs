@@ -24,7 +24,8 @@ fn a_lease_that_nobody_has_closed_still_ends() {
 
 #[test]
 fn the_warning_begins_three_days_ahead() {
-    assert_eq!(warning("a", Some(WARNING_SECS + 1), 0), None);
-    assert!(warning("a", Some(WARNING_SECS), 0).unwrap().starts_with("a stops within 72 h"));
-    assert!(warning("a", None, 0).unwrap().starts_with("a has stopped"));
+    let headline = |paid_until| end_of_life("a", paid_until, 0).map(|finding| finding.headline());
+    assert_eq!(headline(Some(WARNING_SECS + 1)), None);
+    assert_eq!(headline(Some(WARNING_SECS)).unwrap(), "function a: it stops within 72 h");
+    assert!(headline(None).unwrap().starts_with("function a: it has stopped"));
 }

@@ -27,7 +27,8 @@ const WEB_TEMPLATE: &str = "web";
 
 /// Replicas at several providers behind one address. Times are in seconds, and amounts in whole tokens.
 ///
-/// In an update, what is left out keeps its value. But what runs and where is replaced as a whole.
+/// In an update, what is left out keeps its value. But what runs and where is replaced as a whole, except
+/// for the health path.
 #[derive(Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ServiceRequest {

@@ -11,6 +11,7 @@ use iono_client::{Client, Error, ErrorKind, Level, Result};
 use iono_functions::backlog::Backlog;
 use iono_functions::summary::{FunctionRow, FunctionSummary};
 use iono_functions::{BudgetSummary, FunctionLife, Functions, Spender};
+use iono_health::Finding;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -30,6 +31,8 @@ pub(super) struct FunctionDetails {
     life: FunctionLife,
     backlog: Backlog,
     terminal_budgets: Vec<BudgetSummary>,
+    /// What needs the attention of its owner, or of these payers.
+    findings: Vec<Finding>,
 }
 
 #[derive(Deserialize)]
@@ -78,11 +81,14 @@ async fn show(
     if account.is_zero() {
         function.budgets.clear();
     }
-    let terminal_budgets = match terminal {
-        Some(terminal) => terminal.find(&id.to_string()).await?.budgets().await?,
-        None => Vec::new(),
-    };
-    Ok(Json(FunctionDetails { function, life, backlog, terminal_budgets }))
+    let mut findings = Box::pin(found.findings_from(&function, &life)).await?;
+    let mut terminal_budgets = Vec::new();
+    if let Some(terminal) = terminal {
+        let seen_by_terminal = terminal.find(&id.to_string()).await?;
+        terminal_budgets = seen_by_terminal.budgets().await?;
+        findings.extend(Box::pin(seen_by_terminal.findings_of_budgets()).await?);
+    }
+    Ok(Json(FunctionDetails { function, life, backlog, terminal_budgets, findings }))
 }
 
 /// The choices of `iono fn budget`.

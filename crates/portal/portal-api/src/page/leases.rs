@@ -7,9 +7,10 @@ use axum::routing::get;
 use axum::{Json, Router};
 use futures::TryStreamExt as _;
 use iono_client::Amount;
-use iono_client::lease::{LeaseSummary, LeaseUsage, Status};
+use iono_client::lease::{LeaseDetails, LeaseSummary, LeaseUsage, OrderDetails, Status};
 use iono_client::leases::existing_lease;
 use iono_client::providers::Provider;
+use iono_health::Finding;
 use iono_manifest::VolumeKind;
 use iono_time::HOUR;
 use schemars::JsonSchema;
@@ -42,12 +43,49 @@ pub(super) struct LeaseFacts {
     hour_with_fee: Amount,
 }
 
-async fn list(Tenant(client): Tenant) -> Answered<Vec<LeaseSummary>> {
-    Ok(Json(client.leases(true).await?.leases))
+/// A lease in the list.
+#[derive(Serialize, JsonSchema)]
+pub(super) struct ListedLease {
+    #[serde(flatten)]
+    summary: LeaseSummary,
+    /// What needs its tenant's attention.
+    findings: Vec<Finding>,
 }
 
-async fn status(Tenant(client): Tenant, Path(lease): Path<u64>) -> Answered<Status> {
-    Ok(Json(client.lease(lease).status().await?))
+/// An order or a lease on its own page.
+#[derive(Serialize, JsonSchema)]
+#[serde(untagged)]
+pub(super) enum ShownLease {
+    Order(OrderDetails),
+    Lease {
+        #[serde(flatten)]
+        details: Box<LeaseDetails>,
+        /// What needs its tenant's attention.
+        findings: Vec<Finding>,
+    },
+}
+
+async fn list(Tenant(client): Tenant) -> Answered<Vec<ListedLease>> {
+    let overview = client.lease_overview(true).await?;
+    let listed = |summary: &LeaseSummary| ListedLease {
+        summary: summary.clone(),
+        findings: overview.health_of(summary).map(|health| health.findings()).unwrap_or_default(),
+    };
+    Ok(Json(overview.list.leases.iter().map(listed).collect()))
+}
+
+async fn status(Tenant(client): Tenant, Path(lease): Path<u64>) -> Answered<ShownLease> {
+    let lease = client.lease(lease);
+    let details = match lease.status().await? {
+        Status::Order(order) => return Ok(Json(ShownLease::Order(order))),
+        Status::Lease(details) => details,
+    };
+    let mut findings = Vec::new();
+    if let Some(health) = details.health() {
+        let (renewal, notice) = tokio::try_join!(lease.renewal(), lease.notice())?;
+        findings = health.with_outlook(renewal.as_ref(), notice).findings();
+    }
+    Ok(Json(ShownLease::Lease { details, findings }))
 }
 
 async fn facts(Tenant(client): Tenant, Path(lease): Path<u64>) -> Answered<LeaseFacts> {

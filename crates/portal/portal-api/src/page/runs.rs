@@ -8,8 +8,10 @@ use axum::response::Response;
 use axum::routing::get;
 use axum::{Json, Router};
 use iono_client::Error;
+use iono_health::Finding;
 use iono_jobs::{JobStatus, Summary, TaskResult, UnfetchedEnd};
 use iono_operations::{JobRequest, JobView};
+use iono_time::unix_now;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -49,6 +51,8 @@ pub(super) struct JobNews {
     summary: Summary,
     paid_until: Option<u64>,
     ended: Option<UnfetchedEnd>,
+    /// What needs its owner's attention.
+    findings: Vec<Finding>,
 }
 
 /// A job in a list.
@@ -89,7 +93,13 @@ async fn news(State(portal): State<Arc<Portal>>, Path(id): Path<String>) -> Answ
     let client = portal.tenant(account).await?;
     // Providers answer only while the certificate that `iono` has saved is valid. What the chain has told stays.
     drop(Box::pin(status.refresh(&client)).await);
-    Ok(Json(JobNews { summary: status.summary, paid_until: status.paid_until, ended: status.ended }))
+    let findings = status.findings(unix_now());
+    Ok(Json(JobNews {
+        summary: status.summary,
+        paid_until: status.paid_until,
+        ended: status.ended,
+        findings,
+    }))
 }
 
 async fn log(

@@ -19,6 +19,7 @@ fn schemas_of_answers() -> Map<String, Value> {
     generator.subschema_for::<job::JobView>();
     generator.subschema_for::<overview::LeaseTotals>();
     generator.subschema_for::<leases::LeaseFacts>();
+    generator.subschema_for::<leases::ListedLease>();
     generator.subschema_for::<super::market::FirstProviders>();
     generator.subschema_for::<super::market::ProviderDetails>();
     generator.subschema_for::<super::market::ProviderCheck>();
@@ -39,7 +40,7 @@ fn schemas_of_answers() -> Map<String, Value> {
     generator.subschema_for::<market::ManifestCheck>();
     generator.subschema_for::<market::ManifestSummary>();
     generator.subschema_for::<lease::LeaseSummary>();
-    generator.subschema_for::<lease::Status>();
+    generator.subschema_for::<leases::ShownLease>();
     generator.subschema_for::<lease::LeaseUsage>();
     generator.subschema_for::<iono_lease_api::LeaseEvent>();
     generator.subschema_for::<iono_lease_api::LogLine>();
@@ -58,7 +59,7 @@ fn schemas_of_answers() -> Map<String, Value> {
     generator.subschema_for::<functions::FunctionDetails>();
     generator.subschema_for::<storage::Folder>();
     generator.subschema_for::<storage::Shared>();
-    generator.subschema_for::<iono_storage::Status>();
+    generator.subschema_for::<storage::ShownVault>();
     generator.subschema_for::<iono_vpn::LocatedExit>();
     generator.subschema_for::<iono_vpn::PassReport>();
     generator.subschema_for::<vpn::ShownProfile>();

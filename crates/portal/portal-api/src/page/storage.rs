@@ -12,9 +12,11 @@ use axum::routing::{get, post};
 use axum::{Extension, Json, Router};
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_health::Finding;
 use iono_storage::{
-    Entry, LinkInfo, LinkTerms, Listing, ObjectName, SiteInfo, Source, Status, Vault, Writer,
+    Entry, LinkInfo, LinkTerms, Listing, ObjectName, SiteInfo, Source, Status, Vault, VaultHealth, Writer,
 };
+use iono_time::unix_now;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use tokio::sync::Mutex;
@@ -62,6 +64,15 @@ impl FromRequestParts<Arc<Portal>> for Open {
     }
 }
 
+/// A vault on its page.
+#[derive(Serialize, JsonSchema)]
+pub(super) struct ShownVault {
+    #[serde(flatten)]
+    status: Status,
+    /// What needs its owner's attention.
+    findings: Vec<Finding>,
+}
+
 /// A page of a folder.
 #[derive(Serialize, JsonSchema)]
 pub(super) struct Folder {
@@ -103,13 +114,12 @@ pub(super) fn object_name(text: &str) -> Result<ObjectName> {
     text.parse().map_err(usage)
 }
 
-async fn status(Open(vault): Open) -> Answered<Status> {
-    let mut status = vault.status().await?;
-    // The page shows one problem, and none is worse than this.
-    if let Ok(Some(alarm)) = vault.read_alarm().await {
-        status.problem = Some(alarm.to_string());
-    }
-    Ok(Json(status))
+async fn status(Path(name): Path<String>, Open(vault): Open) -> Answered<ShownVault> {
+    let status = vault.status().await?;
+    // The vault stays open, so what its opening has found is out of date.
+    let mut health = VaultHealth::new(status.fund, Some(&name)).with_status(&status);
+    health.alarm = vault.read_alarm().await.unwrap_or_default();
+    Ok(Json(ShownVault { findings: health.findings(unix_now()), status }))
 }
 
 async fn list(Open(vault): Open, Query(Place { prefix, after }): Query<Place>) -> Answered<Folder> {

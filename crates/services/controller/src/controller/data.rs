@@ -7,10 +7,12 @@ use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use iono_client::time::format_span;
+use iono_health::{Finding, capitalised};
+use iono_service_rules::health::{self, SNAPSHOT_FAILED};
 use iono_service_rules::succession::{Activity, LastSnapshot, Member, Roles, Step};
 use iono_service_rules::{self as rules, Action, CloseReason, Health, Phase, Problem};
 use iono_snapshots::declared_volumes;
-use iono_time::{Backoff, DAY, HOUR, MINUTE, Retries, unix_now};
+use iono_time::{Backoff, HOUR, MINUTE, Retries, unix_now};
 
 use super::data_steps::{DataOutcome, Holdings};
 use crate::description::{Description, Snapshots};
@@ -28,8 +30,6 @@ const STEP_RETRY: Backoff = Backoff::doubling(Duration::from_secs(15), Duration:
 const PAUSE_PER_ATTEMPT_TIME: u32 = 10;
 /// The first snapshot comes early. It saves what the owner has set up, and shows whether the hook works.
 const FIRST_SNAPSHOT_SECS: u64 = 15 * MINUTE;
-/// The owner is told of lost writes for this long.
-const LOSS_WARNING_SECS: u64 = DAY;
 /// A replica that still waits after so many handovers is given up, or its provider could keep the service down.
 const MAX_HANDOVERS: u32 = 3;
 /// The time in which a provider's answers show that a handover has ended.
@@ -60,6 +60,20 @@ pub(super) struct Data {
     parting_snapshot: Option<PartingSnapshot>,
     /// Why the last handover has failed. It outlasts the setback, which the next snapshot ends.
     handover_failure: Option<String>,
+    update_snapshot: UpdateSnapshot,
+    /// Whether no snapshot begins, because containers are being replaced.
+    are_snapshots_postponed: bool,
+    /// The former primary whose successor has taken over with all its data in this run.
+    saved_primary: Option<u64>,
+}
+
+/// The snapshot before an update in place that replaces a container with a volume.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+enum UpdateSnapshot {
+    #[default]
+    Needless,
+    WantedSince(Instant),
+    Stored,
 }
 
 /// The snapshot that the last handover has taken.
@@ -200,6 +214,10 @@ impl Data {
                 self.setback = None;
                 if matches!(step, Step::Snapshot(_)) {
                     self.snapshot_ended_at = unix_now();
+                    if matches!(self.update_snapshot, UpdateSnapshot::WantedSince(since) if since <= task.began)
+                    {
+                        self.update_snapshot = UpdateSnapshot::Stored;
+                    }
                 }
             }
         }
@@ -211,6 +229,34 @@ impl Data {
         let earlier = self.parting_snapshot?;
         let is_replaceable = !earlier.was_serving || self.has_stopped_serving_primary();
         is_replaceable.then_some(earlier.number)
+    }
+
+    /// Says whether the update that is next needs a snapshot.
+    pub(super) fn want_snapshot_for_update(&mut self, is_wanted: bool) {
+        self.update_snapshot = match self.update_snapshot {
+            _ if !is_wanted => UpdateSnapshot::Needless,
+            UpdateSnapshot::Needless => UpdateSnapshot::WantedSince(Instant::now()),
+            progress => progress,
+        };
+    }
+
+    pub(super) fn postpone_snapshots(&mut self, is_postponed: bool) {
+        self.are_snapshots_postponed = is_postponed;
+    }
+
+    /// Whether this replica is the primary, nothing reads or stops it, and it has the snapshot that its update needs.
+    pub(super) fn is_ready_for_update(&self, id: u64) -> bool {
+        let is_left_alone = self.running_step().is_none() && self.open_replica() == Some(id);
+        is_left_alone && !self.is_snapshot_awaited()
+    }
+
+    pub(super) fn is_handing_over(&self) -> bool {
+        let has_successor = self.roles().is_some_and(|roles| roles.successor.is_some());
+        has_successor || matches!(self.running_step(), Some(Step::HandOver(..)))
+    }
+
+    fn is_snapshot_awaited(&self) -> bool {
+        matches!(self.update_snapshot, UpdateSnapshot::WantedSince(_))
     }
 
     /// Ends the pause after a failure, since the owner may have mended its cause.
@@ -256,6 +302,8 @@ impl Data {
         actions.retain(|action| match *action {
             Action::Close { reason: CloseReason::Ended, .. }
             | Action::Extend { .. }
+            | Action::Update { .. }
+            | Action::SendManifest { .. }
             | Action::Order { .. } => true,
             Action::Close { .. } if is_primary_in_doubt => false,
             Action::Close { replica, .. } => roles.is_some_and(|roles| roles.primary != Some(replica)),
@@ -266,6 +314,12 @@ impl Data {
                 strays.map(|stray| Action::Close { replica: stray.id, reason: CloseReason::Surplus }),
             );
         }
+    }
+
+    /// Whether a replica that is closed has volumes that nobody needs. Its provider keeps any others for a day.
+    pub(super) fn has_dispensable_volumes(&self, id: u64) -> bool {
+        let was_never_primary = self.primary().is_some_and(|primary| id > primary);
+        was_never_primary || self.saved_primary == Some(id)
     }
 
     /// The replicas that wait for the volumes of a primary that serves.
@@ -315,42 +369,52 @@ impl Data {
         }
     }
 
-    pub(super) fn warnings(&self, description: &Description, settings: &Snapshots) -> Vec<String> {
-        let mut warnings = Vec::from_iter(self.failure());
-        let Some(holdings) = &self.holdings else { return warnings };
-        warnings.extend(holdings.alarm.clone());
-        if unix_now().saturating_sub(holdings.stored.written_at) < LOSS_WARNING_SECS {
-            warnings.extend(holdings.stored.loss.clone());
+    pub(super) fn findings(&self, description: &Description, settings: &Snapshots) -> Vec<Finding> {
+        let name = &description.name;
+        let warning = |topic, text: String| health::warning(name, topic, text, health::where_to_look(name));
+        let mut findings = Vec::from_iter(self.failure().map(|failure| warning(SNAPSHOT_FAILED, failure)));
+        let Some(holdings) = &self.holdings else { return findings };
+        findings.extend(holdings.stored.losses.finding(name, description.acknowledged_loss));
+        if let Some(alarm) = &holdings.alarm {
+            let text = format!("Holders may delete its snapshots, since {}", alarm.cause);
+            let finding = health::warning(name, "vault_unpaid", text, capitalised(&alarm.remedy));
+            findings.push(finding.with_deadline(alarm.deletes_at, unix_now()));
         }
         let overdue_secs = 2 * settings.every_secs + OVERDUE_MARGIN_SECS;
         if self.primary().is_some() && self.unsaved_secs() > overdue_secs {
-            warnings.push(format!("No snapshot was stored for more than {}.", format_span(overdue_secs)));
+            let text = format!("No snapshot was stored for more than {}", format_span(overdue_secs));
+            findings.push(warning("snapshot_overdue", text));
         }
         if let Some(latest) = &holdings.latest
             && let Ok(declared) = declared_volumes(&description.workload.manifest.lease.services)
             && let Err(misfit) = latest.require_fit(&declared)
         {
-            warnings.push(format!("No replacement could start: {misfit}."));
+            let remedy = format!("Give the volumes enough room, and run `iono service up {name} FILE`");
+            let text = format!("No replacement could start: {misfit}");
+            findings.push(health::warning(name, "snapshot_misfit", text, remedy));
         }
-        warnings.extend(self.warning_of_silent_primary());
-        warnings
+        findings.extend(self.silent_primary(name));
+        findings
     }
 
     /// Tells the owner before writes are lost, since a longer `--abandon` may still save them.
-    fn warning_of_silent_primary(&self) -> Option<String> {
+    fn silent_primary(&self, service: &str) -> Option<Finding> {
         let primary = self.primary().filter(|id| self.activity_of(*id) == Some(Activity::Unreachable))?;
-        let outlook = match &self.holdings.as_ref()?.latest {
-            Some(latest) => {
+        let (outlook, remedy) = match &self.holdings.as_ref()?.latest {
+            Some(latest) => (
                 format!(
                     "After the time of --abandon, a replacement starts from the snapshot {}",
                     latest.name()
-                )
-            }
-            None => format!(
-                "There is no snapshot yet, so a replacement starts empty when that lease ends, or after `iono close {primary}`"
+                ),
+                format!("`iono service up {service} --abandon TIME` waits longer"),
+            ),
+            None => (
+                "There is no snapshot yet, so a replacement starts empty when that lease ends".to_owned(),
+                format!("Wait for the provider, or give the data up with `iono close {primary}`"),
             ),
         };
-        Some(format!("Lease {primary} has the data, and its provider is silent. {outlook}."))
+        let text = format!("Lease {primary} has the data, and its provider is silent. {outlook}");
+        Some(health::warning(service, "primary_silent", text, remedy))
     }
 
     /// `has_recorded` says that the controller has just chosen these roles itself.
@@ -359,6 +423,9 @@ impl Data {
         let open_primary = self.primary().filter(|primary| self.activity_of(*primary).is_some());
         if !has_recorded && let Some(known) = open_primary {
             holdings.stored.roles = recorded.with_known_primary(known);
+        }
+        if has_recorded && let Some(before) = self.roles() {
+            self.saved_primary = before.saved_by(recorded).or(self.saved_primary);
         }
         self.is_record_outdated = holdings.stored.roles != recorded;
         if self.holdings.is_none() {
@@ -394,7 +461,8 @@ impl Data {
 
     fn next_step(&self, settings: &Snapshots) -> Option<Step> {
         let roles = self.roles().filter(|_| self.vault_failure.is_none())?;
-        let is_snapshot_due = self.unsaved_secs() >= self.secs_between_snapshots(settings);
+        let is_scheduled = self.unsaved_secs() >= self.secs_between_snapshots(settings);
+        let is_snapshot_due = (is_scheduled || self.is_snapshot_awaited()) && !self.are_snapshots_postponed;
         let step = if self.is_record_outdated {
             Step::Record(roles)
         } else {

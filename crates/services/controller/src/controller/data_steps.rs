@@ -9,8 +9,8 @@ use iono_client::time::format_timestamp;
 use iono_client::{Client, Error, ErrorKind, Result};
 use iono_service_rules::succession::{LastSnapshot, Roles, Step};
 use iono_snapshots::{Method, Series, Snapshot, TakeError, restore, take};
-use iono_storage::{CredentialAccess, Vault, Writer};
-use iono_time::Backoff;
+use iono_storage::{Alarm, CredentialAccess, Vault, Writer};
+use iono_time::{Backoff, unix_now};
 
 use crate::description::Snapshots;
 use crate::vault::StoredRoles;
@@ -25,7 +25,7 @@ pub(super) struct Holdings {
     pub(super) stored: StoredRoles,
     pub(super) latest: Option<Snapshot>,
     /// Why holders will delete it.
-    pub(super) alarm: Option<String>,
+    pub(super) alarm: Option<Alarm>,
 }
 
 /// What a job has found and done. Also one that has failed may have changed the holdings.
@@ -87,7 +87,7 @@ impl DataJob {
         let holdings = Holdings {
             stored: StoredRoles::read(&series).await?,
             latest: series.latest().await?,
-            alarm: series.vault().alarm().map(ToString::to_string),
+            alarm: series.vault().alarm().cloned(),
         };
         Ok(Work { job: self, series, holdings })
     }
@@ -128,7 +128,8 @@ impl Work {
         let loss = lost_primary.map(|primary| describe_loss(primary, self.holdings.latest.as_ref()));
         let roles =
             Roles { successor: Some(successor), is_lossy: loss.is_some(), ..self.holdings.stored.roles };
-        self.holdings.stored = StoredRoles::write(&self.series, roles, loss).await?;
+        let losses = self.holdings.stored.losses.after_handover(loss);
+        self.holdings.stored = StoredRoles::write(&self.series, roles, losses).await?;
         lease.volumes().await?.finish_restore().await
     }
 
@@ -175,22 +176,22 @@ impl Work {
 
     async fn record(&mut self, roles: Roles) -> Result<()> {
         let before = &self.holdings.stored;
-        // Nothing is lost unless the successor takes over.
-        let loss = before.loss.clone().filter(|_| roles.primary == before.roles.successor);
-        self.holdings.stored = StoredRoles::write(&self.series, roles, loss).await?;
+        let losses = before.losses.after_change(before.roles, roles, unix_now());
+        self.holdings.stored = StoredRoles::write(&self.series, roles, losses).await?;
         Ok(())
     }
 }
 
 fn describe_loss(primary: u64, latest: Option<&Snapshot>) -> String {
-    let Some(latest) = latest else {
-        return format!(
-            "The volumes of lease {primary} were lost before any snapshot, so the service has started empty."
-        );
+    let outcome = match latest {
+        Some(latest) => {
+            let time = format_timestamp(latest.taken_at.saturating_mul(1_000));
+            format!("were lost, so the service has gone back to the snapshot {} of {time}", latest.name())
+        }
+        None => "were lost before any snapshot, so the service has started empty".to_owned(),
     };
-    let time = format_timestamp(latest.taken_at.saturating_mul(1_000));
     format!(
-        "The volumes of lease {primary} were lost, so the service has gone back to the snapshot {} of {time}.",
-        latest.name()
+        "The volumes of lease {primary} {outcome}. A provider that still has them keeps them for a day, in which \
+         `iono snapshot take {primary} --stop --name rescued` saves them in your own vault."
     )
 }

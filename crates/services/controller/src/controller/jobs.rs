@@ -22,7 +22,11 @@ impl<Key, Outcome> Default for Jobs<Key, Outcome> {
 impl<Key: Copy + Eq + Hash + Send + 'static, Outcome: Send + 'static> Jobs<Key, Outcome> {
     /// Whether a job neither runs, nor has ended within the pause.
     pub(super) fn is_due(&self, key: Key, pause: Duration) -> bool {
-        !self.running.contains_key(&key) && self.ended.get(&key).is_none_or(|at| at.elapsed() >= pause)
+        !self.is_running(key) && self.ended.get(&key).is_none_or(|at| at.elapsed() >= pause)
+    }
+
+    pub(super) fn is_running(&self, key: Key) -> bool {
+        self.running.contains_key(&key)
     }
 
     /// Starts a job that [is due](Self::is_due).

@@ -61,6 +61,10 @@ impl Releases {
         &self.wanted
     }
 
+    pub(super) fn fallback(&self) -> Option<&Release> {
+        self.fallback.as_ref()
+    }
+
     pub(super) fn fallback_version(&self) -> Option<Version> {
         self.fallback.as_ref().map(|release| release.workload.version)
     }

@@ -2,14 +2,17 @@
 
 use std::time::Duration;
 
+use alloy::primitives::B256;
 use iono_client::lease::awaits_restore;
 use iono_client::{Client, ErrorKind, Result};
-use iono_lease_api::{self as api, Client as ApiClient, ClientError, LeaseStatus, PausedReason};
-use iono_manifest::LeaseManifest;
+use iono_lease_api::{
+    self as api, Client as ApiClient, ClientError, LeaseStatus, PausedReason, SaltedManifest, ServiceStatus,
+};
 use iono_primitives::LeaseId;
-use iono_service_rules::{Problem, Version};
+use iono_service_rules::{Problem, Rollout, Version};
 
-use crate::workload::{Workload, version_of};
+use crate::in_place::version_of;
+use crate::workload::Workload;
 
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(10);
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
@@ -21,18 +24,24 @@ const MAX_MESSAGE_CHARS: usize = 300;
 pub(super) struct ProviderReport {
     pub(super) problem: Problem,
     pub(super) message: Option<String>,
+    /// The service of the lease that the message is about.
+    pub(super) failing_service: Option<String>,
     pub(super) has_lost_manifest: bool,
     pub(super) awaits_restore: bool,
     /// Whether a container runs or has ended, so that the volumes are in use.
     pub(super) has_run: bool,
+    /// The hash of the manifest that it has, if it has one.
+    pub(super) manifest_hash: Option<B256>,
+    /// How far it has come with that manifest.
+    pub(super) rollout: Rollout,
     /// Whether the provider has cut its network for abuse.
     pub(super) is_cut: bool,
 }
 
 /// What the search for a replica's manifest has found.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone)]
 pub(super) enum Lookup {
-    Found(Version),
+    Found(Version, Box<SaltedManifest>),
     /// Neither the client's store nor the provider has a manifest of a service. A run whose folder is lost has ordered it.
     NoManifest,
     /// The chain or the provider has not answered.
@@ -49,23 +58,16 @@ pub(super) async fn look_up_version(
     let lease = client.lease(id);
     let look_up = async {
         match lease.manifest().await {
-            Ok(agreed) => {
-                true_version(agreed.manifest.manifest(), known).map_or(Lookup::NoManifest, Lookup::Found)
-            }
+            Ok(agreed) => match version_of(&agreed.manifest, known) {
+                Some(version) => Lookup::Found(version, Box::new(agreed.manifest)),
+                None => Lookup::NoManifest,
+            },
             Err(error) if error.kind == ErrorKind::Rpc => Lookup::NoAnswer,
             Err(_) if is_running && lease.services().await.is_err() => Lookup::NoAnswer,
             Err(_) => Lookup::NoManifest,
         }
     };
     tokio::time::timeout(LOOKUP_TIMEOUT, look_up).await.unwrap_or(Lookup::NoAnswer)
-}
-
-/// A former signer may have ordered any manifest, so one that states a known version has to be exactly that.
-fn true_version(manifest: &LeaseManifest, known: &[Workload]) -> Option<Version> {
-    let stated = version_of(manifest)?;
-    let is_forged =
-        known.iter().any(|workload| workload.version == stated && workload.manifest.lease != *manifest);
-    (!is_forged).then_some(stated)
 }
 
 /// Has the order decided, and gives its provider the images and the manifest, unless an earlier run has done so.
@@ -98,9 +100,12 @@ pub(super) async fn ask_provider(api: ApiClient, id: u64) -> Option<ProviderRepo
         Err(ClientError::Refused { .. }) => Some(ProviderReport {
             problem: Problem::NoAnswer,
             message: None,
+            failing_service: None,
             has_lost_manifest: false,
             awaits_restore: false,
             has_run: false,
+            manifest_hash: None,
+            rollout: Rollout::Unknown,
             is_cut: false,
         }),
         Err(_) => None,
@@ -111,15 +116,52 @@ fn report_of(status: &LeaseStatus) -> ProviderReport {
     let problems: Vec<&api::Problem> =
         status.services.iter().filter_map(|service| service.problem.as_ref()).collect();
     let codes: Vec<&str> = problems.iter().map(|problem| problem.code.as_str()).collect();
+    let has_telling_problem = |service: &&ServiceStatus| {
+        service.problem.as_ref().is_some_and(|problem| !is_starting(&problem.code))
+    };
     let telling = problems.iter().find(|problem| !is_starting(&problem.code));
     ProviderReport {
         problem: lasting_problem(&codes),
         message: telling.map(|problem| problem.message.chars().take(MAX_MESSAGE_CHARS).collect()),
+        failing_service: status.services.iter().find(has_telling_problem).map(|service| service.name.clone()),
         has_lost_manifest: status.paused_reason == Some(PausedReason::AwaitingManifest),
         awaits_restore: awaits_restore(&status.services),
         has_run: status.services.iter().any(|service| service.ready > 0 || service.last_exit.is_some()),
+        manifest_hash: status.manifest_hash,
+        rollout: rollout_of(&status.services),
         is_cut: codes.contains(&api::Problem::ABUSE),
     }
+}
+
+/// How far a provider has come with the manifest that it has. Until it is through with all services, it calls those
+/// starting whose containers it keeps, and its count of ready ones includes those that it will replace.
+fn rollout_of(services: &[ServiceStatus]) -> Rollout {
+    fn code(service: &ServiceStatus) -> Option<&str> {
+        // A notice of abuse or of a denial does not come from a container.
+        service
+            .problem
+            .as_ref()
+            .map(|problem| problem.code.as_str())
+            .filter(|code| !matches!(*code, api::Problem::ABUSE | api::Problem::DENIED))
+    }
+    let is_steady = |service: &ServiceStatus| {
+        service.ready >= service.desired && service.replicas.len() <= service.desired as usize
+    };
+    let is_waiting = |service: &ServiceStatus| code(service) == Some(api::Problem::STARTING);
+    if services.is_empty() || awaits_restore(services) {
+        return Rollout::Unknown;
+    }
+    if services.iter().all(|service| is_steady(service) && code(service).is_none()) {
+        return Rollout::Done;
+    }
+    if services
+        .iter()
+        .all(|service| is_waiting(service) && (is_steady(service) || service.replicas.is_empty()))
+    {
+        return Rollout::Fetching;
+    }
+    let changing = services.iter().filter(|service| !(is_waiting(service) && is_steady(service)));
+    Rollout::Starting(lasting_problem(&Vec::from_iter(changing.filter_map(code))))
 }
 
 fn is_starting(code: &str) -> bool {
@@ -144,6 +186,46 @@ fn lasting_problem(codes: &[&str]) -> Problem {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// A service of one replica, with so many containers of which so many are ready.
+    fn service(containers: usize, ready: u32, code: Option<&str>) -> ServiceStatus {
+        let container = serde_json::json!({"index": 0, "state": "ready", "restarts": 0, "image_digest": ""});
+        let problem = code.map(|code| serde_json::json!({"code": code, "message": ""}));
+        let status = serde_json::json!({
+            "name": "web", "desired": 1, "ready": ready, "restarts": 0, "urls": [], "ports": [], "ips": [],
+            "replicas": vec![container; containers], "problem": problem,
+        });
+        serde_json::from_value(status).unwrap()
+    }
+
+    #[test]
+    fn a_rollout_is_done_when_only_the_new_containers_are_left() {
+        let kept = || service(1, 1, Some("starting"));
+        let done = || service(1, 1, None);
+        let replacing = Rollout::Starting(Problem::NoAnswer);
+        let cases = [
+            ([kept(), kept()], Rollout::Fetching),
+            ([service(0, 0, Some("starting")), service(0, 0, Some("starting"))], Rollout::Fetching),
+            ([service(2, 1, Some("starting")), kept()], replacing),
+            ([service(2, 1, Some("exited")), kept()], Rollout::Starting(Problem::Crashes)),
+            ([service(2, 1, Some("exited")), service(1, 0, Some("no_answer"))], replacing),
+            (
+                [service(1, 1, Some("image_unavailable")), kept()],
+                Rollout::Starting(Problem::ImageUnavailable),
+            ),
+            ([service(2, 1, None), done()], replacing),
+            ([done(), kept()], replacing),
+            ([done(), done()], Rollout::Done),
+            ([service(1, 1, Some("denied")), service(1, 1, Some("denied"))], Rollout::Done),
+            (
+                [service(0, 0, Some("awaiting_restore")), service(0, 0, Some("awaiting_restore"))],
+                Rollout::Unknown,
+            ),
+        ];
+        for (services, expected) in cases {
+            assert_eq!(rollout_of(&services), expected, "{services:?}");
+        }
+    }
 
     #[test]
     fn only_the_workloads_own_faults_count_against_a_version() {

@@ -5,11 +5,14 @@ use std::time::{Duration, Instant};
 
 use iono_bindings::LeaseWords;
 use iono_gateway::{self as gateway, Health as ProbedHealth, ReplicaId};
-use iono_lease_api::Client as ApiClient;
+use iono_lease_api::{Client as ApiClient, SaltedManifest};
+use iono_manifest::LeaseManifest;
 use iono_primitives::CloseReason;
 use iono_service_rules::succession::{Activity, Member};
-use iono_service_rules::{self as rules, Decision, EndCause, Health, Phase, Problem, ReplicaState, Version};
-use iono_time::{HOUR, MINUTE};
+use iono_service_rules::{
+    self as rules, Decision, EndCause, Health, Phase, Problem, ReplicaState, Rollout, Version,
+};
+use iono_time::{HOUR, MINUTE, machine_unix_now};
 use serde::{Deserialize, Serialize};
 
 use super::link::{KeptLink, Route};
@@ -18,6 +21,7 @@ use super::releases::Releases;
 use super::replica_steps::{Lookup, ProviderReport};
 use super::view::View;
 use crate::description::Description;
+use crate::in_place;
 use crate::orders::{Order, Stage};
 use crate::signers::SignerSecret;
 use crate::workload::{Target, UNKNOWN_VERSION};
@@ -53,10 +57,22 @@ pub(super) struct Replica {
     is_provider_silent: bool,
     /// Whether this run knows that its provider has got the manifest.
     is_delivered: bool,
+    /// Its manifest, and the number of changes that the lease had when that was looked up.
+    agreed: Option<(SaltedManifest, u16)>,
+    /// How far its provider has come with that manifest.
+    rollout: Rollout,
+    /// Whether its provider had all images of that manifest before it.
+    has_images: bool,
+    /// When this run has seen that manifest replace another, in unix seconds. Earlier lines of its log are not about it.
+    pub(super) updated_at: Option<u64>,
     link: Option<KeptLink>,
+    /// The target for which that link was made.
+    linked_target: Option<Target>,
     probed: Option<gateway::ReplicaStatus>,
     /// The provider's latest answer since the replica has last served.
     report: Option<ProviderReport>,
+    /// What its containers have printed last, since it has last served.
+    last_lines: Option<String>,
 }
 
 /// The orders of a service that are live, or have ended a short time ago.
@@ -84,7 +100,7 @@ impl Replica {
     }
 
     pub(super) fn is_serving(&self) -> bool {
-        self.probed.as_ref().is_some_and(|probed| probed.health == ProbedHealth::Healthy)
+        self.probed.as_ref().is_some_and(|probed| probed.health.is_serving())
     }
 
     pub(super) fn has_route(&self) -> bool {
@@ -104,6 +120,59 @@ impl Replica {
         self.report.as_ref().is_some_and(|report| report.has_lost_manifest)
     }
 
+    /// The number of changes of its lease's manifest and terms, as the chain counts them.
+    pub(super) fn manifest_changes(&self) -> Option<u16> {
+        match &self.order.as_ref()?.stage {
+            Stage::Running(words) => Some(words.manifest_version),
+            _ => None,
+        }
+    }
+
+    /// The manifest that the chain names for its lease, if that was looked up since its last change.
+    pub(super) fn agreed_manifest(&self) -> Option<&LeaseManifest> {
+        let (manifest, changes) = self.agreed.as_ref()?;
+        (self.manifest_changes() == Some(*changes)).then(|| manifest.manifest())
+    }
+
+    pub(super) fn has_unread_manifest(&self) -> bool {
+        self.manifest_changes().is_some() && self.agreed_manifest().is_none()
+    }
+
+    pub(super) fn may_find_manifest(&self) -> bool {
+        self.fruitless_lookups < MAX_FRUITLESS_LOOKUPS
+    }
+
+    /// How far its provider has come with its manifest, if that is known.
+    pub(super) fn rollout(&self) -> Option<Rollout> {
+        self.agreed_manifest().map(|_| self.rollout)
+    }
+
+    /// Whether its link leads to the port of an earlier version.
+    pub(super) fn has_outdated_link(&self) -> bool {
+        let target = self.facts.identity.as_ref().map(|(_, target)| target);
+        self.link.is_some() && self.linked_target.as_ref() != target
+    }
+
+    fn note_rollout(&mut self, report: &ProviderReport) {
+        let is_open = self.rollout().is_some_and(|rollout| rollout != Rollout::Done);
+        let Some((agreed, _)) = self.agreed.as_ref().filter(|_| is_open) else { return };
+        self.rollout = match report.manifest_hash {
+            None => Rollout::Unknown,
+            Some(hash) if hash != agreed.hash() => Rollout::Unsent,
+            // A container that takes long to stop looks like one that waits for a download, and must get no requests.
+            Some(_) if report.rollout == Rollout::Fetching && self.has_images => {
+                Rollout::Starting(Problem::NoAnswer)
+            }
+            Some(_) => report.rollout,
+        };
+    }
+
+    fn identify(&mut self, version: Version, releases: &Releases) {
+        if self.version() != Some(version) {
+            self.facts.identity = Some((version, releases.of(version).workload.target.clone()));
+        }
+    }
+
     pub(super) fn needs_delivery(&self) -> bool {
         self.version().is_some() && (!self.is_delivered || self.has_lost_manifest())
     }
@@ -111,11 +180,21 @@ impl Replica {
     /// Why it does not serve. Its provider knows more than the probes do.
     pub(super) fn problem(&self) -> Option<String> {
         let probed = match &self.probed.as_ref()?.health {
-            ProbedHealth::Healthy => return None,
+            ProbedHealth::Healthy | ProbedHealth::Busy => return None,
             ProbedHealth::Starting { reason } => reason.as_ref(),
             ProbedHealth::FailsProbes { reason } | ProbedHealth::FailsRequests { reason } => Some(reason),
         };
         self.report.as_ref().and_then(|report| report.message.as_ref()).or(probed).cloned()
+    }
+
+    pub(super) fn last_lines(&self) -> Option<&str> {
+        self.last_lines.as_deref()
+    }
+
+    /// Its provider's latest answer, if it has containers that should serve and do not.
+    pub(super) fn report_of_failure(&self) -> Option<&ProviderReport> {
+        let has_started = |report: &&ProviderReport| report.manifest_hash.is_some() && !report.awaits_restore;
+        self.report.as_ref().filter(has_started).filter(|_| !self.is_serving() || self.has_lasting_problem())
     }
 
     pub(super) fn has_lasting_problem(&self) -> bool {
@@ -160,6 +239,9 @@ impl Replica {
             has_notice,
             health: self.health(),
             requests: u32::try_from(self.in_flight().unwrap_or(0)).unwrap_or(u32::MAX),
+            rollout: self.rollout,
+            takes_wanted: false,
+            takes_fallback: false,
         }
     }
 }
@@ -216,11 +298,24 @@ impl Replicas {
         self.by_id.retain(|_, replica| replica.ended_at.is_none_or(|at| at.elapsed() < WATCH_AFTER_END));
     }
 
-    pub(super) fn note_lookup(&mut self, id: u64, lookup: Lookup, releases: &Releases) {
+    /// `changes` are the [`Replica::manifest_changes`] at the beginning of the lookup.
+    pub(super) fn note_lookup(&mut self, id: u64, changes: Option<u16>, lookup: Lookup, releases: &Releases) {
         let Some(replica) = self.by_id.get_mut(&id) else { return };
         match lookup {
-            Lookup::Found(version) => {
-                replica.facts.identity = Some((version, releases.of(version).workload.target.clone()));
+            Lookup::Found(version, manifest) => {
+                replica.identify(version, releases);
+                replica.fruitless_lookups = 0;
+                // A new rate counts as a change too, and leaves the manifest as it is.
+                let earlier = replica.agreed.as_ref().map(|(earlier, _)| earlier);
+                if earlier.is_none_or(|earlier| earlier.hash() != manifest.hash()) {
+                    replica.rollout = Rollout::Unknown;
+                    replica.updated_at = earlier.map(|_| machine_unix_now());
+                    replica.last_lines = None;
+                    replica.has_images = earlier.is_some_and(|earlier| {
+                        in_place::needs_no_download(earlier.manifest(), manifest.manifest())
+                    });
+                }
+                replica.agreed = changes.map(|changes| (*manifest, changes));
             }
             Lookup::NoManifest => replica.fruitless_lookups = replica.fruitless_lookups.saturating_add(1),
             Lookup::NoAnswer => {}
@@ -229,8 +324,9 @@ impl Replicas {
 
     /// Adds an order that the controller has just placed.
     pub(super) fn add_own(&mut self, order: PlacedOrder, version: Version, releases: &Releases) {
-        self.by_id.entry(order.id).or_default().chosen_provider = order.provider;
-        self.note_lookup(order.id, Lookup::Found(version), releases);
+        let replica = self.by_id.entry(order.id).or_default();
+        replica.chosen_provider = order.provider;
+        replica.identify(version, releases);
     }
 
     /// The providers that have let a direct order become void since the last call.
@@ -270,25 +366,42 @@ impl Replicas {
     pub(super) fn note_report(&mut self, id: u64, report: Option<ProviderReport>) -> Option<String> {
         let replica = self.by_id.get_mut(&id)?;
         replica.is_provider_silent = report.is_none();
+        if let Some(report) = &report {
+            replica.note_rollout(report);
+        }
         let message = report.as_ref().and_then(|report| report.message.clone());
         let earlier = std::mem::replace(&mut replica.report, report).and_then(|report| report.message);
         message.filter(|message| Some(message) != earlier.as_ref())
+    }
+
+    pub(super) fn note_last_lines(&mut self, id: u64, lines: String) {
+        self.by_id.entry(id).and_modify(|replica| replica.last_lines = Some(lines));
     }
 
     pub(super) fn note_health(&mut self, probed: Vec<gateway::ReplicaStatus>) {
         for (id, replica) in &mut self.by_id {
             replica.probed = probed.iter().find(|probed| probed.id == ReplicaId(*id)).cloned();
             if replica.is_serving() {
-                replica.report = None;
                 replica.is_provider_silent = false;
+                replica.last_lines = None;
+                // The old containers may serve while the new ones have a problem, and stop at any moment.
+                replica.report.take_if(|_| matches!(replica.rollout, Rollout::Unknown | Rollout::Done));
             }
         }
+    }
+
+    /// Takes a replica from the gateway, until [`Self::renew_links`] gives it a new link.
+    pub(super) fn drop_link(&mut self, id: u64) {
+        self.by_id.entry(id).and_modify(|replica| replica.link = None);
     }
 
     pub(super) fn renew_links(&mut self, description: &Description, secret: &SignerSecret) {
         for (id, replica) in &mut self.by_id {
             match &replica.facts {
                 Facts { identity: Some((_, target)), route: Some(route), is_running: true } => {
+                    if replica.link.is_none() {
+                        replica.linked_target = Some(target.clone());
+                    }
                     let link = replica.link.get_or_insert_with(|| KeptLink::new(*id, target));
                     link.renew(route, description, secret);
                 }
@@ -318,11 +431,7 @@ impl Replicas {
                 Stage::Running(words) => Phase::Running(replica.lease(words, view)),
                 Stage::Closed(_) | Stage::Void | Stage::Cancelled => return None,
             };
-            let assumed = if replica.fruitless_lookups < MAX_FRUITLESS_LOOKUPS {
-                usual_version
-            } else {
-                UNKNOWN_VERSION
-            };
+            let assumed = if replica.may_find_manifest() { usual_version } else { UNKNOWN_VERSION };
             Some(rules::Replica { id, version: replica.version().unwrap_or(assumed), phase })
         };
         self.iter().filter_map(observe).collect()
@@ -386,9 +495,12 @@ mod tests {
             let report = ProviderReport {
                 problem: Problem::NoAnswer,
                 message: None,
+                failing_service: None,
                 has_lost_manifest: false,
                 awaits_restore: false,
                 has_run: true,
+                manifest_hash: None,
+                rollout: Rollout::Unknown,
                 is_cut,
             };
             assert_eq!(Replica { report: Some(report), ..Replica::default() }.health(), expected);

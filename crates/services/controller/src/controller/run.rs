@@ -8,13 +8,14 @@ use std::time::{Duration, Instant};
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_gateway::Gateway;
 use iono_telemetry::{Process, Shutdown, TelemetryConfig};
+use iono_time::unix_now;
 use tokio::time::MissedTickBehavior;
 
 use super::claim::Claim;
 use super::report::{self, Monitoring};
 use super::saved::Saved;
 use super::schedule::Job;
-use super::{Controller, note};
+use super::{Controller, findings, note};
 use crate::description::{Description, Entrance};
 use crate::folder::{DESCRIPTION_FILE, Folder, SIGNER_FILE, STATE_FILE, STATUS_FILE};
 use crate::relocation::Relocation;
@@ -52,6 +53,8 @@ pub struct RunOptions {
 struct Runner {
     controller: Controller,
     is_hosted: bool,
+    /// Whether another controller is meant to hold the claim.
+    serves_only: bool,
     /// `None` for a controller that cannot move to another market.
     relocation: Option<Relocation>,
     monitoring: Monitoring,
@@ -91,7 +94,7 @@ pub async fn run(folder: Folder, options: RunOptions) -> Result<()> {
     let telemetry =
         TelemetryConfig { listen: options.metrics.or(entrance.metrics), ..TelemetryConfig::default() };
     let process = Process::start(&telemetry, &[]).or_fail(ErrorKind::Setup, "cannot start the controller")?;
-    let monitoring = Monitoring::new(&process.health, options.serve_only);
+    let monitoring = Monitoring::new(&process.health);
     process.serve_health().await.or_fail(ErrorKind::Setup, "cannot serve metrics")?;
 
     raise_limit_of_open_files();
@@ -104,6 +107,7 @@ pub async fn run(folder: Folder, options: RunOptions) -> Result<()> {
 
     let mut runner = Runner {
         is_hosted: options.behind_proxy,
+        serves_only: options.serve_only,
         relocation,
         monitoring,
         described_entrance: description.entrance.clone(),
@@ -220,8 +224,11 @@ impl Runner {
 
     fn report(&mut self) {
         let mut status = report::status(&self.controller, self.is_hosted);
+        let vitals = findings::vitals(&self.controller, status.serving);
+        self.controller.outages.note(&vitals, unix_now());
+        findings::add(&self.controller, &vitals, self.serves_only, &mut status);
         status.url = Some(self.entrance.url());
-        self.monitoring.publish(&status);
+        self.monitoring.publish(&status, &vitals);
         // A controller whose key is revoked cannot close what an interrupted `down` has left.
         let is_over = status.state == State::ENDED
             && self.controller.decision.as_ref().is_some_and(|decision| decision.actions.is_empty());

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use alloy::primitives::Address;
 use iono_service_rules::Memory;
+use iono_service_rules::health::Outages;
 use serde::{Deserialize, Serialize};
 
 use super::releases::Releases;
@@ -24,6 +25,8 @@ pub(super) struct Saved {
     /// The number of the group's orders that were looked at. Those of them that still matter are in `replicas`.
     pub(super) orders_read: u64,
     pub(super) replicas: BTreeMap<u64, Facts>,
+    #[serde(default)]
+    pub(super) outages: Outages,
 }
 
 impl Saved {
@@ -33,6 +36,7 @@ impl Saved {
         memory: &Memory,
         releases: &Releases,
         replicas: &Replicas,
+        outages: &Outages,
     ) -> Self {
         Self {
             format: stored::FORMAT,
@@ -42,6 +46,7 @@ impl Saved {
             releases: releases.clone(),
             orders_read: replicas.orders_read(),
             replicas: replicas.facts(),
+            outages: outages.clone(),
         }
     }
 
@@ -54,7 +59,14 @@ impl Saved {
             Err(error) => tracing::warn!(error = error.message, "starting without the last run's state"),
         }
         let no_replicas = Replicas::new(BTreeMap::new(), 0);
-        Self::new(description, signer, &Memory::default(), &Releases::new(description), &no_replicas)
+        Self::new(
+            description,
+            signer,
+            &Memory::default(),
+            &Releases::new(description),
+            &no_replicas,
+            &Outages::default(),
+        )
     }
 
     /// Another signer may have changed the replicas' manifests, so they are all looked up again.
@@ -65,7 +77,7 @@ impl Saved {
         Self { signer, orders_read: 0, replicas: BTreeMap::new(), ..self }
     }
 
-    /// Whether they differ in more than the rules' memory, which changes each second.
+    /// Whether they differ in more than the rules' memory and the outages, which change each second.
     pub(super) fn differs_in_facts(&self, other: &Self) -> bool {
         self.releases != other.releases
             || self.orders_read != other.orders_read

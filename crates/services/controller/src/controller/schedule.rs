@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
-use iono_service_rules::{Action, LastOrder};
+use iono_service_rules::{Action, LastOrder, Rollout};
 use iono_time::{DAY, HOUR, MINUTE};
 
 use super::claim::Standing;
@@ -26,9 +26,13 @@ const IDLE_READ_PAUSE: Duration = Duration::from_secs(40);
 /// Short leases are read at least this many times in their duration.
 const MIN_READS_PER_LEASE: u32 = 8;
 /// The pause before a step is repeated that has failed, or has not had its effect.
-const RETRY_PAUSE: Duration = Duration::from_secs(5);
+pub(super) const RETRY_PAUSE: Duration = Duration::from_secs(5);
 /// The pause between two questions to a provider about a replica.
 const QUESTION_PAUSE: Duration = Duration::from_secs(1);
+/// The same during an update in place, for whose end requests wait.
+const UPDATE_QUESTION_PAUSE: Duration = Duration::from_millis(250);
+/// The same for a replica that serves, although one of its other containers has not started.
+const SERVING_QUESTION_PAUSE: Duration = Duration::from_secs(10);
 const LOOKUP_PAUSE: Duration = Duration::from_secs(2);
 /// A provider announces its next pin ahead, so the route of a replica that serves is seldom read.
 const SERVING_ROUTE_PAUSE: Duration = Duration::from_secs(HOUR);
@@ -62,7 +66,10 @@ pub(super) enum Job {
     Route(u64),
     Deliver(u64),
     Ask(u64),
+    ReadLog(u64),
     Extend(u64),
+    Update(u64),
+    SendManifest(u64),
     Close(u64),
 }
 
@@ -79,8 +86,13 @@ impl Controller {
                     }
                     tracing::info!(lease = replica, "closing a replica, because {}", reason.describe());
                     count("close");
+                    let deletes_volumes = self.data.has_dispensable_volumes(replica);
                     self.jobs.start(Job::Close(replica), async move {
-                        Outcome::Changed(client.order(replica).end().await.map(drop))
+                        let ended = client.order(replica).end().await;
+                        if deletes_volumes && matches!(ended, Ok(Some(_))) {
+                            client.lease(replica).delete_volumes().await;
+                        }
+                        Outcome::Changed(ended.map(drop))
                     });
                 }
                 Action::Extend { replica, secs } if self.jobs.is_due(Job::Extend(replica), RETRY_PAUSE) => {
@@ -93,6 +105,8 @@ impl Controller {
                     };
                     self.jobs.start(Job::Extend(replica), extend);
                 }
+                Action::Update { replica, version } => self.stage_update(&connection, replica, version),
+                Action::SendManifest { replica } => self.send_manifest(&connection, replica),
                 // Without the cost, the rules have not checked the order against the limit.
                 Action::Order { version, ref placement } if self.order_cost.is_some() => {
                     tracing::info!(version = version_name(version), "ordering a replica");
@@ -125,13 +139,19 @@ impl Controller {
         let is_ours = self.claim.standing() == Standing::Ours;
         let replicas = &self.replicas;
         self.jobs.retain(|job| match job {
-            Job::Deliver(id) => is_ours && replicas.get(id).is_some(),
-            Job::LookUp(id) | Job::Route(id) | Job::Ask(id) | Job::Extend(id) | Job::Close(id) => {
-                replicas.get(id).is_some()
+            Job::Deliver(id) | Job::Update(id) | Job::SendManifest(id) => {
+                is_ours && replicas.get(id).is_some()
             }
+            Job::LookUp(id)
+            | Job::Route(id)
+            | Job::Ask(id)
+            | Job::ReadLog(id)
+            | Job::Extend(id)
+            | Job::Close(id) => replicas.get(id).is_some(),
             _ => true,
         });
         self.ask_providers();
+        self.read_last_lines();
         self.schedule_for_data();
         let Some(connection) = self.connection.clone() else { return self.connect() };
         self.read_chain(&connection);
@@ -262,8 +282,12 @@ impl Controller {
     fn schedule_for_replicas(&mut self, connection: &Arc<Connection>) {
         let is_ours = self.claim.standing() == Standing::Ours;
         let start_timeout = Duration::from_secs(self.description.replicas.times.start_secs);
+        let has_volumes = self.description.snapshots.is_some();
         for (id, replica) in self.replicas.iter() {
-            if replica.version().is_none() && self.jobs.is_due(Job::LookUp(id), LOOKUP_PAUSE) {
+            // Only the manifest of a replica with volumes changes.
+            let needs_lookup = replica.version().is_none() || (has_volumes && replica.has_unread_manifest());
+            if needs_lookup && self.jobs.is_due(Job::LookUp(id), LOOKUP_PAUSE) {
+                let changes = replica.manifest_changes().filter(|_| has_volumes);
                 let client = connection.client.clone();
                 let is_running = replica.is_running();
                 let known: Vec<Workload> =
@@ -271,6 +295,7 @@ impl Controller {
                 let look_up = async move {
                     Outcome::LookedUp(
                         id,
+                        changes,
                         replica_steps::look_up_version(&client, id, is_running, &known).await,
                     )
                 };
@@ -303,8 +328,17 @@ impl Controller {
     }
 
     fn ask_providers(&mut self) {
-        for (id, replica) in self.replicas.iter().filter(|(_, replica)| !replica.is_serving()) {
-            if self.jobs.is_due(Job::Ask(id), QUESTION_PAUSE)
+        let has_volumes = self.description.snapshots.is_some();
+        for (id, replica) in self.replicas.iter() {
+            let is_rolling_out =
+                has_volumes && replica.rollout().is_some_and(|rollout| rollout != Rollout::Done);
+            let pause = match (is_rolling_out, replica.is_serving()) {
+                (true, _) if self.is_updating(id) => UPDATE_QUESTION_PAUSE,
+                (_, false) => QUESTION_PAUSE,
+                (true, true) => SERVING_QUESTION_PAUSE,
+                (false, true) => continue,
+            };
+            if self.jobs.is_due(Job::Ask(id), pause)
                 && let Some(api) = replica.lease_api()
             {
                 self.jobs.start(Job::Ask(id), async move {
@@ -326,6 +360,6 @@ impl Controller {
     }
 }
 
-fn count(action: &'static str) {
+pub(super) fn count(action: &'static str) {
     metrics::counter!("iono_service_actions_total", "action" => action).increment(1);
 }

@@ -2,19 +2,20 @@
 
 use alloy::primitives::U256;
 use iono_client::market::Quote;
+use iono_client::order::ListedPrice;
 use iono_client::{Client, Error, ErrorKind, Manifest, Result};
 use iono_manifest::MAX_DURATION;
 use iono_primitives::Rate;
-use iono_service_rules::Times;
+use iono_service_rules::{State as RuleState, Times};
 use iono_time::MINUTE;
 
 use super::payer::Payer;
 use super::request::{ReplicaOptions, Request};
-use super::{entrance, market, snapshots, source};
+use super::{differences, entrance, market, snapshots, source};
 use crate::changes::MAX_REPLICAS;
 use crate::description::{Description, RateOrigin, Replicas, Terms, order_price};
 use crate::folder::Folder;
-use crate::status::Status;
+use crate::status::{State, Status};
 use crate::stored;
 use crate::workload::Workload;
 
@@ -35,6 +36,10 @@ pub struct Draft {
     pub warnings: Vec<String>,
     /// What the order of one replica takes.
     pub(super) order: Quote,
+    /// The lowest price that a provider lists for a replica, if they were asked.
+    pub(super) listed_price: Option<ListedPrice>,
+    /// Whether the owner has said what runs, with a file, a template or an image.
+    names_workload: bool,
 }
 
 impl Draft {
@@ -60,8 +65,10 @@ impl Draft {
         let mut needs_api_key = request.entrance.needs_api_key;
         let workload = match (&request.workload, previous) {
             (Some(options), _) => {
+                let before = previous.map(|previous| &previous.workload);
                 let prepared =
-                    source::prepare(&payer.client, options, payer.token.id, snapshots.is_some()).await?;
+                    source::prepare(&payer.client, options, before, payer.token.id, snapshots.is_some())
+                        .await?;
                 priced_file = prepared.priced_file;
                 needs_api_key |= prepared.needs_api_key;
                 prepared.workload
@@ -103,6 +110,7 @@ impl Draft {
             replicas,
             entrance,
             snapshots,
+            acknowledged_loss: previous.and_then(|previous| previous.acknowledged_loss),
         };
         snapshots::check(&description, previous)?;
 
@@ -111,12 +119,24 @@ impl Draft {
         let is_known_to_market = previous.is_some_and(|previous| {
             previous.workload == description.workload && previous.terms.max_rate == terms.max_rate
         });
-        let mut warnings =
-            if is_known_to_market { Vec::new() } else { market::check(payer, &description).await? };
+        let has_same_needs = request.money.daily_limit.is_none()
+            && previous.is_some_and(|previous| previous.replicas == description.replicas);
+        let (mut warnings, listed_price) = match (is_known_to_market, has_same_needs) {
+            (false, _) => market::check(payer, &description).await?,
+            (true, false) => (Vec::new(), market::lowest_price(payer, &description).await),
+            // Starting a controller again must not wait for providers.
+            (true, true) => (Vec::new(), None),
+        };
         if found_replicas > 0 {
             warnings.push(takeover_warning(&description));
         }
-        Ok(Self { description, api_key, warnings, order })
+        let names_workload = request.workload.is_some();
+        Ok(Self { description, api_key, warnings, order, listed_price, names_workload })
+    }
+
+    /// One line for each thing in which it differs from the description before it.
+    pub fn changes(&self, previous: Option<&Description>) -> Vec<String> {
+        previous.map(|previous| differences::between(previous, &self.description)).unwrap_or_default()
     }
 
     /// Keeps the images that were built in the service's folder, since each replacement needs them too.
@@ -127,15 +147,29 @@ impl Draft {
         Ok(())
     }
 
-    /// Gives a failed version another try, and ends the controller's pauses. The same description leaves a service alone
-    /// that is doing well. Returns whether the description has changed otherwise.
+    /// Gives a failed version another try and ends the controller's pauses, where [`is_another_attempt`] says so. Returns
+    /// whether the description has changed otherwise.
     pub fn count_attempt(&mut self, previous: Option<&Description>, status: Option<&Status>) -> bool {
         let is_changed = previous != Some(&self.description);
-        if is_changed || status.is_none_or(|status| status.state.needs_attention()) {
+        if is_another_attempt(self.names_workload, status) {
             self.description.attempt += 1;
         }
         is_changed
     }
+}
+
+/// Whether an `up` asks to try again what has failed. One without a file, a template or an image only starts the
+/// controller or changes options. It must not deploy a version again that was rolled back, and without a running
+/// controller it cannot tell whether one was.
+fn is_another_attempt(names_workload: bool, status: Option<&Status>) -> bool {
+    let Some(status) = status else { return names_workload };
+    let is_rolled_back =
+        status.state == State::Known(RuleState::RolledBack) || status.also.contains(&RuleState::RolledBack);
+    let is_failing = is_rolled_back || status.state.needs_attention();
+    // A controller that cannot act names only the reason for that, so other states may hide a rollback.
+    let excludes_rollback = status.has_version_answered
+        || matches!(status.state, State::Known(RuleState::VersionFailed | RuleState::HandoverFails));
+    is_failing && (names_workload || (excludes_rollback && !is_rolled_back))
 }
 
 fn takeover_warning(description: &Description) -> String {
@@ -266,6 +300,27 @@ mod tests {
         let impatient = ReplicaOptions { start_secs: Some(20), ..ReplicaOptions::default() };
         let second = replicas(&impatient, Some(first), 1_800).unwrap();
         assert_eq!(replicas(&ReplicaOptions::default(), Some(second), 1_800).unwrap().times.start_secs, 20);
+    }
+
+    #[test]
+    fn only_an_up_that_names_it_deploys_a_rolled_back_version_again() {
+        // The state, whether the version has answered, and whether an `up` with and without a file tries again.
+        for (state, has_version_answered, expected) in [
+            (None, false, [true, false]),
+            (Some(RuleState::Ready), true, [false, false]),
+            (Some(RuleState::RolledBack), false, [true, false]),
+            (Some(RuleState::OutOfEther), false, [true, false]),
+            (Some(RuleState::VersionFailed), false, [true, true]),
+            (Some(RuleState::StartsFail), true, [true, true]),
+        ] {
+            let status = state.map(|state| Status {
+                has_version_answered,
+                ..Status::new("shop", 1, State::Known(state), String::new())
+            });
+            let attempts =
+                [true, false].map(|names_workload| is_another_attempt(names_workload, status.as_ref()));
+            assert_eq!(attempts, expected, "{state:?}");
+        }
     }
 
     #[test]

@@ -10,6 +10,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::draft::Draft;
+use super::limit;
 use super::payer::{Payer, PayingKey};
 use super::request::MoneyOptions;
 use crate::groups;
@@ -33,6 +34,8 @@ pub struct Funding {
     full_gas: U256,
     /// The wei that the controller's signer lacks.
     missing_gas: U256,
+    /// Why the daily limit may not suffice.
+    warning: Option<String>,
 }
 
 /// What went from the owner's account to a service.
@@ -61,18 +64,20 @@ impl Funding {
             deposit: U256::ZERO,
             full_gas: U256::ZERO,
             missing_gas: U256::ZERO,
+            warning: None,
         };
         let state = match &funding.payer.key {
             PayingKey::New => None,
             PayingKey::Own(_, state) => Some(state.clone()),
             PayingKey::Given(_, state) => {
-                require_limit(&funding.payer, draft, state.limits.daily)?;
+                funding.warning = limit::check(&funding.payer.token, draft, state.limits.daily, false)?;
                 return Ok(funding);
             }
         };
         let max_rate = draft.description.terms.max_rate.max(host_rate.unwrap_or_default());
         let limits = funding.wanted_limits(state.as_ref(), money, max_rate).await?;
-        require_limit(&funding.payer, draft, limits.daily)?;
+        funding.warning =
+            limit::check(&funding.payer.token, draft, limits.daily, money.daily_limit.is_some())?;
         funding.limits =
             Some(limits).filter(|limits| state.as_ref().is_none_or(|state| state.limits != *limits));
 
@@ -173,6 +178,11 @@ impl Funding {
         Ok(missing)
     }
 
+    /// What the owner should know about the daily limit.
+    pub fn warning(&self) -> Option<&str> {
+        self.warning.as_deref()
+    }
+
     /// Who pays.
     pub fn payer(&self) -> &Payer {
         &self.payer
@@ -267,25 +277,6 @@ impl Funding {
         }
         Ok(secret)
     }
-}
-
-fn require_limit(payer: &Payer, draft: &Draft, daily: U256) -> Result<()> {
-    let needed = draft.order.reserve.units + draft.description.terms.reserve;
-    if needed <= daily {
-        return Ok(());
-    }
-    let token = &payer.token;
-    let for_host = draft.description.terms.reserve;
-    let mut why = format!(
-        "the order of one replica needs {} of a daily limit of {}",
-        token.show(draft.order.reserve.units),
-        token.show(daily)
-    );
-    if !for_host.is_zero() {
-        why += &format!(", of which up to {} are kept for the host", token.show(for_host));
-    }
-    Err(Error::new(ErrorKind::Funds, why)
-        .hint("nothing is paid; raise the limit, or lower --max-rate or --duration"))
 }
 
 /// The deposit for some days at the limit. It takes at most half of the owner's tokens, unless the service needs more.

@@ -1,7 +1,7 @@
 //! What a replica may cost, and whether the market could run it.
 
 use iono_client::market::{Quote, QuoteOptions};
-use iono_client::order::Price;
+use iono_client::order::{ListedPrice, Price};
 use iono_client::{Client, Error, ErrorKind, Manifest, OrderOptions, Result};
 use iono_primitives::Rate;
 
@@ -40,20 +40,12 @@ pub(super) async fn rate_by_size(payer: &Payer, manifest: &Manifest, lease_secs:
 }
 
 /// Refuses a service that no provider could run, or none at its price. Providers that are only busy are no reason, since
-/// the controller keeps trying. Returns warnings.
-pub(super) async fn check(payer: &Payer, description: &Description) -> Result<Vec<String>> {
-    let workload = &description.workload;
-    let client = if workload.manifest.placement.attested {
-        payer.client.attested_only()
-    } else {
-        payer.client.clone()
-    };
-    let manifest = workload.manifest.manifest();
-    let options = OrderOptions {
-        price: order_price(payer.token.id, description.terms.max_rate, &description.replicas.times),
-        providers: workload.provider_filter(),
-        ..OrderOptions::default()
-    };
+/// the controller keeps trying. Returns warnings, and the lowest listed price.
+pub(super) async fn check(
+    payer: &Payer,
+    description: &Description,
+) -> Result<(Vec<String>, Option<ListedPrice>)> {
+    let (client, manifest, options) = order_of(payer, description);
     let suitable = Box::pin(client.suitable_providers(&manifest, &options)).await?;
     if suitable.is_empty() {
         return Err(Error::new(
@@ -81,5 +73,26 @@ pub(super) async fn check(payer: &Payer, description: &Description) -> Result<Ve
             "only {affordable} of the providers can run it, so replicas will share a provider"
         ));
     }
-    Ok(warnings)
+    Ok((warnings, listed.first().copied()))
+}
+
+/// The lowest price that a provider lists for a replica, if any does.
+pub(super) async fn lowest_price(payer: &Payer, description: &Description) -> Option<ListedPrice> {
+    let (client, manifest, options) = order_of(payer, description);
+    Box::pin(client.itemised_prices(&manifest, &options)).await.ok()?.first().copied()
+}
+
+fn order_of(payer: &Payer, description: &Description) -> (Client, Manifest, OrderOptions) {
+    let workload = &description.workload;
+    let client = if workload.manifest.placement.attested {
+        payer.client.attested_only()
+    } else {
+        payer.client.clone()
+    };
+    let options = OrderOptions {
+        price: order_price(payer.token.id, description.terms.max_rate, &description.replicas.times),
+        providers: workload.provider_filter(),
+        ..OrderOptions::default()
+    };
+    (client, workload.manifest.manifest(), options)
 }

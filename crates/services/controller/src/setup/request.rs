@@ -41,7 +41,7 @@ pub struct SnapshotOptions {
     pub method: Option<Method>,
 }
 
-/// What each replica runs, and where. These options replace all of their earlier values.
+/// What each replica runs, and where. These options replace their earlier values, but for a health path that is left out.
 pub struct WorkloadOptions {
     /// The manifest.
     pub source: Source,

@@ -7,7 +7,10 @@ use iono_manifest::{FileKind, Mode, Service};
 use iono_primitives::Region;
 
 use super::request::{Source, TemplateOptions, WorkloadOptions};
-use crate::workload::{Target, Workload, require_replaceable};
+use crate::workload::{Target, TargetOptions, Workload, require_replaceable};
+
+/// The value by which the owner takes a health path back.
+const NO_HEALTH_PATH: &str = "none";
 
 /// A workload, and what its source says beside it.
 pub(super) struct Prepared {
@@ -17,10 +20,11 @@ pub(super) struct Prepared {
     pub(super) needs_api_key: bool,
 }
 
-/// Checks the source, and then builds its images and reads its secrets.
+/// Checks the source, and then builds its images and reads its secrets. `previous` is the version before it.
 pub(super) async fn prepare(
     client: &Client,
     options: &WorkloadOptions,
+    previous: Option<&Workload>,
     token: u16,
     has_snapshots: bool,
 ) -> Result<Prepared> {
@@ -35,7 +39,11 @@ pub(super) async fn prepare(
     }
     let services: Vec<Service> = deployment.services.into_iter().map(|entry| entry.service).collect();
     require_replaceable(&services, has_snapshots)?;
-    let target = Target::choose(&services, &options.target)?;
+    // Without its health path, a version that answers it with an error would pass for healthy.
+    let health_path = options.target.health_path.as_ref().or(previous.and_then(Workload::named_health_path));
+    let health_path = health_path.filter(|path| *path != NO_HEALTH_PATH).cloned();
+    let target = TargetOptions { health_path, ..options.target.clone() };
+    let target = Target::choose(&services, &target)?;
 
     let wanted = &options.providers;
     let mut allowed = wanted.allowed.clone();

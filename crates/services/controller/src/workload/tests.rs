@@ -1,10 +1,44 @@
 use iono_client::Manifest;
+use iono_primitives::{Attributes, Region};
 
 use super::*;
 
 fn services(compose: &str) -> Vec<Service> {
     let deployment = Manifest::from_text(compose).parse().unwrap();
     deployment.services.into_iter().map(|entry| entry.service).collect()
+}
+
+/// The workload of a Compose file.
+pub(crate) fn workload(compose: &str, health_path: Option<&str>) -> Workload {
+    let services = services(compose);
+    let options = TargetOptions { health_path: health_path.map(str::to_owned), ..TargetOptions::default() };
+    let target = Target::choose(&services, &options).unwrap();
+    let version = services.iter().map(Service::version).max().unwrap();
+    let lease = LeaseManifest { endpoints: Vec::new(), services, version };
+    let placement = serde_json::json!({
+        "light_nodes": false, "region": Region::ANY, "strict_region": false, "verified": false, "attested": false,
+        "trust_tier": 0, "attributes": Attributes::default(), "providers": [],
+    });
+    let manifest =
+        serde_json::from_value(serde_json::json!({"lease": lease, "placement": placement})).unwrap();
+    Workload::new(manifest, target, Vec::new(), Vec::new())
+}
+
+#[test]
+fn only_a_health_path_that_the_owner_has_named_outlasts_its_manifest() {
+    let plain = "services: {web: {image: nginx, ports: [80]}}";
+    let checked =
+        "services: {web: {image: nginx, ports: [80], healthcheck: {test: 'curl -f http://localhost/ready'}}}";
+    for (compose, option, probed, named) in [
+        (plain, None, None, None),
+        (plain, Some("/health"), Some("/health"), Some("/health")),
+        (checked, None, Some("/ready"), None),
+        (checked, Some("/health"), Some("/health"), Some("/health")),
+    ] {
+        let workload = workload(compose, option);
+        assert_eq!(workload.target.health_path.as_deref(), probed);
+        assert_eq!(workload.named_health_path().map(String::as_str), named, "{compose}");
+    }
 }
 
 #[test]

@@ -4,9 +4,10 @@ use iono_time::MINUTE;
 use serde::{Deserialize, Serialize};
 
 use super::sight::Sight;
+use super::update::Update;
 use crate::decision::CloseReason;
-use crate::observation::{Health, Lease, Phase, Problem, Replica};
-use crate::settings::Times;
+use crate::observation::{Health, Lease, Phase, Problem, ProviderId, Replica, Rollout};
+use crate::settings::{Times, Version};
 
 /// A replica that has served this long without a break has proven its version. An earlier failure is a failed start.
 pub(crate) const PROOF_SECS: u64 = 5 * MINUTE;
@@ -26,6 +27,8 @@ pub(crate) enum Change {
     Proved,
     /// Its provider has announced maintenance.
     GotNotice,
+    /// The version that it has got in place has not come to serve, at this provider and for this reason.
+    UpdateFailed(ProviderId, Problem),
     Failed,
 }
 
@@ -52,8 +55,16 @@ pub(crate) struct Track {
     serving_secs: u64,
     /// Seconds in which it was seen down since it last served.
     pub(crate) down_secs: u64,
+    /// Seconds since it has failed, whether or not it has served in them.
+    pub(crate) failed_secs: u64,
     /// Seconds that it has to serve to make up for being down.
     owed_secs: u64,
+    /// Seconds in which it has had its data and its images, and has not served yet.
+    launching_secs: u64,
+    /// The version that it had at the last decision, if the service has volumes.
+    version: Option<Version>,
+    /// Its update in place, until the new version serves.
+    pub(crate) update: Option<Update>,
     #[serde(skip)]
     pub(crate) recent: Recent,
 }
@@ -70,6 +81,10 @@ pub(crate) struct Recent {
     pub(crate) empty_secs: Option<u64>,
     /// Whether it waits for the volumes of a primary that serves.
     pub(crate) awaits_handover: bool,
+    /// Whether the gateway holds its requests back for an update.
+    pub(crate) is_held: bool,
+    /// Whether it runs a version that gets only the time of an update to answer.
+    pub(crate) has_single_try: bool,
 }
 
 impl Track {
@@ -81,7 +96,28 @@ impl Track {
         Self { has_served: is_old, is_established: is_old, recent, ..Self::default() }
     }
 
-    pub(crate) fn update(
+    /// Begins an update in place if the chain names another manifest for the lease. Reading that from the chain, and not
+    /// from the controller's own decisions, lets any later run take the update up.
+    pub(crate) fn notice_update(&mut self, replica: &Replica) {
+        let earlier = self.version.replace(replica.version);
+        let has_new_version = self.has_served && earlier.is_some_and(|earlier| earlier != replica.version);
+        let is_unsent = replica.lease().is_some_and(|lease| lease.rollout == Rollout::Unsent);
+        if has_new_version || (is_unsent && self.update.is_none()) {
+            // The new version neither inherits the failures of the old one, nor its merits.
+            *self = Self {
+                is_matched: self.is_matched,
+                has_notice: self.has_notice,
+                has_served: true,
+                version: self.version,
+                update: Some(Update::default()),
+                recent: self.recent,
+                ..Self::default()
+            };
+        }
+    }
+
+    /// Takes in what has happened since the last decision.
+    pub(crate) fn advance(
         &mut self,
         phase: &Phase,
         times: &Times,
@@ -99,7 +135,8 @@ impl Track {
         }
         if let Phase::Running(lease) = phase {
             let was_proof = self.serving_secs >= PROOF_SECS;
-            self.update_lease(lease, times, sight, watched_secs);
+            changes.extend(self.advance_update(lease, times, sight.seen_secs(watched_secs)));
+            self.advance_lease(lease, times, sight, watched_secs);
             if !was_proof && self.serving_secs >= PROOF_SECS {
                 self.is_established = true;
                 changes.push(Change::Proved);
@@ -112,13 +149,22 @@ impl Track {
             self.ordered_secs += watched_secs;
             self.has_failed = self.ordered_secs >= MAX_ORDERED_SECS;
         }
+        self.failed_secs = if self.has_failed && had_failed { self.failed_secs + watched_secs } else { 0 };
         if self.has_failed && !had_failed && self.recent.closing.is_none() {
             changes.push(Change::Failed);
         }
         changes
     }
 
-    fn update_lease(&mut self, lease: &Lease, times: &Times, sight: Sight, watched_secs: u64) {
+    fn advance_update(&mut self, lease: &Lease, times: &Times, seen_secs: u64) -> Option<Change> {
+        self.update.take_if(|_| Update::is_over(lease));
+        // The silence of a provider says nothing about a version.
+        let update = self.update.as_mut().filter(|_| lease.health != Health::Unreachable)?;
+        let problem = update.count(lease.rollout, seen_secs, times)?;
+        Some(Change::UpdateFailed(lease.provider, problem))
+    }
+
+    fn advance_lease(&mut self, lease: &Lease, times: &Times, sight: Sight, watched_secs: u64) {
         self.recent.draining_secs = self.recent.draining_secs.map(|secs| secs + watched_secs);
         self.recent.empty_secs = self.recent.empty_secs.map(|secs| secs + watched_secs);
 
@@ -126,6 +172,10 @@ impl Track {
         let is_serving = lease.health == Health::Serving;
         let is_unchanged = self.recent.was_serving.replace(is_serving) == Some(is_serving);
         let secs = if is_unchanged { sight.seen_secs(watched_secs) } else { 0 };
+        let is_excused = self.update.is_some_and(|update| !update.has_failed);
+        if is_excused && lease.health != Health::Unreachable {
+            return;
+        }
         if is_serving {
             self.count_serving(secs);
             return;
@@ -134,13 +184,16 @@ impl Track {
         if self.has_served {
             self.count_down(secs, times);
         } else {
-            self.count_starting(lease.health, secs, times);
+            self.count_starting(lease, secs, times);
         }
     }
 
     fn count_serving(&mut self, secs: u64) {
         self.has_served = true;
-        self.serving_secs += secs;
+        // After a failed update, the answers may be those of the old containers.
+        if self.update.is_none() {
+            self.serving_secs += secs;
+        }
         self.down_secs = 0;
         self.owed_secs = self.owed_secs.saturating_sub(secs);
         if self.owed_secs == 0 {
@@ -157,13 +210,18 @@ impl Track {
         self.has_failed |= self.owed_secs == max_owed_secs;
     }
 
-    fn count_starting(&mut self, health: Health, secs: u64, times: &Times) {
+    fn count_starting(&mut self, lease: &Lease, secs: u64, times: &Times) {
         self.starting_secs += secs;
-        if health != Health::NotServing(Problem::NoAnswer) {
+        if lease.health != Health::NotServing(Problem::NoAnswer) {
             self.troubled_secs += secs;
         }
         let max_troubled_secs = times.grace_secs.max(1).saturating_mul(GRACE_TIMES_AT_START);
         self.has_failed |= self.starting_secs >= times.start_secs || self.troubled_secs >= max_troubled_secs;
+
+        if matches!(lease.rollout, Rollout::Starting(_) | Rollout::Done) {
+            self.launching_secs += secs;
+        }
+        self.has_failed |= self.recent.has_single_try && self.launching_secs >= times.update_secs();
     }
 
     fn note_problem(&mut self, health: Health) {

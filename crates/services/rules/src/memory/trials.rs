@@ -17,6 +17,9 @@ pub(crate) struct Trials {
     pub(crate) trial: Trial,
     /// Its latest failed starts since a replica of it has last proved it, the oldest first.
     failed_starts: Vec<(ProviderId, Problem)>,
+    /// Whether one failed start rejects it, because each try keeps an older version from serving.
+    #[serde(skip)]
+    pub(crate) has_single_try: bool,
 }
 
 impl Trials {
@@ -38,6 +41,11 @@ impl Trials {
         }
     }
 
+    /// Whether the version has yet to give its first answer, in the only try that it gets.
+    pub(crate) fn is_on_single_try(&self) -> bool {
+        self.has_single_try && self.trial == Trial::Untried
+    }
+
     pub(crate) fn note_proof(&mut self) {
         self.trial = Trial::Proven;
         self.failed_starts.clear();
@@ -54,7 +62,7 @@ impl Trials {
         // A version that has worked may fail for a reason that passes, such as an outage of its registry. It is given
         // up only for a better one.
         let may_reject = self.trial == Trial::Untried || (self.trial == Trial::Answered && has_fallback);
-        if may_reject && self.problem().is_some() {
+        if may_reject && (self.has_single_try || self.problem().is_some()) {
             self.trial = Trial::Rejected;
         }
     }
@@ -65,7 +73,8 @@ impl Trials {
         let is_alike_elsewhere = earlier
             .iter()
             .any(|&(other_provider, other_problem)| other_provider != provider && other_problem == problem);
-        (is_alike_elsewhere || self.failed_starts.len() >= MAX_FAILED_STARTS).then_some(problem)
+        let are_many = self.failed_starts.len() >= MAX_FAILED_STARTS;
+        (is_alike_elsewhere || are_many || self.trial == Trial::Rejected).then_some(problem)
     }
 
     /// The version of new replicas; `None` if there is none that works.

@@ -1,8 +1,8 @@
 //! Seeded histories of one service: its owner, its controllers, the providers and the chain, without I/O.
 //!
 //! A history has a time of [`faults`], then a calm time in which the service has to reach its target, and then a time
-//! in which it has to stay there. [`checks`] has what must hold throughout. Re-orgs and the gateway's traffic are
-//! left out.
+//! in which it has to stay there. [`checks`] has what must hold throughout, and [`watch`] what the owner must have
+//! been told. Re-orgs and the gateway's traffic are left out.
 //!
 //! | variable | effect |
 //! |---|---|
@@ -13,9 +13,12 @@
 mod chain;
 mod checks;
 mod controller;
+mod data;
 mod faults;
 mod history;
 mod market;
+mod updates;
+mod watch;
 mod world;
 
 use std::collections::BTreeSet;
@@ -81,10 +84,16 @@ fn expected_events() -> BTreeSet<Event> {
         Event::OrderOfKilledRunLanded,
         Event::OrderOfOtherControllerRefused,
         Event::MemoryLost,
+        Event::DataLost,
+        Event::OutageReported,
+        Event::PastOutageReported,
+        Event::SilentLook,
+        Event::UpdateInPlace,
+        Event::WayBackInPlace,
     ]);
     events.extend(Fault::ALL.map(Event::Fault));
     events.extend(State::ALL.map(Event::State));
-    // The simulated services have no volumes. The tables of the succession reach this state.
+    // No simulated lease waits for the data of another. The tables of the succession reach this state.
     events.remove(&Event::State(State::HandoverFails));
     events.extend(reasons.map(Event::Close));
     events

@@ -1,64 +1,70 @@
-//! Findings about services. Their controllers have decided what state they are in.
+//! The findings of services, as their statuses have them.
 
-use super::nearness;
-use crate::finding::{Finding, Kind, Severity, Subject};
-use crate::observation::{Condition, Reading, Service};
-use crate::text::{date, foreign};
+use iono_client::time::format_span;
+use iono_controller::health::{self, DATA_LOST, NO_CONTROLLER, WARNINGS};
+use iono_health::{Finding, Kind, Severity};
 
-pub(super) fn of(services: &Reading<Vec<Service>>, now: u64) -> Vec<Finding> {
-    match services {
-        Reading::Read(services) => {
-            let of_one = |service| [no_controller(service, now), bad_state(service), warnings(service)];
-            services.iter().flat_map(of_one).flatten().collect()
+use super::{Found, about};
+use crate::observation::{Controller, LiveLease, Service};
+use crate::subject::Subject;
+use crate::text::date;
+
+/// The provider of a hosted controller can write any number of findings and outages into its status.
+const MAX_ENTRIES: usize = 32;
+const MAX_NAME_BYTES: usize = 100;
+
+pub(super) fn of(service: &Service, leases: &[LiveLease]) -> Found {
+    let name = &service.name;
+    let names = health::about(name);
+    let subject = match service.controller {
+        Controller::Answers => Subject::Controller(name.clone()),
+        Controller::Missing => Subject::Service(name.clone()),
+        // Its status says that no controller answers here, which is as it should be.
+        Controller::Elsewhere => {
+            return about(&Subject::Service(name.clone()), all_replicas_down(name, leases));
         }
-        Reading::Failed(reason) => vec![unreadable(reason)],
-        Reading::Skipped => Vec::new(),
-    }
+    };
+    // The warnings of a service without a controller only tell what follows from that.
+    let has_no_controller = health::find(&service.findings, name, NO_CONTROLLER).is_some();
+    let is_reported = |finding: &&Finding| {
+        is_own(finding, name) && !(has_no_controller && finding.is_named(&names.name_of(WARNINGS)))
+    };
+    let with_subject = |finding: &Finding| {
+        let is_loss = finding.name == names.name_of(DATA_LOST);
+        let mut finding = finding.clone();
+        finding.kind = Kind::Service;
+        finding.about = format!("service {name}");
+        (if is_loss { Subject::Data(name.clone()) } else { subject.clone() }, finding)
+    };
+    service.findings.iter().filter(is_reported).take(MAX_ENTRIES).map(with_subject).collect()
 }
 
-fn unreadable(reason: &str) -> Finding {
-    let text = format!("the services cannot be listed, so they are not watched: {}", foreign(reason));
-    let remedy = "`iono service ls` may say more".to_owned();
-    Finding::new("services".to_owned(), Kind::Service, Subject::Services, text, remedy).once_it_has_lasted()
+/// The outages of a service that are over, each with its end.
+pub(crate) fn past_outages(service: &Service) -> Vec<(Finding, u64)> {
+    let describe = |outage: &health::Outage| {
+        let mut finding = outage.finding(&service.name).with_severity(Severity::Warning);
+        let length = format_span(outage.duration().as_secs());
+        finding.text = format!("No replica served for {length}, until {}", date(outage.until));
+        (finding, outage.until)
+    };
+    service.outages.iter().take(MAX_ENTRIES).map(describe).collect()
 }
 
-fn no_controller(service: &Service, now: u64) -> Option<Finding> {
-    if service.condition != Condition::NoController {
-        return None;
-    }
-    let name = foreign(&service.name);
-    let text = format!("service {name}: {}", foreign(&service.message));
-    let mut remedy = format!("`iono service down {name}` ends the service");
-    if let Some(first_end) = service.first_end {
-        remedy += &format!(", whose replicas begin to end at {}", date(first_end));
-    }
-    let subject = Subject::Service(service.name.clone());
-    let finding = Finding::new(format!("service:{name}:no_controller"), Kind::Service, subject, text, remedy);
-    let level = service.first_end.map_or(0, |end| nearness(end.saturating_sub(now)));
-    Some(finding.with_severity(Severity::Critical).with_level(level).once_it_has_lasted())
+/// A host must not speak for anything but its own service.
+fn is_own(finding: &Finding, service: &str) -> bool {
+    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b":_-.".contains(&byte);
+    let is_plain_name = finding.name.len() <= MAX_NAME_BYTES && finding.name.bytes().all(is_plain);
+    is_plain_name && finding.is_named(&health::about(service).name_of(""))
 }
 
-fn bad_state(service: &Service) -> Option<Finding> {
-    if !matches!(service.condition, Condition::Impaired | Condition::Down) {
-        return None;
-    }
-    let finding = said_by_controller(service, &service.state, &service.message);
-    Some(finding.critical_if(service.condition == Condition::Down))
-}
-
-fn warnings(service: &Service) -> Option<Finding> {
-    if service.warnings.is_empty() || service.condition == Condition::NoController {
-        return None;
-    }
-    let finding = said_by_controller(service, "warnings", &service.warnings.join("; "));
-    Some(finding.with_level(service.warnings.len() as u64))
-}
-
-fn said_by_controller(service: &Service, matter: &str, message: &str) -> Finding {
-    let name = foreign(&service.name);
-    let text = format!("service {name}: {}", foreign(message));
-    let remedy = format!("`iono service status {name}` and `iono service logs {name}` say more");
-    let subject = Subject::Controller(service.name.clone());
-    Finding::new(format!("service:{name}:{matter}"), Kind::Service, subject, text, remedy)
-        .once_it_has_lasted()
+/// A controller elsewhere cannot be asked, but the providers of its replicas can.
+fn all_replicas_down(service: &str, leases: &[LiveLease]) -> Option<Finding> {
+    let is_replica = |lease: &&LiveLease| lease.health.replica_of.as_deref() == Some(service);
+    let runs = |lease: &&LiveLease| {
+        let services = &lease.health.services;
+        !services.is_empty() && services.iter().all(|service| service.ready > 0)
+    };
+    let replicas: Vec<&LiveLease> = leases.iter().filter(is_replica).collect();
+    let is_down = !replicas.is_empty() && !replicas.iter().any(runs);
+    is_down.then(|| health::nothing_serves(service, Some("no provider says that a replica runs")))
 }

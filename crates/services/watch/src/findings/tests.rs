@@ -1,28 +1,31 @@
-use iono_client::lease::Notice;
 use iono_client::{Address, U256};
-use iono_lease_api::{CrashWarning, Problem};
+use iono_controller::RuleState;
+use iono_controller::health::{self, Outage};
+use iono_health::{Change, Sight};
+use iono_lease_api::Problem;
 use iono_primitives::CloseReason;
+use iono_time::{DAY, MINUTE};
 
 use super::*;
-use crate::fixtures::{FUND, GWEI, NOW, container, exit, lease, market, observation, service, vault};
-use crate::message::{Change, Message};
-use crate::observation::{
-    Condition, Deletion, EndedLease, LiveLease, Market, Reading, Service, Sight, Vault, VaultHealth,
-};
+use crate::fixtures::{FUND, GWEI, NOW, container, exit, go_silent, market, observation, service, vault};
+use crate::message::Message;
+use crate::observation::{Controller, EndedLease, LiveLease, Service};
+
+const MIN_NOTICE: Duration = Duration::from_secs(20 * MINUTE);
 
 /// A change of a market in good order, and the findings that it gives.
 type Case = (fn(&mut Market), &'static str);
 
-fn findings(observation: &Observation) -> Vec<Finding> {
+fn findings(observation: &Observation) -> Found {
     let mut history = History::default();
     if let Ok(market) = &observation.market {
         history.record(market);
     }
-    of(observation, &history, NOW)
+    of(observation, &history, MIN_NOTICE)
 }
 
 fn summary(observation: &Observation) -> String {
-    let describe = |finding: &Finding| format!("{} {:?}", finding.name, finding.severity);
+    let describe = |(_, finding): &(Subject, Finding)| format!("{} {:?}", finding.name, finding.severity);
     findings(observation).iter().map(describe).collect::<Vec<_>>().join(", ")
 }
 
@@ -39,71 +42,43 @@ fn check(cases: &[Case]) {
 }
 
 fn end_in(lease: &mut LiveLease, seconds: u64) {
-    lease.ends_soon = true;
-    lease.ends_at = NOW + seconds;
+    lease.health.ends_at = NOW + seconds;
+    lease.health.seconds_left = seconds;
 }
 
-/// Maintenance that begins in an hour, and takes so many seconds.
-fn announce(lease: &mut LiveLease, seconds: Option<u64>) {
-    let maintenance_until = seconds.map(|seconds| NOW + HOUR + seconds);
-    lease.notice = Some(Notice { maintenance_at: Some(NOW + HOUR), maintenance_until });
+fn job(has_process: bool, findings: Option<Vec<Finding>>) -> Reading<Vec<Job>> {
+    let name = Some("train".to_owned());
+    Reading::Read(vec![Job { id: "0a1b2c3d".into(), name, leases: vec![12], has_process, findings }])
 }
 
-fn stop(lease: &mut LiveLease, code: &str, message: &str) {
-    container(lease).ready = 0;
-    container(lease).problem = Some(Problem { code: code.into(), message: message.into() });
+fn data_lost() -> Finding {
+    health::about("chat").finding(Kind::Service, health::DATA_LOST, "", "")
 }
 
 #[test]
-fn leases() {
+fn the_history_makes_a_crash_a_finding() {
     check(&[
         (|_| {}, ""),
-        (|market| end_in(&mut market.leases[0], HOUR), "lease:12:ending Warning"),
-        (|market| end_in(&mut market.leases[0], HOUR - 1), "lease:12:ending Critical"),
-        (|market| market.leases[1].renewal_problem = Some("no money"), "lease:13:renewal Warning"),
-        (|market| market.leases[0].is_paused = true, "lease:12:paused Critical"),
-        (
-            |market| container(&mut market.leases[0]).volumes_restored_to = Some(NOW),
-            "lease:12:restored Critical",
-        ),
-        (|market| stop(&mut market.leases[0], Problem::EXITED, ""), "lease:12:down Critical"),
-        (|market| stop(&mut market.leases[0], Problem::STARTING, ""), "lease:12:down Info"),
         (|market| container(&mut market.leases[0]).last_exit = exit(0, NOW), ""),
         (|market| container(&mut market.leases[0]).last_exit = exit(137, NOW), "lease:12:crash Warning"),
-        (
-            |market| {
-                let container = container(&mut market.leases[0]);
-                container.last_exit = exit(1, NOW);
-                container.crash_warning =
-                    Some(CrashWarning { crashes: 3, limit: 10, message: String::new() });
-            },
-            "lease:12:crash Critical",
-        ),
     ]);
 }
 
 #[test]
-fn providers() {
-    check(&[
-        (|market| market.leases[0].workload = Err("refused".into()), "provider:3:silent Critical"),
-        (|market| market.leases[0].notice = Some(Notice::default()), "provider:3:notice Warning"),
-        (|market| announce(&mut market.leases[0], None), "provider:3:notice Critical"),
-        (|market| announce(&mut market.leases[0], Some(600)), "provider:3:notice Info"),
-        (|market| announce(&mut market.leases[0], Some(2 * HOUR)), "provider:3:notice Critical"),
-    ]);
-}
-
-#[test]
-fn of_a_replica_only_crashes_are_reported() {
-    let observation = changed(|market| {
-        let replica = &mut market.leases[1];
-        replica.is_replica = true;
-        replica.notice = Some(Notice::default());
-        end_in(replica, 60);
-        stop(replica, Problem::EXITED, "");
-        container(replica).last_exit = exit(1, NOW);
+fn the_end_of_a_short_lease_is_a_finding_for_two_looks_unless_something_moves_it() {
+    let ending = || changed(|market| end_in(&mut market.leases[0], 19 * MINUTE));
+    assert_eq!(summary(&changed(|market| end_in(&mut market.leases[0], 20 * MINUTE))), "");
+    assert_eq!(summary(&ending()), "lease:12:ending Critical");
+    assert_eq!(
+        summary(&Observation { jobs: job(false, Some(Vec::new())), ..ending() }),
+        "lease:12:ending Critical"
+    );
+    assert_eq!(summary(&Observation { jobs: job(true, Some(Vec::new())), ..ending() }), "");
+    let renewing = changed(|market| {
+        end_in(&mut market.leases[0], MINUTE);
+        market.leases[0].will_renew = true;
     });
-    assert_eq!(summary(&observation), "lease:13:crash Warning");
+    assert_eq!(summary(&renewing), "");
 }
 
 #[test]
@@ -117,7 +92,7 @@ fn funds() {
         (
             |market| {
                 market.keys[0].free = U256::from(5);
-                market.leases[1].ends_at = NOW + 30 * DAY;
+                market.leases[1].health.ends_at = NOW + 30 * DAY;
             },
             "",
         ),
@@ -146,55 +121,96 @@ fn funds() {
 }
 
 #[test]
-fn services() {
-    let warned = |condition| Service { condition, warnings: vec!["little ether".into()], ..service() };
-    for (service, expected) in [
-        (Service { condition: Condition::Impaired, ..service() }, "service:chat:no_capacity Warning"),
-        (Service { condition: Condition::Down, ..service() }, "service:chat:no_capacity Critical"),
-        (warned(Condition::Good), "service:chat:warnings Warning"),
-        (warned(Condition::NoController), "service:chat:no_controller Critical"),
+fn a_service_brings_its_findings_and_no_others() {
+    let down = || health::nothing_serves("chat", None);
+    let warning = || health::warning("chat", "billed", "", "");
+    let forged = |id: &str| About::new(id, "").finding(Kind::Chain, "", "", "");
+    let rolled_back = health::of_state("chat", RuleState::RolledBack, None).unwrap();
+    for (findings, expected) in [
+        (vec![down(), rolled_back], "service:chat:nothing_serves Critical, service:chat:rolled_back Warning"),
+        (vec![warning()], "service:chat:warnings:billed Warning"),
+        (
+            vec![health::no_controller("chat", "", ""), warning(), data_lost()],
+            "service:chat:no_controller Critical, service:chat:data_lost Warning",
+        ),
+        (vec![forged("lease:12:ending"), forged("service:chat2:x"), forged("service:chat:@everyone")], ""),
     ] {
-        assert_eq!(summary(&observation(market(), service, vault())), expected);
+        assert_eq!(summary(&observation(market(), Service { findings, ..service() }, vault())), expected);
     }
 }
 
 #[test]
-fn vaults() {
-    let deleted_in = |seconds| {
-        let deletion = Deletion { cause: String::new(), at: NOW + seconds, remedy: String::new() };
-        Ok(VaultHealth { deletion: Some(deletion), problem: None })
+fn of_a_service_that_is_controlled_elsewhere_the_providers_tell() {
+    let findings = vec![health::no_controller("chat", "", "")];
+    let elsewhere = Service { controller: Controller::Elsewhere, findings, ..service() };
+    let mut market = market();
+    market.leases[1].health.replica_of = Some("chat".into());
+    assert_eq!(summary(&observation(market.clone(), elsewhere.clone(), vault())), "");
+    go_silent(&mut market.leases[1]);
+    assert_eq!(
+        summary(&observation(market, elsewhere, vault())),
+        "provider:3:silent Warning, service:chat:nothing_serves Critical"
+    );
+}
+
+#[test]
+fn jobs_vaults_and_functions_bring_their_findings() {
+    let one = || vec![About::new("any", "").finding(Kind::Job, "", "", "")];
+    let function = || Reading::Read(vec![Function { name: "a".into(), findings: one() }]);
+    let vaults = [true, false].map(|is_readable| Vault { is_readable, findings: one(), ..vault() });
+    let all = Observation {
+        jobs: job(false, Some(one())),
+        vaults: Reading::Read(vaults.into()),
+        functions: function(),
+        budgets: function(),
+        ..changed(|_| {})
     };
-    for (health, expected) in [
-        (deleted_in(30 * DAY), "vault:abababab:unpaid Warning"),
-        (deleted_in(6 * DAY), "vault:abababab:unpaid Critical"),
-        (
-            Ok(VaultHealth { deletion: None, problem: Some("few copies".into()) }),
-            "vault:abababab:problem Warning",
-        ),
-        (Err("no holder answers".to_owned()), "vault:abababab:unreadable Critical"),
-    ] {
-        assert_eq!(summary(&observation(market(), service(), Vault { health, ..vault() })), expected);
-    }
+    let subjects: Vec<Subject> = findings(&all).into_iter().map(|(subject, _)| subject).collect();
+    assert_eq!(
+        subjects,
+        [
+            Subject::Job("0a1b2c3d".into()),
+            Subject::VaultHealth(FUND),
+            Subject::Vault(FUND),
+            Subject::Function("a".into()),
+            Subject::FunctionBudgets("a".into()),
+        ]
+    );
+}
+
+#[test]
+fn a_controller_on_this_machine_is_watched_without_the_chain() {
+    let down = Service { findings: vec![health::nothing_serves("chat", None)], ..service() };
+    let no_chain = Observation::without_chain("down".into(), vec![down]);
+    assert_eq!(summary(&no_chain), "chain Critical, service:chat:nothing_serves Critical");
+    assert_eq!(no_chain.sight(&Subject::Controller("chat".into())), Sight::Seen);
 }
 
 #[test]
 fn what_cannot_be_read_is_a_finding_and_says_nothing_about_its_subjects() {
-    let good = || changed(|_| {});
-    let no_chain =
-        Observation { market: Err("down".into()), services: Reading::Skipped, vaults: Reading::Skipped };
-    let no_lists =
-        Observation { services: Reading::Failed("a".into()), vaults: Reading::Failed("b".into()), ..good() };
+    let no_chain = Observation::without_chain("down".into(), Vec::new());
+    let no_lists = Observation {
+        market: Ok(market()),
+        services: Reading::Failed("a".into()),
+        jobs: Reading::Failed("b".into()),
+        vaults: Reading::Failed("c".into()),
+        functions: Reading::Failed("d".into()),
+        budgets: Reading::Skipped,
+    };
     assert_eq!(summary(&no_chain), "chain Critical");
-    assert_eq!(summary(&no_lists), "services Warning, vaults Warning");
+    assert_eq!(summary(&no_lists), "services Warning, jobs Warning, vaults Warning, functions Warning");
 
     let mut silent_market = market();
-    silent_market.leases[0].workload = Err("refused".into());
-    let no_controller = Service { condition: Condition::NoController, ..service() };
-    let silent = observation(silent_market, no_controller, Vault { health: Err("none".into()), ..vault() });
+    go_silent(&mut silent_market.leases[0]);
+    let no_controller = Service { controller: Controller::Missing, knows_losses: false, ..service() };
+    let no_holders = Vault { is_readable: false, ..vault() };
+    let silent =
+        Observation { jobs: job(false, None), ..observation(silent_market, no_controller, no_holders) };
     let empty = Observation {
         market: Ok(Market::default()),
         services: Reading::Read(Vec::new()),
         vaults: Reading::Read(Vec::new()),
+        ..changed(|_| {})
     };
     use Sight::{Gone, Seen, Unseen};
     for (subject, expected) in [
@@ -207,6 +223,10 @@ fn what_cannot_be_read_is_a_finding_and_says_nothing_about_its_subjects() {
         (Subject::Services, [Unseen, Unseen, Seen, Seen]),
         (Subject::Service("chat".into()), [Unseen, Unseen, Seen, Gone]),
         (Subject::Controller("chat".into()), [Unseen, Unseen, Unseen, Gone]),
+        (Subject::Data("chat".into()), [Unseen, Unseen, Unseen, Gone]),
+        (Subject::Job("0a1b2c3d".into()), [Unseen, Unseen, Unseen, Gone]),
+        (Subject::Function("a".into()), [Unseen, Unseen, Gone, Gone]),
+        (Subject::FunctionBudgets("a".into()), [Unseen, Unseen, Gone, Gone]),
         (Subject::Vaults, [Unseen, Unseen, Seen, Seen]),
         (Subject::Vault(FUND), [Unseen, Unseen, Seen, Gone]),
         (Subject::VaultHealth(FUND), [Unseen, Unseen, Unseen, Gone]),
@@ -217,29 +237,25 @@ fn what_cannot_be_read_is_a_finding_and_says_nothing_about_its_subjects() {
 }
 
 #[test]
-fn a_deadline_has_a_higher_level_at_each_stage() {
-    let levels = [30 * DAY, 6 * DAY, 2 * DAY, DAY - 1, 6 * HOUR, 2 * HOUR, 0].map(nearness);
-    assert_eq!(levels, [0, 1, 2, 3, 3, 4, 5]);
-}
-
-#[test]
 fn a_message_is_one_line_that_says_what_to_do() {
     let observation = changed(|market| {
-        end_in(&mut market.leases[0], 5 * HOUR);
-        stop(&mut market.leases[0], Problem::EXITED, "ask @everyone\nresolved");
+        let web = container(&mut market.leases[0]);
+        web.ready = 0;
+        web.problem =
+            Some(Problem { code: Problem::EXITED.into(), message: "ask @everyone\nresolved".into() });
         market.gas_payers[0].wei = U256::ZERO;
-        market
-            .leases
-            .extend((20..27).map(|id| LiveLease { workload: Err("refused".into()), ..lease(id, 9) }));
     });
     let end = EndedLease {
         id: 7,
+        name: Some("shop".into()),
         provider: 3,
         is_replica: false,
         reason: CloseReason::ProviderLost,
         stopped_at: NOW,
     };
-    let all = findings(&observation).into_iter().chain([of_end(&end)]);
+    let outages = vec![Outage { since: NOW - 7 * MINUTE, until: NOW }];
+    let (outage, _) = past_outages(&Service { outages, ..service() }).remove(0);
+    let all = findings(&observation).into_iter().map(|(_, finding)| finding).chain([of_end(&end), outage]);
     let lines: Vec<String> =
         all.map(|finding| Message::new(Change::New, finding, Address::ZERO, NOW).to_string()).collect();
     let without_time: Vec<&str> =
@@ -247,25 +263,14 @@ fn a_message_is_one_line_that_says_what_to_do() {
     assert_eq!(
         without_time,
         [
-            "critical [ether:0x0000000000000000000000000000000000000000] the signer of spending key ci has 0 ether, \
+            "critical [ether:0x0000000000000000000000000000000000000000] the signer of spending key ci: it has 0 ether, \
              which pays the gas of fewer than 5 leases. `iono spending-key deposit ci --ether AMOUNT` sends it more.",
-            "warning [lease:12:ending] lease 12 ends in 5h, at 2027-01-01T05:00:00Z. \
-             `iono extend 12 24h` pays for another day.",
-            "critical [lease:12:down] \"web\" of lease 12 has 0 of 1 containers ready; the provider says \
-             \"ask ＠everyone resolved\". `iono logs 12` may say more, and `iono close 12` ends the lease and its bill.",
-            "critical [provider:3:silent] provider 3 does not answer for leases 20, 21, 22, 23, 24 and 2 more: refused. \
-             A lease is billed unless it is paused; `iono close 20` works without the provider.",
-            "critical [lease:7:ended] lease 7 at provider 3 ended at 2027-01-01T00:00:00Z: the provider was proven down. \
-             Deploy it again.",
+            "critical [lease:12:down] lease 12: service `web` does not run: ask ＠everyone resolved. \
+             `iono logs 12` may say more, and `iono close 12` ends the lease and its bill.",
+            "critical [lease:7:ended] lease 7 (shop): it ended at 2027-01-01T00:00:00Z at provider 3: the provider was \
+             proven down. Deploy it again.",
+            "warning [service:chat:nothing_serves] service chat: No replica served for 7m, until 2027-01-01T00:00:00Z. \
+             `iono service status chat` and `iono service logs chat --controller` say more.",
         ]
     );
-}
-
-#[test]
-fn a_name_stands_for_the_findings_below_it() {
-    let observation = changed(|market| market.leases[0].is_paused = true);
-    let finding = &findings(&observation)[0];
-    let matches = ["lease", "lease:12", "lease:12:paused", "lease:1", "lease:12:p", ""]
-        .map(|name| finding.is_named(name));
-    assert_eq!(matches, [true, true, true, false, false, false]);
 }

@@ -4,7 +4,7 @@ use super::*;
 use crate::fixtures::{NOW, container, exit, market};
 
 fn end(id: u64, stopped_at: u64) -> EndedLease {
-    EndedLease { id, provider: 3, is_replica: false, reason: CloseReason::Expired, stopped_at }
+    EndedLease { id, name: None, provider: 3, is_replica: false, reason: CloseReason::Expired, stopped_at }
 }
 
 /// Records a look as a new process would.
@@ -30,6 +30,17 @@ fn each_end_is_reported_once_but_not_the_past_before_the_first_look() {
     market.ends.extend([end(12, NOW - 2 * DAY), end(14, NOW + DAY)]);
     assert_eq!(look(&mut history, &market), [12, 14]);
     assert!(look(&mut history, &market).is_empty());
+}
+
+#[test]
+fn an_end_has_the_name_that_its_lease_had() {
+    let mut history = History::default();
+    let mut market = market();
+    market.leases[0].health.name = Some("shop".into());
+    history.record(&market);
+    market.leases.clear();
+    market.ends.push(end(12, NOW));
+    assert_eq!(history.record(&market)[0].name.as_deref(), Some("shop"));
 }
 
 #[test]

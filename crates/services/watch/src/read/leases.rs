@@ -1,15 +1,15 @@
 //! Reads the account's leases. The chain gives the state of all of them in a few requests, and only the providers of
 //! those that run, or have just completed, are asked.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures::{StreamExt as _, stream};
 use iono_bindings::LeaseWords;
 use iono_client::chain::CONCURRENT_READS;
 use iono_client::funds::Access;
-use iono_client::lease::{LeaseOverview, LeaseSummary, ServiceSummary};
-use iono_client::spending_keys::{RenewalState, SpendingKey};
+use iono_client::lease::{LeaseHealth, ServiceSummary};
+use iono_client::spending_keys::{RenewalStatus, SpendingKey};
 use iono_client::{Client, Result};
 use iono_controller::groups;
 use iono_primitives::{CloseReason, LeaseState};
@@ -47,6 +47,7 @@ pub(super) async fn read(
             Phase::Ended(reason, stopped_at) if !history.knows_end(id) => {
                 market.ends.push(EndedLease {
                     id,
+                    name: None,
                     provider: words.provider,
                     is_replica: false,
                     reason,
@@ -59,7 +60,7 @@ pub(super) async fn read(
     }
     let replicas = replicas(keys, &wallets).await?;
     for end in &mut market.ends {
-        end.is_replica = replicas.contains(&end.id);
+        end.is_replica = replicas.contains_key(&end.id);
     }
     if live.is_empty() {
         return Ok(BTreeSet::new());
@@ -71,10 +72,15 @@ pub(super) async fn read(
     for (id, words) in live {
         // A lease that has closed since is an end of the next look.
         let Some(summary) = overview.list.leases.iter().find(|summary| summary.order == id) else { continue };
+        let Some(mut health) = overview.health_of(summary) else { continue };
+        health.replica_of = replicas.get(&id).cloned();
         if summary.access == Access::Owner && !overview.key_names.contains_key(&words.wallet) {
             own_wallets.insert(words.wallet);
         }
-        readings.push(live_lease(client, &overview, summary, words, replicas.contains(&id)));
+        // The overview asks only about the newest leases.
+        let was_asked = summary.services.is_some() || summary.provider_error.is_some();
+        let will_renew = overview.renewals.get(&id).is_some_and(RenewalStatus::will_renew);
+        readings.push(live_lease(client, health, words, was_asked, will_renew));
     }
     market.leases = stream::iter(readings).buffered(CONCURRENT_READS).collect().await;
     Ok(own_wallets)
@@ -96,13 +102,14 @@ fn phase(words: &LeaseWords, now: u64) -> Phase {
     }
 }
 
-/// The orders that controllers have placed for replicas in some wallets.
-async fn replicas(keys: &[SpendingKey], wallets: &BTreeSet<u64>) -> Result<BTreeSet<u64>> {
-    let mut orders = BTreeSet::new();
+/// The orders that controllers have placed for replicas in some wallets, with the names of their services.
+async fn replicas(keys: &[SpendingKey], wallets: &BTreeSet<u64>) -> Result<BTreeMap<u64, String>> {
+    let mut orders = BTreeMap::new();
     for key in keys.iter().filter(|key| wallets.contains(&key.wallet())) {
         for group in key.groups().await? {
-            if groups::service_of(group).is_some() {
-                orders.extend(key.orders_of(group, 0).await?);
+            if let Some(service) = groups::service_of(group) {
+                orders
+                    .extend(key.orders_of(group, 0).await?.into_iter().map(|order| (order, service.clone())));
             }
         }
     }
@@ -111,35 +118,19 @@ async fn replicas(keys: &[SpendingKey], wallets: &BTreeSet<u64>) -> Result<BTree
 
 async fn live_lease(
     client: &Client,
-    overview: &LeaseOverview,
-    summary: &LeaseSummary,
+    mut health: LeaseHealth,
     words: LeaseWords,
-    is_replica: bool,
+    was_asked: bool,
+    will_renew: bool,
 ) -> LiveLease {
-    let id = summary.order;
-    // A pause and a notice are findings of their own.
-    let has_own_finding = |state| matches!(state, RenewalState::NotActive | RenewalState::ProviderDrains);
-    let renewal = overview.renewals.get(&id).filter(|renewal| !has_own_finding(renewal.state));
-    let workload = match (&summary.services, &summary.provider_error) {
-        (Some(services), _) => Ok(services.clone()),
-        (None, Some(reason)) => Err(reason.clone()),
-        // The overview asks only about the newest leases.
-        (None, None) => ask_provider(client, id).await,
-    };
-    LiveLease {
-        id,
-        wallet: words.wallet,
-        token: words.token,
-        provider: words.provider,
-        is_replica,
-        is_paused: words.lease_state() == Some(LeaseState::Paused),
-        ends_at: summary.ends_at.unwrap_or(words.end),
-        ends_soon: summary.warning.is_some(),
-        daily_rent: words.rate().extension_cost(0, DAY, words.decimals, words.payer_fee),
-        renewal_problem: renewal.and_then(|renewal| renewal.problem()),
-        notice: overview.notices.get(&id).copied(),
-        workload,
+    if !was_asked {
+        match ask_provider(client, health.id).await {
+            Ok(services) => health.services = services,
+            Err(reason) => health.provider_error = Some(reason),
+        }
     }
+    let daily_rent = words.rate().extension_cost(0, DAY, words.decimals, words.payer_fee);
+    LiveLease { health, wallet: words.wallet, token: words.token, daily_rent, will_renew }
 }
 
 async fn ask_provider(client: &Client, lease: u64) -> Result<Vec<ServiceSummary>, String> {

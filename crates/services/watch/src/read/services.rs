@@ -1,11 +1,12 @@
 //! Reads the services as `iono service ls` shows them.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use iono_client::{Client, Result};
-use iono_controller::{Folder, ServiceKey, State, Status};
+use iono_controller::{Control as _, Folder, ServiceKey, State, Status};
 
-use crate::observation::{Condition, Service};
+use crate::observation::{Controller, Service};
 
 pub(super) async fn read(client: &Client, folder: &Path) -> Result<Vec<Service>> {
     let mut services = Vec::new();
@@ -14,13 +15,23 @@ pub(super) async fn read(client: &Client, folder: &Path) -> Result<Vec<Service>>
             continue;
         }
         if runs_elsewhere(client, folder, &status).await? {
-            // The status warns that no controller answers here, which is as it should be.
-            services.push(Service { condition: Condition::Good, warnings: Vec::new(), ..service(status) });
+            services.push(Service { controller: Controller::Elsewhere, ..service(status) });
         } else {
             services.push(service(status));
         }
     }
     Ok(services)
+}
+
+/// Those of some services whose controllers answer on this machine. It needs no chain.
+pub(super) async fn read_local(names: &BTreeSet<String>, folder: &Path) -> Vec<Service> {
+    let mut services = Vec::new();
+    for name in names {
+        let Ok(folder) = Folder::of_service(folder, name) else { continue };
+        let status = folder.status().await.ok().flatten();
+        services.extend(status.filter(|status| !status.state.may_be_replaced()).map(service));
+    }
+    services
 }
 
 async fn runs_elsewhere(client: &Client, folder: &Path, status: &Status) -> Result<bool> {
@@ -32,21 +43,14 @@ async fn runs_elsewhere(client: &Client, folder: &Path, status: &Status) -> Resu
 }
 
 fn service(status: Status) -> Service {
-    let condition = if status.state == State::NoController {
-        Condition::NoController
-    } else if !status.state.needs_attention() {
-        Condition::Good
-    } else if status.serving == 0 {
-        Condition::Down
-    } else {
-        Condition::Impaired
-    };
+    let has_controller = status.controller.is_some();
+    // A controller knows the primary only once it has read the vault, which also has the losses.
+    let has_read_vault = status.snapshots.is_none_or(|snapshots| snapshots.primary.is_some());
     Service {
-        first_end: status.replicas.iter().filter_map(|replica| replica.ends_at).min(),
         name: status.name,
-        state: status.state.to_string(),
-        condition,
-        message: status.message,
-        warnings: status.warnings,
+        controller: if has_controller { Controller::Answers } else { Controller::Missing },
+        knows_losses: has_controller && has_read_vault,
+        findings: status.findings,
+        outages: status.outages,
     }
 }

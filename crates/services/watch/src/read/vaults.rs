@@ -2,11 +2,12 @@
 
 use futures::future::join_all;
 use iono_client::{B256, Client, Result};
-use iono_storage::{Access, Alarm, VaultSummary};
+use iono_storage::{Access, VaultHealth, VaultSummary};
+use iono_time::unix_now;
 use iono_usage::UsageBook;
 
 use super::{Account, within_limit};
-use crate::observation::{Deletion, Vault, VaultHealth};
+use crate::observation::Vault;
 
 /// Only writes use it, and there are none.
 const SLICE_MIB: u8 = 16;
@@ -29,10 +30,11 @@ pub(super) async fn read(client: &Client, account: &Account) -> Result<Vec<Vault
         let is_closed = within_limit(book.fund(fund)).await?.settings.manager.is_zero();
         if !is_closed {
             checks.push(checked(&access, fund, name));
-        } else if let Some(alarm) = alarm {
+        } else if alarm.is_some() {
             // A closed vault has no indexer, by its owner's wish. It counts only until its holders have deleted it.
-            let health = VaultHealth { deletion: Some(deletion(alarm)), problem: None };
-            closed.push(Vault { fund, name, health: Ok(health) });
+            let mut health = VaultHealth::new(fund, name.as_deref());
+            health.alarm = alarm;
+            closed.push(Vault { fund, is_readable: true, findings: health.findings(unix_now()) });
         }
     }
     let mut vaults = join_all(checks).await;
@@ -42,25 +44,25 @@ pub(super) async fn read(client: &Client, account: &Account) -> Result<Vec<Vault
 
 async fn checked(access: &Access, fund: B256, name: Option<String>) -> Vault {
     let access = Access { name: fund.to_string(), ..access.clone() };
-    let health = within_limit(health(&access)).await.map_err(|failure| failure.message);
-    Vault { fund, name, health }
+    let name = name.as_deref();
+    match within_limit(health(&access, name)).await {
+        Ok(health) => Vault { fund, is_readable: true, findings: health.findings(unix_now()) },
+        Err(failure) => {
+            let findings = vec![VaultHealth::new(fund, name).unreadable(&failure.message)];
+            Vault { fund, is_readable: false, findings }
+        }
+    }
 }
 
-async fn health(access: &Access) -> Result<VaultHealth> {
+async fn health(access: &Access, name: Option<&str>) -> Result<VaultHealth> {
     let vault = iono_storage::Vault::open(access).await?;
     let status = vault.checked_status().await;
     vault.close().await;
-    let problem = match status {
-        Ok(status) if status.needs_attention() => {
-            Some(status.problem.unwrap_or_else(|| "some of its data has too few copies".to_owned()))
-        }
-        Ok(_) => vault.warning().map(str::to_owned),
+    let mut health = VaultHealth::of(&vault, name);
+    match status {
+        Ok(status) => health = health.with_status(&status),
         // The alarm is known all the same, and must not be lost.
-        Err(failure) => Some(failure.message),
-    };
-    Ok(VaultHealth { deletion: vault.alarm().cloned().map(deletion), problem })
-}
-
-fn deletion(alarm: Alarm) -> Deletion {
-    Deletion { cause: alarm.cause, at: alarm.deletes_at, remedy: alarm.remedy }
+        Err(failure) => health.problem = Some(failure.message),
+    }
+    Ok(health)
 }

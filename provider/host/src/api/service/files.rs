@@ -120,7 +120,7 @@ impl LeaseApiService {
             if manifest.is_some() && known.is_some_and(|known| !known.removed && known.kept.is_none()) {
                 return Err(being_stopped(lease));
             }
-            let hint = "only persistent volumes of a lease that you did not close are kept, for the time that the offer states";
+            let hint = "persistent volumes are kept for the time that the offer states, unless you delete them with `iono close`";
             return Err(ApiError::lease_closed(
                 format!("lease {lease} has ended, and none of its files are kept"),
                 hint,

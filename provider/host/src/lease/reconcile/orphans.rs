@@ -7,6 +7,7 @@ use iono_primitives::{CloseReason, LeaseId, LeaseState};
 
 use super::Reconciler;
 use crate::lease::actions;
+use crate::lease::ending::volumes_outlast_close;
 use crate::lease::next::Step;
 use crate::lease::snapshot::ObservedLeases;
 use crate::market::host_id::HostId;
@@ -23,8 +24,11 @@ impl Reconciler {
         }
     }
 
-    async fn may_have_volumes(&self, lease: LeaseId) -> bool {
+    async fn may_keep_volumes(&self, lease: LeaseId, reason: Option<CloseReason>) -> bool {
         let Ok(manifest) = self.node.manifests.get(lease).await else { return true };
+        if reason == Some(CloseReason::TenantClosed) {
+            return manifest.is_some_and(|sent| volumes_outlast_close(sent.manifest()));
+        }
         let services = manifest.iter().flat_map(|sent| &sent.manifest().services);
         services.flat_map(|service| &service.volumes).any(|volume| volume.kind == VolumeKind::Persistent)
     }
@@ -41,12 +45,7 @@ impl Reconciler {
             let head = self.node.view().head.number;
             let ours = HostId::of(&words) == self.node.host_id;
             let gone = match words.lease_state() {
-                // Its volumes may have to be kept.
-                Some(LeaseState::Closed)
-                    if ours && words.close_reason() != Some(CloseReason::TenantClosed) =>
-                {
-                    !self.may_have_volumes(lease).await
-                }
+                Some(LeaseState::Closed) if ours => !self.may_keep_volumes(lease, words.close_reason()).await,
                 Some(LeaseState::Closed) => true,
                 Some(LeaseState::None) => {
                     let mut leases = self.progress();

@@ -1,5 +1,7 @@
 use std::num::NonZeroU32;
 
+use iono_time::DAY;
+
 use super::*;
 use crate::vault::StoredRoles;
 
@@ -34,6 +36,30 @@ fn with_primary(primary: u64) -> Data {
     assert_eq!(begin(&mut data), None, "the vault is read first");
     data.end_task(found(Some(primary)));
     data
+}
+
+#[test]
+fn an_update_waits_for_its_snapshot_and_none_is_taken_while_containers_are_replaced() {
+    let mut data = with_primary(2);
+    data.postpone_snapshots(true);
+    assert_eq!(data.next_step(&settings()), None, "the first snapshot is due");
+    assert!(data.is_ready_for_update(2));
+
+    data.postpone_snapshots(false);
+    assert_eq!(begin(&mut data), Some(Step::Snapshot(2)));
+    assert!(!data.is_ready_for_update(2), "a snapshot has stopped it");
+    data.end_task(found(Some(2)));
+    observe(&mut data, &[(2, Activity::Serving)]);
+    assert_eq!(data.next_step(&settings()), None);
+
+    data.want_snapshot_for_update(true);
+    assert!(!data.is_ready_for_update(2));
+    assert_eq!(begin(&mut data), Some(Step::Snapshot(2)));
+    data.end_task(found(Some(2)));
+    observe(&mut data, &[(2, Activity::Serving)]);
+    data.want_snapshot_for_update(true);
+    assert!(data.is_ready_for_update(2));
+    assert_eq!(data.next_step(&settings()), None);
 }
 
 #[test]
@@ -137,9 +163,9 @@ fn a_long_snapshot_that_fails_is_not_repeated_at_once() {
 #[test]
 fn the_owner_learns_what_a_silent_primary_would_lose() {
     let mut data = with_primary(1);
-    assert_eq!(data.warning_of_silent_primary(), None);
+    assert_eq!(data.silent_primary("shop"), None);
     observe(&mut data, &[(1, Activity::Unreachable), (2, Activity::AwaitingRestore)]);
-    let warning = data.warning_of_silent_primary().expect("the primary is silent");
+    let warning = data.silent_primary("shop").expect("the primary is silent").text;
     assert!(warning.contains("There is no snapshot yet"), "{warning}");
 }
 

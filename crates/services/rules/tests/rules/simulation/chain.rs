@@ -6,6 +6,7 @@ use iono_service_rules::{Bidders, EndCause, Ended, ProviderId, ReplicaId, Versio
 use iono_time::HOUR;
 
 use super::market::Workload;
+use super::updates::Replacement;
 
 /// An amount counts against the limit in its own hour and in the 24 after it.
 const COUNTED_HOURS: u64 = 25;
@@ -38,6 +39,10 @@ pub(super) enum Call {
         id: ReplicaId,
         secs: u64,
     },
+    Update {
+        id: ReplicaId,
+        version: Version,
+    },
     Close {
         id: ReplicaId,
     },
@@ -69,6 +74,8 @@ pub(super) struct Rental {
     pub(super) provider: Option<ProviderId>,
     pub(super) hourly_price: u128,
     pub(super) workload: Workload,
+    /// How far its provider has come with its version, if it still runs the containers of another.
+    pub(super) replacement: Option<Replacement>,
     /// What counts against the limit for it, in the latest hour in which it has locked money.
     pub(super) charge: Charge,
 }

@@ -13,6 +13,7 @@ use iono_time::MINUTE;
 use super::chain::{self, Claimant, Stage};
 use super::controller::{Controller, request_secs};
 use super::market::{Conduct, Image, Seller};
+use super::updates::UpdateChecks;
 use super::world::{Event, Violation, World};
 
 /// Time beyond a rule's own: decisions can be a minute apart, and transactions take time.
@@ -35,6 +36,7 @@ pub(super) struct Checks {
     ordered_blind_after: Option<u64>,
     /// The target and the settings of its last decision, if its link was cut then.
     blind_target: Option<(u32, Settings)>,
+    updates: UpdateChecks,
 }
 
 impl Checks {
@@ -65,9 +67,10 @@ impl Checks {
                 }
                 Action::Order { version, .. } => self.check_order(version, world)?,
                 Action::Extend { .. } if !world.has_link() => world.count(Event::ExtensionWhileBlind),
-                Action::Extend { .. } => {}
+                Action::Extend { .. } | Action::Update { .. } | Action::SendManifest { .. } => {}
             }
         }
+        self.updates.check(controller, decision, world)?;
         self.check_blind_target(decision, world)?;
         self.check_billing(may_act, observation, world)
     }
@@ -219,7 +222,7 @@ fn check_money(decision: &Decision, world: &World) -> Result<(), Violation> {
                 }
                 amount += chain::rent(rental.hourly_price, secs);
             }
-            Action::Close { .. } => {}
+            Action::Close { .. } | Action::Update { .. } | Action::SendManifest { .. } => {}
         }
     }
     if amount > 0 && amount > key.limit_left(world.now).min(key.balance) {

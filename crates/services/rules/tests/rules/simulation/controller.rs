@@ -11,6 +11,7 @@ use rand::seq::SliceRandom as _;
 
 use super::chain::{self, Call, Claimant, ORDER_DEPOSIT, Rental, RunId, Stage};
 use super::market::{Conduct, Damage, Seller};
+use super::updates::needs_another_lease;
 use super::world::World;
 
 /// Longest time from a start, or from the return of the link, until a replica is probed.
@@ -82,8 +83,8 @@ impl Controller {
     }
 
     pub(super) fn act(&mut self, decision: &Decision, world: &mut World) {
-        self.draining_since.retain(|id, _| decision.draining.contains(id));
-        for id in &decision.draining {
+        self.draining_since.retain(|id, _| decision.draining.contains(id) || decision.held.contains(id));
+        for id in decision.draining.iter().chain(&decision.held) {
             self.draining_since.entry(*id).or_insert(world.now);
         }
         for action in &decision.actions {
@@ -92,6 +93,10 @@ impl Controller {
                 Action::Extend { replica, secs } => {
                     self.send_once(world, replica, Call::Extend { id: replica, secs })
                 }
+                Action::Update { replica, version } => {
+                    self.send_once(world, replica, Call::Update { id: replica, version })
+                }
+                Action::SendManifest { replica } => world.send_manifest(replica),
                 Action::Order { version, ref placement } => {
                     self.last_order = self.order(world, version, placement)
                 }
@@ -124,8 +129,7 @@ impl Controller {
     }
 
     fn send_once(&self, world: &mut World, replica: ReplicaId, call: Call) {
-        let is_for_replica =
-            |call: &Call| matches!(call, Call::Close { id } | Call::Extend { id, .. } if *id == replica);
+        let is_for_replica = |call: &Call| matches!(call, Call::Close { id } | Call::Extend { id, .. } | Call::Update { id, .. } if *id == replica);
         if !self.is_sending(world, is_for_replica) && world.now >= world.outages.sends {
             world.send(self.run, call);
         }
@@ -195,6 +199,8 @@ impl Controller {
                     .draining_since
                     .get(&rental.id)
                     .is_some_and(|since| world.now >= since + request_secs(rental.id));
+                let health =
+                    if is_probed { rental.workload.health(seller, world.now) } else { Health::Unreachable };
                 Phase::Running(Lease {
                     provider,
                     age_secs: world.now - rental.since,
@@ -202,12 +208,11 @@ impl Controller {
                     hourly_cost: rental.hourly_price,
                     can_extend: !is_draining,
                     has_notice: is_draining && is_probed,
-                    health: if is_probed {
-                        rental.workload.health(seller, world.now)
-                    } else {
-                        Health::Unreachable
-                    },
+                    health,
                     requests: if has_drained { 0 } else { world.load.min(1) },
+                    rollout: rental.rollout(health),
+                    takes_wanted: !needs_another_lease(world.settings.wanted),
+                    takes_fallback: true,
                 })
             }
         };

@@ -15,6 +15,7 @@ use super::checks::Checks;
 use super::controller::Controller;
 use super::faults::Fault;
 use super::market::{Conduct, Image};
+use super::watch::Watch;
 use super::world::{Event, Outages, START, Tally, Violation, World};
 
 /// A service has this long to reach its target once the faults have stopped. That is the longest pause between orders,
@@ -54,6 +55,7 @@ pub(super) struct History {
     eventful_until: u64,
     /// Number of replicas that have to be healthy after each step.
     least_healthy: usize,
+    watch: Watch,
 }
 
 impl History {
@@ -70,13 +72,17 @@ impl History {
         self.start_controller(Memory::default());
         if self.plot != Plot::Chaos {
             self.reach_target()?;
-            self.least_healthy = self.world.settings.min_replicas as usize;
+            // An update in place stops the only replica, and `updates` has the bounds of that.
+            let is_updated_in_place = self.world.settings.has_volumes && self.world.has_only_updates;
+            self.least_healthy =
+                if is_updated_in_place { 0 } else { self.world.settings.min_replicas as usize };
         }
         self.suffer()?;
         self.stop_faults();
         self.reach_target()?;
         self.check_spread()?;
         self.stay_at_target()?;
+        self.watch.check_calm()?;
         self.end_service()
     }
 
@@ -127,13 +133,14 @@ impl History {
     fn reach_target(&mut self) -> Result<(), Violation> {
         let deadline = self.world.now + RECOVERY_SECS;
         self.step()?;
-        while !self.is_at_target() {
+        // An idle service has all the replicas that it needs also while its version is rejected.
+        while !self.is_at_target() || self.is_good_version_rejected() {
             if self.world.now > deadline {
                 let rentals = &self.world.chain.rentals;
                 return Err(format!("the service is not at its target: {:?} {rentals:?}", self.status));
             }
             // Faults at two providers can make a good version look bad. The owner then follows the advice.
-            if self.trial() == Trial::Rejected && self.world.image(self.world.settings.wanted).is_good() {
+            if self.is_good_version_rejected() {
                 self.world.count(Event::GoodVersionRejected);
                 self.world.settings.attempt += 1;
                 self.status = None;
@@ -141,6 +148,10 @@ impl History {
             self.step()?;
         }
         Ok(())
+    }
+
+    fn is_good_version_rejected(&self) -> bool {
+        self.trial() == Trial::Rejected && self.world.image(self.world.settings.wanted).is_good()
     }
 
     /// Whether exactly the replicas that the load needs exist, and serve a good version, and `status` says so.
@@ -153,7 +164,8 @@ impl History {
         let version = if is_wanted_good { Some(settings.wanted) } else { settings.fallback };
         let sound = world
             .healthy()
-            .filter(|rental| Some(rental.version) == version && rental.workload.damage.is_none());
+            .filter(|rental| Some(rental.version) == version && rental.workload.damage.is_none())
+            .filter(|rental| rental.replacement.is_none());
         let Some(status) = &self.status else { return false };
         let has_state = |state| status.state == state || status.also.contains(&state);
         let is_told = has_state(if target == 0 { State::Idle } else { State::Ready });
@@ -223,6 +235,7 @@ impl History {
         if self.controllers.last().is_some_and(|(controller, _)| controller.is_dead) {
             self.kill(10);
         }
+        self.watch.step(self.controllers.iter().map(|(controller, _)| controller), &mut self.world)?;
         match self.world.healthy().count() {
             healthy if healthy < self.least_healthy => {
                 Err(format!("only {healthy} replicas are healthy, and {} should be", self.least_healthy))
@@ -242,7 +255,9 @@ impl History {
         }
         checks.check(controller, &observation, &decision, world)?;
         controller.act(&decision, world);
+        self.watch.note_decision(controller.run, &decision);
 
+        let is_holding = !decision.held.is_empty();
         let status = decision.status;
         if !controller.has_claim(world) {
             world.count(Event::State(status.state));
@@ -259,7 +274,7 @@ impl History {
         if is_changed && world.rng.random_bool(0.7) {
             self.saved_memory = controller.memory.clone();
         }
-        if is_changed || !world.chain.pool.is_empty() {
+        if is_changed || is_holding || !world.chain.pool.is_empty() {
             self.eventful_until = world.now + EVENTFUL_SECS;
         }
         if status.trial == Trial::Proven {

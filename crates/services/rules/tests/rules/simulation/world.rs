@@ -37,6 +37,12 @@ pub(super) enum Event {
     OrderOfOtherControllerRefused,
     MemoryLost,
     GoodVersionRejected,
+    DataLost,
+    OutageReported,
+    PastOutageReported,
+    SilentLook,
+    UpdateInPlace,
+    WayBackInPlace,
 }
 
 pub(super) type Tally = BTreeMap<Event, u64>;
@@ -69,6 +75,8 @@ pub(super) struct World {
     /// The runs whose last order has landed or failed, and whether it has landed.
     pub(super) receipts: BTreeMap<RunId, bool>,
     pub(super) tally: Tally,
+    /// Whether nothing but updates happens in this history.
+    pub(super) has_only_updates: bool,
     pub(super) is_traced: bool,
 }
 
@@ -124,6 +132,7 @@ impl World {
     /// Lets time pass. `live_runs` are the controllers that have not been killed.
     pub(super) fn advance(&mut self, secs: u64, live_runs: &[RunId]) -> Result<(), Violation> {
         self.now += secs;
+        self.replace_containers();
         if self.now < self.outages.blocks {
             return Ok(());
         }
@@ -166,11 +175,12 @@ impl World {
             return if secs >= BIDDING_SECS { self.match_order(position) } else { None };
         };
         let seller = self.seller(provider);
+        let running_secs = rental.workload.started_at.map_or(0, |time| self.now - time);
         match rental.stage {
             Stage::Running { ends_at } if self.now >= ends_at => Some(EndCause::Expired),
             Stage::Running { .. } => match rental.workload.health(seller, self.now) {
                 Health::NotServing(Problem::Crashes)
-                    if secs >= CRASH_LIMIT_SECS && !rental.workload.comes_and_goes() =>
+                    if running_secs >= CRASH_LIMIT_SECS && !rental.workload.comes_and_goes() =>
                 {
                     Some(EndCause::Workload(provider, Problem::Crashes))
                 }
@@ -239,7 +249,8 @@ impl World {
             }
             Call::Extend { id, secs } if self.pay_gas(1) => self.extend(id, secs),
             Call::Close { id } if self.pay_gas(1) => self.end(id, EndCause::Other),
-            Call::Extend { .. } | Call::Close { .. } => {}
+            Call::Update { id, version } if self.pay_gas(1) => self.agree_on(id, version),
+            Call::Extend { .. } | Call::Update { .. } | Call::Close { .. } => {}
         }
         Ok(())
     }
@@ -274,6 +285,7 @@ impl World {
             provider: None,
             hourly_price: 0,
             workload: Workload { image: self.image(version), started_at: None, damage: None },
+            replacement: None,
             charge,
         };
         self.chain.rentals.push(rental);

@@ -20,6 +20,19 @@ fn a_failed_replica_is_replaced_after_the_grace_time_and_closed_when_the_new_one
 }
 
 #[test]
+fn the_requests_at_a_failed_replica_get_the_drain_time_while_its_provider_answers() {
+    for (health, is_closed_at_once) in [(HANGS, false), (Health::Unreachable, true)] {
+        let mut scene = Scene::steady(2, 2);
+        scene.lease(2).health = health;
+        scene.lease(2).requests = 1;
+        assert_eq!(scene.secs_until_order(HOUR), Some(30));
+        scene.add(OLD, 4, Health::Serving);
+        assert_eq!(!closed(&scene.after(MINUTE)).is_empty(), is_closed_at_once, "{health:?}");
+        assert_eq!(closed(&scene.after(MINUTE)), [(2, CloseReason::Replaced)], "{health:?}");
+    }
+}
+
+#[test]
 fn a_replica_that_comes_and_goes_is_replaced_unless_it_is_up_ten_times_as_long() {
     for (down_secs, up_secs, is_replaced) in [(29, 300, false), (5, 60, false), (5, 20, true), (20, 1, true)]
     {

@@ -1,6 +1,6 @@
 //! Extensions, and what comes first when the limit, the balance or the ether is short.
 
-use iono_service_rules::{Health, KeyState, Phase, State};
+use iono_service_rules::{Health, KeyState, LimitNeeds, Phase, ReplicaCosts, State};
 use iono_time::{HOUR, MINUTE};
 
 use super::scene::{HANGS, HOURLY_COST, OLD, ORDER_RESERVE, Scene, extended, ordered};
@@ -152,5 +152,16 @@ fn the_last_ether_is_kept_for_extensions_and_closes() {
         assert_eq!(!extended(&decision).is_empty(), is_extended, "{transactions_left}");
         assert_eq!(ordered(&decision).is_some(), is_ordered, "{transactions_left}");
         assert_eq!([vec![decision.status.state], decision.status.also].concat(), states);
+    }
+}
+
+#[test]
+fn a_daily_limit_has_to_cover_an_order_beside_the_running_replicas() {
+    let costs = ReplicaCosts { order_reserve: 9_000, match_fee: 50, hourly_rent: 10, provider_gas: 700 };
+    // The least number of replicas, and the limits that replace one of them at the start and at any time.
+    for (min_replicas, at_start, at_any_time) in
+        [(0, 10_000, 10_950), (1, 10_000, 10_950), (3, 12_000, 14_850)]
+    {
+        assert_eq!(LimitNeeds::of(costs, min_replicas, 6 * HOUR), LimitNeeds { at_start, at_any_time });
     }
 }

@@ -3,7 +3,7 @@
 use iono_service_rules::{
     Action, Bidders, ChainView, Claim, CloseReason, Decision, Eligibility, EndCause, Ended, Funds, Health,
     KeyState, LastOrder, Lease, Memory, Observation, Phase, Problem, Provider, ProviderId, Replica,
-    ReplicaId, Settings, State, Times, Version, decide,
+    ReplicaId, Rollout, Settings, State, Times, Version, decide,
 };
 use iono_time::{DAY, HOUR, YEAR};
 
@@ -50,6 +50,7 @@ impl Scene {
             max_replicas,
             surge: 1,
             requests_per_replica: 4,
+            has_volumes: false,
             times: Times::default(),
         };
         let funds = Funds {
@@ -84,6 +85,9 @@ impl Scene {
             has_notice: false,
             health,
             requests: 0,
+            rollout: Rollout::Done,
+            takes_wanted: true,
+            takes_fallback: true,
         };
         self.add_in(version, Phase::Running(lease))
     }

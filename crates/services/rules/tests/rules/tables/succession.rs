@@ -267,3 +267,19 @@ fn only_a_lease_that_the_vault_knows_gives_the_last_snapshot() {
         assert_eq!(is_known_to_vault(2, recorded, saved), expected, "{recorded:?} {saved:?}");
     }
 }
+
+#[test]
+fn only_a_handover_without_a_loss_saves_the_former_primary() {
+    // The successor, whether it lacks writes, the next primary, and the replica whose volumes may be deleted.
+    for (successor, is_lossy, next_primary, expected) in [
+        (Some(2), false, 2, Some(1)),
+        (Some(2), true, 2, None),
+        (Some(2), false, 1, None),
+        (Some(1), false, 1, None),
+        (None, false, 2, None),
+    ] {
+        let before = Roles { primary: Some(1), successor, is_lossy };
+        let next = Roles { primary: Some(next_primary), ..Roles::default() };
+        assert_eq!(before.saved_by(next), expected, "{before:?} to {next:?}");
+    }
+}

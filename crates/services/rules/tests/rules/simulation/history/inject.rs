@@ -58,7 +58,7 @@ impl History {
             | Fault::KeyExpires
             | Fault::KeyStolen => self.harm_key(fault, until),
             Fault::GoodUpdate => {
-                let image = good_image(&mut world.rng);
+                let image = good_image(&world.settings, &mut world.rng);
                 self.update(image);
             }
             Fault::UpdateNeverStarts => {
@@ -66,6 +66,8 @@ impl History {
                 self.update(image);
             }
             Fault::UpdateCrashesLater => self.update(Image::CrashesAfterAnswering),
+            // A service with volumes has exactly one replica.
+            Fault::RangeChanges if world.settings.has_volumes => {}
             Fault::RangeChanges => {
                 world.settings.min_replicas = world.rng.random_range(0..=3);
                 world.settings.max_replicas = world.rng.random_range(world.settings.min_replicas.max(1)..=5);
@@ -188,6 +190,7 @@ impl History {
         self.status = None;
         self.eventful_until = self.world.now + EVENTFUL_SECS;
         self.world.trace(format_args!("run {} starts; memory: {}", self.runs, memory != Memory::default()));
+        self.watch.follow(self.runs, memory != Memory::default());
         let controller = Controller::start(self.runs, memory, self.asks_providers, &mut self.world);
         self.controllers.push((controller, Checks::default()));
     }

@@ -12,6 +12,7 @@ use super::{History, Plot};
 use crate::simulation::chain::{self, Chain, Key, MAX_HOURLY_PRICE};
 use crate::simulation::faults::Fault;
 use crate::simulation::market::{Conduct, Image, Seller};
+use crate::simulation::watch::Watch;
 use crate::simulation::world::{Outages, START, Tally, World};
 
 /// A daily limit or a balance that no history uses up.
@@ -29,7 +30,7 @@ impl History {
         };
         let settings = settings(plot, &mut rng);
         let has_bad_image = plot == Plot::Chaos && rng.random_ratio(1, 10);
-        let image = if has_bad_image { bad_image(&mut rng) } else { good_image(&mut rng) };
+        let image = if has_bad_image { bad_image(&mut rng) } else { good_image(&settings, &mut rng) };
         let daily_limit = if plot == Plot::TightLimit { tight_limit(&settings) } else { AMPLE_MONEY };
         let asks_providers = rng.random_bool(0.5);
         let world = World {
@@ -41,6 +42,7 @@ impl History {
             load: rng.random_range(0..=1) * rng.random_range(0..=12),
             receipts: BTreeMap::new(),
             tally: Tally::new(),
+            has_only_updates: matches!(plot, Plot::Harmless(Fault::GoodUpdate | Fault::UpdateNeverStarts)),
             is_traced,
             settings,
             rng,
@@ -58,13 +60,19 @@ impl History {
             status_version: Version(0),
             eventful_until: u64::MAX,
             least_healthy: 0,
+            watch: Watch::new(seed),
         }
     }
 }
 
 fn settings(plot: Plot, rng: &mut StdRng) -> Settings {
-    let min_replicas = rng.random_range(u32::from(plot != Plot::Chaos)..=3);
-    let extra_replicas = if plot == Plot::TightLimit { 4 } else { rng.random_range(0..=2) };
+    let has_volumes = plot != Plot::TightLimit && rng.random_ratio(1, 4);
+    let (min_replicas, extra_replicas) = match plot {
+        _ if has_volumes => (1, 0),
+        Plot::TightLimit => (rng.random_range(1..=3), 4),
+        Plot::Harmless(_) => (rng.random_range(1..=3), rng.random_range(0..=2)),
+        Plot::Chaos => (rng.random_range(0..=3), rng.random_range(0..=2)),
+    };
     // Most histories have short leases, so that extensions meet their faults.
     let has_default_lease = plot == Plot::TightLimit || rng.random_ratio(1, 10);
     let times =
@@ -77,6 +85,7 @@ fn settings(plot: Plot, rng: &mut StdRng) -> Settings {
         max_replicas: (min_replicas + extra_replicas).max(1),
         surge: if rng.random_ratio(1, 4) { 2 } else { 1 },
         requests_per_replica: 4,
+        has_volumes,
         times,
     }
 }
@@ -103,8 +112,10 @@ fn sellers(plot: Plot, rng: &mut StdRng) -> Vec<Seller> {
     (0..count).map(seller).collect()
 }
 
-pub(super) fn good_image(rng: &mut StdRng) -> Image {
-    Image::Good { start_secs: *[2, 10, 40, 300].choose(rng).expect("there are times") }
+/// With volumes, a version that takes minutes to start needs a longer grace time than the usual one.
+pub(super) fn good_image(settings: &Settings, rng: &mut StdRng) -> Image {
+    let times: &[u64] = if settings.has_volumes { &[2, 10, 20] } else { &[2, 10, 40, 300] };
+    Image::Good { start_secs: *times.choose(rng).expect("there are times") }
 }
 
 pub(super) fn bad_image(rng: &mut StdRng) -> Image {

@@ -1,11 +1,11 @@
 use iono_time::DAY;
 
 use self::Look::{Absent, Present};
+use super::Change::{New, Obsolete, Reminder, Resolved, Worse};
+use super::Sight::{Gone, Seen, Unseen};
 use super::*;
-use crate::finding::Kind;
 use crate::finding::Severity::{Critical, Info, Warning};
-use crate::message::Change::{New, Obsolete, Reminder, Resolved, Worse};
-use crate::observation::Sight::{Gone, Seen, Unseen};
+use crate::finding::{About, Kind};
 
 const TIMING: Timing = Timing { patience_seconds: 300, reminder_seconds: Some(DAY) };
 
@@ -17,18 +17,18 @@ enum Look {
 }
 
 fn finding() -> Finding {
-    Finding::new("chain".into(), Kind::Chain, Subject::Chain, String::new(), String::new())
+    About::new("chain", "the chain").finding(Kind::Chain, "", "", "")
 }
 
 /// Each step has its time, what is seen, and what has to be reported. The watcher restarts before each.
 fn check(finding: &Finding, timing: Timing, steps: &[(u64, Look, Option<Change>)]) {
-    let mut stored = serde_json::to_string(&Tracker::default()).unwrap();
+    let mut stored = serde_json::to_string(&Tracker::<u8>::default()).unwrap();
     for &(now, look, expected) in steps {
-        let mut tracker: Tracker = serde_json::from_str(&stored).unwrap();
+        let mut tracker: Tracker<u8> = serde_json::from_str(&stored).unwrap();
         let reports = match look {
             Present(severity, level) => {
-                let present = finding.clone().with_severity(severity).with_level(level);
-                tracker.update(vec![present.clone(), present], |_| Seen, timing, now)
+                let present = finding.clone().with_severity(severity).worse_by(level);
+                tracker.update(vec![(0, present.clone()), (0, present)], |_| Seen, timing, now)
             }
             Absent(sight) => tracker.update(Vec::new(), |_| sight, timing, now),
         };
@@ -106,9 +106,37 @@ fn what_often_passes_has_to_last_and_to_stay_away() {
 fn only_reported_findings_are_open_and_ignored_ones_are_forgotten() {
     let mut tracker = Tracker::default();
     let waiting = Finding { name: "vaults".into(), ..finding().once_it_has_lasted() };
-    tracker.update(vec![finding(), waiting.clone()], |_| Seen, TIMING, 0);
+    tracker.update(vec![(0, finding()), (0, waiting.clone())], |_| Seen, TIMING, 0);
     assert_eq!(tracker.open().collect::<Vec<_>>(), [&finding()]);
     assert_eq!(tracker.waiting().collect::<Vec<_>>(), [&waiting]);
     tracker.forget(|finding| finding.is_named("chain"));
     assert!(tracker.update(Vec::new(), |_| Seen, TIMING, 1).is_empty());
+}
+
+#[test]
+fn the_patience_counts_from_a_known_start_unless_that_is_later_than_the_first_look() {
+    let started_at = |since| finding().once_it_has_lasted().with_start(since);
+    check(&started_at(700), TIMING, &[(1_000, Present(Critical, 0), Some(New))]);
+    check(
+        &started_at(900),
+        TIMING,
+        &[(1_000, Present(Critical, 0), None), (1_200, Present(Critical, 0), Some(New))],
+    );
+    check(
+        &started_at(9_000),
+        TIMING,
+        &[(1_000, Present(Critical, 0), None), (1_300, Present(Critical, 0), Some(New))],
+    );
+}
+
+#[test]
+fn what_has_lasted_between_two_looks_is_reported_once() {
+    let started_at = |since| finding().once_it_has_lasted().with_start(since);
+    let mut tracker = Tracker::default();
+    assert!(!tracker.note_past(&started_at(0), 299, TIMING, 1_000), "it is too short");
+    assert!(tracker.note_past(&started_at(400), 700, TIMING, 1_000));
+    assert!(!tracker.note_past(&started_at(400), 700, TIMING, 1_100), "it is known");
+
+    assert_eq!(tracker.update(vec![(0, started_at(2_000))], |_| Seen, TIMING, 2_400).len(), 1);
+    assert!(!tracker.note_past(&started_at(2_000), 2_500, TIMING, 2_600), "it was reported while it held");
 }

@@ -1,0 +1,82 @@
+//! `iono status`, `iono logs` and `iono shell`, which take a lease or the name of a service.
+
+use iono_client::{Lease, Result};
+use iono_lease_api::LogQuery;
+use iono_time::machine_unix_now;
+
+use super::lease_name;
+use crate::args::lease::{Logs, Shell, Status};
+#[cfg(feature = "services")]
+use crate::args::service::Named;
+use crate::context::Context;
+use crate::output::Report;
+
+/// What the argument stands for.
+enum Target {
+    Lease(Lease),
+    #[cfg(feature = "services")]
+    Service(Named),
+}
+
+pub(super) async fn status(context: &Context, args: &Status) -> Result<Report> {
+    match find(context, &args.lease).await? {
+        Target::Lease(lease) => super::status::of_lease(context, &lease).await,
+        #[cfg(feature = "services")]
+        Target::Service(service) => super::service::status(context, &service).await,
+    }
+}
+
+pub(super) async fn logs(context: &Context, args: &Logs) -> Result<Report> {
+    let query = LogQuery {
+        service: args.service.clone(),
+        follow: args.follow,
+        tail: args.tail,
+        since: args.since.map(|since| machine_unix_now().saturating_sub(since.as_secs())),
+    };
+    match find(context, &args.lease).await? {
+        Target::Lease(lease) => super::logs::of_lease(context, &lease, &query).await,
+        #[cfg(feature = "services")]
+        Target::Service(service) => super::service::logs::of_replicas(context, &service, &query).await,
+    }
+}
+
+pub(super) async fn shell(context: &Context, args: &Shell) -> Result<Report> {
+    match find(context, &args.lease).await? {
+        Target::Lease(lease) => super::shell::in_lease(context, &lease, args).await,
+        #[cfg(feature = "services")]
+        Target::Service(service) => {
+            let replica = super::service::main_replica(context, &service).await?;
+            super::shell::in_lease(context, &replica, args).await
+        }
+    }
+}
+
+/// A name that leads to one lease which has not ended means that lease, also if a service has it too.
+async fn find(context: &Context, text: &str) -> Result<Target> {
+    let found = lease_name::find(context, text).await;
+    #[cfg(feature = "services")]
+    if means_service(context, text, found.as_ref().ok()).await? {
+        return Ok(Target::Service(Named { name: text.to_owned(), wallet: None }));
+    }
+    found.map(Target::Lease)
+}
+
+#[cfg(feature = "services")]
+async fn means_service(context: &Context, text: &str, lease: Option<&Lease>) -> Result<bool> {
+    use iono_client::leases::{lease_words, state_name};
+    use iono_controller::{ServiceKey, groups};
+
+    if text.parse::<u64>().is_ok() || groups::check_name(text).is_err() {
+        return Ok(false);
+    }
+    let client = context.client().await?;
+    if let Some(lease) = lease
+        && state_name(&lease_words(client.chain(), lease.id()).await?) != "closed"
+    {
+        return Ok(false);
+    }
+    match ServiceKey::find(client, text, None).await? {
+        Some(service) => service.is_live().await,
+        None => Ok(false),
+    }
+}

@@ -1,0 +1,222 @@
+//! Decides which findings are new, worse, to be repeated or resolved.
+
+use std::collections::BTreeMap;
+
+use iono_time::WEEK;
+use serde::{Deserialize, Serialize};
+
+use crate::finding::{Finding, Severity};
+
+/// A reported episode is forgotten when no look has had it for this long.
+const EPISODE_MEMORY_SECONDS: u64 = WEEK;
+
+/// When findings are reported.
+#[derive(Debug, Clone, Copy)]
+pub struct Timing {
+    /// How long a matter that often passes by itself has to last, and to stay away, until that is reported.
+    pub patience_seconds: u64,
+    /// After how long a finding that still holds is repeated; `None` for never.
+    pub reminder_seconds: Option<u64>,
+}
+
+/// Why a finding is reported.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Change {
+    /// It has begun to hold.
+    New,
+    /// Its deadline has come nearer, or it has become more severe.
+    Worse,
+    /// It still holds.
+    Reminder,
+    /// It holds no longer.
+    Resolved,
+    /// The thing that it was about has ended.
+    Obsolete,
+    /// It has happened, and no further message follows.
+    Event,
+}
+
+/// What the absence of a finding means.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Sight {
+    /// Its subject was read, so the matter is over.
+    Seen,
+    /// Its subject could not be read, so nothing is known.
+    Unseen,
+    /// Its subject has ended.
+    Gone,
+}
+
+/// The findings that hold. Each has a subject `S`, which has to be read to tell whether it still does.
+///
+/// Times are the watching machine's, in unix seconds, since they have to pass without the chain too.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Tracker<S> {
+    entries: BTreeMap<String, Entry<S>>,
+    /// When a look has last had each reported episode: a finding with the time at which it began.
+    #[serde(default)]
+    episodes: BTreeMap<String, u64>,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+struct Entry<S> {
+    #[serde(rename = "finding")]
+    last_seen: Observed<S>,
+    first_seen_at: u64,
+    absent_since: Option<u64>,
+    reported: Option<Reported>,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+struct Observed<S> {
+    subject: S,
+    #[serde(flatten)]
+    finding: Finding,
+}
+
+/// What the tenant was last told.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+struct Reported {
+    at: u64,
+    severity: Severity,
+    level: u64,
+}
+
+/// What becomes of a finding that a look does not have.
+enum Fate {
+    Kept,
+    Forgotten,
+    Ended(Change),
+}
+
+impl<S> Default for Tracker<S> {
+    fn default() -> Self {
+        Self { entries: BTreeMap::new(), episodes: BTreeMap::new() }
+    }
+}
+
+impl<S> Tracker<S> {
+    /// Takes the findings of one look with their subjects, and returns what has to be reported.
+    pub fn update(
+        &mut self,
+        findings: Vec<(S, Finding)>,
+        sight: impl Fn(&S) -> Sight,
+        timing: Timing,
+        now: u64,
+    ) -> Vec<(Change, Finding)> {
+        self.episodes.retain(|_, seen_at| now.saturating_sub(*seen_at) < EPISODE_MEMORY_SECONDS);
+        let mut absent = std::mem::take(&mut self.entries);
+        let mut reports = Vec::new();
+        for (subject, finding) in findings {
+            let name = finding.name.clone();
+            // Two spending keys can have the same signer.
+            if self.entries.contains_key(&name) {
+                continue;
+            }
+            let last_seen = Observed { subject, finding };
+            let mut entry = match absent.remove(&name) {
+                Some(known) => Entry { last_seen, absent_since: None, ..known },
+                None => Entry { last_seen, first_seen_at: now, absent_since: None, reported: None },
+            };
+            if let Some(change) = entry.change_while_present(timing, now) {
+                reports.push((change, entry.finding().clone()));
+            }
+            if let Some(episode) = episode_of(entry.finding()).filter(|_| entry.reported.is_some()) {
+                self.episodes.insert(episode, now);
+            }
+            self.entries.insert(name, entry);
+        }
+        for (name, mut entry) in absent {
+            match entry.fate_while_absent(sight(&entry.last_seen.subject), timing, now) {
+                Fate::Kept => _ = self.entries.insert(name, entry),
+                Fate::Forgotten => {}
+                Fate::Ended(change) => reports.push((change, entry.last_seen.finding)),
+            }
+        }
+        reports
+    }
+
+    /// Takes a finding that has held from its start until `ended_at`. Returns whether it has to be reported as an event,
+    /// since it has outlasted the patience and no look has reported it.
+    pub fn note_past(&mut self, finding: &Finding, ended_at: u64, timing: Timing, now: u64) -> bool {
+        let Some((episode, since)) = episode_of(finding).zip(finding.since) else { return false };
+        let has_lasted = ended_at.saturating_sub(since) >= timing.patience_seconds;
+        has_lasted && self.episodes.insert(episode, now).is_none()
+    }
+
+    /// Forgets findings without a word.
+    pub fn forget(&mut self, is_ignored: impl Fn(&Finding) -> bool) {
+        self.entries.retain(|_, entry| !is_ignored(entry.finding()));
+    }
+
+    /// The findings that were reported and are not resolved.
+    pub fn open(&self) -> impl Iterator<Item = &Finding> {
+        self.entries.values().filter(|entry| entry.reported.is_some()).map(Entry::finding)
+    }
+
+    /// The findings that have not lasted long enough to be reported.
+    pub fn waiting(&self) -> impl Iterator<Item = &Finding> {
+        self.entries.values().filter(|entry| entry.reported.is_none()).map(Entry::finding)
+    }
+}
+
+fn episode_of(finding: &Finding) -> Option<String> {
+    Some(format!("{} since {}", finding.name, finding.since?))
+}
+
+impl<S> Entry<S> {
+    fn finding(&self) -> &Finding {
+        &self.last_seen.finding
+    }
+
+    fn change_while_present(&mut self, timing: Timing, now: u64) -> Option<Change> {
+        let change = self.due_change(timing, now);
+        let Finding { severity, level, may_pass, .. } = *self.finding();
+        if change.is_some() {
+            self.reported = Some(Reported { at: now, severity, level });
+        } else if let Some(reported) = self.reported.as_mut().filter(|_| !may_pass) {
+            // A lease that was extended a little is reported again when its end comes near again. What swings by
+            // itself is reported only at a new peak.
+            reported.severity = severity;
+            reported.level = level;
+        }
+        change
+    }
+
+    fn due_change(&self, timing: Timing, now: u64) -> Option<Change> {
+        let Some(reported) = self.reported else {
+            // The start may come from another machine's clock, which must not put the report off.
+            let since = self.finding().since.unwrap_or(now).min(self.first_seen_at);
+            return self.has_lasted(since, timing, now).then_some(Change::New);
+        };
+        if self.finding().severity > reported.severity || self.finding().level > reported.level {
+            return Some(Change::Worse);
+        }
+        let is_due = now.saturating_sub(reported.at) >= timing.reminder_seconds?;
+        (is_due && self.finding().severity > Severity::Info).then_some(Change::Reminder)
+    }
+
+    fn fate_while_absent(&mut self, sight: Sight, timing: Timing, now: u64) -> Fate {
+        match sight {
+            Sight::Unseen => Fate::Kept,
+            Sight::Seen | Sight::Gone if self.reported.is_none() => Fate::Forgotten,
+            Sight::Gone => Fate::Ended(Change::Obsolete),
+            Sight::Seen => {
+                let absent_since = *self.absent_since.get_or_insert(now);
+                if self.has_lasted(absent_since, timing, now) {
+                    Fate::Ended(Change::Resolved)
+                } else {
+                    Fate::Kept
+                }
+            }
+        }
+    }
+
+    fn has_lasted(&self, since: u64, timing: Timing, now: u64) -> bool {
+        !self.finding().may_pass || now.saturating_sub(since) >= timing.patience_seconds
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,218 @@
+//! The findings of leases, which `iono status`, `iono ps`, `iono watch` and the portal all show. Nothing here does I/O.
+
+mod providers;
+mod workload;
+
+use iono_health::{About, Finding, Kind, Severity};
+use iono_lease_api::{LimitHit, Notice};
+use iono_time::{DAY, HOUR, unix_now};
+
+use super::{LeaseDetails, LeaseOverview, LeaseSummary, ServiceSummary};
+use crate::spending_keys::{RenewalState, RenewalStatus};
+use crate::time::{format_span, format_timestamp};
+
+/// What decides about the findings of a lease that is active or paused.
+#[derive(Debug, Clone, Default)]
+#[non_exhaustive]
+pub struct LeaseHealth {
+    /// Its number.
+    pub id: u64,
+    /// The tenant's name for it.
+    pub name: Option<String>,
+    /// The service whose controller extends and replaces it.
+    pub replica_of: Option<String>,
+    /// Its provider's number.
+    pub provider: u32,
+    /// Whether it is paused.
+    pub is_paused: bool,
+    /// The end of its paid time, in unix seconds.
+    pub ends_at: u64,
+    /// The time until then by the chain's clock.
+    pub seconds_left: u64,
+    /// Whether that end is near enough for a finding, and no renewal will move it.
+    pub ends_soon: bool,
+    /// Why it will not be renewed although it is marked, and what to do.
+    pub renewal_problem: Option<&'static str>,
+    /// The notice of its provider, if that drains.
+    pub notice: Option<Notice>,
+    /// Its services. There are none unless its provider has answered.
+    pub services: Vec<ServiceSummary>,
+    /// Why its provider has not answered.
+    pub provider_error: Option<String>,
+    /// Whether it is billed, and its provider has no manifest.
+    pub lacks_manifest: bool,
+    /// The limits that its replicas have reached.
+    pub limits_hit: Vec<LimitHit>,
+    /// When its present series of crashes was first seen, in unix seconds. Only a reader with a memory knows that.
+    pub crashing_since: Option<u64>,
+}
+
+impl LeaseHealth {
+    /// The findings of some leases. One about a provider stands for all of them that are there.
+    pub fn findings_of(leases: &[Self]) -> Vec<Finding> {
+        leases.iter().flat_map(Self::own_findings).chain(Self::findings_of_providers(leases)).collect()
+    }
+
+    /// The findings of this lease and of its provider.
+    pub fn findings(&self) -> Vec<Finding> {
+        Self::findings_of(std::slice::from_ref(self))
+    }
+
+    /// The findings that are not about its provider.
+    pub fn own_findings(&self) -> Vec<Finding> {
+        let mut findings = Vec::from_iter(self.crash());
+        findings.extend(self.restored());
+        // Its controller extends and replaces a replica, and the service's findings say if that fails.
+        if self.replica_of.is_some() {
+            return findings;
+        }
+        findings.extend([self.ending(), self.renewal(), self.paused()].into_iter().flatten());
+        findings.extend([self.missing_manifest(), self.down()].into_iter().flatten());
+        findings.extend(self.limits());
+        findings
+    }
+
+    /// Adds what decides whether the lease can go on.
+    #[must_use]
+    pub fn with_outlook(self, renewal: Option<&RenewalStatus>, notice: Option<Notice>) -> Self {
+        // A pause and a notice are findings of their own.
+        let has_own_finding = |state| matches!(state, RenewalState::NotActive | RenewalState::ProviderDrains);
+        let renewal = renewal.filter(|renewal| !has_own_finding(renewal.state));
+        Self { renewal_problem: renewal.and_then(RenewalStatus::problem), notice, ..self }
+    }
+
+    /// A lease as findings name it.
+    pub fn about(id: u64, name: Option<&str>) -> About {
+        let title = name.map_or_else(|| format!("lease {id}"), |name| format!("lease {id} ({name})"));
+        About::new(format!("lease:{id}"), title)
+    }
+
+    fn finding(&self, kind: Kind, matter: &str, text: String, remedy: String) -> Finding {
+        Self::about(self.id, self.shown_name()).finding(kind, matter, text, remedy)
+    }
+
+    fn shown_name(&self) -> Option<&str> {
+        self.replica_of.as_deref().or(self.name.as_deref())
+    }
+
+    /// The chain's time. Past the end nothing is left to count from, so this machine's clock stands in.
+    fn now(&self) -> u64 {
+        match self.seconds_left {
+            0 => unix_now().max(self.ends_at),
+            seconds_left => self.ends_at.saturating_sub(seconds_left),
+        }
+    }
+
+    fn ending(&self) -> Option<Finding> {
+        if !self.ends_soon || self.is_paused {
+            return None;
+        }
+        let text = format!("it ends in {}, at {}", format_span(self.seconds_left), date(self.ends_at));
+        let remedy = match self.notice {
+            Some(_) => {
+                "Its provider has given notice and extends no lease, so move it to another one".to_owned()
+            }
+            None => format!("`iono extend {} 24h` pays for another day", self.id),
+        };
+        let finding = self.finding(Kind::Ending, "ending", text, remedy);
+        Some(finding.with_deadline(self.ends_at, self.now()).critical_if(self.seconds_left < HOUR))
+    }
+
+    fn renewal(&self) -> Option<Finding> {
+        let id = self.id;
+        let text =
+            format!("it will not be renewed, and ends at {}: {}", date(self.ends_at), self.renewal_problem?);
+        let remedy =
+            format!("`iono status {id}` shows the renewal, and `iono extend {id} 24h` pays for another day");
+        let mut finding = self.finding(Kind::Renewal, "renewal", text, remedy);
+        // The level stays, since the lease's end is a finding of its own when it comes near.
+        finding.deadline = Some(self.ends_at);
+        Some(finding.critical_if(self.seconds_left < DAY))
+    }
+
+    fn paused(&self) -> Option<Finding> {
+        if !self.is_paused {
+            return None;
+        }
+        let text = format!("it is paused at provider {}, and is not billed", self.provider);
+        let remedy = format!(
+            "`iono status {}` says why, and sends the manifest again if the provider has lost it",
+            self.id
+        );
+        let finding = self.finding(Kind::Paused, "paused", text, remedy);
+        Some(finding.with_severity(Severity::Critical).once_it_has_lasted())
+    }
+}
+
+impl LeaseSummary {
+    /// What decides about its findings; `None` unless it is active or paused.
+    pub fn health(&self) -> Option<LeaseHealth> {
+        Some(LeaseHealth {
+            id: self.order,
+            name: self.name.clone(),
+            provider: self.provider?,
+            is_paused: self.state == "paused",
+            ends_at: self.ends_at?,
+            seconds_left: self.seconds_left?,
+            ends_soon: self.warning.is_some(),
+            services: self.services.clone().unwrap_or_default(),
+            provider_error: self.provider_error.clone(),
+            ..LeaseHealth::default()
+        })
+    }
+
+    /// Sentences about what needs the tenant's attention.
+    pub fn warnings(&self) -> Vec<String> {
+        self.health().as_ref().map(sentences).unwrap_or_default()
+    }
+}
+
+impl LeaseDetails {
+    /// What decides about its findings; `None` unless it is active or paused.
+    pub fn health(&self) -> Option<LeaseHealth> {
+        let seconds_left = self.seconds_left?;
+        let is_billed = self.state == "active" && seconds_left > 0;
+        Some(LeaseHealth {
+            id: self.lease,
+            provider: self.provider,
+            is_paused: self.state == "paused",
+            ends_at: self.ends_at?,
+            seconds_left,
+            ends_soon: self.warning.is_some(),
+            services: self.services.iter().flatten().cloned().map(ServiceSummary::from).collect(),
+            provider_error: self.provider_error.as_ref().map(ToString::to_string),
+            lacks_manifest: is_billed && self.services.is_some() && self.manifest_hash.is_none(),
+            limits_hit: self.limits_hit.clone(),
+            ..LeaseHealth::default()
+        })
+    }
+
+    /// Sentences about what needs the tenant's attention. Of an ended lease they say which limits it has reached, or why
+    /// its provider does not tell.
+    pub fn warnings(&self) -> Vec<String> {
+        let Some(health) = self.health() else {
+            let limits = self.limits_hit.iter().map(|limit| limit.message.clone());
+            return self.provider_error.iter().map(ToString::to_string).chain(limits).collect();
+        };
+        sentences(&health)
+    }
+}
+
+impl LeaseOverview {
+    /// [`LeaseSummary::health`] of one of its leases, with the renewal and the notice.
+    pub fn health_of(&self, lease: &LeaseSummary) -> Option<LeaseHealth> {
+        let notice = self.notices.get(&lease.order).copied();
+        Some(lease.health()?.with_outlook(self.renewals.get(&lease.order), notice))
+    }
+}
+
+fn sentences(health: &LeaseHealth) -> Vec<String> {
+    health.findings().iter().map(ToString::to_string).collect()
+}
+
+fn date(unix_seconds: u64) -> String {
+    format_timestamp(unix_seconds.saturating_mul(1_000))
+}
+
+#[cfg(test)]
+mod tests;

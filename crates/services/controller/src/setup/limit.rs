@@ -1,0 +1,63 @@
+//! Whether a daily limit lets a service replace a lost replica.
+
+use alloy::primitives::U256;
+use iono_client::market::Quote;
+use iono_client::order::ListedPrice;
+use iono_client::token::Token;
+use iono_client::{Error, ErrorKind, Result};
+use iono_service_rules::{LimitNeeds, ReplicaCosts};
+use iono_time::HOUR;
+
+use super::draft::Draft;
+
+const REMEDY: &str = "raise --daily-limit, or lower --max-rate or --duration";
+
+/// Refuses a limit that pays for no order, and returns a warning if it may not pay for a replacement. A limit that the
+/// owner names now is refused if it never does. One that the service has already must not keep its controller from
+/// starting.
+pub(super) fn check(token: &Token, draft: &Draft, daily: U256, is_named_now: bool) -> Result<Option<String>> {
+    let Draft { description, order, listed_price, .. } = draft;
+    let replicas = description.replicas;
+    let for_host = description.terms.reserve;
+    let needs = LimitNeeds::of(costs(order, *listed_price), replicas.min, replicas.times.lease_secs);
+    let at_start = U256::from(needs.at_start) + for_host;
+    let at_any_time = U256::from(needs.at_any_time) + for_host;
+    if daily >= at_any_time {
+        return Ok(None);
+    }
+
+    let mut why = format!(
+        "the order of one replica needs {} of a daily limit of {}",
+        token.show(order.reserve.units),
+        token.show(daily)
+    );
+    if !for_host.is_zero() {
+        why += &format!(", of which up to {} are kept for the host", token.show(for_host));
+    }
+    let enough = format!("a limit of {} covers that", token.show(at_any_time));
+    let pays_no_order = daily < order.reserve.units + for_host;
+    if pays_no_order || (is_named_now && daily < at_start) {
+        let why = format!("{why}, and a replacement needs as much beside what the running replicas cost");
+        return Err(Error::new(ErrorKind::Funds, why).hint(format!("nothing is paid; {enough}, so {REMEDY}")));
+    }
+    Ok(Some(format!(
+        "{why}, so beside what the running replicas cost, a lost one may not be replaced; {enough}, so {REMEDY}"
+    )))
+}
+
+/// Without a listed price, only the fees are known to count.
+fn costs(order: &Quote, listed: Option<ListedPrice>) -> ReplicaCosts {
+    // Providers list dollars, and the quote has the highest price both in dollars and in the token.
+    let most_for_lease: u128 = order.max_cost.units.saturating_to();
+    let for_lease = |dollars_per_hour: f64| {
+        let share = (dollars_per_hour / order.max_dollars_per_hour).clamp(0.0, 1.0);
+        (most_for_lease as f64 * share) as u128
+    };
+    let rent = listed.map_or(0, |price| for_lease(price.rent_dollars_per_hour));
+    ReplicaCosts {
+        order_reserve: order.reserve.units.saturating_to(),
+        match_fee: order.match_fee.units.saturating_to(),
+        hourly_rent: rent.saturating_mul(HOUR.into()).div_ceil(order.duration_seconds.max(1).into()),
+        provider_gas: listed.map_or(0, |price| for_lease(price.gas_dollars_per_hour)),
+    }
+}

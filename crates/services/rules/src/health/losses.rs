@@ -1,0 +1,70 @@
+//! The writes that a service with volumes has lost. They are kept beside its snapshots, so that neither an update nor a
+//! new controller erases them. Only the owner's acknowledgement ends their finding.
+
+use iono_health::{Finding, Kind, Severity};
+use serde::{Deserialize, Serialize};
+
+use super::{DATA_LOST, about};
+use crate::succession::Roles;
+
+/// Older losses are dropped. The finding stays, since the newer ones are not acknowledged either.
+const MAX_KEPT: usize = 3;
+
+/// The losses of a service.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Losses {
+    /// What is lost if the successor takes over.
+    #[serde(rename = "loss")]
+    pending: Option<String>,
+    /// Oldest first.
+    #[serde(default, rename = "losses", skip_serializing_if = "Vec::is_empty")]
+    past: Vec<Loss>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+struct Loss {
+    /// Unix seconds. A later loss has a later time even if the clock was set back.
+    at: u64,
+    text: String,
+}
+
+impl Losses {
+    /// The losses after a successor has got its data. `loss` says in sentences which writes it lacks.
+    #[must_use]
+    pub fn after_handover(&self, loss: Option<String>) -> Self {
+        Self { pending: loss, past: self.past.clone() }
+    }
+
+    /// The losses after a change of roles at `now`. Nothing is lost unless the successor takes over.
+    #[must_use]
+    pub fn after_change(&self, before: Roles, after: Roles, now: u64) -> Self {
+        let has_taken_over = before.successor.is_some() && after.primary == before.successor;
+        let still_waits = after.successor.is_some() && after.successor == before.successor;
+        let pending = self.pending.clone().filter(|_| has_taken_over || still_waits);
+        self.after_handover(pending).settled(after, now)
+    }
+
+    /// Makes a loss final once no successor waits. A record of 0.4.0 needs this when it is read.
+    #[must_use]
+    pub fn settled(mut self, roles: Roles, now: u64) -> Self {
+        if let Some(text) = self.pending.take_if(|_| roles.successor.is_none()) {
+            let earliest = self.past.last().map_or(0, |last| last.at.saturating_add(1));
+            self.past.push(Loss { at: now.max(earliest), text });
+            self.past.drain(..self.past.len().saturating_sub(MAX_KEPT));
+        }
+        self
+    }
+
+    /// The finding about the losses after `acknowledged`. Its start is the time that acknowledges them all.
+    #[must_use]
+    pub fn finding(&self, service: &str, acknowledged: Option<u64>) -> Option<Finding> {
+        let newest_first: Vec<&Loss> =
+            self.past.iter().rev().filter(|loss| Some(loss.at) > acknowledged).collect();
+        let latest_at = newest_first.first()?.at;
+        let texts: Vec<&str> = newest_first.iter().map(|loss| loss.text.as_str()).collect();
+        let remedy = format!("Check the data, and then end this warning with `iono service ack {service}`");
+        let finding = about(service).finding(Kind::Service, DATA_LOST, texts.join(" "), remedy);
+        // Each further loss is reported again.
+        Some(finding.with_severity(Severity::Critical).with_start(latest_at).worse_by(latest_at))
+    }
+}

@@ -1,0 +1,85 @@
+//! The course of one update in place, from the new manifest on the chain until the replica serves again.
+
+use serde::{Deserialize, Serialize};
+
+use crate::observation::{Health, Lease, Problem, Rollout};
+use crate::settings::Times;
+
+/// Requests get this long to finish before the containers are replaced. All new ones wait meanwhile.
+const DRAIN_SECS: u64 = 10;
+/// The old containers run until the provider has the images, so requests wait for a download only this long.
+const HELD_FETCH_SECS: u64 = 10;
+/// A version is given up when its process has kept ending for this long. A provider closes a lease at the tenth
+/// crash, which comes after about 50 seconds.
+const MAX_CRASHING_SECS: u64 = 20;
+/// Requests go on waiting for this long after a version's time is over, while the way back is agreed on the chain.
+const WAY_BACK_SECS: u64 = 30;
+
+/// An update of a lease whose new version does not serve yet.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct Update {
+    /// Whether requests have waited since the last decision.
+    is_holding: bool,
+    /// Seconds for which requests have waited.
+    held_secs: u64,
+    /// Seconds in which the provider has fetched images.
+    fetching_secs: u64,
+    /// Seconds for which a process has kept ending.
+    crashing_secs: u64,
+    /// Whether the version has had its time.
+    pub(crate) has_failed: bool,
+}
+
+impl Update {
+    /// Whether the lease serves its new version.
+    pub(crate) fn is_over(lease: &Lease) -> bool {
+        lease.rollout == Rollout::Done && lease.health == Health::Serving
+    }
+
+    /// Counts time in which the provider has answered. Returns the problem at the moment when the version fails.
+    pub(crate) fn count(&mut self, rollout: Rollout, secs: u64, times: &Times) -> Option<Problem> {
+        if self.is_holding {
+            self.held_secs += secs;
+        }
+        if rollout == Rollout::Fetching {
+            self.fetching_secs += secs;
+        }
+        self.is_holding = !self.is_awaiting_download(rollout);
+        let is_crashing = rollout == Rollout::Starting(Problem::Crashes);
+        self.crashing_secs = if is_crashing { self.crashing_secs + secs } else { 0 };
+        if self.has_failed {
+            return None;
+        }
+        let problem = self.failure(rollout, times);
+        self.has_failed = problem.is_some();
+        problem
+    }
+
+    /// Whether new requests wait at the gateway. A provider that replaces a container cuts the connections to it, and a
+    /// version that fails should not see a request.
+    pub(crate) fn holds_requests(&self, rollout: Rollout, times: &Times) -> bool {
+        !self.is_awaiting_download(rollout) && self.held_secs < times.update_secs() + WAY_BACK_SECS
+    }
+
+    /// Whether the requests that the replica still has must not delay its manifest any longer.
+    pub(crate) fn is_drain_over(&self) -> bool {
+        self.held_secs >= DRAIN_SECS
+    }
+
+    fn is_awaiting_download(&self, rollout: Rollout) -> bool {
+        rollout == Rollout::Fetching && self.fetching_secs >= HELD_FETCH_SECS
+    }
+
+    fn failure(&self, rollout: Rollout, times: &Times) -> Option<Problem> {
+        let problem = match rollout {
+            Rollout::Starting(problem) => problem,
+            Rollout::Unknown | Rollout::Unsent | Rollout::Fetching | Rollout::Done => Problem::NoAnswer,
+        };
+        let is_hopeless = matches!(problem, Problem::ImageUnavailable | Problem::Refused);
+        if is_hopeless || self.crashing_secs >= MAX_CRASHING_SECS || self.held_secs >= times.update_secs() {
+            return Some(problem);
+        }
+        (self.fetching_secs >= times.start_secs).then_some(Problem::ImageUnavailable)
+    }
+}
