@@ -98,14 +98,14 @@ async fn next_number(series: &Series) -> Result<u32> {
     Ok(series.numbers().await?.last().map_or(1, |last| last.saturating_add(1)))
 }
 
-/// Returns the volumes that the chain's manifest has, and what the provider sends for them.
+/// Returns the volumes that the lease's manifest has, and what the provider sends for them.
 async fn open(
     lease: &Lease,
     method: &Method,
 ) -> Result<(Vec<DeclaredVolume>, BoxStream<'static, Result<Bytes>>)> {
     let volumes = lease.volumes().await?;
-    let agreed = lease.manifest().await?.manifest;
-    let services = &agreed.manifest().services;
+    let manifest = Box::pin(lease.manifest_of_volumes()).await?;
+    let services = &manifest.manifest().services;
     let declared = declared_volumes(services)?;
     if let Method::Hook(hook) = method {
         hook.run(lease, services).await?;

@@ -1,14 +1,17 @@
-//! Updates of an API with PostgreSQL, while visitors keep writing.
+//! Updates in place: of an API with PostgreSQL while visitors keep writing, and by a controller that is lost meanwhile.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 use std::time::{Duration, Instant};
 
+use alloy::primitives::{B256, U256};
 use futures::future::join_all;
+use iono_bindings::ISpendingKey;
 use iono_e2e::cli::{number, text};
+use iono_e2e::examples::HELLO_IMAGE;
 use iono_e2e::services::TestService;
 use iono_e2e::storage::StorageNetwork;
-use iono_e2e::{Iono, Network, http};
+use iono_e2e::{Iono, Network, hello, http, workload};
 use serde_json::Value;
 use tempfile::TempDir;
 
@@ -208,4 +211,52 @@ async fn an_api_is_updated_in_place_and_its_database_loses_no_write() {
     assert_ne!(shop.database_start().await, database_start);
     shop.assert_no_write_is_lost().await;
     shop.service.down().await.unwrap();
+}
+
+/// The controller has agreed on a manifest on the chain, and its machine is lost before the provider has got that.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_controller_that_is_lost_in_an_update_loses_no_data() {
+    let mut storage =
+        StorageNetwork::with_usual_prices(Network::start().await.unwrap(), 3_600).await.unwrap();
+    hello::build(storage.network.engine).await.unwrap();
+    let _matchmaker = storage.network.matchmaker("matchmaker").await.unwrap();
+    let owner = &storage.owner;
+    let run = async |line: String| workload::output(owner.command(&words(&line))).await.unwrap();
+    let file = storage.network.dir().join("notes.yaml");
+    let compose = format!(
+        "services:
+  web:
+    image: '{HELLO_IMAGE}'
+    ports: [8080]
+    cpus: 0.25
+    mem_limit: 64m
+    storage_opt: {{size: 64m}}
+    volumes: ['data:/data']
+volumes: {{data: {{x-size: 16m}}}}
+"
+    );
+    std::fs::write(&file, compose).unwrap();
+    let options = format!(
+        "{} --daily-limit 20 --deposit 50 --max-rate 0.3 --snapshot-every 6h --vault-indexer {} --vault-deposit 10",
+        file.display(),
+        storage.indexer.endpoint
+    );
+    let service = TestService::up(owner, "notes", &words(&options)).await.unwrap();
+    let lease = service.serving().await.unwrap()[0].lease;
+    run(format!("shell {lease} -- touch /data/latest")).await;
+
+    service.kill_controller().await.unwrap();
+    let folder = owner.home().join("services/notes");
+    let signer = std::fs::read_to_string(folder.join("signer")).unwrap().trim().parse().unwrap();
+    let key = owner.json(&words("spending-key show notes")).await.unwrap();
+    let contract = text(&key, "/contract").unwrap().parse().unwrap();
+    let key = ISpendingKey::new(contract, storage.network.anvil.signing(&signer));
+    let agreement = key.setManifestHash(U256::from(lease), B256::repeat_byte(7));
+    assert!(agreement.send().await.unwrap().get_receipt().await.unwrap().status());
+    std::fs::remove_file(folder.join("state.json")).unwrap();
+
+    service.up_again(&[]).await.unwrap();
+    let successor = service.until_serving(1, |replica| replica.lease != lease).await.unwrap()[0].lease;
+    assert!(run(format!("shell {successor} -- ls /data")).await.contains("latest"));
+    service.down().await.unwrap();
 }

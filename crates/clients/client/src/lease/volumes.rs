@@ -5,11 +5,12 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures::stream::BoxStream;
 use futures::{StreamExt as _, TryStreamExt as _};
-use iono_lease_api::{Hosting, Problem, ReplicaVolume, ServiceStatus};
+use iono_lease_api::{Hosting, Problem, ReplicaVolume, SaltedManifest, ServiceStatus};
+use iono_primitives::Group;
 
-use super::Lease;
+use super::{Lease, terms};
 use crate::client::Client;
-use crate::error::Result;
+use crate::error::{ErrorKind, Result};
 use crate::remote::{Permission, RemoteContext as _, RemoteLease};
 use crate::restorer::Restorer;
 
@@ -35,6 +36,28 @@ impl Lease {
         remote.require(Hosting::SNAPSHOTS, "snapshots of volumes").await?;
         Ok(Volumes { remote })
     }
+
+    /// The manifest that names its volumes, which is the agreed one if that can be had. A machine that is lost in the middle
+    /// of an update takes the only copy of that with it, and the data must not be lost too. The provider's manifest then
+    /// stands in, if it has as much persistent disk as the chain says.
+    pub async fn manifest_of_volumes(&self) -> Result<SaltedManifest> {
+        let failure = match self.manifest().await {
+            Err(failure) if failure.kind == ErrorKind::Provider => failure,
+            agreed => return Ok(agreed?.manifest),
+        };
+        let remote = self.connect(Permission::Write).await?;
+        let Ok(running) = remote.api.get_manifest(remote.lease).await else { return Err(failure) };
+        let terms = terms::load(self.client.chain(), self.id).await?;
+        let rented = Group::decode(&terms.spec.groups).unwrap_or_default();
+        if persistent_mib(&running.manifest().groups()) != persistent_mib(&rented) {
+            return Err(failure);
+        }
+        Ok(running)
+    }
+}
+
+fn persistent_mib(groups: &[Group]) -> u64 {
+    groups.iter().map(|group| u64::from(group.persistent) * u64::from(group.count)).sum()
 }
 
 impl Volumes {
