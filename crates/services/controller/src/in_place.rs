@@ -9,13 +9,16 @@ mod tests;
 use alloy::primitives::B256;
 use iono_client::images::is_own;
 use iono_lease_api::SaltedManifest;
-use iono_manifest::{LeaseManifest, PullPolicy, Service, Volume, VolumeKind};
+use iono_manifest::{LeaseManifest, PullPolicy, Service, ServiceGpu, Volume, VolumeKind};
+use iono_primitives::{Group, Rate};
 use iono_service_rules::Version;
 
 use crate::workload::{VERSION_VARIABLE, Workload};
 
 /// A salt that names a version begins with this. The version's four bytes follow, and twenty random ones.
 const SALT_MARK: &[u8; 8] = b"version:";
+/// A new price may be this many times what the resources explain, since a token's price or a provider's list may move.
+const PRICE_MARGIN: u128 = 2;
 
 /// The manifest that makes a lease with the `running` one a replica of the workload, and restarts only what differs.
 pub(crate) fn manifest_for(workload: &Workload, running: &LeaseManifest) -> SaltedManifest {
@@ -73,6 +76,32 @@ pub(crate) fn needs_no_download(running: &LeaseManifest, next: &LeaseManifest) -
         is_own(&service.image) || (is_running && service.pull_policy != PullPolicy::Always)
     };
     next.services.iter().all(is_present)
+}
+
+/// The highest price for `next` in a lease that has `running` at this rate. Its provider has no rival for the new price,
+/// and could otherwise ask for the service's highest one, however little the resources change.
+pub(crate) fn max_rate(running: &LeaseManifest, next: &LeaseManifest, rate: Rate) -> Rate {
+    // The present price says nothing about other cards.
+    if gpus(running) != gpus(next) {
+        return Rate::MAX;
+    }
+    // No list of prices grows faster than the resource that grows most.
+    let resources: [fn(&Group) -> u32; 3] =
+        [|group| group.cpu, |group| group.memory, |group| group.ephemeral];
+    let scaled = resources.map(|resource| {
+        rate.0.saturating_mul(total(next, resource)).div_ceil(total(running, resource).max(1))
+    });
+    let explained = scaled.into_iter().fold(rate.0, u128::max);
+    Rate(explained.saturating_mul(PRICE_MARGIN))
+}
+
+fn gpus(manifest: &LeaseManifest) -> Vec<(u16, &ServiceGpu)> {
+    let services = manifest.services.iter();
+    services.filter_map(|service| Some((service.count, service.resources.gpu.as_ref()?))).collect()
+}
+
+fn total(manifest: &LeaseManifest, resource: fn(&Group) -> u32) -> u128 {
+    manifest.groups().iter().map(|group| u128::from(resource(group)) * u128::from(group.count)).sum()
 }
 
 fn persistent_volumes(service: &Service) -> impl Iterator<Item = &Volume> {

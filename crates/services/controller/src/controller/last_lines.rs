@@ -1,10 +1,13 @@
 //! The last lines of a replica that does not serve. They mostly say why, and its log ends with its lease.
 
+use std::cmp::Reverse;
 use std::time::Duration;
 
 use futures::{StreamExt as _, TryStreamExt as _};
 use iono_lease_api::{Client as ApiClient, LogLine, LogQuery};
+use iono_manifest::{Secret, Service};
 use iono_primitives::LeaseId;
+use url::Url;
 
 use super::schedule::Job;
 use super::{Controller, Outcome};
@@ -18,6 +21,44 @@ const READ_TIMEOUT: Duration = Duration::from_secs(5);
 const FAILING_PAUSE: Duration = Duration::from_secs(3);
 /// The same for one that may only be starting. Its provider records each read for the owner.
 const SILENT_PAUSE: Duration = Duration::from_secs(20);
+/// Shorter values, such as `true` or a port, are a part of too many lines to be masked.
+const MIN_SECRET_BYTES: usize = 6;
+/// Stands for a secret that is not the whole value of a variable.
+const NAMELESS_SECRET: &str = "[secret]";
+
+/// The secrets of a service, longest first, each with the text that stands for it. A program that fails often prints its
+/// settings, and the last lines go to chats, webhooks and `/readyz`.
+#[derive(Default)]
+struct Masks(Vec<(Secret, String)>);
+
+impl Masks {
+    fn of<'a>(services: impl Iterator<Item = &'a Service>) -> Self {
+        let mut masks = Self::default();
+        for service in services {
+            for (name, value) in &service.env {
+                masks.add(value.expose(), &format!("${name}"));
+                if let Some(password) = Url::parse(value.expose()).ok().as_ref().and_then(Url::password) {
+                    masks.add(password, NAMELESS_SECRET);
+                }
+            }
+            for content in service.files.iter().filter_map(|file| file.bytes()) {
+                masks.add(&String::from_utf8_lossy(&content), NAMELESS_SECRET);
+            }
+        }
+        masks.0.sort_by_key(|(secret, _)| Reverse(secret.expose().len()));
+        masks
+    }
+
+    /// A log has a secret of several lines in as many pieces.
+    fn add(&mut self, secret: &str, mask: &str) {
+        let pieces = secret.lines().map(str::trim).filter(|piece| piece.len() >= MIN_SECRET_BYTES);
+        self.0.extend(pieces.map(|piece| (Secret::from(piece), mask.to_owned())));
+    }
+
+    fn apply(&self, text: &str) -> String {
+        self.0.iter().fold(text.to_owned(), |text, (secret, mask)| text.replace(secret.expose(), mask))
+    }
+}
 
 impl Controller {
     pub(super) fn read_last_lines(&mut self) {
@@ -35,8 +76,11 @@ impl Controller {
                     tail: Some(SHOWN_LINES as u32),
                     since: replica.updated_at,
                 };
+                let manifests = self.releases.all().map(|release| &release.workload.manifest.lease);
+                let manifests = manifests.chain(replica.agreed_manifest());
+                let masks = Masks::of(manifests.flat_map(|manifest| &manifest.services));
                 self.jobs.start(Job::ReadLog(id), async move {
-                    Outcome::LastLines(id, read(api, id, query).await)
+                    Outcome::LastLines(id, read(api, id, query, &masks).await)
                 });
             }
         }
@@ -61,17 +105,17 @@ pub(super) fn with_last_lines(reason: String, lines: Option<&str>) -> String {
 }
 
 /// This is `None` without an answer or a line.
-async fn read(api: ApiClient, id: u64, query: LogQuery) -> Option<String> {
+async fn read(api: ApiClient, id: u64, query: LogQuery, masks: &Masks) -> Option<String> {
     let reading = async { api.logs(LeaseId(id), &query).await?.take(MAX_READ_LINES).try_collect().await };
-    quote(tokio::time::timeout(READ_TIMEOUT, reading).await.ok()?.ok()?)
+    quote(tokio::time::timeout(READ_TIMEOUT, reading).await.ok()?.ok()?, masks)
 }
 
-/// The newest lines in one short line that cannot control a terminal.
-fn quote(mut lines: Vec<LogLine>) -> Option<String> {
+/// The newest lines in one short line that has no secret and cannot control a terminal.
+fn quote(mut lines: Vec<LogLine>, masks: &Masks) -> Option<String> {
     lines.retain(|line| !line.text.trim().is_empty());
     lines.sort_by_key(|line| line.at_ms);
     let quote_one = |line: &LogLine| {
-        let start: String = line.text.trim().chars().take(MAX_LINE_CHARS).collect();
+        let start: String = masks.apply(line.text.trim()).chars().take(MAX_LINE_CHARS).collect();
         format!("\"{}\"", start.replace(char::is_control, " "))
     };
     let newest: Vec<String> =
@@ -82,8 +126,10 @@ fn quote(mut lines: Vec<LogLine>) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use iono_lease_api::OutputKind;
+    use iono_manifest::SecretFile;
 
     use super::*;
+    use crate::workload::tests::workload;
 
     fn line(at_ms: u64, text: &str) -> LogLine {
         LogLine { at_ms, service: "web".into(), replica: 0, output: OutputKind::Stderr, text: text.into() }
@@ -93,8 +139,30 @@ mod tests {
     fn the_newest_lines_are_quoted_briefly_and_harmlessly() {
         let mut lines = vec![line(9, "no\u{1b}[2J\ndatabase"), line(8, " ")];
         lines.extend((1..=6).map(|number| line(number, &number.to_string())));
+        let quote = |lines| quote(lines, &Masks::default());
         assert_eq!(quote(lines).unwrap(), r#""3", "4", "5", "6", "no [2J database""#);
         assert_eq!(quote(vec![line(1, &"ü".repeat(999))]).unwrap().chars().count(), MAX_LINE_CHARS + 2);
         assert_eq!(quote(Vec::new()), None);
+    }
+
+    #[test]
+    fn the_secrets_of_the_manifest_are_masked() {
+        let compose = "services: {web: {image: shop, ports: [80], environment: \
+                       {DATABASE: 'postgres://shop:hunter22@db/shop', TOKEN: abcdefghijkl, PORT: '80'}}}";
+        let mut services = workload(compose, None).manifest.lease.services;
+        // Its lines are "first-half" and "second-half".
+        let content = Secret::from("Zmlyc3QtaGFsZgpzZWNvbmQtaGFsZgo=");
+        services[0].files.push(SecretFile { path: "/key".into(), content });
+        let masks = Masks::of(services.iter());
+
+        let filler = "x".repeat(MAX_LINE_CHARS - "$TOKEN".len());
+        for (printed, expected) in [
+            ("cannot reach postgres://shop:hunter22@db/shop", "cannot reach $DATABASE"),
+            ("password=hunter22 port=80", "password=[secret] port=80"),
+            ("bad key: second-half", "bad key: [secret]"),
+            (&format!("{filler}abcdefghijkl"), &format!("{filler}$TOKEN")),
+        ] {
+            assert_eq!(quote(vec![line(1, printed)], &masks).unwrap(), format!("\"{expected}\""));
+        }
     }
 }

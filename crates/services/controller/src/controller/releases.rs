@@ -69,6 +69,12 @@ impl Releases {
         self.fallback.as_ref().map(|release| release.workload.version)
     }
 
+    /// Whether an update in place to this version waits for no snapshot, since the version that it replaces may never serve
+    /// for one. That also holds if the owner has asked for the earlier version again.
+    pub(super) fn is_way_back(&self, version: Version) -> bool {
+        self.fallback_version() == Some(version)
+    }
+
     /// The version that the next order is for.
     pub(super) fn to_order(&self) -> &Release {
         self.fallback.as_ref().filter(|_| self.trial == Trial::Rejected).unwrap_or(&self.wanted)
@@ -81,5 +87,27 @@ impl Releases {
 
     pub(super) fn all(&self) -> impl Iterator<Item = &Release> {
         std::iter::once(&self.wanted).chain(&self.fallback)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::workload::tests::workload;
+
+    fn release(image: &str) -> Release {
+        let compose = format!("services: {{web: {{image: '{image}', ports: [80]}}}}");
+        Release { workload: workload(&compose, None), max_rate: Rate(1) }
+    }
+
+    #[test]
+    fn the_earlier_version_is_the_way_back_also_if_the_owner_asks_for_it() {
+        let (old, new) = (release("shop:1"), release("shop:2"));
+        for wanted in [&new, &old] {
+            let releases =
+                Releases { wanted: wanted.clone(), trial: Trial::Untried, fallback: Some(old.clone()) };
+            assert!(releases.is_way_back(old.workload.version));
+            assert!(!releases.is_way_back(new.workload.version));
+        }
     }
 }

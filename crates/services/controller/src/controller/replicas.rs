@@ -7,7 +7,7 @@ use iono_bindings::LeaseWords;
 use iono_gateway::{self as gateway, Health as ProbedHealth, ReplicaId};
 use iono_lease_api::{Client as ApiClient, SaltedManifest};
 use iono_manifest::LeaseManifest;
-use iono_primitives::CloseReason;
+use iono_primitives::{CloseReason, Rate};
 use iono_service_rules::succession::{Activity, Member};
 use iono_service_rules::{
     self as rules, Decision, EndCause, Health, Phase, Problem, ReplicaState, Rollout, Version,
@@ -124,6 +124,14 @@ impl Replica {
     pub(super) fn manifest_changes(&self) -> Option<u16> {
         match &self.order.as_ref()?.stage {
             Stage::Running(words) => Some(words.manifest_version),
+            _ => None,
+        }
+    }
+
+    /// What its running lease costs.
+    pub(super) fn rate(&self) -> Option<Rate> {
+        match &self.order.as_ref()?.stage {
+            Stage::Running(words) => Some(words.rate()),
             _ => None,
         }
     }

@@ -73,6 +73,23 @@ pub(super) enum Job {
     Close(u64),
 }
 
+impl Job {
+    /// Whether it may go on. `live` are the replicas that have not ended, and `watched` also those that have just ended.
+    fn is_wanted(self, holds_claim: bool, live: &[u64], watched: &[u64]) -> bool {
+        match self {
+            Self::Deliver(id) | Self::Update(id) | Self::SendManifest(id) => {
+                holds_claim && live.contains(&id)
+            }
+            Self::LookUp(id) | Self::Route(id) | Self::Ask(id) | Self::ReadLog(id) | Self::Extend(id) => {
+                live.contains(&id)
+            }
+            // A read can show the end before the provider was told to delete the volumes.
+            Self::Close(id) => watched.contains(&id),
+            _ => true,
+        }
+    }
+}
+
 impl Controller {
     /// Sends the transactions of a decision. A later decision repeats those that are left out here.
     pub(super) fn act(&mut self, actions: &[Action]) {
@@ -137,19 +154,9 @@ impl Controller {
     /// Starts what no decision has to ask for, and ends the jobs of replicas that have ended.
     pub(super) fn schedule(&mut self) {
         let is_ours = self.claim.standing() == Standing::Ours;
-        let replicas = &self.replicas;
-        self.jobs.retain(|job| match job {
-            Job::Deliver(id) | Job::Update(id) | Job::SendManifest(id) => {
-                is_ours && replicas.get(id).is_some()
-            }
-            Job::LookUp(id)
-            | Job::Route(id)
-            | Job::Ask(id)
-            | Job::ReadLog(id)
-            | Job::Extend(id)
-            | Job::Close(id) => replicas.get(id).is_some(),
-            _ => true,
-        });
+        let live: Vec<u64> = self.replicas.iter().map(|(id, _)| id).collect();
+        let watched = self.replicas.watched();
+        self.jobs.retain(|job| job.is_wanted(is_ours, &live, &watched));
         self.ask_providers();
         self.read_last_lines();
         self.schedule_for_data();
@@ -362,4 +369,15 @@ impl Controller {
 
 pub(super) fn count(action: &'static str) {
     metrics::counter!("iono_service_actions_total", "action" => action).increment(1);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_its_close_outlasts_a_replica() {
+        let jobs = [Job::Close(7), Job::Extend(7), Job::Update(7), Job::Close(6)];
+        assert_eq!(jobs.map(|job| job.is_wanted(true, &[], &[7])), [true, false, false, false]);
+    }
 }

@@ -57,8 +57,9 @@ impl Controller {
 
     /// Starts to agree on a version, once the data is ready for that.
     pub(super) fn stage_update(&mut self, connection: &Arc<Connection>, id: u64, version: Version) {
-        let Some(running) = self.replicas.get(id).and_then(Replica::agreed_manifest) else { return };
-        let is_ready = if self.is_way_back(version) {
+        let Some(replica) = self.replicas.get(id) else { return };
+        let (Some(running), Some(rate)) = (replica.agreed_manifest(), replica.rate()) else { return };
+        let is_ready = if self.releases.is_way_back(version) {
             !self.data.is_handing_over()
         } else {
             self.data.is_ready_for_update(id)
@@ -68,15 +69,15 @@ impl Controller {
         }
         tracing::info!(lease = id, version = version_name(version), "updating a replica in place");
         count("update");
-        if !self.is_way_back(version) {
+        if !self.releases.is_way_back(version) {
             // The stop for a snapshot is no failure of the new version.
             self.causes.workload = None;
             self.causes.last_lines = None;
         }
         let release = self.releases.of(version);
         let manifest = in_place::manifest_for(&release.workload, running);
-        let price =
-            order_price(connection.key.token().id, release.max_rate, &self.description.replicas.times);
+        let max_rate = in_place::max_rate(running, manifest.manifest(), rate).min(release.max_rate);
+        let price = order_price(connection.key.token().id, max_rate, &self.description.replicas.times);
         let lease = connection.client.lease(id);
         self.jobs.start(Job::Update(id), async move {
             Outcome::Staged(id, version, lease.stage_update(&manifest, price.max_rate.as_deref()).await)
@@ -128,12 +129,8 @@ impl Controller {
     fn needs_snapshot(&self, id: u64, version: Version) -> bool {
         let next = &self.releases.of(version).workload.manifest.lease;
         let running = self.replicas.get(id).and_then(Replica::agreed_manifest);
-        !self.is_way_back(version) && running.is_some_and(|running| in_place::touches_data(running, next))
-    }
-
-    /// The way back from a version that has failed waits for no snapshot, which would be one of that version's files.
-    fn is_way_back(&self, version: Version) -> bool {
-        version != self.releases.wanted().workload.version
+        !self.releases.is_way_back(version)
+            && running.is_some_and(|running| in_place::touches_data(running, next))
     }
 
     /// Keeps the reason for which a version has just failed for lack of time, since its containers will be gone.

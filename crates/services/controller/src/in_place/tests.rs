@@ -76,3 +76,20 @@ fn other_volumes_need_another_lease() {
         assert_eq!(has_same_volumes(&running, &next), expected, "{new}");
     }
 }
+
+#[test]
+fn a_new_price_is_at_most_twice_what_the_resources_explain() {
+    let sized = |size: &str| {
+        let compose = format!("services: {{api: {{image: shop, ports: [8080], {size}}}}}");
+        workload(&compose, None).manifest.lease
+    };
+    let running = sized("cpus: 1, mem_limit: 1g");
+    for (size, expected) in [
+        ("cpus: 1, mem_limit: 1280m", Rate(250)),
+        ("cpus: 4, mem_limit: 2g", Rate(800)),
+        ("cpus: 0.5, mem_limit: 512m", Rate(200)),
+        ("cpus: 1, mem_limit: 1g, gpus: all", Rate::MAX),
+    ] {
+        assert_eq!(max_rate(&running, &sized(size), Rate(100)), expected, "{size}");
+    }
+}
