@@ -126,7 +126,7 @@ pub(crate) async fn run(context: &Context, command: Command) -> Result<Report> {
         Command::Ps(args) => ps::run(context, &args).await,
         Command::Status(args) => lease_or_service::status(context, &args).await,
         Command::Logs(args) => lease_or_service::logs(context, &args).await,
-        Command::Events(args) => logs::events(context, &args).await,
+        Command::Events(args) => lease_or_service::events(context, &args).await,
         Command::Shell(args) => lease_or_service::shell(context, &args).await,
         #[cfg(feature = "ssh")]
         Command::Ssh(args) => ssh::run(context, &args).await,

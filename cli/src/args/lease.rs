@@ -167,7 +167,7 @@ pub(crate) struct Logs {
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:\n  iono events 12\n  iono events 12 --json")]
 pub(crate) struct Events {
-    /// The lease, by number or name
+    /// The lease, by number or name, or a service
     pub(crate) lease: String,
     /// Follow
     #[arg(long, short)]

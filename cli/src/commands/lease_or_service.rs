@@ -1,11 +1,11 @@
-//! `iono status`, `iono logs` and `iono shell`, which take a lease or the name of a service.
+//! `iono status`, `iono logs`, `iono events` and `iono shell`, which take a lease or the name of a service.
 
 use iono_client::{Lease, Result};
 use iono_lease_api::LogQuery;
 use iono_time::machine_unix_now;
 
 use super::lease_name;
-use crate::args::lease::{Logs, Shell, Status};
+use crate::args::lease::{Events, Logs, Shell, Status};
 #[cfg(feature = "services")]
 use crate::args::service::Named;
 use crate::context::Context;
@@ -40,14 +40,22 @@ pub(super) async fn logs(context: &Context, args: &Logs) -> Result<Report> {
     }
 }
 
+pub(super) async fn events(context: &Context, args: &Events) -> Result<Report> {
+    let lease = find_one_lease(context, &args.lease).await?;
+    super::logs::events(context, &lease, args).await
+}
+
 pub(super) async fn shell(context: &Context, args: &Shell) -> Result<Report> {
-    match find(context, &args.lease).await? {
-        Target::Lease(lease) => super::shell::in_lease(context, &lease, args).await,
+    let lease = find_one_lease(context, &args.lease).await?;
+    super::shell::in_lease(context, &lease, args).await
+}
+
+/// A service stands for its main replica.
+async fn find_one_lease(context: &Context, text: &str) -> Result<Lease> {
+    match find(context, text).await? {
+        Target::Lease(lease) => Ok(lease),
         #[cfg(feature = "services")]
-        Target::Service(service) => {
-            let replica = super::service::main_replica(context, &service).await?;
-            super::shell::in_lease(context, &replica, args).await
-        }
+        Target::Service(service) => super::service::main_replica(context, &service).await,
     }
 }
 

@@ -7,7 +7,6 @@ use iono_client::{Lease, Result, time};
 use iono_lease_api::{LogLine, LogQuery};
 use serde::Serialize;
 
-use super::lease_name;
 use crate::args::lease::Events;
 use crate::context::Context;
 use crate::output::{Output, Report, write_out};
@@ -105,8 +104,7 @@ fn format_line(line: &LogLine, label: bool) -> String {
     if label { format!("{}/{} | {}", line.service, line.replica, line.text) } else { line.text.clone() }
 }
 
-pub(crate) async fn events(context: &Context, args: &Events) -> Result<Report> {
-    let lease = lease_name::find(context, &args.lease).await?;
+pub(super) async fn events(context: &Context, lease: &Lease, args: &Events) -> Result<Report> {
     let mut writer = Writer::new(context.output.clone(), args.follow);
     let mut events = if args.follow { lease.follow_events().await? } else { lease.events().await? };
     while let Some(event) = events.try_next().await? {

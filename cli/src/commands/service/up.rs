@@ -58,7 +58,8 @@ fn options(args: &Up) -> UpOptions<'static> {
 
 fn interrupted(name: &str) -> String {
     format!(
-        "interrupted: the service may be funded and billed; repeat the command, or end it with `iono service down {name}`"
+        "interrupted: the changes may not have reached the controller, so repeat the command. A running service goes \
+         on. A new one may be funded and billed, and `iono service down {name}` ends it"
     )
 }
 

@@ -128,16 +128,17 @@ fn unpaid_call(name: &str, cover: Cover, token: &Token) -> Option<Finding> {
         Spender::Chain(caller) => with_caller("budget:chain", "requests by", "--chain ", caller),
         Spender::Triggers => ("budget:triggers".to_owned(), "triggers".to_owned(), "--triggers".to_owned()),
     };
+    let command = format!("iono fn budget {name} {options}");
     let price = token.show(cover.price);
     let (text, remedy) = if cover.funds < cover.price {
         (
             format!("its budget for {purpose} has {}, and a call needs {price}", token.show(cover.funds)),
-            format!("`iono fn budget {name} AMOUNT {options}` fills it"),
+            format!("`{command} AMOUNT` fills it"),
         )
     } else if !cover.accepts_price {
         (
             format!("its budget for {purpose} has a limit below the present price of a call"),
-            format!("`iono fn budget {name} 0 --max-price AMOUNT {options}` accepts the price of {price}"),
+            format!("`{command} 0 --max-price AMOUNT` accepts the price of {price}"),
         )
     } else {
         return None;
@@ -173,9 +174,9 @@ mod tests {
         };
         for (spender, funds, accepts_price, expected) in [
             (Spender::Triggers, 5, true, None),
-            (Spender::Triggers, 4, true, Some("iono fn budget a AMOUNT --triggers")),
-            (Spender::Key(Address::ZERO), 4, true, Some("iono fn budget a AMOUNT --caller 0x0000")),
-            (Spender::Chain(Address::ZERO), 9, false, Some("--max-price AMOUNT --chain --caller 0x0000")),
+            (Spender::Triggers, 4, true, Some("`iono fn budget a --triggers AMOUNT`")),
+            (Spender::Key(Address::ZERO), 4, true, Some("a --caller 0x0000")),
+            (Spender::Chain(Address::ZERO), 9, false, Some("0000 0 --max-price AMOUNT`")),
         ] {
             let cover = Cover { spender, funds: U256::from(funds), price: U256::from(5), accepts_price };
             let remedy = unpaid_call("a", cover, &token).map(|finding| finding.remedy);

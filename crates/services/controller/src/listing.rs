@@ -77,7 +77,7 @@ impl ServiceKey {
                 name,
                 "billed",
                 text,
-                format!("`iono service down {name}` closes them now"),
+                format!("If you no longer need the service, `iono service down {name}` closes them"),
             ));
         }
         // An interrupted `down` leaves this, and so does a thief who ends the service.

@@ -39,7 +39,7 @@ type Lines = BoxStream<'static, (u64, Result<LogLine>)>;
 
 impl ServiceKey {
     /// Passes on the lines of all replicas. A followed log also gets those of later replicas, and does not end. A replica
-    /// whose log cannot be read is reported, and does not stop the others.
+    /// whose log cannot be read is reported, and does not stop the others. It is an error if no log can be read.
     pub async fn read_logs(
         &self,
         query: &LogQuery,
@@ -48,20 +48,29 @@ impl ServiceKey {
     ) -> Result<()> {
         let mut opened = BTreeSet::new();
         let mut lines = SelectAll::from_iter(self.open_new_logs(query, &mut opened).await?);
+        let mut failed = BTreeSet::new();
         let mut searches = tokio::time::interval(REPLICAS_INTERVAL);
         loop {
             tokio::select! {
                 Some((lease, line)) = lines.next() => match line {
                     Ok(line) => on_line(ReplicaLine { lease, line })?,
-                    Err(error) => on_failure(lease, error),
+                    Err(error) => {
+                        failed.insert(lease);
+                        on_failure(lease, error);
+                    }
                 },
                 _ = searches.tick(), if query.follow => {
                     // The open logs go on while the chain is away.
                     lines.extend(self.open_new_logs(query, &mut opened).await.unwrap_or_default());
                 }
-                else => return Ok(()),
+                else => break,
             }
         }
+        if !failed.is_empty() && failed == opened {
+            let hint = format!("`iono service status {}` shows how the replicas are doing", self.name);
+            return Err(Error::new(ErrorKind::Provider, "no replica's log can be read").hint(hint));
+        }
+        Ok(())
     }
 
     async fn open_new_logs(&self, query: &LogQuery, opened: &mut BTreeSet<u64>) -> Result<Vec<Lines>> {

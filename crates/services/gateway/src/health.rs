@@ -76,8 +76,8 @@ pub(crate) enum ProbeResult {
     NotReady(StatusCode),
     /// It has ended without an answer.
     Failed(String),
-    /// It has had no answer for this long, and neither has any visitor. It goes on waiting.
-    Late(Duration),
+    /// It has had no answer in time, and neither has any visitor. It goes on waiting.
+    Late,
     /// It has no answer, and the replica holds a long request.
     Busy,
     /// The same, but the replica's provider does not answer either.
@@ -123,9 +123,7 @@ impl ProbeRecord {
                 self.fail_if_confirmed(format!("it answers probes with {status}"))
             }
             ProbeResult::Failed(reason) => self.fail_if_confirmed(reason),
-            ProbeResult::Late(waited) => {
-                self.fail(format!("it has not answered for {:.1} s", waited.as_secs_f64()))
-            }
+            ProbeResult::Late => self.fail("it does not answer probes".to_owned()),
             ProbeResult::Busy if self.may_be_busy => self.set(Health::Busy),
             ProbeResult::Busy => {}
             // It may still be at work when its provider answers again.
@@ -212,7 +210,7 @@ mod tests {
                 'f' => ProbeResult::Failed("refused".to_owned()),
                 'b' => ProbeResult::Busy,
                 'c' => ProbeResult::CutOff,
-                _ => ProbeResult::Late(LEAST_PATIENCE),
+                _ => ProbeResult::Late,
             });
         }
         record

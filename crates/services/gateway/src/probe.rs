@@ -133,7 +133,7 @@ impl Prober {
                 continue;
             }
             if !self.member.has_long_request() {
-                self.rotation.record_probe(id(), ProbeResult::Late(waited));
+                self.rotation.record_probe(id(), ProbeResult::Late);
                 continue;
             }
             // New requests must not wait for the provider's answer before they go elsewhere.

@@ -186,12 +186,13 @@ fn describe_loss(primary: u64, latest: Option<&Snapshot>) -> String {
     let outcome = match latest {
         Some(latest) => {
             let time = format_timestamp(latest.taken_at.saturating_mul(1_000));
-            format!("were lost, so the service has gone back to the snapshot {} of {time}", latest.name())
+            format!("were lost, since the service has gone back to the snapshot {} of {time}", latest.name())
         }
-        None => "were lost before any snapshot, so the service has started empty".to_owned(),
+        None => "were lost, since there was no snapshot and the service has started empty".to_owned(),
     };
     format!(
-        "The volumes of lease {primary} {outcome}. A provider that still has them keeps them for a day, in which \
-         `iono snapshot take {primary} --stop --name rescued` saves them in your own vault."
+        "The latest writes to lease {primary} {outcome}. A provider that still has its volumes keeps them for a day, \
+         in which `iono snapshot take {primary} --stop --name rescued` saves them in your own vault. `iono storage init` \
+         creates one."
     )
 }

@@ -27,21 +27,21 @@ pub(super) fn check(token: &Token, draft: &Draft, daily: U256, is_named_now: boo
     }
 
     let mut why = format!(
-        "the order of one replica needs {} of a daily limit of {}",
+        "an order reserves the highest price for its whole duration, so one replica needs {} of a daily limit of {}",
         token.show(order.reserve.units),
         token.show(daily)
     );
     if !for_host.is_zero() {
-        why += &format!(", of which up to {} are kept for the host", token.show(for_host));
+        why += &format!(", while the host needs up to {} of that limit", token.show(for_host));
     }
     let enough = format!("a limit of {} covers that", token.show(at_any_time));
     let pays_no_order = daily < order.reserve.units + for_host;
     if pays_no_order || (is_named_now && daily < at_start) {
-        let why = format!("{why}, and a replacement needs as much beside what the running replicas cost");
+        let why = format!("{why}. A replacement needs as much, beside what the running replicas cost");
         return Err(Error::new(ErrorKind::Funds, why).hint(format!("nothing is paid; {enough}, so {REMEDY}")));
     }
     Ok(Some(format!(
-        "{why}, so beside what the running replicas cost, a lost one may not be replaced; {enough}, so {REMEDY}"
+        "{why}. Beside what the running replicas cost, a lost one may not be replaced; {enough}, so {REMEDY}"
     )))
 }
 

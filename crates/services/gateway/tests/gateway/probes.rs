@@ -16,7 +16,7 @@ fn fails_probes(health: &Health) -> bool {
 async fn a_replica_leaves_the_rotation_and_returns() {
     let cases = [
         (Mode::Dead, "it takes no connection: connection refused"),
-        (Mode::Hangs, "it has not answered for"),
+        (Mode::Hangs, "it does not answer probes"),
         (Mode::FailsProbes, "it answers probes with 503 Service Unavailable"),
     ];
     let leave_and_return = async |(fault, expected): (Mode, &str)| {
