@@ -3,7 +3,7 @@
 use alloy::primitives::utils::format_ether;
 use iono_client::token::Token;
 use iono_client::{Error, ErrorKind, Result, U256};
-use iono_controller::setup::{Draft, Funded, Funding, Payer, Request, Start, hand_over, install};
+use iono_controller::setup::{Draft, Funded, Funding, HostNeeds, Payer, Request, Start, hand_over, install};
 use iono_controller::{Control, Description, Folder, ServiceKey, Status};
 use iono_hosted::{GasNeed, Host, HostOptions, OwnedHost, Owner, Plan, Survey};
 use iono_storage::InitOptions;
@@ -131,7 +131,7 @@ impl Setup<'_> {
         let client = self.tenant.client().await?;
         let previous = self.folder.read_description()?;
         let mut draft = self.draft(request, &payer, previous.as_ref()).await?;
-        let funding = Funding::plan(payer, &draft, &request.money, None).await?;
+        let funding = Funding::plan(payer, &draft, &request.money, HostNeeds::default()).await?;
         let changes = draft.changes(previous.as_ref());
         self.announce(&draft, &changes, &funding).await?;
 
@@ -185,7 +185,7 @@ impl Setup<'_> {
         if request.money.gas.is_none() {
             request.money.gas = Some(format_ether(gas.usual_wei(client).await?));
         }
-        let funding = Funding::plan(payer, &draft, &request.money, Some(plan.max_rate())).await?;
+        let funding = Funding::plan(payer, &draft, &request.money, plan.needs()).await?;
         let changes = draft.changes(previous.as_ref());
         self.announce(&draft, &changes, &funding).await?;
         if let Some(days) = gas.days(funding.gas_wei()).filter(|_| reported.is_none()) {

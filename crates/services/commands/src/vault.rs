@@ -58,6 +58,22 @@ pub(crate) async fn require_no_data(
     .hint("give its file and --snapshot-every, or run `iono service down` first"))
 }
 
+/// Finds the obstacles to a last snapshot that show before the service stops answering.
+pub(crate) async fn require_way_to_save(tenant: &dyn Tenant, service: &ServiceKey) -> Result<()> {
+    let refusal = |failure: Error, remedy: &str| {
+        Error::new(failure.kind, format!("cannot take a last snapshot: {failure}"))
+            .hint(format!("nothing has changed: {remedy}; --no-snapshot gives up the latest writes"))
+    };
+    let access = tenant.vault_access(vault::name(&service.name)).await?;
+    let has_key = vault::require_owners_key(service, &access).await;
+    has_key.map_err(|failure| refusal(failure, "repeat the command with the owner's key"))?;
+    let is_writable = match primary(tenant, service).await {
+        Ok(Some(primary)) if primary.is_open => primary.require_writable_vault().await,
+        other => other.map(drop),
+    };
+    is_writable.map_err(|failure| refusal(failure, "repeat the command when the vault works"))
+}
+
 /// Takes the last snapshot, if the service has a replica with data.
 pub(crate) async fn save(
     tenant: &dyn Tenant,
@@ -65,11 +81,6 @@ pub(crate) async fn save(
     on_stored: &(dyn Fn(u64) + Sync),
 ) -> Result<Option<Primary>> {
     let name = &service.name;
-    let access = tenant.vault_access(vault::name(name)).await?;
-    vault::require_owners_key(service, &access).await.map_err(|failure| {
-        Error::new(failure.kind, format!("cannot take a last snapshot: {failure}"))
-            .hint("the leases go on: repeat the command with the owner's key; --no-snapshot gives up the latest writes")
-    })?;
     let saved = async {
         let Some(primary) = primary(tenant, service).await? else { return Ok(None) };
         let last = match primary.save(tenant.client().await?, on_stored).await {
@@ -86,8 +97,8 @@ pub(crate) async fn save(
     };
     saved.await.map_err(|failure: Error| {
         Error::new(failure.kind, format!("cannot take a last snapshot: {failure}")).hint(format!(
-            "the leases go on: repeat the command, or go back with `iono service up {name}`; \
-             --no-snapshot gives up the latest writes"
+            "the service no longer answers, and its leases are still billed: repeat the command, or start it again with \
+             `iono service up {name}`; --no-snapshot gives up the latest writes"
         ))
     })
 }

@@ -21,6 +21,7 @@ mod schedule;
 mod tidying;
 mod updates;
 mod view;
+mod workload_failure;
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -49,6 +50,7 @@ use self::saved::Saved;
 use self::schedule::Job;
 use self::updates::Refusals;
 use self::view::View;
+use self::workload_failure::WorkloadFailure;
 use crate::description::Description;
 use crate::folder::Folder;
 use crate::signers::SignerSecret;
@@ -100,10 +102,7 @@ struct Causes {
     quote: Option<String>,
     order: Option<String>,
     change: Option<String>,
-    /// Why the last replica that did not serve did not.
-    workload: Option<String>,
-    /// The last lines of the last replica of the wanted version that did not serve.
-    last_lines: Option<String>,
+    workload: WorkloadFailure,
     description: Option<String>,
     disk: Option<String>,
 }
@@ -149,9 +148,10 @@ impl Controller {
         gateway: Arc<Gateway>,
         claim: Claim,
     ) -> Self {
-        let Saved { memory, mut releases, orders_read, replicas, outages, .. } =
+        let Saved { memory, mut releases, orders_read, replicas, outages, mut workload_failure, .. } =
             Saved::load(&folder, &description, secret.address());
         releases.follow(&description);
+        workload_failure.follow(description.workload.version, description.attempt);
         Self {
             replicas: Replicas::new(replicas, orders_read),
             former_replicas: FormerReplicas::default(),
@@ -175,7 +175,7 @@ impl Controller {
             market_answered: None,
             decision: None,
             revision: None,
-            causes: Causes::default(),
+            causes: Causes { workload: workload_failure, ..Causes::default() },
             outages,
         }
     }
@@ -188,11 +188,10 @@ impl Controller {
         }
         self.gateway.set_access(description.entrance.access());
         self.releases.follow(&description);
+        self.causes.workload.follow(description.workload.version, description.attempt);
         self.description = description;
         self.revision = None;
         self.order_cost = None;
-        self.causes.workload = None;
-        self.causes.last_lines = None;
         self.data.retry_now();
         self.refusals = Refusals::default();
         self.memory.end_pauses();
@@ -395,7 +394,7 @@ impl Controller {
         let was_rolled_out = is_rolled_out(&self.replicas);
         if let Some(problem) = self.replicas.note_report(id, report) {
             tracing::warn!(lease = id, problem, "a replica does not serve");
-            self.causes.workload = Some(problem);
+            self.causes.workload.reason = Some(problem);
         }
         if !was_rolled_out && is_rolled_out(&self.replicas) {
             self.reconnect_after_update(id);
@@ -464,6 +463,7 @@ impl Controller {
             &self.releases,
             &self.replicas,
             &self.outages,
+            &self.causes.workload,
         )
     }
 }

@@ -25,6 +25,7 @@ pub mod setup;
 mod signers;
 mod status;
 mod stored;
+mod unsaved;
 pub mod vault;
 mod workload;
 

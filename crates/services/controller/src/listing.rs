@@ -15,6 +15,7 @@ use crate::folder::{DESCRIPTION_FILE, Folder, STATUS_FILE};
 use crate::groups;
 use crate::service_key::ServiceKey;
 use crate::status::{FundsStatus, ReplicaStatus, State, Status, explain};
+use crate::unsaved;
 
 /// All services of the account's spending keys, or of the key of one wallet, also those that have ended.
 pub async fn list(client: &Client, services_folder: &Path, wallet: Option<u64>) -> Result<Vec<Status>> {
@@ -124,10 +125,7 @@ impl Folder {
             status.add(loss.clone());
         }
         if description.is_some_and(|description| description.snapshots.is_some()) {
-            let text = "Without a controller no snapshots are taken, and a provider keeps the volumes of an ended \
-                        lease only for a while";
-            let remedy = "`iono service up` and `iono service down` both save the latest writes";
-            status.add(health::warning(&name, "unsaved", text, remedy));
+            status.add(unsaved::finding(status, last.as_ref(), unix_now()));
         }
     }
 

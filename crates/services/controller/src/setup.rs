@@ -18,6 +18,7 @@ mod source;
 pub use self::background::{Start, hand_over, install};
 pub use self::draft::Draft;
 pub use self::funding::{Funded, Funding};
+pub use self::limit::HostNeeds;
 pub use self::payer::Payer;
 pub use self::request::{
     EntranceOptions, MoneyOptions, ProviderOptions, ReplicaOptions, Request, SnapshotOptions, Source,

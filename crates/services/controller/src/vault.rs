@@ -10,7 +10,7 @@ use iono_client::{Amount, Client, Error, ErrorKind, Lease, Result};
 use iono_service_rules::health::Losses;
 use iono_service_rules::succession::{Roles, Volumes, is_known_to_vault, lease_with_data};
 use iono_snapshots::{Method, Series, Snapshot, declared_volumes, take};
-use iono_storage::{Access, InitOptions, Vault};
+use iono_storage::{Access, InitOptions, Vault, Writer};
 use iono_time::{DAY, HOUR, unix_now};
 use serde::{Deserialize, Serialize};
 
@@ -142,6 +142,13 @@ pub struct Primary {
 }
 
 impl Primary {
+    /// Fails if the vault takes no snapshot now.
+    pub async fn require_writable_vault(&self) -> Result<()> {
+        let writer = Writer::new(Arc::clone(self.series.vault())).await;
+        self.series.vault().close().await;
+        writer.map(drop)
+    }
+
     /// Takes the last snapshot of a service that ends. `progress` gets the bytes of each stored block.
     pub async fn save(&self, client: &Client, progress: &(dyn Fn(u64) + Sync)) -> Result<Snapshot> {
         if !self.is_known {

@@ -8,7 +8,8 @@ use iono_client::images::archive_in;
 use iono_client::market::QuoteOptions;
 use iono_client::order::Price;
 use iono_client::token::Token;
-use iono_client::{Client, Error, ErrorContext as _, ErrorKind, Manifest, Result};
+use iono_client::{Client, Error, ErrorContext as _, ErrorKind, Manifest, Result, U256};
+use iono_controller::setup::HostNeeds;
 use iono_controller::{Description, Folder};
 use iono_primitives::Rate;
 use iono_time::{DAY, MINUTE};
@@ -55,6 +56,8 @@ pub struct Plan {
     pub(crate) manifest: Manifest,
     pub(crate) price: Price,
     pub(crate) max_rate: Rate,
+    /// The part of the daily limit that a new host would need at that rate.
+    new_host_reserve: U256,
     /// The archives of the replicas' own images that the host lacks.
     pub(crate) archives: Vec<PathBuf>,
     /// The folder with the packed program's archive.
@@ -103,18 +106,30 @@ impl Plan {
         let price = choose_price(&manifest, token, period_seconds, options)?;
         let without_asking = QuoteOptions { price: price.clone(), blocks: 0, timeout: None };
         let quote = Box::pin(client.quote(&manifest, &without_asking)).await?;
+        let new_host_reserve = budget::reserve(quote.reserve.units, period_seconds);
         if running.is_none() {
             // The checks of the limit and the deposit go by this. After the match, the lease's own price takes its place.
-            description.terms.reserve = budget::reserve(quote.reserve.units, period_seconds);
+            description.terms.reserve = new_host_reserve;
         }
         let max_rate = quote.max_rate_per_hour.rate;
         let folder = folder.clone();
-        Ok(Self { client, folder, survey, wanted, manifest, price, max_rate, archives, packed_folder })
+        Ok(Self {
+            client,
+            folder,
+            survey,
+            wanted,
+            manifest,
+            price,
+            max_rate,
+            new_host_reserve,
+            archives,
+            packed_folder,
+        })
     }
 
-    /// The highest rate of the host, which the spending key has to allow.
-    pub fn max_rate(&self) -> Rate {
-        self.max_rate
+    /// What the spending key has to allow for the host.
+    pub fn needs(&self) -> HostNeeds {
+        HostNeeds { max_rate: self.max_rate, reserve_when_new: self.new_host_reserve }
     }
 }
 

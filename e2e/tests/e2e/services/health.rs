@@ -5,6 +5,7 @@ use iono_e2e::examples::HELLO_IMAGE;
 use iono_e2e::services::TestService;
 use iono_e2e::storage::StorageNetwork;
 use iono_e2e::{Iono, Network, hello, http, workload};
+use iono_time::DAY;
 
 use super::snapshots::words;
 
@@ -94,6 +95,10 @@ async fn an_outage_and_lost_data_are_told_everywhere_and_the_loss_until_it_is_ac
     let billed_silence = format!("new provider:{}:silent", replica.provider);
     owner.assert_watch_says(&["new service:notes:nothing_serves", &billed_silence]).await;
     owner.assert_unready("No replica serves").await;
+
+    owner.service.kill_controller().await.unwrap();
+    storage.network.anvil.advance(DAY / 2).await.unwrap();
+    owner.assert_watch_says(&["new service:notes:volumes_expire"]).await;
     owner.run("service down notes --no-snapshot").await;
 }
 
@@ -124,6 +129,8 @@ async fn a_failed_version_is_quoted(owner: &Owner) {
     write_compose(&owner.file, "echo no such table; exit 3");
     let (_, message) = owner.iono.expect_failure(&["service", "up", "notes", &owner.file]).await.unwrap();
     assert!(message.contains("no such table"), "{message}");
+    owner.service.kill_controller().await.unwrap();
+    owner.iono.expect_failure(&["service", "up", "notes"]).await.unwrap();
     let status = owner.service.status().await.unwrap();
     assert!(text(&status, "/message").unwrap().contains("no such table"), "{status:#}");
 }

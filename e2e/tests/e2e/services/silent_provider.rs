@@ -7,6 +7,8 @@ use iono_e2e::{Iono, Network, hello, workload};
 use iono_time::{HOUR, unix_now};
 use serde_json::Value;
 
+use super::snapshots::assert_refused;
+
 async fn run(owner: &Iono, line: &str) -> anyhow::Result<String> {
     workload::output(owner.command(&line.split(' ').collect::<Vec<_>>())).await
 }
@@ -67,5 +69,9 @@ volumes: {{data: {{x-size: 16m}}}}
 
     assert_eq!(owner.json(&["close", &number]).await.unwrap()["deleted_kept_volumes"], true);
     assert_eq!(kept_until().await, None);
-    service.down().await.unwrap();
+
+    storage.indexer.kill().await;
+    assert_refused(owner, "service down notes", "nothing has changed").await;
+    assert_eq!(service.status().await.unwrap()["state"], "ready");
+    run(owner, "service down notes --no-snapshot").await.unwrap();
 }

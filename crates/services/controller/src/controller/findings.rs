@@ -48,8 +48,8 @@ pub(super) fn cause(controller: &Controller, state: RuleState) -> Option<String>
         RuleState::NoCapacity | RuleState::OrdersFail => causes.order.clone(),
         RuleState::VersionFailed | RuleState::RolledBack | RuleState::StartsFail => {
             let judged = controller.decision.as_ref().and_then(|decision| decision.status.problem);
-            let reason = causes.workload.as_deref().or(judged.map(Problem::describe))?;
-            Some(with_last_lines(reason.to_owned(), causes.last_lines.as_deref()))
+            let reason = causes.workload.reason.as_deref().or(judged.map(Problem::describe))?;
+            Some(with_last_lines(reason.to_owned(), causes.workload.last_lines.as_deref()))
         }
         _ => None,
     }

@@ -90,7 +90,7 @@ impl Controller {
         let Some(lines) = lines else { return };
         let wanted = self.releases.wanted().workload.version;
         if self.replicas.get(id).is_some_and(|replica| replica.version() == Some(wanted)) {
-            self.causes.last_lines = Some(lines.clone());
+            self.causes.workload.last_lines = Some(lines.clone());
         }
         self.replicas.note_last_lines(id, lines);
     }

@@ -173,6 +173,10 @@ impl Replica {
             }
             Some(_) => report.rollout,
         };
+        // What the log has so far is from the containers that the update replaces.
+        if matches!(self.rollout, Rollout::Unsent | Rollout::Fetching) {
+            self.updated_at = self.updated_at.map(|_| machine_unix_now());
+        }
     }
 
     fn identify(&mut self, version: Version, releases: &Releases) {
@@ -201,6 +205,11 @@ impl Replica {
 
     /// Its provider's latest answer, if it has containers that should serve and do not.
     pub(super) fn report_of_failure(&self) -> Option<&ProviderReport> {
+        let runs_earlier_version =
+            self.updated_at.is_some() && !matches!(self.rollout, Rollout::Starting(_) | Rollout::Done);
+        if runs_earlier_version {
+            return None;
+        }
         let has_started = |report: &&ProviderReport| report.manifest_hash.is_some() && !report.awaits_restore;
         self.report.as_ref().filter(has_started).filter(|_| !self.is_serving() || self.has_lasting_problem())
     }

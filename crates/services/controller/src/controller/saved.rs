@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::releases::Releases;
 use super::replicas::{Facts, Replicas};
+use super::workload_failure::WorkloadFailure;
 use crate::description::Description;
 use crate::folder::{Folder, STATE_FILE};
 use crate::stored;
@@ -27,6 +28,8 @@ pub(super) struct Saved {
     pub(super) replicas: BTreeMap<u64, Facts>,
     #[serde(default)]
     pub(super) outages: Outages,
+    #[serde(default)]
+    pub(super) workload_failure: WorkloadFailure,
 }
 
 impl Saved {
@@ -37,6 +40,7 @@ impl Saved {
         releases: &Releases,
         replicas: &Replicas,
         outages: &Outages,
+        workload_failure: &WorkloadFailure,
     ) -> Self {
         Self {
             format: stored::FORMAT,
@@ -47,6 +51,7 @@ impl Saved {
             orders_read: replicas.orders_read(),
             replicas: replicas.facts(),
             outages: outages.clone(),
+            workload_failure: workload_failure.clone(),
         }
     }
 
@@ -66,6 +71,7 @@ impl Saved {
             &Releases::new(description),
             &no_replicas,
             &Outages::default(),
+            &WorkloadFailure::default(),
         )
     }
 
@@ -82,5 +88,6 @@ impl Saved {
         self.releases != other.releases
             || self.orders_read != other.orders_read
             || self.replicas != other.replicas
+            || self.workload_failure != other.workload_failure
     }
 }

@@ -71,8 +71,7 @@ impl Controller {
         count("update");
         if !self.releases.is_way_back(version) {
             // The stop for a snapshot is no failure of the new version.
-            self.causes.workload = None;
-            self.causes.last_lines = None;
+            self.causes.workload.forget();
         }
         let release = self.releases.of(version);
         let manifest = in_place::manifest_for(&release.workload, running);
@@ -136,14 +135,14 @@ impl Controller {
     /// Keeps the reason for which a version has just failed for lack of time, since its containers will be gone.
     pub(super) fn explain_late_version(&mut self, decision: &Decision) {
         let was_untried = self.decision.as_ref().is_some_and(|last| last.status.trial == Trial::Untried);
-        if !was_untried || decision.status.trial != Trial::Rejected || self.causes.workload.is_some() {
+        if !was_untried || decision.status.trial != Trial::Rejected || self.causes.workload.reason.is_some() {
             return;
         }
         let wanted = Some(self.releases.wanted().workload.version);
         let failed = self.replicas.iter().find(|(_, replica)| replica.version() == wanted);
         let detail = failed.and_then(|(_, replica)| replica.problem());
         let time = format_span(self.description.replicas.times.update_secs());
-        self.causes.workload = Some(format!(
+        self.causes.workload.reason = Some(format!(
             "it has not served within {time}, which a longer --grace extends{}",
             detail.map(|detail| format!(": {detail}")).unwrap_or_default()
         ));

@@ -10,7 +10,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::draft::Draft;
-use super::limit;
+use super::limit::{self, HostNeeds};
 use super::payer::{Payer, PayingKey};
 use super::request::MoneyOptions;
 use crate::groups;
@@ -48,13 +48,8 @@ pub struct Funded {
 }
 
 impl Funding {
-    /// Checks that the limit and the money suffice. `host_rate` is the highest rate of a lease for the controller.
-    pub async fn plan(
-        payer: Payer,
-        draft: &Draft,
-        money: &MoneyOptions,
-        host_rate: Option<Rate>,
-    ) -> Result<Self> {
+    /// Checks that the limit and the money suffice.
+    pub async fn plan(payer: Payer, draft: &Draft, money: &MoneyOptions, host: HostNeeds) -> Result<Self> {
         let name = draft.description.name.clone();
         let mut funding = Self {
             payer,
@@ -70,14 +65,14 @@ impl Funding {
             PayingKey::New => None,
             PayingKey::Own(_, state) => Some(state.clone()),
             PayingKey::Given(_, state) => {
-                funding.warning = limit::check(&funding.payer.token, draft, state.limits.daily, false)?;
+                funding.warning = limit::check(&funding.payer.token, draft, host, state.limits.daily, false)?;
                 return Ok(funding);
             }
         };
-        let max_rate = draft.description.terms.max_rate.max(host_rate.unwrap_or_default());
+        let max_rate = draft.description.terms.max_rate.max(host.max_rate);
         let limits = funding.wanted_limits(state.as_ref(), money, max_rate).await?;
         funding.warning =
-            limit::check(&funding.payer.token, draft, limits.daily, money.daily_limit.is_some())?;
+            limit::check(&funding.payer.token, draft, host, limits.daily, money.daily_limit.is_some())?;
         funding.limits =
             Some(limits).filter(|limits| state.as_ref().is_none_or(|state| state.limits != *limits));
 

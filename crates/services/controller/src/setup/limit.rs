@@ -5,6 +5,7 @@ use iono_client::market::Quote;
 use iono_client::order::ListedPrice;
 use iono_client::token::Token;
 use iono_client::{Error, ErrorKind, Result};
+use iono_primitives::Rate;
 use iono_service_rules::{LimitNeeds, ReplicaCosts};
 use iono_time::HOUR;
 
@@ -12,16 +13,32 @@ use super::draft::Draft;
 
 const REMEDY: &str = "raise --daily-limit, or lower --max-rate or --duration";
 
+/// What the lease of a hosted controller asks of the service's spending key. By default there is none.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct HostNeeds {
+    /// Its highest rate.
+    pub max_rate: Rate,
+    /// The part of the daily limit that it needs until its own price is known, also when it replaces a lost host.
+    pub reserve_when_new: U256,
+}
+
 /// Refuses a limit that pays for no order, and returns a warning if it may not pay for a replacement. A limit that the
 /// owner names now is refused if it never does. One that the service has already must not keep its controller from
 /// starting.
-pub(super) fn check(token: &Token, draft: &Draft, daily: U256, is_named_now: bool) -> Result<Option<String>> {
+pub(super) fn check(
+    token: &Token,
+    draft: &Draft,
+    host: HostNeeds,
+    daily: U256,
+    is_named_now: bool,
+) -> Result<Option<String>> {
     let Draft { description, order, listed_price, .. } = draft;
     let replicas = description.replicas;
     let for_host = description.terms.reserve;
+    let for_any_host = for_host.max(host.reserve_when_new);
     let needs = LimitNeeds::of(costs(order, *listed_price), replicas.min, replicas.times.lease_secs);
-    let at_start = U256::from(needs.at_start) + for_host;
-    let at_any_time = U256::from(needs.at_any_time) + for_host;
+    let at_start = U256::from(needs.at_start).max(order.reserve.units) + for_host;
+    let at_any_time = U256::from(needs.at_any_time) + for_any_host;
     if daily >= at_any_time {
         return Ok(None);
     }
@@ -31,17 +48,20 @@ pub(super) fn check(token: &Token, draft: &Draft, daily: U256, is_named_now: boo
         token.show(order.reserve.units),
         token.show(daily)
     );
-    if !for_host.is_zero() {
-        why += &format!(", while the host needs up to {} of that limit", token.show(for_host));
+    if !for_any_host.is_zero() {
+        why += &format!(", and a new host up to {}", token.show(for_any_host));
     }
-    let enough = format!("a limit of {} covers that", token.show(at_any_time));
-    let pays_no_order = daily < order.reserve.units + for_host;
-    if pays_no_order || (is_named_now && daily < at_start) {
+    // Without the providers' prices, the figure would be too low.
+    let remedy = match listed_price {
+        Some(_) => format!("a limit of {} covers that, so {REMEDY}", token.show(at_any_time)),
+        None => REMEDY.to_owned(),
+    };
+    if daily < order.reserve.units || (is_named_now && daily < at_start) {
         let why = format!("{why}. A replacement needs as much, beside what the running replicas cost");
-        return Err(Error::new(ErrorKind::Funds, why).hint(format!("nothing is paid; {enough}, so {REMEDY}")));
+        return Err(Error::new(ErrorKind::Funds, why).hint(format!("nothing is paid; {remedy}")));
     }
     Ok(Some(format!(
-        "{why}. Beside what the running replicas cost, a lost one may not be replaced; {enough}, so {REMEDY}"
+        "{why}. Beside what the running replicas cost, a lost one may not be replaced; {remedy}"
     )))
 }
 
