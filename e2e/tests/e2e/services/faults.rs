@@ -226,7 +226,7 @@ async fn refusals_cost_nothing(net: &ServiceNetwork) {
         (with_hello(&[]), USAGE, "needs --daily-limit"),
         (with_hello(&["--daily-limit", "0.01"]), FUNDS, "of a daily limit of 0.01"),
         // This pays for one order, which reserves 3.05 and the payer's fee, and for no second one.
-        (with_hello(&["--daily-limit", "3.1", "--max-rate", "0.5"]), FUNDS, "a replacement needs"),
+        (with_hello(&["--daily-limit", "3.1", "--max-rate", "0.5"]), FUNDS, "A replacement needs"),
         (with_hello(&["--daily-limit", "20", "--deposit", "5000"]), FUNDS, "holds 100"),
         (with_hello(&["--daily-limit", "20", "--max-rate", "0.000001"]), NO_MATCH, "ask more than"),
         (with_hello(&["--daily-limit", "20", "--listen", &taken]), USAGE, "cannot listen"),

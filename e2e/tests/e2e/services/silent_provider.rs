@@ -36,7 +36,7 @@ volumes: {{data: {{x-size: 16m}}}}
     );
     std::fs::write(format!("{folder}/notes.yaml"), compose).unwrap();
     let options = format!(
-        "{folder}/notes.yaml --daily-limit 20 --deposit 50 --max-rate 0.3 --snapshot-every 1m --abandon 40s \
+        "{folder}/notes.yaml --daily-limit 20 --deposit 30 --max-rate 0.3 --snapshot-every 1m --abandon 40s \
          --vault-indexer {} --vault-deposit 10",
         storage.indexer.endpoint
     );
