@@ -130,7 +130,7 @@ impl Folder {
     }
 
     /// When the description was written, in unix seconds. A service whose controller has never run is down since then.
-    fn described_at(&self) -> Option<u64> {
+    pub(crate) fn described_at(&self) -> Option<u64> {
         let modified = self.path().join(DESCRIPTION_FILE).metadata().ok()?.modified().ok()?;
         Some(unix_now().saturating_sub(modified.elapsed().ok()?.as_secs()))
     }

@@ -70,7 +70,7 @@ impl Saved {
             &Memory::default(),
             &Releases::new(description),
             &no_replicas,
-            &Outages::default(),
+            &Outages::of_new_service(folder.described_at()),
             &WorkloadFailure::default(),
         )
     }

@@ -59,6 +59,12 @@ impl Outage {
 }
 
 impl Outages {
+    /// For a service of which no controller has kept anything. As far as is known, nothing has served since it was described.
+    #[must_use]
+    pub fn of_new_service(described_at: Option<u64>) -> Self {
+        Self { well_at: described_at, ..Self::default() }
+    }
+
     /// Takes note of a moment. `now` is in unix seconds.
     pub fn note(&mut self, vitals: &Vitals, now: u64) {
         self.past.retain(|outage| now.saturating_sub(outage.until) < KEPT_FOR_SECS);

@@ -126,7 +126,11 @@ impl Watch {
         if world.chain.claimant == Some(Claimant::Ended) {
             return Ok(());
         }
-        self.folder.described_at.get_or_insert(world.now);
+        if self.folder.described_at.is_none() {
+            self.folder.described_at = Some(world.now);
+            self.folder.saved_outages = Outages::of_new_service(Some(world.now));
+            self.folder.outages = self.folder.saved_outages.clone();
+        }
         let controller = controllers.find(|controller| controller.run == self.folder.run);
         let serving = controller.map_or(0, |controller| self.report(controller, world));
         self.note_truth(serving, world);
