@@ -235,8 +235,17 @@ pub trait LeaseService: Send + Sync + 'static {
     ///
     /// # Errors
     /// `not_found` for an unknown service or replica, `refused` when nothing listens.
-    async fn forward(&self, _: LeaseId, _: ReplicaPort) -> Result<PortConnection, ApiError> {
+    async fn open_port(&self, _: LeaseId, _: ReplicaPort) -> Result<PortConnection, ApiError> {
         Err(ApiError::unsupported())
+    }
+
+    /// Carries such a connection in the frames of a shell. Empty output marks the end of what the port sends, and the exit
+    /// that of both directions.
+    ///
+    /// # Errors
+    /// Those of [`Self::open_port`].
+    async fn forward(&self, lease: LeaseId, to: ReplicaPort) -> Result<ShellSession<ApiError>, ApiError> {
+        self.open_port(lease, to).await.map(crate::forward_frames::session)
     }
 
     /// Public: what the provider has earned and spent in its last days.

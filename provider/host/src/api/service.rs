@@ -292,7 +292,7 @@ impl LeaseService for LeaseApiService {
         stream::shell(&*self.node.runtime, lease, request, Some(user)).await
     }
 
-    async fn forward(&self, lease: LeaseId, to: ReplicaPort) -> Result<PortConnection, ApiError> {
+    async fn open_port(&self, lease: LeaseId, to: ReplicaPort) -> Result<PortConnection, ApiError> {
         self.require_unsealed(lease).await?;
         self.require_uncut(lease)?;
         let connection = self.node.runtime.connect(lease, &to.service, to.replica, to.port).await;

@@ -11,7 +11,7 @@ use crate::request::{Id, upgrade};
 #[cfg(test)]
 use crate::schemas::Failed;
 use crate::types::*;
-use crate::{Action, forward_frames, forward_stream, ndjson, query, shell_socket};
+use crate::{Action, ApiError, forward_stream, ndjson, query, shell_socket};
 
 /// Connects to a port of a replica over a WebSocket or an upgrade to `tcp` (docs/reference/lease-api.md has both).
 #[cfg_attr(test, utoipa::path(get, path = "/v1/leases/{lease}/forward", tag = "lease",
@@ -26,11 +26,15 @@ pub(crate) async fn forward(
     let open = shared.open(&peer, lease.0, Action::Forward).await?;
     let port = query::port(text.as_deref())?;
     if forward_stream::is_requested(&request) {
-        let connection = shared.service.forward(lease.0, port).await?;
-        return Ok(forward_stream::respond(request, connection, open, &shared));
+        match shared.service.open_port(lease.0, port.clone()).await {
+            Ok(connection) => return Ok(forward_stream::respond(request, connection, open, &shared)),
+            // A service may implement only frames. The refusal below then tells the client to use those.
+            Err(error) if error == ApiError::unsupported() => {}
+            Err(error) => return Err(error),
+        }
     }
     let upgrade = upgrade(request).await?;
-    let session = forward_frames::session(shared.service.forward(lease.0, port).await?);
+    let session = shared.service.forward(lease.0, port).await?;
     Ok(shell_socket::respond(upgrade, session, open, &shared))
 }
 

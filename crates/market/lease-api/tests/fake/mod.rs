@@ -348,7 +348,7 @@ impl LeaseService for MemoryProvider {
     }
 
     /// Port 7 echoes, and nothing listens at the others.
-    async fn forward(&self, _: LeaseId, to: ReplicaPort) -> Result<PortConnection, ApiError> {
+    async fn open_port(&self, _: LeaseId, to: ReplicaPort) -> Result<PortConnection, ApiError> {
         if to.port != 7 {
             return Err(ApiError::conflict("refused", "nothing listens", ""));
         }
