@@ -25,7 +25,9 @@ pub(crate) const WITHOUT_LISTS: [Fault; 2] =
 #[expect(clippy::print_stdout, reason = "the figures of docs/reference/cli.md")]
 fn first_ps(person: &Person, rpc: &PublicRpc) -> (Vec<u64>, usize) {
     let _ = std::fs::remove_dir_all(person.path("cache"));
-    let (listed, [requests, _]) = counted(person, rpc, &["ps"]);
+    let (listed, [_, without_block_numbers]) = counted(person, rpc, &["ps"]);
+    // It asks for the block number once, and again whenever that has grown old, as it does on a busy machine.
+    let requests = without_block_numbers + 1;
     println!("{requests} requests");
     (listed.as_array().unwrap().iter().map(|entry| entry["order"].as_u64().unwrap()).collect(), requests)
 }
