@@ -97,6 +97,7 @@ fn money(args: &Money, is_mere_signer: bool) -> MoneyOptions {
         is_mere_signer,
         token: args.token.clone(),
         daily_limit: args.daily_limit.clone(),
+        inherits_daily_limit: false,
         deposit: args.deposit.clone(),
         gas: args.gas.clone(),
         max_rate: args.max_rate.clone(),

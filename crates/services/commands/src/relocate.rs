@@ -212,6 +212,7 @@ impl Staging<'_> {
             is_mere_signer: false,
             token: Some(token.asset.to_string()),
             daily_limit: Some(token.plain(former.key.info().await?.limits.daily)),
+            inherits_daily_limit: true,
             deposit: options.deposit.clone(),
             gas: None,
             max_rate: None,

@@ -179,6 +179,7 @@ impl ServiceRequest {
                 is_mere_signer: operations.is_mere_signer,
                 token: Some(operations.token.id.to_string()),
                 daily_limit: self.daily_limit.clone(),
+                inherits_daily_limit: false,
                 deposit: self.deposit.clone(),
                 gas: None,
                 max_rate: self.max_rate.clone(),

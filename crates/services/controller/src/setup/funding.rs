@@ -71,8 +71,8 @@ impl Funding {
         };
         let max_rate = draft.description.terms.max_rate.max(host.max_rate);
         let limits = funding.wanted_limits(state.as_ref(), money, max_rate).await?;
-        funding.warning =
-            limit::check(&funding.payer.token, draft, host, limits.daily, money.daily_limit.is_some())?;
+        let is_named_now = money.daily_limit.is_some() && !money.inherits_daily_limit;
+        funding.warning = limit::check(&funding.payer.token, draft, host, limits.daily, is_named_now)?;
         funding.limits =
             Some(limits).filter(|limits| state.as_ref().is_none_or(|state| state.limits != *limits));
 

@@ -126,6 +126,8 @@ pub struct MoneyOptions {
     pub token: Option<String>,
     /// The most that may be locked in 24 hours.
     pub daily_limit: Option<String>,
+    /// Whether the service has had that limit before, so that the owner has not chosen it now.
+    pub inherits_daily_limit: bool,
     /// The free balance to which the key is filled.
     pub deposit: Option<String>,
     /// The ether to which its signer is filled.
