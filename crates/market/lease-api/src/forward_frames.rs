@@ -6,7 +6,7 @@ use futures::StreamExt as _;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::sync::mpsc;
 
-use crate::service::PortConnection;
+use crate::port_connection::PortConnection;
 use crate::{ApiError, ShellInput, ShellOutput, ShellSession};
 
 const PIECE_BYTES: usize = 64 << 10;

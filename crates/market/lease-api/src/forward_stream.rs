@@ -14,7 +14,7 @@ use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::guard::{OpenStream, Shared};
-use crate::service::PortConnection;
+use crate::port_connection::PortConnection;
 
 /// The value of the header `Upgrade`.
 pub(crate) const PROTOCOL: &str = "tcp";

@@ -4,8 +4,8 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use futures::stream::BoxStream;
 use iono_primitives::{LeaseId, OrderId};
-use tokio::io::{AsyncRead, AsyncWrite};
 
+use crate::port_connection::PortConnection;
 use crate::{
     ApiError, BidAnswer, BlobDigest, BlobStates, BlobUpload, DownloadRequest, EventQuery, FilePath,
     FileUpload, LeaseEvent, LeaseStats, LeaseStatus, LogLine, LogQuery, ManifestReceipt, NetworkRequest,
@@ -19,13 +19,6 @@ pub type ByteStream = BoxStream<'static, Result<Bytes, ApiError>>;
 pub type LogStream = BoxStream<'static, Result<LogLine, ApiError>>;
 /// Events.
 pub type EventStream = BoxStream<'static, Result<LeaseEvent, ApiError>>;
-/// A connection to a port of a replica.
-pub type PortConnection = Box<dyn PortStream>;
-
-/// Both directions of a connection to a port.
-pub trait PortStream: AsyncRead + AsyncWrite + Send + Unpin {}
-
-impl<S: AsyncRead + AsyncWrite + Send + Unpin> PortStream for S {}
 
 /// The operations of a provider. Every method may fail with [`ApiError::unavailable`] when the chain or the
 /// runtime does not respond. Methods with a default belong to [`crate::Hosting::features`].

@@ -9,8 +9,8 @@ use iono_primitives::LeaseId;
 
 use super::{Client, ClientError, pool};
 use crate::forward_stream::PROTOCOL;
+use crate::port_connection::PortConnection;
 use crate::request::WEBSOCKET_EXPECTED;
-use crate::service::PortConnection;
 use crate::{ReplicaPort, query};
 
 impl Client {
