@@ -11,14 +11,16 @@ use iono_traffic::{LeaseDirectory, Recorder, Retention};
 use nix::sys::socket::{setsockopt, sockopt};
 
 use crate::figure::Figure;
-use crate::stats::{median, thread_cpu_time};
+use crate::stats::{median, run_alternating, thread_cpu_time};
 
 const CONTAINER: Ipv4Addr = Ipv4Addr::new(10, 201, 0, 2);
 const SERVER: Ipv4Addr = Ipv4Addr::new(203, 0, 113, 2);
-const ROUNDS: usize = 31;
-const CONNECTIONS: u32 = 2_000;
-/// A recorder notices within this time that it was dropped, and ends its subscription.
-const RECORDER_END: Duration = Duration::from_millis(1_500);
+const ROUNDS: usize = 101;
+const CONNECTIONS: u32 = 3_000;
+/// The recorder finishes a run's last batch within this time, so its work does not slow the next run.
+const PAUSE: Duration = Duration::from_millis(150);
+/// With 0 here the kernel does no more for a connection than on a machine that has no recorder.
+const EVENTS_SYSCTL: &str = "/proc/sys/net/netfilter/nf_conntrack_events";
 const MAX_COST_PERCENT: f64 = 5.0;
 
 struct OneLease;
@@ -34,26 +36,22 @@ impl LeaseDirectory for OneLease {
 }
 
 pub(crate) async fn measure() -> Result<Vec<Figure>> {
-    tokio::task::spawn_blocking(compare).await?
-}
-
-#[expect(clippy::disallowed_methods, reason = "this thread has no async runtime")]
-fn compare() -> Result<Vec<Figure>> {
     let [container, host, server] = connect_namespaces()?;
     let listener = server.run(|| TcpListener::bind((SERVER, 80)))?;
     let folder = tempfile::tempdir()?;
-    let (mut costs, mut rates) = (Vec::new(), Vec::new());
-    for _ in 0..ROUNDS {
-        let without = container.run(|| connections_per_second(&listener))?;
-        let recorder = host.run(|| Recorder::start(folder.path().to_owned(), Arc::new(OneLease)));
-        std::thread::sleep(RECORDER_END);
-        let with = container.run(|| connections_per_second(&listener))?;
-        ensure!(recorder.failure().is_none(), "{:?}", recorder.failure());
-        drop(recorder);
-        std::thread::sleep(RECORDER_END);
-        costs.push(100.0 * (1.0 - with / without));
-        rates.push(with);
-    }
+    let recorder = host.run(|| Recorder::start(folder.path().to_owned(), Arc::new(OneLease)));
+    let rate_with_events = async |setting: &str| {
+        tokio::time::sleep(PAUSE).await;
+        host.run(|| std::fs::write(EVENTS_SYSCTL, setting))?;
+        container.run(|| connections_per_second(&listener))
+    };
+    let (rates, unrecorded_rates) =
+        run_alternating(ROUNDS, async || rate_with_events("1").await, async || rate_with_events("0").await)
+            .await?;
+    ensure!(recorder.failure().is_none(), "{:?}", recorder.failure());
+
+    let loss_percent = |(with, without): (&f64, &f64)| 100.0 * (1.0 - with / without);
+    let costs: Vec<f64> = rates.iter().zip(&unrecorded_rates).map(loss_percent).collect();
     let cost =
         Figure::new("record_cost", "connections that a lease loses to their record", median(&costs), "%");
     let rate = Figure::new("record_rate", "recorded connections of one core", median(&rates), "a second");
