@@ -56,6 +56,8 @@ pub(crate) async fn rest(context: &Context, args: &Serve) -> Result<Report> {
 
 pub(crate) async fn mcp(context: &Context, args: &Mcp) -> Result<Report> {
     let operations = operations(context, &args.limit, access_to(context, args.folder.as_deref())?).await?;
+    // Assistants keep this in their log. Most of them start a server without the variables of the user's shell.
+    context.output.note(&format!("pays with {}", operations.payer().await?));
     let serving = async {
         tokio::select! {
             served = iono_mcp::serve(Arc::clone(&operations)) => served,

@@ -3,6 +3,7 @@
 mod access;
 mod addresses;
 pub(crate) mod compose;
+mod compose_rules;
 mod copies;
 mod diagnostics;
 mod examples;

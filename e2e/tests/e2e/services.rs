@@ -4,6 +4,7 @@ mod faults;
 mod gas;
 mod health;
 mod hosted;
+mod model_speed;
 mod models;
 mod renewal;
 mod scenario;

@@ -17,7 +17,9 @@ FIELDS = runpy.run_path(str(Path(__file__).parent.parent / "src/ionosphere/_fiel
 
 HEADER = '''"""Requests and answers. `tools/python types` generates this from sdk/openapi.json: do not edit it."""'''
 GENERATOR_IMPORT = "from typing_extensions import NotRequired\n"
-OWN_IMPORTS = "from ._compat import NotRequired\nfrom ._fields import Contents, LocalPath, LocalPaths, Number\n"
+OWN_IMPORTS = """from ._compat import NotRequired
+from ._fields import Contents, Duration, LocalPath, LocalPaths, Number, Values, Words
+"""
 
 # The new name of each of these requests, and its fields that methods take as arguments of their own.
 OPTIONS = {
@@ -35,7 +37,10 @@ DESCRIPTIONS = {
     "directory": "The folder at which relative paths start; by default the current directory.",
     "files": "The contents of files, by their paths in the working directory.",
     "temporary": "Whether it is closed with the client, and at once if its workload does not start; by default true.",
+    "wait_for_limit": "Whether the job waits while other jobs hold what it needs of the limit; by default true.",
 }
+# A field that is a count in this request, and a duration in others.
+COUNTS = {("SnapshotRequest", "keep")}
 
 GENERATOR_OPTIONS = [
     "--input-file-type=openapi",
@@ -63,14 +68,20 @@ def python_type(name: str, field: Schema) -> str | None:
         return "LocalPaths" if field["type"] == "array" else "LocalPath"
     if name in FIELDS["CONTENT_FIELDS"]:
         return "Contents"
+    if name in FIELDS["DURATION_FIELDS"]:
+        return "Duration"
+    if name in FIELDS["VALUE_FIELDS"]:
+        return "Values"
+    if name in FIELDS["LIST_FIELDS"]:
+        return "Words"
     return None
 
 
-def widen(request: Schema) -> None:
+def widen(request_name: str, request: Schema) -> None:
     for name, field in request["properties"].items():
         if name in DESCRIPTIONS:
             field["description"] = DESCRIPTIONS[name]
-        if wider := python_type(name, field):
+        if (request_name, name) not in COUNTS and (wider := python_type(name, field)):
             annotation = f"{wider} | None" if "null" in field["type"] else wider
             # The generator takes an annotation of ours only in place of a simple type.
             field["type"] = "string"
@@ -100,7 +111,7 @@ def adapt(document: Schema) -> None:
     for name, schema in schemas.items():
         name_variants(name, schema)
         if name.endswith(("Request", "Input")):
-            widen(schema)
+            widen(name, schema)
 
     for request_name, (name, own_arguments) in OPTIONS.items():
         options = schemas[name] = schemas.pop(request_name)

@@ -79,7 +79,7 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /** Save another computer's job here by its id, to resume, stop or cancel it */
+        /** Save another computer's job here by its id or name, to resume, stop or cancel it */
         post: operations["adoptJob"];
         delete?: never;
         options?: never;
@@ -1316,6 +1316,8 @@ export interface components {
         Job: {
             /** @description Where in a vault they go from there, as `iono://BUCKET/KEY`. */
             bucket: string | null;
+            /** @description Whether it runs here, is unattended, and its command has started. It then goes on after the server has ended. */
+            can_be_left: boolean;
             /** @description Its command. */
             command: string[];
             /** @description The sum of their costs. */
@@ -1334,7 +1336,7 @@ export interface components {
             done: number;
             /** @description Set by `refresh` if its command has ended while no process followed it. */
             ended: components["schemas"]["UnfetchedEnd"] | null;
-            /** @description Why its last run here has stopped early. A task that fails is no such error. */
+            /** @description Why its last run has stopped early. A task that fails is no such error. */
             error: components["schemas"]["Failure"] | null;
             /** @description Those whose last attempt has failed. */
             failed: components["schemas"]["TaskResult"][];
@@ -1342,6 +1344,8 @@ export interface components {
             image: string;
             /** @description Whether it has an array. */
             is_array: boolean;
+            /** @description Whether the chain has not told what a closed lease has cost, so that `cost` is only the most that it can be. */
+            is_cost_estimated: boolean;
             /** @description Whether another computer has started it. */
             is_from_elsewhere: boolean;
             /** @description Its id. */
@@ -1371,6 +1375,8 @@ export interface components {
             result_task: number | null;
             /** @description How far it is. */
             state: components["schemas"]["JobState"];
+            /** @description The numbers of an array's tasks, such as `0-99` or `1,5,7-9:2`. */
+            task_numbers: string | null;
             /**
              * Format: uint
              * @description The number of its tasks.
@@ -1385,6 +1391,8 @@ export interface components {
              * @description The number of tasks with the same results at two providers.
              */
             verified: number;
+            /** @description The first warnings of its latest run here. */
+            warnings: string[];
         };
         /** @description Something that has happened in a job. */
         JobEvent: {
@@ -1482,13 +1490,18 @@ export interface components {
              * @default []
              */
             deny?: number[];
+            /**
+             * @description Whether the server leaves the job as soon as its command has started. The job ends with its paid time.
+             * @default false
+             */
+            detach?: boolean;
             /** @description The folder of this machine at which relative paths start; by default the server's shared folder. */
             directory?: string | null;
             /** @description Its disk; by default `2g`. */
             disk?: string | null;
             /**
              * Format: uint32
-             * @description How long a lease is paid ahead; by default 3600.
+             * @description How long a lease is paid ahead; by default 3600, and a day with `detach` or `renew`.
              */
             duration?: number | null;
             /**
@@ -1634,6 +1647,11 @@ export interface components {
              * @description How long to wait while all providers are busy.
              */
             wait?: number | null;
+            /**
+             * @description Whether the job waits while other jobs hold what it needs of the server's limit. Otherwise it is refused.
+             * @default false
+             */
+            wait_for_limit?: boolean;
             /** @description The absolute path of the folder in which the command runs. */
             workdir?: string | null;
         };

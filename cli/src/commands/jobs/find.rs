@@ -124,7 +124,7 @@ async fn elsewhere(context: &Context) -> Option<FoundJobs> {
 }
 
 async fn refreshed(context: &Context, mut job: JobStatus) -> JobStatus {
-    if job.summary.state == JobState::Detached {
+    if job.needs_refresh() {
         let refresh = async { job.refresh(client(context).await?).await };
         let refreshed = refresh.await;
         if let Err(error) = refreshed {

@@ -7,7 +7,7 @@ use futures::FutureExt as _;
 use iono_client::{Client, Error, ErrorKind, Result};
 use iono_jobs::{
     Array, Checkpoint, GpuChoice, JobPath, JobSettings, JobSpec, RunMode, Service, Size, Template, Terminal,
-    Terms, Workload,
+    Terms, Workload, warning_of_secret,
 };
 
 use super::follow::follow;
@@ -126,9 +126,8 @@ async fn run_service(context: &Context, mut service: Service, args: &Run) -> Res
     }
     let started = async {
         let started = service.start(&with_terms(client, args)).await?;
-        let is_unencrypted = started.url.as_ref().is_some_and(|url| url.starts_with("http:"));
-        if started.secret.is_some() && is_unencrypted {
-            context.output.warn("the provider has no certificate, so others can read the secret at this URL: forward the port");
+        if let Some(warning) = warning_of_secret(started.url.as_deref(), started.secret.is_some()) {
+            context.output.warn(warning);
         }
         let mut pairs = deploy::terms(&started.deployed);
         let access = [("url", &started.url), ("secret", &started.secret), ("connect", &started.connect)];
@@ -243,11 +242,8 @@ fn gpu_choice(args: &Run) -> Option<GpuChoice> {
 
 fn announce_machine(context: &Context, choice: &GpuChoice, least: &Size, chosen: &Size) {
     context.output.note(&describe_machine(chosen));
-    if choice.sizes_memory && chosen.memory == least.memory {
-        context.output.warn(
-            "this may be too small for the card: it grows by itself only without --budget, and as far as \
-             prices and free machines allow; set --cpus, --memory and --disk",
-        );
+    if let Some(warning) = choice.warning_of_size(&least.memory, chosen) {
+        context.output.warn(warning);
     }
 }
 

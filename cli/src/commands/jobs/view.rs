@@ -43,7 +43,7 @@ fn cost(status: &JobStatus) -> String {
     let job = &status.summary;
     let have_leases_ended = status.ended.is_some() && status.paid_until.is_none();
     let is_billed = !have_leases_ended && job.leases.iter().any(|lease| lease.is_open);
-    if is_billed { format!("at most {}", job.cost) } else { job.cost.to_string() }
+    if is_billed || status.is_cost_estimated { format!("at most {}", job.cost) } else { job.cost.to_string() }
 }
 
 fn state(status: &JobStatus) -> String {
@@ -74,10 +74,20 @@ fn deadline(status: &JobStatus) -> Option<String> {
 }
 
 pub(super) fn report(status: &JobStatus) -> Report {
-    Report::new(status, describe(status))
+    let mut pairs = pairs(status);
+    if let Some(error) = &status.error {
+        pairs.push(("reason", error.message.clone()));
+        pairs.extend(error.hint.clone().map(|hint| ("hint", hint)));
+    }
+    Report::new(status, format_pairs(&pairs))
 }
 
+/// The job without the error of its run, which the command that has run it prints by itself.
 pub(super) fn describe(status: &JobStatus) -> String {
+    format_pairs(&pairs(status))
+}
+
+fn pairs(status: &JobStatus) -> Vec<(&'static str, String)> {
     let job = &status.summary;
     let state = state(status);
     let verb = if state == "failed" { "has" } else { "is" };
@@ -123,7 +133,7 @@ pub(super) fn describe(status: &JobStatus) -> String {
     pairs.extend(deadline(status).map(|deadline| ("time", deadline)));
     pairs.push(("cost", format!("{} with fees", cost(status))));
     pairs.extend(next_command(status).map(|command| ("next", format!("iono jobs {command} {}", job.job))));
-    format_pairs(&pairs)
+    pairs
 }
 
 fn next_command(status: &JobStatus) -> Option<&'static str> {

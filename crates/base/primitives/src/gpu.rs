@@ -83,6 +83,12 @@ impl GpuModel {
         best.map_or(10, |(_, tier, _)| tier)
     }
 
+    /// Whether AMD makes it: an Instinct MI, a Radeon RX, or a card that is known only by AMD's number.
+    #[must_use]
+    pub fn is_amd(&self) -> bool {
+        ["mi", "rx", "amd"].iter().any(|start| self.as_str().starts_with(start))
+    }
+
     /// Splits the model into name, interface and memory.
     #[must_use]
     pub fn name(&self) -> GpuName<'_> {

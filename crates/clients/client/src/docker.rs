@@ -1,6 +1,7 @@
 //! The tenant's own Docker. It is reached through the program `docker`, so its contexts, logins and builders apply.
 
 mod export;
+mod links;
 
 use std::collections::VecDeque;
 use std::fs::File;
@@ -13,6 +14,7 @@ use tokio::process::{Child, Command};
 use tokio_util::io::SyncIoBridge;
 
 pub(crate) use self::export::{BlobSizes, Configuration, Export, RecentExports};
+pub(crate) use self::links::follow_links;
 use crate::error::{Error, ErrorContext as _, ErrorKind, Result};
 
 /// How many of Docker's last lines an error shows.
@@ -56,10 +58,13 @@ pub(crate) async fn inspect(image: &str) -> Result<Value> {
     serde_json::from_slice(&output.stdout).or_fail(ErrorKind::Setup, &failure)
 }
 
-/// Copies an image into an empty file.
-pub(crate) async fn export(image: &str, file: File) -> Result<Export> {
+/// Copies an image, or its variant for a platform, into an empty file.
+pub(crate) async fn export(image: &str, platform: Option<&str>, file: File) -> Result<Export> {
     let failure = "cannot read the image from Docker";
-    let mut child = spawn(command(&["save", "--", image]), failure)?;
+    let mut save = command(&["save"]);
+    save.args(platform.map(|platform| format!("--platform={platform}")));
+    save.args(["--", image]);
+    let mut child = spawn(save, failure)?;
     let stdout = child.stdout.take().ok_or_else(|| Error::new(ErrorKind::Setup, failure))?;
     let archive = SyncIoBridge::new(stdout);
     let reading = tokio::task::spawn_blocking(move || Export::read(archive, file));

@@ -4,7 +4,7 @@ use std::fmt;
 
 use iono_primitives::with_causes;
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::step::Plan;
 
@@ -13,7 +13,7 @@ pub type Result<T, E = Error> = std::result::Result<T, E>;
 
 /// The class of a failure: its number is the exit code of `iono` and never changes meaning (docs/reference/cli.md lists
 /// them).
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum ErrorKind {
     /// Anything without a class of its own.
@@ -83,7 +83,7 @@ impl ErrorKind {
 }
 
 /// A failure and a hint how to fix it.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "Failure")]
 pub struct Error {
     /// Its class.

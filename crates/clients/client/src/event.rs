@@ -28,6 +28,8 @@ use crate::spon::Spon;
 pub enum Event {
     /// A line of the manifest is ignored or looks like a mistake.
     ManifestWarning { file: PathBuf, finding: Diagnostic },
+    /// The provider, or each one in question, lacks a feature that a Compose file needs to work as it does in Docker.
+    DiffersFromCompose { difference: String },
     /// Neither manifest nor options name a duration.
     DefaultDuration,
     /// The manifest's price is not in whole tokens an hour.
@@ -255,6 +257,7 @@ impl Event {
             | Self::ManifestSent
             | Self::Ready { .. } => Level::Done,
             Self::ManifestWarning { .. }
+            | Self::DiffersFromCompose { .. }
             | Self::LocalImageUsed { .. }
             | Self::WholeFolderBuilt { .. }
             | Self::ImageRefused { .. }

@@ -5,6 +5,7 @@ mod cuda;
 mod inspect;
 #[cfg(test)]
 mod tests;
+mod vendor;
 
 use std::collections::BTreeMap;
 
@@ -13,10 +14,12 @@ use iono_manifest::Mode;
 use iono_primitives::GpuModel;
 use iono_primitives::platform::Platform;
 
+use self::vendor::Vendor;
 use crate::client::Client;
-use crate::error::{Error, ErrorKind};
+use crate::error::{Error, ErrorKind, Result};
 use crate::event::Event;
-use crate::offers::Offers;
+use crate::manifest::Manifest;
+use crate::offers::{Offers, ProviderOffer};
 use crate::size::format_bytes;
 
 /// The processors for which providers' programs are built.
@@ -33,7 +36,7 @@ const MAX_SHOWN_CHARS: usize = 60;
 pub(crate) struct ImageNeeds {
     /// The only processor that the manifest itself accepts.
     architecture: Option<&'static str>,
-    /// The services whose images could be inspected.
+    /// The services with GPUs, and the others whose images could be inspected.
     services: Vec<ServiceNeeds>,
     /// Whether the tenant uploads one of the images.
     has_uploads: bool,
@@ -48,8 +51,32 @@ struct ServiceNeeds {
     download_bytes: u64,
     /// The ordered model, if the service has GPUs.
     gpu: Option<GpuModel>,
-    /// The architectures that the image is built for, each with its requirements of NVIDIA's driver.
-    builds: BTreeMap<String, Vec<String>>,
+    /// The architectures that the image is built for, each with its requirements of NVIDIA's driver. `None` if the
+    /// image could not be inspected.
+    builds: Option<BTreeMap<String, Vec<String>>>,
+    /// The requirements that are known without the image.
+    own_requirements: Vec<String>,
+}
+
+/// Tells on which of a provider's cards a manifest's images run.
+#[derive(Debug, Default)]
+pub struct CardFilter(ImageNeeds);
+
+impl CardFilter {
+    /// Whether the images run on all of the provider's machines with this card, as far as it states them.
+    pub fn admits(&self, offer: &ProviderOffer, card: GpuModel) -> bool {
+        let platforms = Platform::stated_in(&offer.hosting.features);
+        let mut with_card = platforms.iter().filter(|platform| platform.gpu == Some(card));
+        with_card.all(|platform| self.0.misfit(platform).is_none())
+    }
+}
+
+impl Client {
+    /// Asks the registries what the images of a manifest with GPUs need, so that a model can be chosen for them.
+    pub async fn card_filter(&self, manifest: &Manifest) -> Result<CardFilter> {
+        let deployment = manifest.parse()?;
+        Ok(CardFilter(ImageNeeds::of(self, manifest, &deployment).await))
+    }
 }
 
 /// Why a machine cannot run a manifest.
@@ -83,10 +110,9 @@ impl ImageNeeds {
 
     /// Whether every provider fits, so that none has to be asked.
     pub(crate) fn fit_everywhere(&self) -> bool {
-        let runs_everywhere = |service: &ServiceNeeds| {
-            PROVIDER_ARCHITECTURES.iter().all(|name| service.builds.get(*name).is_some_and(Vec::is_empty))
-        };
-        !self.has_uploads && self.architecture.is_none() && self.services.iter().all(runs_everywhere)
+        !self.has_uploads
+            && self.architecture.is_none()
+            && self.services.iter().all(ServiceNeeds::fits_everywhere)
     }
 
     /// Why a host cannot run the manifest. It places replicas without regard to their images, so each machine that
@@ -196,6 +222,13 @@ fn rooms_in(features: &[String]) -> impl Iterator<Item = u64> {
 }
 
 impl ServiceNeeds {
+    fn fits_everywhere(&self) -> bool {
+        let needs_nothing = |name: &&str| self.build_for(name).is_some_and(Vec::is_empty);
+        let is_built_for = |name: &&str| self.builds.as_ref().is_none_or(|builds| builds.contains_key(*name));
+        let has_vendor = self.gpu.is_some() && Vendor::of_image(&self.image, false).is_some();
+        !has_vendor && PROVIDER_ARCHITECTURES.iter().all(|name| is_built_for(name) && needs_nothing(name))
+    }
+
     fn may_be_placed_on(&self, platform: &Platform) -> bool {
         self.gpu.is_none_or(|wanted| platform.gpu.is_some_and(|card| card.serves(&wanted)))
     }
@@ -204,12 +237,19 @@ impl ServiceNeeds {
         let image = &self.image;
         let architecture = platform.architecture.as_deref()?;
         let Some(requirements) = self.build_for(architecture) else {
-            let built: Vec<&str> = self.builds.keys().map(String::as_str).collect();
+            let built: Vec<&str> = self.builds.iter().flat_map(BTreeMap::keys).map(String::as_str).collect();
             let built =
                 if built.is_empty() { "another system than Linux".to_owned() } else { built.join(", ") };
             let reason = format!("it has {architecture} processors, and {image} is built for {built}");
             return Some(Misfit { dimension: "architecture", reason });
         };
+        if self.gpu.is_some()
+            && let Some(needed) = Vendor::of_image(image, !requirements.is_empty())
+            && platform.gpu.and_then(Vendor::of_card).is_some_and(|vendor| vendor != needed)
+        {
+            let reason = format!("it has {platform}, and {image} is built for {}", needed.toolkit());
+            return Some(Misfit { dimension: "cuda", reason });
+        }
         let unmet = requirements.iter().find(|requirement| !cuda::may_meet(&platform.driver, requirement))?;
         // The first alternative is the usual one; dozens of exceptions for single drivers follow it.
         let shown: String =
@@ -219,9 +259,10 @@ impl ServiceNeeds {
 
     /// Engines fall back to the build for a processor's 32-bit predecessor.
     fn build_for(&self, architecture: &str) -> Option<&Vec<String>> {
-        self.builds.get(architecture).or_else(|| match architecture {
-            "amd64" => self.builds.get("386"),
-            "arm64" => self.builds.get("arm"),
+        let Some(builds) = &self.builds else { return Some(&self.own_requirements) };
+        builds.get(architecture).or_else(|| match architecture {
+            "amd64" => builds.get("386"),
+            "arm64" => builds.get("arm"),
             _ => None,
         })
     }

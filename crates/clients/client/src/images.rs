@@ -3,8 +3,10 @@
 //! An *own* image is one that the tenant's Docker has built or pulled. A manifest names it by its digest, and each
 //! order or update sends the layers that the provider lacks. `docs/guides/images.md` is the manual.
 
+mod bind_mount;
 mod build;
 mod command;
+mod destination;
 mod folder;
 pub(crate) mod own;
 pub(crate) mod prepare;

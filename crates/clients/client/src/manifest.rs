@@ -22,6 +22,8 @@ use crate::files;
 
 /// What findings call a manifest that is not from a file.
 const TEXT_NAME: &str = "deploy.yaml";
+/// The names, without their endings, of the files that `docker compose` finds by itself.
+const COMPOSE_STEMS: [&str; 2] = ["compose", "docker-compose"];
 
 /// A workload's description in ICL, Akash SDL or Compose. The operation that uses it reports its mistakes.
 #[derive(Clone)]
@@ -165,12 +167,31 @@ impl Manifest {
         if deployment.name.is_none() && kind == FileKind::Compose {
             deployment.name = self.folder_name();
         }
+        if kind == FileKind::Compose {
+            deployment.warnings.extend(self.unread_override());
+        }
         project.builds.retain(|build| !self.images.contains_key(&build.service));
         for build in &mut project.builds {
             let folder = self.folder.as_deref().ok_or_else(|| needs_a_file(build))?;
             place_in(folder, build);
         }
         Ok(project)
+    }
+
+    /// The warning for an override file that `docker compose` would merge into this one.
+    fn unread_override(&self) -> Option<Diagnostic> {
+        let folder = self.folder.as_ref()?;
+        let stem = self.path.file_stem()?.to_str()?;
+        if !COMPOSE_STEMS.contains(&stem) {
+            return None;
+        }
+        let names =
+            COMPOSE_STEMS.map(|stem| [format!("{stem}.override.yaml"), format!("{stem}.override.yml")]);
+        let name = names.into_iter().flatten().find(|name| folder.join(name).is_file())?;
+        let message = format!(
+            "{name} is not read; to merge it, deploy the output of `docker compose config --no-path-resolution`"
+        );
+        Some(Diagnostic { line: 1, column: 1, severity: Severity::Warning, message })
     }
 
     fn folder_name(&self) -> Option<String> {
@@ -197,6 +218,11 @@ impl Manifest {
         let times =
             services.filter_map(|service| Some(u64::from(service.ready?.within) * u64::from(service.count)));
         Duration::from_secs(times.max().unwrap_or(0))
+    }
+
+    /// Whether it was made from a [`PreparedManifest`], whose images were settled then.
+    pub(crate) fn is_prepared(&self) -> bool {
+        self.placement.is_some()
     }
 
     /// Whether it may use the files and images of this machine.

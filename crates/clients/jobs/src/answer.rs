@@ -25,6 +25,8 @@ pub(crate) enum RunState {
 /// Why a run has ended, where its exit code does not tell. Of several causes, the last variant counts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Cause {
+    /// Its container was restarted. Any other cause tells why.
+    Restart,
     /// A client has signalled it, and it has ended in time.
     Stopped,
     /// A client has stopped it, and could not wait for it.
@@ -41,6 +43,7 @@ impl Cause {
     /// Reads the end of the name of a file `cause-WHY`. A later release may have further words.
     pub(crate) fn parse(why: &str) -> Option<Self> {
         match why {
+            "restart" => Some(Self::Restart),
             "stopped" => Some(Self::Stopped),
             "killed" => Some(Self::Killed),
             "setup" => Some(Self::Setup),

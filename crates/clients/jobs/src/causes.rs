@@ -42,16 +42,19 @@ impl Ending {
         match self.cause {
             Some(Cause::Memory | Cause::Disk | Cause::ContainerDisk | Cause::Killed) => true,
             Some(Cause::Setup | Cause::Stopped) => self.code.is_none(),
-            None => !self.is_halted && self.code.is_none_or(|code| code > SIGNAL_CODES),
+            None | Some(Cause::Restart) => {
+                !self.is_halted && self.code.is_none_or(|code| code > SIGNAL_CODES)
+            }
         }
     }
 
     /// Asks the provider for the cause, if a whole container may have been killed.
     pub(crate) async fn ask_provider(&mut self, lease: &Lease, nodes: u32) {
-        if self.code.is_none_or(|code| code == KILLED_CODE) && self.cause.is_none() {
+        let is_unexplained = matches!(self.cause, None | Some(Cause::Restart));
+        if is_unexplained && self.code.is_none_or(|code| code == KILLED_CODE) {
             let events = events(lease).await;
             let kills = (0..nodes).filter_map(|rank| latest_kill(&events, rank));
-            self.cause = kills.map(|kill| kill.cause).max();
+            self.cause = kills.map(|kill| kill.cause).max().or(self.cause);
         }
     }
 
@@ -67,6 +70,11 @@ impl Ending {
                     "the disk is full outside of the working directory; raise --disk, which is {}",
                     size.disk
                 )
+            }
+            Cause::Restart => {
+                // The command has not failed, so a task with a checkpoint goes on.
+                result.exit_code = None;
+                "its container was restarted at the provider, as after a reboot".to_owned()
             }
             Cause::Setup => {
                 format!("its --setup has failed with exit code {}", self.code.unwrap_or_default())
@@ -122,6 +130,7 @@ mod tests {
     fn a_result_names_its_cause_and_a_stopped_run_never_succeeds() {
         for (nodes, code, error, cause, expected) in [
             (1, 137, None, Cause::Memory, "raise --memory, which is 64m"),
+            (1, 137, None, Cause::Restart, "restarted at the provider"),
             (1, 1, None, Cause::Disk, "the disk is full; raise --disk"),
             (1, 2, None, Cause::Setup, "--setup has failed with exit code 2"),
             (1, 0, None, Cause::Stopped, "stopped before its end"),

@@ -72,8 +72,11 @@ pub(crate) async fn restore(context: &Context, lease: &Lease, attempt: Attempt, 
         // The run has not started, so this holds after a failed upload too.
         store.mark_up_to_date(SystemTime::now()).or_fail(ErrorKind::Setup, UNWRITABLE)?;
         uploaded?;
-        if rank == 0 {
-            context.emit(JobEvent::CheckpointRestored { folder });
+        // The first attempt of a job cannot have written it, so it may be that of another experiment.
+        match (rank, attempt.run) {
+            (0, 0) => context.emit(JobEvent::CheckpointFound { folder }),
+            (0, _) => context.emit(JobEvent::CheckpointRestored { folder }),
+            _ => {}
         }
     }
     node::run_command(lease, rank, shell_command(&format!("true >/job/restored-{}", attempt.run))).await

@@ -185,6 +185,7 @@ async fn read_rental(client: &Client, job: &FoundJob, lease: u64) -> Result<Rent
         renews_until: renewal.until,
         is_ready: true,
         is_closed: bill.is_final && is_superseded,
+        is_estimated: bill.is_estimated,
         ..Rental::default()
     })
 }
@@ -199,6 +200,7 @@ async fn close_vanished_rentals(client: &Client, job: &Job, found: &[Rental]) ->
         let bill = billing::bill(client, lease).await?;
         job.update_rental(rental.index, |rental| {
             rental.cost = bill.cost;
+            rental.is_estimated = bill.is_estimated;
             rental.is_closed = bill.is_final;
         })?;
     }

@@ -103,8 +103,8 @@ pub(crate) async fn ending(
         {
             return Err(error);
         }
-        for (stream, name) in [(Stream::Stdout, "stdout"), (Stream::Stderr, "stderr")] {
-            drop(log.complete(rank, stream, &copy.path().join(name)));
+        for stream in Stream::BOTH {
+            drop(log.complete(rank, stream, &copy.path().join(stream.name())));
         }
         codes.push(names_after("exit-", copy.path()).iter().find_map(|code| code.parse().ok()));
         let cause = names_after("cause-", copy.path()).iter().filter_map(|why| Cause::parse(why)).max();

@@ -30,6 +30,18 @@ pub enum Stream {
     Stderr,
 }
 
+impl Stream {
+    pub(crate) const BOTH: [Self; 2] = [Self::Stdout, Self::Stderr];
+
+    /// The name of its file in the folder of a run.
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::Stdout => "stdout",
+            Self::Stderr => "stderr",
+        }
+    }
+}
+
 /// A step of a job; `Display` gives a sentence for people.
 #[derive(Debug, Clone)]
 #[non_exhaustive]
@@ -45,7 +57,9 @@ pub enum JobEvent {
     Renewing { lease: u64, until: u64 },
     NotRenewed { lease: u64, why: String },
     ReserveNotPaid { lease: u64, paid_seconds: u32 },
+    CutShort { lease: u64, paid_seconds: u32 },
     OutputsKept { seconds: u64, billed_seconds: u32, runs_once: bool },
+    CanBeLeft,
     ClosedElsewhere { lease: u64 },
     ResultGone { lease: u64 },
     KeepingEnded { fetch_by: u64 },
@@ -58,6 +72,7 @@ pub enum JobEvent {
     CheckpointStaysRemote { job: String },
     CheckpointOfFirstNode,
     CheckpointRestored { folder: PathBuf },
+    CheckpointFound { folder: PathBuf },
     CheckpointSaved { bytes: u64 },
     CheckpointNotSaved { lease: u64, error: Error, age_seconds: Option<u64> },
     CheckpointInDoubt { folder: PathBuf },
@@ -69,6 +84,7 @@ pub enum JobEvent {
     NotCopied { why: String },
     Inputs { files: usize, bytes: u64, names: String },
     InputsNotSent { why: String },
+    InputsMissed { why: String },
     SecretInputs { names: String },
     UnmatchedPattern { argument: String },
     InputsArrived { lease: u64, reused_bytes: u64 },
@@ -84,10 +100,8 @@ impl JobEvent {
             Self::Quoted { .. } | Self::Forwarding { .. } | Self::Reconnecting { .. } => Level::Note,
             Self::PaidUntil { .. } | Self::Renewing { .. } | Self::OutputsKept { .. } => Level::Note,
             Self::Inputs { .. } | Self::InputsNotSent { .. } | Self::InputsArrived { .. } => Level::Note,
-            Self::CheckpointRestored { .. } | Self::CheckpointSaved { .. } | Self::Replaced { .. } => {
-                Level::Note
-            }
-            Self::CheckpointInterval { .. } => Level::Note,
+            Self::CheckpointRestored { .. } | Self::CheckpointSaved { .. } => Level::Note,
+            Self::CheckpointInterval { .. } | Self::CanBeLeft => Level::Note,
             _ => Level::Warning,
         }
     }
@@ -143,6 +157,10 @@ impl fmt::Display for JobEvent {
                 let paid = format_span((*paid_seconds).into());
                 write!(f, "the budget pays lease {lease} for {paid}, less than --unattended or --keep need")
             }
+            Self::CutShort { lease, paid_seconds } => {
+                let paid = format_span((*paid_seconds).into());
+                write!(f, "the budget pays lease {lease} for only {paid}, and a detached job is stopped then")
+            }
             Self::OutputsKept { seconds, billed_seconds, runs_once } => {
                 f.write_str(&describe_keeping(*seconds, *billed_seconds, *runs_once))
             }
@@ -154,6 +172,7 @@ impl fmt::Display for JobEvent {
             Self::KeepingEnded { fetch_by } => {
                 write!(f, "--keep has ended; if this fetch breaks off, repeat it by {}", date(*fetch_by))
             }
+            Self::CanBeLeft => f.write_str("the command has started, and goes on without this computer"),
             Self::ClosedElsewhere { lease } => write!(f, "you have closed lease {lease}, so the job stops"),
             Self::Reconnecting { lease } => {
                 write!(f, "the connection to lease {lease} broke; connecting again")
@@ -182,6 +201,13 @@ impl fmt::Display for JobEvent {
             Self::CheckpointRestored { folder } => {
                 write!(f, "continuing from the checkpoint in {}", folder.display())
             }
+            Self::CheckpointFound { folder } => {
+                let folder = folder.display();
+                write!(
+                    f,
+                    "continuing from the checkpoint in {folder}, which is older than this job; remove it to begin anew"
+                )
+            }
             Self::CheckpointSaved { bytes } => write!(f, "saved the checkpoint, {}", format_bytes(*bytes)),
             Self::CheckpointNotSaved { lease, error, age_seconds } => {
                 write!(f, "the checkpoint of lease {lease} is not saved: {error}")?;
@@ -204,7 +230,7 @@ impl fmt::Display for JobEvent {
                 let noun = if *files == 1 { "file" } else { "files" };
                 write!(f, "inputs: {files} {noun} with {}: {names}", format_bytes(*bytes))
             }
-            Self::InputsNotSent { why } => write!(f, "not sent: {why}"),
+            Self::InputsNotSent { why } | Self::InputsMissed { why } => write!(f, "not sent: {why}"),
             Self::UnmatchedPattern { argument } => write!(
                 f,
                 "{argument} matches no input: give a relative path, and --in PATH for a file in an ignored folder"

@@ -20,6 +20,7 @@
 #     HAS_OUTPUTS is 1 if STATE is not `running` and the folder IONO_OUT has something in it, and 0 otherwise.
 #
 #   The request `address` is answered like a running task whose standard output is the container's IP addresses.
+#   With the argument `onlooker`, this script starts no run and changes no file.
 #   If the image lacks a program that a job needs, the only answer is the line `lacks PROGRAM`.
 #
 #   node.rs writes the requests, and answer.rs reads the answers.
@@ -31,6 +32,7 @@
 
 # The most bytes of each log in one answer. answer.rs refuses more.
 max_log_bytes=262144
+role=$1
 
 # require_programs PROGRAM...
 require_programs() {
@@ -160,6 +162,9 @@ is_behind=
 while read -r run task rank leader stdout_offset stderr_offset pause; do
   if [ "$run" = address ]; then
     answer_with_address
+  elif [ "$role" = onlooker ]; then
+    folder=/job/run-$run
+    answer_with_run
   else
     folder=/job/run-$run
     # Another computer removes this file to see whether a client is here.

@@ -2,15 +2,17 @@
 
 use std::collections::BTreeMap;
 
+use iono_client::CardFilter;
 use iono_client::offers::{FreeCapacity, ProviderOffer};
 use iono_client::order::{Needs, SuitableProvider};
 use iono_client::{Client, Error, ErrorKind, Manifest, OrderOptions, Result};
 use iono_primitives::{GpuModel, Resources};
 
-use crate::manifest::SERVICE;
+use crate::manifest::{SERVICE, manifest};
 use crate::manifest_builder::{ManifestBuilder, validate};
 use crate::offer::order_options;
 use crate::service::Service;
+use crate::settings::JobSettings;
 use crate::spec::{JobSpec, KEPT_OUTPUT_SECONDS, Size, Terms};
 use crate::waiting::Wait;
 
@@ -73,14 +75,26 @@ impl GpuChoice {
         if self.is_unattended && client.has_completion().await? {
             needs.kept_volumes_seconds = KEPT_OUTPUT_SECONDS;
         }
-        spec.size = self.choose(client, &spec.size, &spec.terms, spec.replicas(), needs).await?;
+        spec.size = with_any_gpu(&spec.size);
+        let manifest = manifest(spec, &JobSettings::default(), SERVICE)?;
+        let cards = card_filter(client, &manifest).await?;
+        spec.size = self.choose(client, &spec.size, &spec.terms, spec.replicas(), needs, &cards).await?;
         Ok(())
     }
 
     /// Sets the model and the size of a service. Nothing is ordered.
     pub async fn apply_to_service(&self, client: &Client, service: &mut Service) -> Result<()> {
-        service.size = self.choose(client, &service.size, &service.terms, 1, service.needs()).await?;
+        service.size = with_any_gpu(&service.size);
+        let cards = card_filter(client, &Manifest::from_text(service.text()?)).await?;
+        service.size = self.choose(client, &service.size, &service.terms, 1, service.needs(), &cards).await?;
         Ok(())
+    }
+
+    /// The warning for a machine whose memory could have grown with the card from `least_memory`, and has not.
+    pub fn warning_of_size(&self, least_memory: &str, chosen: &Size) -> Option<&'static str> {
+        let warning = "the machine may be too small for the card: it grows by itself only without --budget, and as far \
+                       as prices and free machines allow; set --cpus, --memory and --disk";
+        (self.sizes_memory && chosen.memory == least_memory).then_some(warning)
     }
 
     async fn choose(
@@ -90,8 +104,9 @@ impl GpuChoice {
         terms: &Terms,
         nodes: u32,
         needs: Needs,
+        cards: &CardFilter,
     ) -> Result<Size> {
-        let mut size = Size { gpus: least.gpus.max(1), gpu_model: None, ..least.clone() };
+        let mut size = least.clone();
         let manifest = manifest_of(&size, terms, nodes)?;
         let resources = validate(&manifest)?.order().resources;
         let tokens = client.tokens_at_feed_prices().await?;
@@ -99,9 +114,9 @@ impl GpuChoice {
         let options = OrderOptions { needs, ..order_options(terms, token) };
 
         let suitable = client.suitable_providers(&manifest, &options).await?;
-        let mut chosen = self.best_free(&suitable, &resources, size.gpus);
+        let mut chosen = self.best_free(&suitable, &resources, size.gpus, cards);
         let emptied: Vec<_> = suitable.iter().map(|provider| provider.offer.without_leases()).collect();
-        let once_free = self.best_among(&emptied, &resources, size.gpus);
+        let once_free = self.best_among(&emptied, &resources, size.gpus, cards);
         if let Some(model) = self.only_model() {
             // There is nothing to choose. The order waits for this model, or says why it cannot be had.
             size.gpu_model = model_name(model);
@@ -109,7 +124,7 @@ impl GpuChoice {
         } else if once_free.is_none() {
             return Err(Error::new(
                 ErrorKind::NoMatch,
-                "no provider lists such a GPU in a machine of this size",
+                "no provider lists such a GPU in a machine of this size that can run the image",
             )
             .hint("`iono market` shows the models on offer; for light nodes, name one model"));
         } else {
@@ -117,7 +132,7 @@ impl GpuChoice {
             while chosen.is_none() {
                 wait.pause(client).await?;
                 let suitable = client.suitable_providers(&manifest, &options).await.unwrap_or_default();
-                chosen = self.best_free(&suitable, &resources, size.gpus);
+                chosen = self.best_free(&suitable, &resources, size.gpus, cards);
             }
         }
         let Some(chosen) = chosen else { return Ok(size) };
@@ -157,19 +172,29 @@ impl GpuChoice {
         suitable: &[SuitableProvider],
         least: &Resources,
         node_gpus: u32,
+        filter: &CardFilter,
     ) -> Option<Candidate> {
         let with_room = suitable.iter().filter(|provider| provider.has_room);
         let offers: Vec<_> = with_room.map(|provider| provider.offer.clone()).collect();
-        self.best_among(&offers, least, node_gpus)
+        self.best_among(&offers, least, node_gpus, filter)
     }
 
-    fn best_among(&self, offers: &[ProviderOffer], least: &Resources, node_gpus: u32) -> Option<Candidate> {
+    fn best_among(
+        &self,
+        offers: &[ProviderOffer],
+        least: &Resources,
+        node_gpus: u32,
+        filter: &CardFilter,
+    ) -> Option<Candidate> {
         let mut candidates = Vec::new();
         for offer in offers {
             let summary = offer.summary();
             let free_cards: u64 = summary.gpus.iter().map(|cards| u64::from(cards.free)).sum();
             for cards in summary.gpus.iter().filter(|cards| cards.free >= u32::from(least.gpus)) {
                 let Some(model) = self.model_for(cards.model) else { continue };
+                if !filter.admits(offer, cards.model) {
+                    continue;
+                }
                 let price = offer.estimate(&Resources { gpu_model: cards.model, ..*least });
                 candidates.push(Candidate {
                     model,
@@ -217,6 +242,15 @@ impl Takers {
         }
         Ok(best)
     }
+}
+
+fn with_any_gpu(size: &Size) -> Size {
+    Size { gpus: size.gpus.max(1), gpu_model: None, ..size.clone() }
+}
+
+async fn card_filter(client: &Client, manifest: &Manifest) -> Result<CardFilter> {
+    validate(manifest)?;
+    Box::pin(client.card_filter(manifest)).await
 }
 
 /// Only the resources of this manifest count, so its image and its mount are placeholders.

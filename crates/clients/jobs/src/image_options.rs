@@ -55,7 +55,7 @@ impl ImageOptions {
             }
             client.emit(Event::LocalImageUsed { image: image.to_owned() });
         }
-        client.adopt_image(image).await
+        client.adopt_image_for(image, self.platform.as_deref()).await
     }
 }
 

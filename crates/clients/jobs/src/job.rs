@@ -3,12 +3,14 @@
 use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use parking_lot::{MappedMutexGuard, Mutex, MutexGuard};
 
 use crate::description::Description;
 use crate::journal::{Entry, Journal, Rental, State};
+use crate::last_error;
 use crate::settings::JobSettings;
 use crate::spec::JobSpec;
 use crate::status::JobStatus;
@@ -27,12 +29,21 @@ struct Shared {
     folder: PathBuf,
     description: Description,
     journal: Mutex<Journal>,
+    /// Whether an attempt is in the journal, and its command may not have started yet.
+    is_starting: AtomicBool,
     _lock: File,
 }
 
 impl Job {
     pub(crate) fn new(folder: PathBuf, description: Description, journal: Journal, lock: File) -> Self {
-        Self(Arc::new(Shared { folder, description, journal: Mutex::new(journal), _lock: lock }))
+        let journal = Mutex::new(journal);
+        Self(Arc::new(Shared {
+            folder,
+            description,
+            journal,
+            is_starting: AtomicBool::new(false),
+            _lock: lock,
+        }))
     }
 
     /// The id by which [`JobStore::open`](crate::JobStore::open) finds the job.
@@ -62,7 +73,18 @@ impl Job {
 
     /// Whether the job is unattended and its command has started, so that it comes to its end without this process.
     pub fn can_be_left(&self) -> bool {
-        self.settings().is_unattended() && !self.state().running.is_empty()
+        let has_started = !self.state().running.is_empty() && !self.0.is_starting.load(Relaxed);
+        self.settings().is_unattended() && has_started
+    }
+
+    pub(crate) fn set_starting(&self, is_starting: bool) {
+        self.0.is_starting.store(is_starting, Relaxed);
+    }
+
+    /// Notes why a run has ended early, or that none has. A full disk must not hide the error itself.
+    pub(crate) fn set_last_error(&self, error: Option<Error>) {
+        drop(last_error::write(&self.0.folder, error.as_ref()));
+        self.state().last_error = error;
     }
 
     /// Deletes the job's description, journal and logs, but not its outputs.

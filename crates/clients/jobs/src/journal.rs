@@ -7,7 +7,7 @@ use std::io;
 use std::os::unix::fs::{FileExt as _, OpenOptionsExt as _};
 use std::path::Path;
 
-use iono_client::U256;
+use iono_client::{Error, U256};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -38,6 +38,9 @@ pub(crate) struct Rental {
     /// Whether the lease runs and has the inputs.
     pub(crate) is_ready: bool,
     pub(crate) is_closed: bool,
+    /// Whether the chain did not tell the cost at the close, so that it is only the most that the lease can have cost.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_estimated: bool,
 }
 
 /// A run of a task on a lease.
@@ -120,6 +123,8 @@ pub(crate) struct State {
     /// The result of each check that has an exit code, by task.
     pub(crate) checks: BTreeMap<u32, TaskResult>,
     pub(crate) next_run: u64,
+    /// Why the latest run has ended early. It is not from the entries: see [`crate::last_error`].
+    pub(crate) last_error: Option<Error>,
 }
 
 impl State {

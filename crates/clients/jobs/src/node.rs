@@ -65,12 +65,24 @@ impl fmt::Display for Request<'_> {
 pub(crate) struct Node {
     /// Its number among the replicas of its lease.
     pub(crate) rank: u32,
+    /// The command line of its sessions.
+    script: fn() -> Vec<String>,
     session: Option<ShellSession<Error>>,
 }
 
 impl Node {
     pub(crate) fn new(rank: u32) -> Self {
-        Self { rank, session: None }
+        Self { rank, script: scripts::follower, session: None }
+    }
+
+    /// A connection on which no request starts a run.
+    pub(crate) fn onlooker(rank: u32) -> Self {
+        Self { script: scripts::onlooker, ..Self::new(rank) }
+    }
+
+    /// Sends a request once.
+    pub(crate) async fn look(&mut self, lease: &Lease, request: RunRequest<'_>) -> Result<Answer> {
+        in_time(Box::pin(self.ask_once(lease, &Request::Run(request)))).await
     }
 
     /// Sends a request. After a failure it connects again, until the provider has been silent for the job's
@@ -112,7 +124,7 @@ impl Node {
     async fn ask_once(&mut self, lease: &Lease, request: &Request<'_>) -> Result<Answer> {
         let mut session = match self.session.take() {
             Some(session) => session,
-            None => shell(lease, self.rank, scripts::follower()).await?,
+            None => shell(lease, self.rank, (self.script)()).await?,
         };
         // If the session has ended, its output tells why.
         drop(session.input.send(ShellInput::Stdin(format!("{request}\n").into())).await);

@@ -5,7 +5,7 @@ use std::time::Duration;
 use iono_client::market::{MarketQuery, QuoteOptions};
 use iono_client::order::{ListedPrice, Needs, Price};
 use iono_client::token::Token;
-use iono_client::{Client, Error, ErrorKind, Manifest, OrderOptions, Result};
+use iono_client::{Client, Error, ErrorKind, HourlyRate, Manifest, OrderOptions, Result};
 use iono_primitives::GpuModel;
 use iono_time::Backoff;
 
@@ -27,42 +27,63 @@ pub(crate) struct Offer {
     options: OrderOptions,
     /// `None` if the tenant has named a highest price.
     usual_rate: Option<UsualRate>,
+    max_rate: HourlyRate,
     pub(crate) price: OrderPrice,
 }
 
 impl Offer {
     /// Asks the market, and tells the tenant what a lease may cost.
     pub(crate) async fn quote(context: &Context) -> Result<Self> {
-        let Context { client, token, .. } = context;
         let spec = context.spec();
         let manifest = manifest(spec, context.settings(), SERVICE)?;
-        let mut options = OrderOptions { needs: spec.needs(), ..order_options(&spec.terms, token) };
-
-        let mut usual_rate = None;
-        if spec.terms.max_rate.is_none() {
-            let listed = wait_for_listed_prices(client, &manifest, &options).await?;
-            let Some(usual) = UsualRate::new(&listed, token, spec.terms.duration) else {
-                require_gpu_on_market(client, &spec.size, &spec.terms).await?;
-                return Err(no_price(options.needs));
-            };
-            options.price.max_rate = Some(usual.exact_hourly(spec.terms.duration));
-            usual_rate = Some(usual);
-        }
-
-        let quote_options = QuoteOptions { price: options.price.clone(), blocks: 0, timeout: None };
-        let quote = client.quote(&manifest, &quote_options).await?;
+        let options = OrderOptions { needs: spec.needs(), ..order_options(&spec.terms, &context.token) };
+        let offer = match spec.terms.max_rate {
+            Some(_) => Self::at(context, &manifest, options, None).await?,
+            None => Box::pin(Self::by_price_lists(context, &manifest, options)).await?,
+        };
         context.emit(JobEvent::Quoted {
             job: context.job.id().to_owned(),
-            max_rate: quote.max_rate_per_hour,
-            budget: context.budget.limit.map(|limit| token.amount(limit)),
+            max_rate: offer.max_rate.clone(),
+            budget: context.budget.limit.map(|limit| context.token.amount(limit)),
         });
-        let price = OrderPrice {
-            fixed: quote.match_fee.units,
-            full_seconds: spec.terms.duration,
-            full_rent: quote.max_cost.units + quote.payer_fee.units,
+        Ok(offer)
+    }
+
+    /// The usual price, or the lowest one if the budget does not pay for an order at that.
+    async fn by_price_lists(context: &Context, manifest: &Manifest, options: OrderOptions) -> Result<Self> {
+        let Context { client, token, .. } = context;
+        let spec = context.spec();
+        let listed = wait_for_listed_prices(client, manifest, &options).await?;
+        let Some(usual) = UsualRate::new(&listed, token, spec.terms.duration) else {
+            require_gpu_on_market(client, &spec.size, &spec.terms).await?;
+            return Err(no_price(options.needs));
         };
+        let offer = Self::at(context, manifest, options.clone(), Some(usual)).await?;
+        let budget_left = context.budget.left(context.job.state().cost());
+        match UsualRate::thrifty(&listed, token, spec.terms.duration) {
+            Some(thrifty) if budget_left < offer.price.shortest_order_cost() => {
+                Self::at(context, manifest, options, Some(thrifty)).await
+            }
+            _ => Ok(offer),
+        }
+    }
+
+    async fn at(
+        context: &Context,
+        manifest: &Manifest,
+        mut options: OrderOptions,
+        usual_rate: Option<UsualRate>,
+    ) -> Result<Self> {
+        let full_seconds = context.spec().terms.duration;
+        if let Some(usual) = usual_rate {
+            options.price.max_rate = Some(usual.exact_hourly(full_seconds));
+        }
+        let quote_options = QuoteOptions { price: options.price.clone(), blocks: 0, timeout: None };
+        let quote = context.client.quote(manifest, &quote_options).await?;
+        let full_rent = quote.max_cost.units + quote.payer_fee.units;
+        let price = OrderPrice { fixed: quote.match_fee.units, full_seconds, full_rent };
         let price = usual_rate.map_or(price, |usual| price.with_fixed_gas(usual));
-        Ok(Self { options, usual_rate, price })
+        Ok(Self { options, usual_rate, max_rate: quote.max_rate_per_hour, price })
     }
 
     /// The options of one order.

@@ -34,20 +34,30 @@ pub(crate) async fn announce_deadlines(context: &Context, index: usize, deployed
     let lease = deployed.lease;
     context.job.update_rental(index, |rental| rental.paid_until = Some(deployed.ends_at))?;
     let is_extended = context.options.mode != RunMode::Detach;
+    let mut paid_seconds = deployed.duration_seconds;
+    let is_paid_once = !is_extended && !job.settings.renews;
+    // The order was shortened to fit the budget at its highest price, and the bid is usually far below that.
+    if is_paid_once && paid_seconds < job.spec.terms.duration {
+        let missing_seconds = job.spec.terms.duration - paid_seconds;
+        let added = Box::pin(extend(context, &context.job.rental(index), lease, missing_seconds)).await;
+        paid_seconds += added.unwrap_or(0);
+    }
     // A job that renews tells its deadline once its lease is marked.
     if !job.settings.renews {
-        context.emit(JobEvent::PaidUntil { lease, ends_at: deployed.ends_at, is_extended });
+        let ends_at = context.job.rental(index).paid_until.unwrap_or(deployed.ends_at);
+        context.emit(JobEvent::PaidUntil { lease, ends_at, is_extended });
     }
-    if deployed.duration_seconds < job.reserve_seconds() {
-        context.emit(JobEvent::ReserveNotPaid { lease, paid_seconds: deployed.duration_seconds });
+    if paid_seconds < job.reserve_seconds() {
+        context.emit(JobEvent::ReserveNotPaid { lease, paid_seconds });
+    } else if is_paid_once && paid_seconds < job.spec.terms.duration {
+        context.emit(JobEvent::CutShort { lease, paid_seconds });
     }
     // The outputs of an array come here task by task.
     if job.spec.array.is_none()
         && let Ok(hosting) = context.client.lease(lease).hosting().await
     {
         let runs_once = job.spec.runs_once;
-        let paid_seconds = if job.settings.renews { u32::MAX } else { deployed.duration_seconds };
-        let billed_seconds = job.hold_seconds.min(paid_seconds);
+        let billed_seconds = job.hold_seconds.min(if job.settings.renews { u32::MAX } else { paid_seconds });
         let offered_seconds = hosting.keeps_volumes_seconds;
         let seconds =
             deadlines::kept_seconds(runs_once, billed_seconds, context.volume_bytes, offered_seconds);
@@ -100,8 +110,14 @@ async fn extend_if_due(context: &Context, rental: &Rental, lease: u64) -> Result
         ExtensionDue::After { seconds } => return Ok(seconds),
         ExtensionDue::Now => {}
     }
-    let rent = |seconds: u32| words.rate().extension_cost(0, seconds.into(), words.decimals, words.payer_fee);
     let wanted_seconds = ahead.wanted_seconds(seconds_left.unwrap_or(0));
+    extend(context, rental, lease, wanted_seconds).await.map(u64::from)
+}
+
+/// Buys as much of the wanted time as the budget allows, and returns that.
+async fn extend(context: &Context, rental: &Rental, lease: u64, wanted_seconds: u32) -> Result<u32> {
+    let words = leases::existing_lease(context.client.chain(), lease).await?;
+    let rent = |seconds: u32| words.rate().extension_cost(0, seconds.into(), words.decimals, words.payer_fee);
     let Some(reserved) = reserve_extension(context, rental, wanted_seconds, rent)? else {
         let is_from_elsewhere = context.job.description().is_from_elsewhere;
         let why = if is_from_elsewhere { "another computer has its budget" } else { "the budget is used up" };
@@ -116,7 +132,7 @@ async fn extend_if_due(context: &Context, rental: &Rental, lease: u64) -> Result
     }
     let ends_at = extended?.ends_at;
     context.job.update_rental(rental.index, |rental| rental.paid_until = Some(ends_at))?;
-    Ok(reserved.seconds.into())
+    Ok(reserved.seconds)
 }
 
 fn paid_ahead(context: &Context, rental: &Rental) -> PaidAhead {

@@ -80,6 +80,10 @@ impl Queue {
         }
     }
 
+    pub(crate) fn items(&self) -> impl Iterator<Item = &Item> {
+        self.0.values().flatten()
+    }
+
     pub(crate) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }

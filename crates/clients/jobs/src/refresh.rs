@@ -31,22 +31,24 @@ struct OnChain {
 }
 
 impl JobStatus {
-    /// Brings the cost, the deadline and the command's end of a detached job up to date. Any other job, and one of
-    /// another market or account, stays as it is. After an error the status has all that was learnt before it.
+    /// Brings the cost, the deadline and the command's end of a detached job up to date. Of any other job this only
+    /// corrects an estimated cost. One of another market or account stays as it is. After an error the status has all
+    /// that was learnt before it.
     pub async fn refresh(&mut self, client: &Client) -> Result<()> {
-        if self.summary.state != JobState::Detached || !self.owner.is_of(client).await? {
+        if !self.needs_refresh() || !self.owner.is_of(client).await? {
+            return Ok(());
+        }
+        self.correct_estimates(client).await?;
+        if self.summary.state != JobState::Detached {
             return Ok(());
         }
         let open = self.open_leases();
         let on_chain = try_join_all(open.iter().map(|lease| read_chain(client, *lease, self.renews))).await?;
         self.paid_until = on_chain.iter().filter_map(|lease| lease.paid_until).min();
         self.renews_until = on_chain.iter().filter_map(|lease| lease.renews_until).min();
-        for lease in &mut self.summary.leases {
-            if let Some(read) = on_chain.iter().find(|read| Some(read.lease) == lease.lease) {
-                lease.cost.units = read.cost;
-            }
+        for read in &on_chain {
+            self.set_cost(read.lease, read.cost);
         }
-        self.summary.cost.units = self.summary.leases.iter().map(|lease| lease.cost.units).sum();
         // An array has not ended when the tasks on its leases have.
         if self.summary.is_array {
             return Ok(());
@@ -69,6 +71,25 @@ impl JobStatus {
             self.has_node_without_run = !printed.is_empty();
         }
         Ok(())
+    }
+
+    async fn correct_estimates(&mut self, client: &Client) -> Result<()> {
+        for lease in self.estimated_leases.clone() {
+            let bill = billing::bill(client, lease).await?;
+            if bill.is_final && !bill.is_estimated {
+                self.set_cost(lease, bill.cost);
+                self.estimated_leases.retain(|estimated| *estimated != lease);
+            }
+        }
+        self.is_cost_estimated = !self.estimated_leases.is_empty();
+        Ok(())
+    }
+
+    fn set_cost(&mut self, lease: u64, cost: U256) {
+        if let Some(listed) = self.summary.leases.iter_mut().find(|listed| listed.lease == Some(lease)) {
+            listed.cost.units = cost;
+        }
+        self.summary.cost.units = self.summary.leases.iter().map(|lease| lease.cost.units).sum();
     }
 
     fn open_leases(&self) -> Vec<u64> {
@@ -114,7 +135,7 @@ async fn read_chain(client: &Client, lease: u64, renews: bool) -> Result<OnChain
     Ok(OnChain { lease, cost, paid_until: is_running.then_some(words.end), renews_until: renewals.until })
 }
 
-async fn end_of_ended_lease(lease: &Lease) -> Result<Option<UnfetchedEnd>> {
+pub(crate) async fn end_of_ended_lease(lease: &Lease) -> Result<Option<UnfetchedEnd>> {
     let Status::Lease(details) = lease.status().await? else { return Ok(None) };
     // A provider that is still stopping the lease names no time yet, but has the manifest.
     let is_removed = details.provider_error.is_none()

@@ -159,6 +159,7 @@ pub(crate) async fn close(client: &Client, job: &Job, index: usize) -> Result<()
         rental.order = order;
         rental.provider = bill.provider;
         rental.cost = bill.cost;
+        rental.is_estimated = bill.is_estimated;
         rental.is_closed = true;
     })?;
     // The record has the job's variables, which may be secrets.

@@ -26,6 +26,23 @@ impl Job {
         stop: impl Future<Output = ()>,
     ) -> Result<()> {
         self.description().check_client(client).await?;
+        // A fetch of a job without leases changes nothing, so its earlier error still holds.
+        if options.mode == RunMode::Fetch && !self.state().has_open_rentals() {
+            return Box::pin(self.run_and_close(client, options, stop)).await;
+        }
+        self.set_last_error(None);
+        let ran = Box::pin(self.run_and_close(client, options, stop)).await;
+        // The end of a dry run is no failure.
+        self.set_last_error(ran.clone().err().filter(|error| error.plan.is_none()));
+        ran
+    }
+
+    async fn run_and_close(
+        &self,
+        client: &Client,
+        options: RunOptions,
+        stop: impl Future<Output = ()>,
+    ) -> Result<()> {
         let is_fetch = options.mode == RunMode::Fetch;
         // For a fetch, a task whose lease was closed has failed.
         if !is_fetch {
@@ -91,8 +108,8 @@ impl Job {
         checkpoint_transfer::deliver(self).await.map(drop)
     }
 
-    /// Waits until another process asks this one to stop.
-    async fn cancel_requested(&self) {
+    /// Waits until another process asks this one to stop. [`run`](Self::run) does so by itself.
+    pub async fn cancel_requested(&self) {
         while !self.is_cancel_requested() {
             tokio::time::sleep(CANCEL_INTERVAL).await;
         }

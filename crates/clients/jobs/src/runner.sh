@@ -13,7 +13,8 @@
 #     /job/run-RUN/exit-CODE  exists once the command has ended and both logs are complete. The code is in the
 #                             name, since an empty file needs no room on a full disk
 #     /job/run-RUN/ended      exists once the command has ended, while its logs may still grow
-#     /job/run-RUN/cause-WHY  tells what the code does not: `memory`, `disk`, `setup`, and from stop.sh `stopped`, `killed`
+#     /job/run-RUN/cause-WHY  tells what the code does not: `memory`, `disk`, `setup`, `restart`, and from stop.sh
+#                             `stopped`, `killed`
 #     /job/run-RUN/session-ID names the session of the command's processes
 #     /job/run-RUN/halting    exists once halt.sh has signalled the command, which then gets no exit code
 #     /job/run-RUN/halted     exists if all its processes have ended before the provider killed the container
@@ -78,6 +79,7 @@ has_any_run() {
 mark_killed_runs() {
   for iono_folder in /job/run-*; do
     if [ -d "$iono_folder" ] && ! has_ended "$iono_folder"; then
+      true >"$iono_folder/cause-restart"
       true >"$iono_folder/exit-$iono_killed_code"
     fi
   done

@@ -19,7 +19,7 @@ use crate::offer::{Offer, order_options};
 use crate::outcome::Outcome;
 use crate::queue::WaitingTasks;
 use crate::supply::{Consequence, Obstacle, OrderPlan, Stage, Supply};
-use crate::tasks::{Tasks, Verdict};
+use crate::tasks::{Retry, Tasks, Verdict};
 use crate::waiting::Wait;
 use crate::worker::Worker;
 use crate::{ended_elsewhere, inputs, payment, rental, task_log};
@@ -134,6 +134,11 @@ impl Scheduler {
         if let Some(event) = reason {
             self.context.emit(event);
         }
+        // Nothing is left that could release their retries.
+        let failures: Vec<TaskResult> = self.tasks.held_failures(&job.state()).into_iter().cloned().collect();
+        for failure in &failures {
+            self.context.options.observer.task_ended(failure);
+        }
     }
 
     /// Ends the tasks that run; outputs that are on their way arrive.
@@ -214,6 +219,7 @@ impl Scheduler {
                 self.idle.push(worker);
                 continue;
             };
+            self.context.job.set_starting(true);
             let mut journal = self.context.job.lock_journal();
             let attempt = Attempt { run: journal.state().next_run, task: item.task, is_check: item.is_check };
             journal.append(Entry::Started { rental: worker.index, attempt })?;
@@ -290,7 +296,7 @@ impl Scheduler {
                 }
                 drop(rental::close_failed(&context.client, &context.job, index, error.kind).await);
             }
-            Step::Ordered { index, plan, result }
+            Step::Ordered { index, plan, result: result.map_err(without_advice_on_lease) }
         });
     }
 
@@ -404,7 +410,8 @@ impl Scheduler {
         let entry = Entry::Finished { rental, is_check: attempt.is_check, result: result.clone() };
         job.lock_journal().append(entry)?;
         let verdict = self.tasks.finish(job.description(), &job.state(), attempt, &result);
-        if !attempt.is_check && !matches!(verdict, Verdict::Failed { is_retried: true }) {
+        let is_final = !matches!(verdict, Verdict::Failed { retry: Retry::Queued | Retry::Held });
+        if is_final && !attempt.is_check {
             self.context.options.observer.task_ended(&result);
         }
         match verdict {
@@ -413,7 +420,8 @@ impl Scheduler {
                 let providers = [first_provider, result.provider];
                 self.context.emit(JobEvent::Differs { task: attempt.task, providers });
             }
-            Verdict::Failed { is_retried } => {
+            Verdict::Failed { retry } => {
+                let is_retried = retry == Retry::Queued;
                 let log = Some(task_log::path(&self.context, attempt)).filter(|log| log.exists());
                 self.context.emit(JobEvent::TaskFailed { result, is_retried, log });
             }
@@ -437,7 +445,10 @@ impl Scheduler {
                 let needed = context.token.show(*needed);
                 let left = context.token.show(*left);
                 Error::new(ErrorKind::Funds, format!("{who} {needed} of the budget, and {left} are left"))
-                    .hint("raise --budget, which `iono jobs resume` takes too")
+                    .hint(
+                    "an order locks its fee and the provider's gas ahead, and gives back what it does not use; \
+                     raise --budget, which a resumed job takes too",
+                )
             }
             Obstacle::NoProviderLeft => {
                 Error::new(ErrorKind::NoMatch, "no provider is left that may run the job")
@@ -452,6 +463,14 @@ struct ReservedOrder {
     index: usize,
     plan: OrderPlan,
     options: OrderOptions,
+}
+
+/// The client's advice for a workload that does not run is about a lease that goes on, and the job has closed it.
+fn without_advice_on_lease(error: Error) -> Error {
+    if error.kind != ErrorKind::Workload {
+        return error;
+    }
+    error.hint("the job closes that lease; check the image's name, and that the image has /bin/sh")
 }
 
 fn unfetched_error(job: &str, cause: Error) -> Error {

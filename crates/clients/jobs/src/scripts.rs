@@ -21,6 +21,13 @@ pub(crate) fn follower() -> Vec<String> {
     shell_command(&without_comments(include_str!("follower.sh")))
 }
 
+/// The same session for a client that only reads.
+pub(crate) fn onlooker() -> Vec<String> {
+    let mut words = follower();
+    words.extend([SCRIPT_NAME.to_owned(), "onlooker".to_owned()]);
+    words
+}
+
 /// The command that ends a run in order.
 pub(crate) fn stop(run: u64, grace_seconds: u32) -> Vec<String> {
     let mut words = after_writers(include_str!("stop.sh"));

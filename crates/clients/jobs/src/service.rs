@@ -20,6 +20,9 @@ use crate::{billing, scripts};
 const SECRET_BYTES: usize = 16;
 /// The template whose server tells when it was last used.
 const JUPYTER: &str = "jupyter";
+/// A cache in memory gets this fraction of it. The model and its context need the rest.
+const CACHE_DIVISOR: u32 = 8;
+const MILLICORES_PER_CORE: u32 = 1_000;
 /// A shorter time could end a notebook before its tenant has opened it.
 const MIN_IDLE_SECONDS: u32 = 60;
 
@@ -30,6 +33,10 @@ pub(crate) struct ServiceSection {
     /// A script for `/bin/sh` that runs in place of the image's entry point.
     pub(crate) script: Option<String>,
     pub(crate) env: BTreeMap<String, String>,
+    /// The variable that gets the number of whole cores, for a program that would count those of the host.
+    pub(crate) threads_variable: Option<String>,
+    /// The variable that gets the MiB for a cache, for a program whose cache could exceed the rented memory.
+    pub(crate) cache_mib_variable: Option<String>,
     /// The variable that gets the secret.
     pub(crate) secret: Option<String>,
     /// Whether requests carry the secret as a bearer token, which a gateway can check instead.
@@ -213,9 +220,24 @@ impl Service {
         if let Some(mount) = &section.volume {
             builder.volume(mount);
         }
-        let text = builder.readable_text()?;
-        validate(&Manifest::from_text(&text))?;
-        Ok(text)
+        let deployment = validate(&Manifest::from_text(builder.readable_text()?))?;
+        for entry in &deployment.services {
+            let resources = &entry.service.resources;
+            builder.variables(&self.sized_variables(resources.cpu, resources.memory));
+        }
+        builder.readable_text()
+    }
+
+    /// The variables that follow from the size, but for those that the tenant has set.
+    fn sized_variables(&self, millicores: u32, memory_mib: u32) -> BTreeMap<String, String> {
+        // Threads that wait for each other all stall when one is throttled, so a part of a core gets none.
+        let threads = (millicores / MILLICORES_PER_CORE).max(1);
+        let values = [
+            (&self.section.threads_variable, threads),
+            (&self.section.cache_mib_variable, memory_mib / CACHE_DIVISOR),
+        ];
+        let named = values.into_iter().filter_map(|(name, value)| Some((name.clone()?, value.to_string())));
+        named.filter(|(name, _)| !self.env.contains_key(name)).collect()
     }
 
     /// Makes the service's manifest, and asks for its usual price. Nothing is ordered.
@@ -309,6 +331,14 @@ impl Service {
             None => lease_url.to_owned(),
         }
     }
+}
+
+/// The warning for a service whose secret would travel without TLS.
+pub fn warning_of_secret(url: Option<&str>, has_secret: bool) -> Option<&'static str> {
+    let is_unencrypted = url.is_some_and(|url| url.starts_with("http:"));
+    let warning =
+        "the provider has no certificate, so others can read the secret at this URL: forward the port";
+    (has_secret && is_unencrypted).then_some(warning)
 }
 
 async fn has_cost_nothing(client: &Client, record: Option<&DeploymentRecord>) -> bool {

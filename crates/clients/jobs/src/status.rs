@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use iono_client::Error;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -29,6 +30,15 @@ pub struct JobStatus {
     pub renews_until: Option<u64>,
     /// Set by [`refresh`](Self::refresh) if its command has ended while no process followed it.
     pub ended: Option<UnfetchedEnd>,
+    /// Why its last run has stopped early. A task that fails is no such error.
+    pub error: Option<Error>,
+    /// The numbers of an array's tasks, such as `0-99` or `1,5,7-9:2`.
+    pub task_numbers: Option<String>,
+    /// Whether the chain has not told what a closed lease has cost, so that `cost` is only the most that it can be.
+    pub is_cost_estimated: bool,
+    /// The leases for which that holds.
+    #[serde(skip)]
+    pub(crate) estimated_leases: Vec<u64>,
     #[serde(skip)]
     pub(crate) owner: Owner,
     /// The number of nodes in each lease.
@@ -73,6 +83,8 @@ impl JobStatus {
         let attempts = state
             .open_rentals()
             .filter_map(|rental| rental.order.zip(state.running.get(&rental.index).copied()));
+        let estimated = state.rentals.values().filter(|rental| rental.is_closed && rental.is_estimated);
+        let estimated_leases: Vec<u64> = estimated.filter_map(|rental| rental.order).collect();
         Self {
             summary: Summary::new(job, state, is_running),
             name: job.settings.name.clone(),
@@ -82,6 +94,10 @@ impl JobStatus {
             renews_until: state.open_rentals().filter_map(|rental| rental.renews_until).min(),
             renews: job.settings.renews,
             ended: None,
+            error: state.last_error.clone(),
+            task_numbers: job.spec.array.as_ref().map(|array| array.tasks.clone().into()),
+            is_cost_estimated: !estimated_leases.is_empty(),
+            estimated_leases,
             has_node_without_run: false,
             owner: job.owner(),
             replicas: job.spec.replicas(),
@@ -90,6 +106,11 @@ impl JobStatus {
             runs_once: job.spec.runs_once,
             attempts: attempts.collect(),
         }
+    }
+
+    /// Whether [`refresh`](Self::refresh) can tell more than the job's files do.
+    pub fn needs_refresh(&self) -> bool {
+        self.summary.state == JobState::Detached || self.is_cost_estimated
     }
 
     /// Whether the job has this id or this name.

@@ -17,7 +17,7 @@ use crate::settings::JobSettings;
 use crate::spec::JobSpec;
 use crate::status::JobStatus;
 use crate::summary::Summary;
-use crate::{deadlines, inputs, job_name, manifest, outputs, renewal};
+use crate::{deadlines, inputs, job_name, last_error, manifest, outputs, renewal};
 
 /// The version of a job that its [`JobSpec`] describes in full.
 const PLAIN_VERSION: u32 = 1;
@@ -192,8 +192,9 @@ impl JobStore {
         drop(std::fs::remove_file(folder.join(CANCEL_REQUEST)));
         let description = read_description(&folder)?;
         let path = folder.join(JOURNAL);
-        let journal =
+        let mut journal =
             Journal::open(&path).or_fail(ErrorKind::Setup, format_args!("cannot read {}", path.display()))?;
+        journal.state.last_error = last_error::read(&folder);
         Ok(Job::new(folder, description, journal, lock))
     }
 
@@ -223,7 +224,11 @@ impl JobStore {
 
     /// The file with the output of a task's latest attempt, if it wrote any.
     pub fn log_file(&self, id: &str, task: u32) -> Result<PathBuf> {
-        Ok(self.folder(id)?.join(LOGS).join(format!("{task}.log")))
+        Ok(self.logs_folder(id)?.join(format!("{task}.log")))
+    }
+
+    pub(crate) fn logs_folder(&self, id: &str) -> Result<PathBuf> {
+        Ok(self.folder(id)?.join(LOGS))
     }
 
     /// All jobs, oldest first, after the errors of those that cannot be read.
@@ -280,7 +285,7 @@ fn read_state(folder: &Path) -> Result<State> {
     let path = folder.join(JOURNAL);
     let (state, _) =
         State::read(&path).or_fail(ErrorKind::Setup, format_args!("cannot read {}", path.display()))?;
-    Ok(state)
+    Ok(State { last_error: last_error::read(folder), ..state })
 }
 
 /// Locks a job's folder until the returned file is dropped. `None` while another process has the lock.
@@ -368,6 +373,26 @@ mod tests {
         let (_dir, store) = store(include_str!("../tests/job-1/job.json"));
         let hint = store.open("0a1b2c3d").await.unwrap().remove().unwrap_err().hint.unwrap();
         assert!(hint.starts_with("`iono jobs fetch 0a1b2c3d`"), "{hint}");
+    }
+
+    #[tokio::test]
+    async fn the_error_of_a_run_and_an_estimated_cost_are_known_in_any_process() {
+        let (_dir, store) = store(include_str!("../tests/job-1/job.json"));
+        let job = store.open("0a1b2c3d").await.unwrap();
+        let open: Vec<usize> = job.state().open_rentals().map(|rental| rental.index).collect();
+        for index in open {
+            job.update_rental(index, |rental| rental.is_estimated = true).unwrap();
+            job.update_rental(index, |rental| rental.is_closed = true).unwrap();
+        }
+        for (kind, state) in [(ErrorKind::Manifest, JobState::Failed), (ErrorKind::Funds, JobState::Stopped)]
+        {
+            job.set_last_error(Some(Error::new(kind, "why").hint("what to do")));
+            assert_eq!(job.summary().state, state);
+        }
+        drop(job);
+        let status = store.status("0a1b2c3d").unwrap();
+        assert!(status.is_cost_estimated && status.needs_refresh());
+        assert_eq!(status.error, Some(Error::new(ErrorKind::Funds, "why").hint("what to do")));
     }
 
     #[test]

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::path::PathBuf;
 
-use iono_client::{Amount, U256};
+use iono_client::{Amount, Error, ErrorKind, U256};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -22,7 +22,8 @@ pub enum JobState {
     Detached,
     /// It has no leases, and tasks that have not run.
     Stopped,
-    /// Each task has run, and some have failed or differ; or the first tasks of an array have failed alike.
+    /// Each task has run, and some have failed or differ; or the first tasks of an array have failed alike; or its
+    /// image does not start.
     Failed,
     /// Each task has succeeded, or one has the result.
     Done,
@@ -144,6 +145,11 @@ impl<'a> Results<'a> {
     }
 }
 
+/// Whether the job would fail in the same way at any provider and with any budget.
+fn is_of_image(error: &Error) -> bool {
+    matches!(error.kind, ErrorKind::Manifest | ErrorKind::Workload)
+}
+
 impl Summary {
     /// `is_running` tells whether a process runs the job.
     pub(crate) fn new(job: &Description, state: &State, is_running: bool) -> Self {
@@ -156,7 +162,10 @@ impl Summary {
         } else if CommonFailure::find(job, state).is_some() {
             JobState::Failed
         } else {
-            results.state_at_rest(&job.spec)
+            match results.state_at_rest(&job.spec) {
+                JobState::Stopped if state.last_error.as_ref().is_some_and(is_of_image) => JobState::Failed,
+                at_rest => at_rest,
+            }
         };
         let output = job.spec.output.as_ref();
         // A rental that was closed before its order was sent is not shown.

@@ -10,6 +10,7 @@ use sha2::{Digest as _, Sha256};
 use crate::context::Context;
 use crate::event::Stream;
 use crate::journal::Attempt;
+use crate::log_copies::{LogCopies, LogId};
 
 /// The most bytes of a task's output that are kept in its file.
 const MAX_FILE_BYTES: usize = 16 << 20;
@@ -18,6 +19,7 @@ const READ_BUFFER_BYTES: usize = 64 << 10;
 pub(crate) struct TaskLog<'a> {
     context: &'a Context,
     path: PathBuf,
+    run: u64,
     /// The rank in the whole job of the first node of the lease.
     first_rank: u32,
     file: Option<File>,
@@ -56,6 +58,7 @@ impl<'a> TaskLog<'a> {
         Self {
             context,
             path,
+            run: attempt.run,
             first_rank: context.spec().first_rank(attempt.task),
             file: None,
             file_bytes: 0,
@@ -87,12 +90,15 @@ impl<'a> TaskLog<'a> {
         if bytes.is_empty() {
             return;
         }
-        *self.offsets.entry((rank, stream)).or_default() += bytes.len() as u64;
+        let offset = self.offset(rank, stream);
+        self.offsets.insert((rank, stream), offset + bytes.len() as u64);
         if rank == 0 && stream == Stream::Stdout {
             self.stdout_hash.update(bytes);
         }
         if self.context.spec().array.is_none() {
-            self.context.options.observer.output(self.first_rank + rank, stream, bytes);
+            let log = LogId { run: self.run, rank: self.first_rank + rank, stream };
+            self.context.options.observer.output(log.rank, stream, bytes);
+            drop(LogCopies::in_logs(&self.context.job.logs()).write(log, offset, bytes));
         }
         self.append_to_file(bytes);
     }

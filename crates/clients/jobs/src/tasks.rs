@@ -29,8 +29,17 @@ pub(crate) enum Verdict {
         first_provider: u32,
     },
     Failed {
-        is_retried: bool,
+        retry: Retry,
     },
+}
+
+/// Whether a task that has failed gets another attempt in this run.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Retry {
+    Queued,
+    /// It gets one if any task has another result than the failure that all have had so far.
+    Held,
+    Never,
 }
 
 #[derive(Default)]
@@ -136,11 +145,15 @@ impl Tasks {
         let failed_at = self.failed_attempts.entry(item).or_default();
         failed_at.push(result.provider);
         let is_retried = self.may_start && failed_at.len() <= retries_after(job, result) as usize;
+        let mut retry = if is_retried { Retry::Queued } else { Retry::Never };
         if is_retried {
             let mut avoided = failed_at.clone();
             avoided.push(first.provider);
             match &mut self.held {
-                Some(held) if !may_retry_now => held.push(item, avoided),
+                Some(held) if !may_retry_now => {
+                    held.push(item, avoided);
+                    retry = Retry::Held;
+                }
                 _ => self.queue.push(item, avoided),
             }
         } else if !is_check {
@@ -149,7 +162,7 @@ impl Tasks {
         if job.spec.is_spread {
             self.has_ended_early = true;
         }
-        Verdict::Failed { is_retried: is_retried && may_retry_now }
+        Verdict::Failed { retry }
     }
 
     /// Holds back the waiting tasks while all results are the same failure. Tasks that run go on, and any other result
@@ -165,6 +178,12 @@ impl Tasks {
         self.held = Some(std::mem::take(&mut self.queue));
         // One retry elsewhere shows whether the command is at fault or the provider.
         failure.is_at_one_provider
+    }
+
+    /// The failures of the tasks whose retries are held back.
+    pub(crate) fn held_failures<'a>(&self, state: &'a State) -> Vec<&'a TaskResult> {
+        let held = self.held.iter().flat_map(Queue::items).filter(|item| !item.is_check);
+        held.filter_map(|item| state.results.get(&item.task)).collect()
     }
 
     /// Why tasks are held back, if any are.

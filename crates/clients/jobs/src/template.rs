@@ -121,6 +121,8 @@ struct JobSection {
     /// A script for `/bin/sh`; its arguments are the tenant's command.
     script: String,
     #[serde(default)]
+    env: BTreeMap<String, String>,
+    #[serde(default)]
     takes_command: bool,
     nodes: Option<u32>,
     output: Option<PathBuf>,
@@ -245,8 +247,10 @@ impl Template {
         let mut command = scripts::shell_command(&job.script);
         command.push(self.name.clone());
         command.extend(arguments);
+        let mut env = job.env.clone();
+        env.extend(settings.env);
         Ok(JobSpec {
-            env: settings.env,
+            env,
             size: self.size(),
             inputs: settings.inputs,
             output: job.output.as_deref().map(JobPath::new).transpose()?,

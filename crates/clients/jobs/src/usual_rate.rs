@@ -8,6 +8,8 @@ use iono_primitives::money::{HOUR, format_decimal};
 
 /// It is this many times the median of the price lists, which also leaves room for gas to get dearer.
 const MEDIAN_PRICE_FACTOR: f64 = 2.0;
+/// A budget that is too small for that offers this many times the lowest price on the lists.
+const LOWEST_PRICE_FACTOR: f64 = 1.1;
 /// Its rent is at least this, since providers have lowest prices that are not in their lists.
 const MIN_DOLLARS_PER_HOUR: f64 = 0.02;
 /// A dollar in the unit of tokens' prices.
@@ -28,13 +30,28 @@ impl UsualRate {
     /// From the prices for an order of `full_seconds`. `None` if no price is listed.
     pub(crate) fn new(cheapest_first: &[ListedPrice], token: &Token, full_seconds: u32) -> Option<Self> {
         let median = cheapest_first.get(cheapest_first.len() / 2)?;
+        Self::above(median, MEDIAN_PRICE_FACTOR, token, full_seconds)
+    }
+
+    /// The price that only the provider with the least gas takes. Its gas is most of what a short order locks.
+    pub(crate) fn thrifty(cheapest_first: &[ListedPrice], token: &Token, full_seconds: u32) -> Option<Self> {
+        // Otherwise one provider could list no gas and any rent, and so set the price of all small jobs.
+        let median = cheapest_first.get(cheapest_first.len() / 2)?;
+        let highest_rent = median.rent_dollars_per_hour * MEDIAN_PRICE_FACTOR;
+        let usual = cheapest_first.iter().filter(|price| price.rent_dollars_per_hour <= highest_rent);
+        let least_gas =
+            usual.min_by(|one, other| one.gas_dollars_per_hour.total_cmp(&other.gas_dollars_per_hour))?;
+        Self::above(least_gas, LOWEST_PRICE_FACTOR, token, full_seconds)
+    }
+
+    fn above(price: &ListedPrice, factor: f64, token: &Token, full_seconds: u32) -> Option<Self> {
         let to_rate = |dollars_per_hour: f64| {
             let whole_tokens = dollars_per_hour * DOLLAR / token.price as f64;
             Rate::from_hourly(&format!("{whole_tokens:.9}")).ok()
         };
         Some(Self {
-            rent: to_rate((median.rent_dollars_per_hour * MEDIAN_PRICE_FACTOR).max(MIN_DOLLARS_PER_HOUR))?,
-            gas: to_rate(median.gas_dollars_per_hour * MEDIAN_PRICE_FACTOR)?,
+            rent: to_rate((price.rent_dollars_per_hour * factor).max(MIN_DOLLARS_PER_HOUR))?,
+            gas: to_rate(price.gas_dollars_per_hour * factor)?,
             full_seconds,
         })
     }

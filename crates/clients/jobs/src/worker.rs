@@ -399,9 +399,13 @@ impl Worker {
 
             if progress.has_started() && !self.ending.has_started {
                 self.ending.has_started = true;
+                context.job.set_starting(false);
                 // The lease of a command that has ended already is needed only if it holds the outputs.
                 if progress.exit().is_none() || context.job.description().hold_seconds > 0 {
                     Box::pin(renewal::start(context, self.index, self.lease.id())).await;
+                }
+                if progress.exit().is_none() && context.job.can_be_left() {
+                    context.emit(JobEvent::CanBeLeft);
                 }
             }
             if detaches && progress.has_started() {

@@ -181,6 +181,12 @@ impl<'a> Registry<'a> {
         }
     }
 
+    /// Whether the registry says that there is no such image. That it shows none to this login is something else.
+    pub(super) async fn lacks_image(&self) -> bool {
+        let admitted = self.log_in(Method::HEAD).await;
+        matches!(admitted, Ok(Ok(admitted)) if admitted.response.status() == StatusCode::NOT_FOUND)
+    }
+
     /// Requests the manifest, and once more with a login or a token if the registry asks for one.
     async fn log_in(&self, method: Method) -> reqwest::Result<Result<Admitted<'a>, Answer>> {
         let address = Url::parse(&format!("https://{}/", self.reference.host));

@@ -95,6 +95,12 @@ impl<'a> ImageQuery<'a> {
         }
     }
 
+    /// Whether the registry says that there is no such image.
+    pub async fn is_missing(&self) -> bool {
+        let Ok(registry) = self.registry() else { return false };
+        timeout(MANIFEST_TIMEOUT, registry.lacks_image()).await.unwrap_or(false)
+    }
+
     /// Reads the configuration of the image's build for amd64, or else of its first build for Linux.
     ///
     /// # Errors

@@ -18,6 +18,8 @@ use crate::engine::{Engine, to_runtime_error};
 use crate::images::Image;
 use crate::users::parse_user_ids;
 
+/// The kind of the containers that are created only to get at an image's files.
+pub(crate) const INSPECTION_KIND: &str = "look";
 /// Bytes read of a directory's archive: the directory itself is the first entry.
 const MAX_HEADER_BYTES: usize = 8 << 10;
 /// Bytes read of an image's user list.
@@ -63,7 +65,7 @@ impl ImageFiles {
             return Ok(*known);
         }
         let name = self.engine.names.inspection_container(lease);
-        let labels = Some(self.engine.names.labels(lease, "look"));
+        let labels = Some(self.engine.names.labels(lease, INSPECTION_KIND));
         let body = ContainerCreateBody {
             image: Some(image.id.clone()),
             // A container without a command cannot be created; this one is never run.

@@ -255,6 +255,7 @@ mod tests {
     fn container() -> Container {
         Container {
             http_probe: None,
+            probe_host: None,
             live: None,
             is_sandboxed: false,
             has_gpus: false,

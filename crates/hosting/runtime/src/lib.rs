@@ -56,4 +56,6 @@ pub use stream::{
 };
 pub use usage::{MAX_MEASURED_REPLICAS, Usage};
 pub use vault::{Vault, VaultError};
-pub use workload::{Owner, Port, Protocol, RestartPolicy, Service, ServiceLimits, Volume, Workload};
+pub use workload::{
+    Owner, Port, Protocol, READY_TIME_HINT, RestartPolicy, Service, ServiceLimits, Volume, Workload,
+};

@@ -5,7 +5,9 @@ use std::fmt;
 use std::time::Duration;
 
 use alloy::primitives::Address;
-use iono_manifest::{Credentials, HttpProbe, Live, PullPolicy, Ready, Secret, SecretFile, User, VolumeKind};
+use iono_manifest::{
+    ComposeBehaviour, Credentials, HttpProbe, Live, PullPolicy, Ready, Secret, SecretFile, User, VolumeKind,
+};
 use iono_primitives::{GpuModel, LeaseId, ProviderId, WalletId};
 use serde::{Deserialize, Serialize};
 
@@ -134,6 +136,10 @@ pub struct Service {
     pub burst_cpu_millis: Option<u32>,
 }
 
+/// Ends the message about a replica that was not ready in time.
+pub const READY_TIME_HINT: &str =
+    "`ready.within` in the manifest sets that time, or in Compose `start_period`";
+
 /// Variables by which libraries size their thread pools. Without them they count the cores of the host.
 const THREAD_VARIABLES: [&str; 7] = [
     "GOMAXPROCS",
@@ -190,6 +196,12 @@ impl Service {
     #[must_use]
     pub fn http_probe(&self) -> Option<&HttpProbe> {
         self.ready.as_ref()?.http.as_ref()
+    }
+
+    /// What it asks for because it is from a Compose file.
+    #[must_use]
+    pub fn compose_behaviour(&self) -> ComposeBehaviour {
+        ComposeBehaviour::of(&self.env)
     }
 
     /// Variables that tell a process the size of its replica, but for those that the manifest or, by `is_in_image`,

@@ -20,6 +20,34 @@ pub struct Build {
     pub base: BuildBase,
     /// What a Compose file says and only an image can carry. Each is applied on top of those before it.
     pub additions: Vec<Addition>,
+    /// The copies that stand in for bind mounts, by their paths in the image.
+    pub bind_mounts: BTreeMap<String, BindMount>,
+    /// The user of the service, if the file names another one than the image does.
+    pub user: Option<String>,
+}
+
+impl Build {
+    /// What a Dockerfile makes, for no service in particular.
+    #[must_use]
+    pub fn of(dockerfile: Dockerfile) -> Self {
+        Self {
+            service: String::new(),
+            base: BuildBase::Dockerfile(dockerfile),
+            additions: Vec::new(),
+            bind_mounts: BTreeMap::new(),
+            user: None,
+        }
+    }
+}
+
+/// How a copy in the image behaves like a bind mount.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct BindMount {
+    /// Whether the image's own files in the folder are left out.
+    pub hides_image_files: bool,
+    /// Whether the service's user can write there.
+    pub is_writable: bool,
 }
 
 /// What an image is made from.

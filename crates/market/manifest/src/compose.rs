@@ -38,6 +38,7 @@ pub(crate) fn read(mut root: YamlNode, surroundings: &dyn Surroundings) -> Resul
     for (key, node) in enabled_services(&root, &variables, &mut reader) {
         keys::check_service(key, node, &mut reader);
         let mut draft = Draft::new(key, node, &mut reader);
+        network::read_aliases(&mut draft, &mut reader);
         image::read(&mut draft, &root, &variables, &mut reader);
         size::read(&mut draft, &mut reader);
         draft.service.env = variables.of_service(node, &mut reader);
@@ -46,7 +47,7 @@ pub(crate) fn read(mut root: YamlNode, surroundings: &dyn Surroundings) -> Resul
         secrets::read(&mut draft, &root, &variables, &mut reader);
         mounts::check_copies(&draft, surroundings, &mut reader);
         process::read(&mut draft, &mut reader);
-        draft.health_check = HealthCheck::read(node, &draft.service, &mut reader);
+        draft.health_check = HealthCheck::read(node, &draft.service, &key.name, &mut reader);
         draft.dependencies = dependencies::read(node, &root, &mut reader);
         drafts.push(draft);
     }
@@ -93,8 +94,13 @@ fn enabled_services<'n>(
 
 /// Completes a service whose ports are known.
 fn finish(mut draft: Draft<'_>, reader: &mut Reader) -> DeploymentService {
-    draft.service.ready =
-        draft.health_check.take().map(|check| check.into_ready(&draft.service.expose, reader));
+    if let Some(check) = draft.health_check.take() {
+        let host = check.host();
+        let ready = check.into_ready(&draft.service.expose, reader);
+        draft.behaviour.ready_host = host.filter(|_| ready.http.is_some());
+        draft.service.ready = Some(ready);
+    }
+    draft.behaviour.write_to(&mut draft.service.env);
     reader.builds.extend(image::take_build(&mut draft));
     if !reader.has_errors() {
         reader.check(draft.key.position, validate::check_alone(&draft.service));

@@ -2,6 +2,7 @@
 //! Field names are those of the canonical JSON (`docs/reference/manifest.md`), where only the fields of later
 //! versions are optional.
 
+pub(crate) mod compose_behaviour;
 pub(crate) mod live;
 
 use std::collections::BTreeMap;

@@ -35,7 +35,7 @@ mod usual_terms;
 mod validate;
 mod yaml;
 
-pub use build::{Addition, Build, BuildBase, Dockerfile, UNBUILT_IMAGE};
+pub use build::{Addition, BindMount, Build, BuildBase, Dockerfile, UNBUILT_IMAGE};
 pub use canonical::{DecodeError, Salt, hash};
 pub use deployment::{
     Deployment, DeploymentService, Format, Mode, OrderPlan, SecretSource, SecretTarget, resolve,
@@ -43,6 +43,7 @@ pub use deployment::{
 pub use diagnostic::{Diagnostic, Diagnostics, Severity};
 pub use env_file::EnvFile;
 pub use fits::ExceedsOrder;
+pub use lease::compose_behaviour::ComposeBehaviour;
 pub use lease::live::Live;
 pub use lease::{
     Credentials, Expose, HttpOptions, HttpProbe, LeaseManifest, Protocol, PullPolicy, Ready, SecretFile,

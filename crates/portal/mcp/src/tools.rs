@@ -1,6 +1,6 @@
 //! All tools. The modules below have those of jobs, leases and services.
 
-mod jobs;
+pub(crate) mod jobs;
 mod leases;
 mod services;
 
@@ -9,8 +9,9 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::json;
 
+use crate::effect::Effect;
 use crate::reply::Reply;
-use crate::tool::{Effect, Tool};
+use crate::tool::Tool;
 
 /// The request of a tool without arguments of its own.
 #[derive(Deserialize, JsonSchema)]
@@ -48,8 +49,11 @@ fn market_and_money() -> Vec<Tool> {
         Tool::new(
             "get_spending",
             Effect::Reads,
-            "The limit of what these tools may spend, and what is left of it.",
-            |operations, (), Nothing {}| async move { Reply::new(operations.spending()) },
+            "The limit of what these tools may spend, what is left of it, and the key that pays.",
+            |operations, (), Nothing {}| async move {
+                let payer = operations.payer().await?.to_string();
+                Ok(Reply::new(operations.spending())?.with_fact("paid_with", &payer))
+            },
         ),
         Tool::new(
             "get_costs",

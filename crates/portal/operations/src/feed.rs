@@ -10,12 +10,15 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use tokio::sync::watch;
 
-use crate::job_view::JobView;
+use crate::field_names::with_field_names;
+use crate::job_view::{JobView, Notices, result_with_field_names};
 
 /// How far a reader may fall behind before it misses events. The job never waits for a reader.
 const MAX_KEPT_BYTES: usize = 16 << 20;
 /// What an event counts beside its text.
 const EVENT_BYTES: usize = 128;
+/// An array can warn of each of its tasks, and the first warnings are those about the job as a whole.
+const MAX_WARNINGS: usize = 20;
 
 /// Something that has happened in a job.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
@@ -69,6 +72,7 @@ pub(crate) struct Feed(watch::Sender<Events>);
 
 #[derive(Default)]
 struct Events {
+    notices: Notices,
     kept: VecDeque<JobEvent>,
     kept_bytes: usize,
     /// The number of events before the first that is kept.
@@ -104,6 +108,27 @@ impl Feed {
         self.0.send_modify(|events| events.push(event));
     }
 
+    pub(crate) fn say(&self, level: Level, text: &str) {
+        let text = with_field_names(text);
+        self.0.send_modify(|events| {
+            let warnings = &mut events.notices.warnings;
+            if level == Level::Warning && warnings.len() < MAX_WARNINGS && !warnings.contains(&text) {
+                warnings.push(text.clone());
+            }
+            events.push(JobEvent::Message { level, text });
+        });
+    }
+
+    pub(crate) fn notices(&self) -> Notices {
+        self.0.borrow().notices.clone()
+    }
+
+    /// Whether the run has ended, and has left the job with leases.
+    pub(crate) fn has_left_job(&self) -> bool {
+        let events = self.0.borrow();
+        matches!(events.kept.back(), Some(JobEvent::Ended { job }) if job.status.is_active())
+    }
+
     /// All events up to and including [`JobEvent::Ended`].
     pub(crate) fn read(&self) -> BoxStream<'static, JobEvent> {
         let reader = Some((self.0.subscribe(), 0));
@@ -124,7 +149,12 @@ impl Feed {
 
 impl Observer for Feed {
     fn event(&self, event: iono_jobs::JobEvent) {
-        self.push(JobEvent::Message { level: event.level(), text: event.to_string() });
+        use iono_jobs::JobEvent::{CanBeLeft, TaskFailed};
+        // The next attempt after a failure needs this process again.
+        if matches!(event, CanBeLeft | TaskFailed { .. }) {
+            self.0.send_modify(|events| events.notices.can_be_left = matches!(event, CanBeLeft));
+        }
+        self.say(event.level(), &event.to_string());
     }
 
     fn output(&self, rank: u32, stream: Stream, bytes: &[u8]) {
@@ -137,7 +167,7 @@ impl Observer for Feed {
     }
 
     fn task_ended(&self, result: &TaskResult) {
-        self.push(JobEvent::TaskEnded { result: result.clone() });
+        self.push(JobEvent::TaskEnded { result: result_with_field_names(result.clone()) });
     }
 }
 
@@ -171,6 +201,15 @@ mod tests {
         }
         drop(feed);
         assert_eq!(reader.map(text_of).collect::<String>().await, "ü€😀\u{fffd}!");
+    }
+
+    #[test]
+    fn a_client_that_reads_no_events_still_gets_each_warning_once() {
+        let feed = Feed::default();
+        for level in [Level::Note, Level::Warning, Level::Warning] {
+            feed.say(level, "raise --disk");
+        }
+        assert_eq!(feed.notices().warnings, ["raise `disk`"]);
     }
 
     #[tokio::test]

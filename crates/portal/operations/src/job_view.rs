@@ -1,17 +1,39 @@
 //! A job as requests see it.
 
-use iono_client::Error;
-use iono_jobs::JobStatus;
+use iono_jobs::{JobStatus, TaskResult};
 use schemars::JsonSchema;
 use serde::Serialize;
+
+use crate::field_names::{error_with_field_names, with_field_names};
+
+/// What a client has to learn of a run even if it reads no events.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Notices {
+    pub(crate) warnings: Vec<String>,
+    pub(crate) can_be_left: bool,
+}
 
 /// A job, with its results and its cost.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 #[schemars(rename = "Job")]
 pub struct JobView {
-    /// What its journal tells.
+    /// What its files tell.
     #[serde(flatten)]
     pub status: JobStatus,
-    /// Why its last run here has stopped early. A task that fails is no such error.
-    pub error: Option<Error>,
+    /// The first warnings of its latest run here.
+    pub warnings: Vec<String>,
+    /// Whether it runs here, is unattended, and its command has started. It then goes on after the server has ended.
+    pub can_be_left: bool,
+}
+
+impl JobView {
+    pub(crate) fn new(mut status: JobStatus, notices: Notices) -> Self {
+        status.error = status.error.map(error_with_field_names);
+        status.summary.failed = status.summary.failed.into_iter().map(result_with_field_names).collect();
+        Self { status, warnings: notices.warnings, can_be_left: notices.can_be_left }
+    }
+}
+
+pub(crate) fn result_with_field_names(result: TaskResult) -> TaskResult {
+    TaskResult { error: result.error.as_deref().map(with_field_names), ..result }
 }

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::future::{join_all, ready};
 use futures::stream::{self, BoxStream};
 use futures::{StreamExt as _, TryStreamExt as _};
 use iono_client::{Error, ErrorKind, Result};
@@ -16,12 +17,14 @@ use iono_jobs::{JobState, JobStatus, JobStore, TaskResult};
 pub use self::elsewhere::JobsElsewhere;
 pub use self::request::{JobRequest, ResumeRequest};
 use crate::feed::{Feed, JobEvent};
-use crate::job_view::JobView;
+use crate::job_view::{JobView, result_with_field_names};
 use crate::limit::Subject;
 use crate::operations::Operations;
 
 /// How often the files of a job are read while a request waits for its end.
 const WAIT_INTERVAL: Duration = Duration::from_millis(250);
+/// The search for a changed input gives up after so many files, since a call waits for it.
+const MAX_COMPARED_FILES: usize = 100_000;
 
 impl Operations {
     /// Where the jobs' logs are.
@@ -30,35 +33,39 @@ impl Operations {
     }
 
     /// The jobs of this machine, oldest first.
-    pub fn jobs(&self) -> Vec<JobView> {
-        self.store.statuses().into_iter().flatten().map(|status| self.view(status)).collect()
+    pub async fn jobs(&self) -> Vec<JobView> {
+        join_all(self.store.statuses().into_iter().flatten().map(|status| self.fresh_view(status))).await
     }
 
     /// A job, after up to `wait` for its end. Jobs are named by their id or their name.
     pub async fn job(&self, job: &str, wait: Duration) -> Result<JobView> {
-        let mut status = match tokio::time::timeout(wait, self.status_at_rest(job)).await {
+        let status = match tokio::time::timeout(wait, self.status_at_rest(job)).await {
             Ok(status) => status?,
             Err(_still_running) => self.store.status(job)?,
         };
-        if status.summary.state == JobState::Detached {
-            // The journal's answer is better than none while the chain or a provider is away.
-            drop(status.refresh(&self.client).await);
-        }
-        Ok(self.view(status))
+        Ok(self.fresh_view(status).await)
     }
 
     /// The latest result of each task that has run.
     pub fn job_results(&self, job: &str) -> Result<Vec<TaskResult>> {
-        self.store.results(job)
+        Ok(self.store.results(job)?.into_iter().map(result_with_field_names).collect())
     }
 
-    /// A job's events from its start to its end. A job that has not run here lately has only its saved log and results.
+    /// A job's events from its start to its end. A job that has not run here lately has only its log and results, and
+    /// reading these leaves it as it is.
     pub fn job_events(self: &Arc<Self>, job: &str) -> Result<BoxStream<'static, Result<JobEvent>>> {
         let status = self.store.status(job)?;
-        if let Some(feed) = self.feed_of(&status.summary.job) {
+        if let Some(feed) = self.feed_of(&status.summary.job).filter(|feed| !feed.has_left_job()) {
             return Ok(feed.read().map(Ok).boxed());
         }
         let operations = Arc::clone(self);
+        if status.is_active() {
+            let feed = Feed::default();
+            let events = feed.read().map(Ok);
+            let looking_on = async move { operations.look_on(&status.summary.job, &feed).await };
+            let failure = stream::once(looking_on).filter_map(|ended| ready(ended.err().map(Err)));
+            return Ok(stream::select(events, failure).boxed());
+        }
         let saved = async move { operations.saved_events(&status.summary.job).await };
         Ok(stream::once(saved).map_ok(|events| stream::iter(events).map(Ok)).try_flatten().boxed())
     }
@@ -94,8 +101,32 @@ impl Operations {
         self.runs.lock().errors.get(id).cloned()
     }
 
-    fn view(&self, status: JobStatus) -> JobView {
-        JobView { error: self.job_error(&status.summary.job), status }
+    /// Whether a file among the `inputs` of a request was written within this time.
+    pub fn has_new_input(&self, directory: Option<&Path>, inputs: &[PathBuf], within: Duration) -> bool {
+        let is_new = |file: &Path| {
+            let age = file.metadata().and_then(|metadata| metadata.modified()).map(|time| time.elapsed());
+            matches!(age, Ok(Ok(age)) if age < within)
+        };
+        let mut inputs = inputs.iter().filter_map(|input| self.local_access.resolve(directory, input).ok());
+        inputs.any(|input| {
+            let mut files = iono_jobs::output_files(&input).take(MAX_COMPARED_FILES);
+            is_new(&input) || files.any(|file| is_new(&input.join(file)))
+        })
+    }
+
+    async fn fresh_view(&self, mut status: JobStatus) -> JobView {
+        if status.needs_refresh() {
+            // The journal's answer is better than none while the chain or a provider is away.
+            drop(Box::pin(status.refresh(&self.client)).await);
+        }
+        self.view(status)
+    }
+
+    fn view(&self, mut status: JobStatus) -> JobView {
+        let id = &status.summary.job;
+        let notices = self.feed_of(id).map(|feed| feed.notices()).unwrap_or_default();
+        status.error = self.job_error(id).or(status.error);
+        JobView::new(status, notices)
     }
 
     /// Whether a path of a saved job is one that a request could have named.
@@ -122,6 +153,16 @@ impl Operations {
         }
     }
 
+    /// Writes the events of a job that another process runs, or none.
+    async fn look_on(&self, id: &str, feed: &Feed) -> Result<()> {
+        let status = self.unless_stopped(self.store.follow_log(id, &self.client, feed)).await?;
+        for result in self.job_results(id)? {
+            feed.push(JobEvent::TaskEnded { result });
+        }
+        feed.push(JobEvent::Ended { job: Box::new(self.view(status)) });
+        Ok(())
+    }
+
     async fn saved_events(&self, id: &str) -> Result<Vec<JobEvent>> {
         let status = self.status_at_rest(id).await?;
         let mut events = Vec::new();
@@ -130,7 +171,7 @@ impl Operations {
             let text = String::from_utf8_lossy(&log).into_owned();
             events.push(JobEvent::Output { rank: 0, is_stderr: false, text });
         }
-        events.extend(self.store.results(id)?.into_iter().map(|result| JobEvent::TaskEnded { result }));
+        events.extend(self.job_results(id)?.into_iter().map(|result| JobEvent::TaskEnded { result }));
         events.push(JobEvent::Ended { job: Box::new(self.view(status)) });
         Ok(events)
     }

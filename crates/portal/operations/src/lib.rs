@@ -8,6 +8,8 @@ mod claims;
 mod costs;
 mod ending;
 mod feed;
+mod field_names;
+mod funding;
 mod gpus;
 mod job_view;
 mod jobs;
@@ -24,6 +26,7 @@ mod vaults;
 
 pub use self::costs::CostQuery;
 pub use self::feed::JobEvent;
+pub use self::field_names::error_with_field_names;
 pub use self::job_view::JobView;
 pub use self::jobs::{JobRequest, JobsElsewhere, ResumeRequest};
 pub use self::leases::{
@@ -34,7 +37,7 @@ pub use self::limit::Spending;
 pub use self::local_access::LocalAccess;
 pub use self::manifest_input::ManifestInput;
 pub use self::market::MarketFilter;
-pub use self::operations::{Operations, Settings};
+pub use self::operations::{Operations, Payer, Settings};
 pub use self::outputs::output_file;
 pub use self::services::{
     ApiKeyRequest, ApiKeys, DownOptions, NewApiKey, ScaleRequest, ServiceRequest, SnapshotRequest,

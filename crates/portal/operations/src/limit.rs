@@ -90,6 +90,14 @@ impl Limit {
         Err(Error::new(ErrorKind::Usage, why).hint(format!("start a server with --token {symbol}")))
     }
 
+    pub(crate) fn left(&self) -> U256 {
+        self.ledger.lock().left
+    }
+
+    pub(crate) fn total(&self) -> U256 {
+        self.total
+    }
+
     /// What is taken for a subject; `None` if no request has paid for it.
     pub(crate) fn taken(&self, subject: &Subject) -> Option<U256> {
         self.ledger.lock().taken.get(subject).copied()
@@ -157,7 +165,7 @@ impl Drop for Reservation<'_> {
 }
 
 #[cfg(test)]
-mod tests {
+pub(crate) mod tests {
     use iono_client::Address;
 
     use super::*;
@@ -169,7 +177,7 @@ mod tests {
         Token { id, symbol, asset: Address::ZERO, decimals: 0, enabled: true, spon: false, price: 1 }
     }
 
-    fn limit_of_ten() -> Limit {
+    pub(crate) fn limit_of_ten() -> Limit {
         Limit::new(token(1), U256::from(10))
     }
 

@@ -1,11 +1,12 @@
 //! What all operations share.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::fmt;
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use iono_client::token::Token;
-use iono_client::{Client, Error, ErrorContext as _, ErrorKind, Result, files};
+use iono_client::{Address, Client, Error, ErrorContext as _, ErrorKind, Result, files};
 use iono_jobs::JobStore;
 use iono_storage::Access;
 use parking_lot::Mutex;
@@ -15,6 +16,7 @@ use url::Url;
 
 use crate::claims::{Claim, Claims, Paths};
 use crate::feed::Feed;
+use crate::funding::JobQueue;
 use crate::limit::{Limit, Spending, Subject};
 use crate::local_access::LocalAccess;
 
@@ -40,6 +42,30 @@ pub struct Settings<'a> {
     pub is_mere_signer: bool,
 }
 
+/// The key that pays.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Payer {
+    /// A contract bounds what it spends.
+    SpendingKey {
+        /// The name that its owner has given it.
+        name: String,
+    },
+    /// Only the server's limit bounds what it spends.
+    MainKey {
+        /// Its account.
+        address: Address,
+    },
+}
+
+impl fmt::Display for Payer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::SpendingKey { name } => write!(f, "the spending key {name}"),
+            Self::MainKey { address } => write!(f, "the main key of {address}, and no spending key"),
+        }
+    }
+}
+
 /// The operations of one key within one limit.
 ///
 /// One that pays has to run to its end, or the limit would be wrong: start it with [`Operations::run_to_end`] if its
@@ -62,6 +88,7 @@ pub struct Operations {
     /// For each lease whose time or price was changed, the right to do so.
     pub(crate) lease_turns: Mutex<BTreeMap<u64, Arc<tokio::sync::Mutex<()>>>>,
     claims: Claims,
+    pub(crate) job_queue: JobQueue,
     pub(crate) runs: Mutex<Runs>,
     pub(crate) tasks: TaskTracker,
     pub(crate) stop: CancellationToken,
@@ -101,6 +128,7 @@ impl Operations {
             temporary_leases: Mutex::default(),
             lease_turns: Mutex::default(),
             claims: Claims::default(),
+            job_queue: JobQueue::default(),
             runs: Mutex::default(),
             tasks: TaskTracker::new(),
             stop: CancellationToken::new(),
@@ -115,6 +143,14 @@ impl Operations {
     /// What is left of the limit.
     pub fn spending(&self) -> Spending {
         self.limit.spending()
+    }
+
+    /// The key whose money is spent.
+    pub async fn payer(&self) -> Result<Payer> {
+        Ok(match self.client.chosen_spending_key().await? {
+            Some(key) => Payer::SpendingKey { name: key.name().to_owned() },
+            None => Payer::MainKey { address: self.client.address().await? },
+        })
     }
 
     /// Whether these operations have ordered the lease.

@@ -21,6 +21,7 @@ use tokio::sync::mpsc;
 use self::request::replica_range;
 pub use self::request::{ServiceRequest, SnapshotRequest};
 use self::tenant::Tenant;
+use crate::field_names::with_field_names;
 use crate::leases::{LogOptions, MAX_ITEMS, first_items};
 use crate::limit::Subject;
 use crate::operations::Operations;
@@ -97,7 +98,17 @@ impl Operations {
     }
 
     /// Starts or updates a service. It outlives the server.
-    pub async fn start_service(&self, name: &str, mut request: ServiceRequest) -> Result<Started> {
+    pub async fn start_service(&self, name: &str, request: ServiceRequest) -> Result<Started> {
+        self.start_service_with_progress(name, request, |_| {}).await
+    }
+
+    /// [`Operations::start_service`] that passes the new API key, if any, to `on_installed` before it waits for the replicas.
+    pub async fn start_service_with_progress(
+        &self,
+        name: &str,
+        mut request: ServiceRequest,
+        on_installed: impl FnOnce(Option<&str>),
+    ) -> Result<Started> {
         let tenant = Tenant::new(self);
         let vault_deposit = request.vault_deposit().map(|text| self.token.parse(text)).transpose()?;
         let is_new = ServiceKey::find(&self.client, name, None).await?.is_none();
@@ -127,11 +138,12 @@ impl Operations {
                 return Err(failure);
             }
         };
+        on_installed(installed.api_key());
         if !request.no_wait {
             self.wait_for_replicas(&tenant, installed.control(), &installed.description).await;
         }
         let mut started = Box::pin(installed.started()).await?;
-        started.status.warnings.extend(tenant.into_warnings());
+        started.status.warnings.extend(tenant.into_warnings().iter().map(|text| with_field_names(text)));
         Ok(started)
     }
 

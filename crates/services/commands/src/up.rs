@@ -79,6 +79,11 @@ impl Installed {
         }
     }
 
+    /// The API key that was made for it, if any.
+    pub fn api_key(&self) -> Option<&str> {
+        self.api_key.as_deref()
+    }
+
     /// The service as it is now.
     pub async fn started(self) -> Result<Started> {
         let status = match &self.controller {

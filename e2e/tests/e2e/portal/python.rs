@@ -41,6 +41,11 @@ async fn jobs_and_arrays_give_their_results_and_failures() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_job_outlives_its_script_and_is_followed_from_elsewhere() {
+    run_on_a_market("e2e/test_leaving.py").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn leases_and_services_are_used_and_changed() {
     run_on_a_market("e2e/test_leases.py").await;
 }

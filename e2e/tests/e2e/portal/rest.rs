@@ -35,6 +35,13 @@ async fn an_assistant_runs_a_job_and_stays_within_its_limit_its_folder_and_its_l
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn an_assistant_that_repeats_slow_calls_pays_once() {
+    let market = Market::open().await.unwrap();
+    market.tenant.json(&["faucet", "--amount", "200"]).await.unwrap();
+    run_script(&market, "repeating_assistant.py", &[]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn requests_need_the_token_stay_within_the_limit_and_reach_no_other_file() {
     let market = Market::open().await.unwrap();
     let mut server = market.tenant.stream(&["serve", "--limit", "5", "--port", "0"]).unwrap();

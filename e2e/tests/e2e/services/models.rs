@@ -10,7 +10,7 @@ use serde::Deserialize;
 use tokio::process::{Child, Command};
 
 const OPTIONS: &str = "--template llama-cpp --image ionosphere/llama:soak --cpus 0.5 --memory 1g --disk 256m \
-                       --env LLAMA_ARG_THREADS=1 --env LLAMA_ARG_CTX_SIZE=1024 \
+                       --env LLAMA_ARG_CTX_SIZE=1024 \
                        --replicas 0-3 --target 2 --idle 30s --daily-limit 20";
 /// Three replicas have their target with so many.
 const CROWD: usize = 6;

@@ -42,7 +42,15 @@ impl LeaseDiagnosis<'_> {
             return Some(failure_problem(failure));
         }
         let waiting = new().find(|replica| !serves(service, replica));
-        let shown = waiting.map(|replica| replica_problem(service, replica));
+        let mut shown = waiting.map(|replica| replica_problem(service, replica));
+        // Only the failure tells what the service has answered to the request that it has to pass.
+        let has_request = service.ready.as_ref().is_some_and(|ready| ready.http.is_some());
+        if let Some(unanswered) =
+            shown.as_mut().filter(|problem| has_request && problem.code == Problem::NO_ANSWER)
+            && let Some(failure) = own
+        {
+            unanswered.message.clone_from(&failure.message);
+        }
         let shown = shown.filter(|problem| problem.code != Problem::STARTING || own.is_none());
         let not_created = || problem(Problem::STARTING, "its image is being fetched and its containers made");
         Some(shown.or_else(|| own.map(failure_problem)).unwrap_or_else(not_created))

@@ -11,7 +11,7 @@ use iono_primitives::{OrderId, StorageClass};
 use iono_time::{DAY, unix_now};
 
 use crate::capacity::Gpu;
-use crate::config::Config;
+use crate::config::{Config, Engine};
 use crate::gpu_prices;
 use crate::lease::network;
 use crate::market::tracked_order::{BidStage, Outcome, TrackedOrder};
@@ -90,8 +90,13 @@ pub fn features(node: &HostNode) -> Vec<String> {
         Hosting::UNFINISHED_LINES,
         Hosting::ACCESSES,
         Hosting::SNAPSHOTS,
+        Hosting::COMPOSE_READY_HOST,
     ];
+    // Kubernetes takes no host name with `_`, and has no way to copy files out of an image without a shell.
+    let is_docker = config.runtime.engine == Engine::Docker;
     let optional = [
+        is_docker.then_some(Hosting::COMPOSE_ALIASES),
+        is_docker.then_some(Hosting::COMPOSE_VOLUMES),
         config.acme.as_ref().map(|_| Hosting::CERTIFICATES),
         config.runtime.takes_uploads().then_some(Hosting::BLOBS),
         network::is_offered(&config).then_some(Hosting::PRIVATE_NETWORK),

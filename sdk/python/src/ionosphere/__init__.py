@@ -6,8 +6,8 @@
             print(line)
 
 A client starts the program `iono`, which has the key and speaks the protocol. Answers are dictionaries, whose fields
-`ionosphere.types` describes. Times are in seconds, and amounts in whole tokens. The logger `ionosphere` gets the
-progress of jobs at the level INFO.
+`ionosphere.types` describes. Amounts are in whole tokens. The logger `ionosphere` gets warnings, and at the level
+INFO the progress of jobs.
 """
 
 from . import types

@@ -154,12 +154,18 @@ class AsyncClient(Wrapper[Client]):
         try:
             if error is None:
                 await self.wait()
+        except BaseException as failure:
+            error = failure
+            raise
         finally:
-            await self.close()
+            await self._close_after(error)
 
     async def close(self) -> None:
         """Does what `Client.close` does, and goes on with it if the task is cancelled."""
-        await result_of(start_thread(lambda: self._start.result().close()))
+        await self._close_after(None)
+
+    async def _close_after(self, error: BaseException | None) -> None:
+        await result_of(start_thread(lambda: self._start.result()._close_after(error)))
 
     async def _get_plain(self) -> Client:
         return await result_of(self._start)

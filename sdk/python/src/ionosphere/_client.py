@@ -1,8 +1,10 @@
 """The plain client. It has all the logic; the async form runs its methods in threads."""
 
 import atexit
+import contextlib
 import os
-from collections.abc import Iterator, Sequence
+import sys
+from collections.abc import Iterator
 from types import TracebackType
 from typing import TypedDict, cast
 
@@ -10,13 +12,14 @@ from . import types
 from ._api import Api, path_of
 from ._compat import Self, Unpack
 from ._encoding import number_text, task_ranges
-from ._fields import LocalPath, Number, Tasks
+from ._fields import LocalPath, Number, Tasks, Words
 from ._job import Job, Task, log_warnings, logger
+from ._keywords import with_keywords
 from ._lease import Lease
 from ._server import Server, find_program
 from ._service import Service
 from ._threads import create_or_undo
-from .errors import Error
+from .errors import Error, NotFoundError
 
 
 class ClientOptions(TypedDict, total=False):
@@ -36,23 +39,28 @@ class ClientOptions(TypedDict, total=False):
     """Another `iono` than that of the wheel."""
 
 
+def _expanded(path: LocalPath | None) -> str | None:
+    return None if path is None else os.path.expanduser(path)
+
+
 def server_options(limit: Number, options: ClientOptions) -> list[str]:
     values = {
         "--limit": number_text(limit),
         "--token": options.get("token"),
         "--key": options.get("key"),
-        "--home": options.get("home"),
-        "--passphrase-file": options.get("passphrase_file"),
+        "--home": _expanded(options.get("home")),
+        "--passphrase-file": _expanded(options.get("passphrase_file")),
     }
     # A misspelt `key` or `devnet` would let another account pay.
     if unknown := options.keys() - ClientOptions.__annotations__.keys():
         raise TypeError(f"a client has no option {', '.join(sorted(unknown))}")
-    arguments = [f"{name}={os.fspath(value)}" for name, value in values.items() if value is not None]
+    arguments = [f"{name}={value}" for name, value in values.items() if value is not None]
     if options.get("devnet"):
         arguments.append("--devnet")
     return arguments
 
 
+@with_keywords
 class Client:
     """Starts an `iono serve` of its own, which spends at most `limit` whole tokens beside gas.
 
@@ -61,11 +69,13 @@ class Client:
     """
 
     def __init__(self, *, limit: Number, **options: Unpack[ClientOptions]) -> None:
-        program = os.fspath(options.get("program") or find_program())
+        program = _expanded(options.get("program")) or find_program()
         self._api = Api(Server(program, server_options(limit, options)))
         # Those that it has started or resumed, by their ids.
         self._jobs: dict[str, Job] = {}
-        atexit.register(self.close)
+        # Those of them that are meant to outlive it.
+        self._unattended: list[Job] = []
+        atexit.register(self._close_at_exit)
 
     def __enter__(self) -> Self:
         return self
@@ -76,8 +86,11 @@ class Client:
         try:
             if error is None:
                 self.wait()
+        except BaseException as failure:
+            error = failure
+            raise
         finally:
-            self.close()
+            self._close_after(error)
 
     def wait(self) -> None:
         """Waits for all of its jobs. Then it raises the first failure of which the program has not been told."""
@@ -93,33 +106,62 @@ class Client:
             raise failures[0]
 
     def close(self) -> None:
-        """Stops its jobs and fetches their outputs, closes its temporary leases, and ends its server."""
+        """Stops its jobs and fetches their outputs, closes its temporary leases, and ends its server.
+
+        Unattended jobs go on, and this first waits until their commands have started.
+        """
+        self._close_after(None)
+
+    def _close_at_exit(self) -> None:
+        self._close_after(getattr(sys, "last_value", None))
+
+    def _close_after(self, error: BaseException | None) -> None:
+        # Ctrl-C and a cancelled task are no `Exception`, and want no waiting.
+        is_interrupted = error is not None and not isinstance(error, Exception | SystemExit)
+        starting = [] if is_interrupted else [job for job in self._unattended if job._needs_attention]
         try:
             for job in list(self._jobs.values()):
+                if job not in starting:
+                    job._warn_unless_reported()
+                    # It may hold the limit for which an unattended job waits.
+                    if starting:
+                        job._stop_in_background()
+            for job in starting:
+                with contextlib.suppress(Error):
+                    job._wait_for_start()
                 job._warn_unless_reported()
         finally:
-            atexit.unregister(self.close)
+            atexit.unregister(self._close_at_exit)
             self._api.server.stop()
 
     def run(
         self,
         image: str | None = None,
-        command: Sequence[str] = (),
+        command: Words = (),
         *,
         array: Tasks | None = None,
         **options: Unpack[types.JobOptions],
     ) -> Job:
-        """Starts a job, and returns while it runs. Without `budget` it reserves all that is left of the limit."""
-        request = {"image": image, "command": command, **options}
+        """Starts a job, and returns while it runs. Without `budget` it reserves all that is left of the limit.
+
+        With `detach=True` this returns when the command has started, and the job needs this program no more.
+        """
+        request = {"image": image, "command": command, "wait_for_limit": True, **options}
         request["directory"] = options.get("directory") or os.getcwd()
         request["array"] = None if array is None else task_ranges(array)
         self._wait_for_stops()
-        return create_or_undo(lambda: self._own_job(self._api.pay("/jobs", request)), Job.cancel)
+        job = create_or_undo(lambda: self._own_job(self._api.pay("/jobs", request)), Job.cancel)
+        if options.get("detach"):
+            job._detach()
+            del self._jobs[job.id]
+        elif options.get("unattended") is not None or options.get("renew"):
+            self._unattended.append(job)
+        return job
 
     def map(
         self,
         image: str | None,
-        command: Sequence[str],
+        command: Words,
         tasks: Tasks,
         *,
         check: bool = True,
@@ -136,9 +178,20 @@ class Client:
         return create_or_undo(lambda: self._own_job(self._api.post(path, request)), Job.stop)
 
     def job(self, job: str) -> Job:
-        """Finds a job of this machine by its id or its name."""
-        status: types.Job = self._api.get(path_of("jobs", job))
-        return self._jobs.get(status["job"]) or Job(self._api, status)
+        """Finds a job by its id or its name, also one that another computer has started with this key."""
+        try:
+            status: types.Job = self._api.get(path_of("jobs", job))
+        except NotFoundError as missing:
+            try:
+                return self.adopt(job)
+            except NotFoundError as elsewhere:
+                raise NotFoundError(f"{missing.message}, here or on another computer", elsewhere.hint) from None
+        if own := self._jobs.get(status["job"]):
+            return own
+        with contextlib.suppress(Error):
+            if newer := self._newer_elsewhere(status, job):
+                return self.adopt(newer)
+        return Job(self._api, status, runs_here=False)
 
     def jobs(self) -> list[types.Job]:
         """Lists the jobs of this machine, oldest first."""
@@ -151,8 +204,8 @@ class Client:
         return found["jobs"]
 
     def adopt(self, job: str) -> Job:
-        """Saves one of those on this machine by its id. `resume` then follows it, and fetches its outputs."""
-        return Job(self._api, self._api.post(path_of("jobs", job, "adopt"), {}))
+        """Saves one of those on this machine by its id or its name, as `job` does."""
+        return Job(self._api, self._api.post(path_of("jobs", job, "adopt"), {}), runs_here=False)
 
     def rent(self, image: str | None = None, **options: Unpack[types.LeaseOptions]) -> Lease:
         """Orders a lease, and waits until its workload is ready. It ends with the client unless `temporary=False`."""
@@ -222,6 +275,16 @@ class Client:
         """Returns what is left of the limit."""
         return cast(types.Spending, self._api.get("/spending"))
 
+    def _newer_elsewhere(self, saved: types.Job, id_or_name: str) -> str | None:
+        """Another computer may have changed its job since, or have given the name of an ended job to a new one."""
+        if saved["state"] == "detached":
+            return saved["job"] if saved["is_from_elsewhere"] else None
+        if saved["state"] == "running" or saved["name"] != id_or_name:
+            return None
+        namesakes = [job for job in self.jobs_elsewhere() if job["name"] == id_or_name]
+        newest = max([saved, *namesakes], key=_last_lease)
+        return None if newest is saved else newest["job"]
+
     def _wait_for_stops(self) -> None:
         """The job of a loop that was left early holds its budget until it has stopped."""
         for job in list(self._jobs.values()):
@@ -231,6 +294,11 @@ class Client:
         job = Job(self._api, status)
         self._jobs[job.id] = job
         return job
+
+
+def _last_lease(job: types.Job) -> int:
+    """The chain numbers leases in the order of their orders, whatever the computers' clocks say."""
+    return max((lease["lease"] or 0 for lease in job["leases"]), default=0)
 
 
 def _results_or_stop(job: Job, check: bool) -> Iterator[Task]:

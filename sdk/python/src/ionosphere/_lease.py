@@ -1,20 +1,22 @@
 """A lease: containers that run until it is closed."""
 
 import json
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from types import TracebackType
 from typing import cast
 
 from . import types
 from ._api import Api, path_of
 from ._compat import Self, Unpack
-from ._encoding import content_bytes
+from ._encoding import command_words, content_bytes
 from ._failures import command_failure
-from ._fields import Content, LocalPath
+from ._fields import Content, Duration, LocalPath, Words
 from ._job import log_warnings
+from ._keywords import with_keywords
 from .errors import Error
 
 
+@with_keywords
 class Lease:
     """Containers that are billed until the lease is closed. The end of its `with` block closes it."""
 
@@ -51,13 +53,11 @@ class Lease:
         """Returns the resources in use, if the provider reports them."""
         return cast(types.LeaseUsage | None, self._api.get(f"{self._path}/stats"))
 
-    def exec(
-        self, command: Sequence[str], *, check: bool = True, **options: Unpack[types.ExecOptions]
-    ) -> types.Executed:
+    def exec(self, command: Words, *, check: bool = True, **options: Unpack[types.ExecOptions]) -> types.Executed:
         """Runs a program in a container, and waits for its end. With `check`, a failure raises an exception."""
         result: types.Executed = self._api.post(f"{self._path}/exec", {"command": command, **options})
         if check and result["exit_code"] != 0:
-            raise command_failure(command, result)
+            raise command_failure(command_words(command), result)
         return result
 
     def upload(self, local: LocalPath, remote: str, **options: Unpack[types.ReplicaOptions]) -> types.Uploaded:
@@ -87,7 +87,7 @@ class Lease:
         """Yields what has happened to the containers, and with `follow` new events until the lease ends."""
         return self._api.items(f"{self._path}/events", {}, follow)
 
-    def extend(self, seconds: int) -> types.Extended:
+    def extend(self, seconds: Duration) -> types.Extended:
         """Pays for more time."""
         return cast(types.Extended, self._api.pay(f"{self._path}/extend", {"seconds": seconds}))
 

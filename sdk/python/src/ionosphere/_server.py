@@ -3,6 +3,7 @@
 import importlib.metadata
 import json
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -12,8 +13,15 @@ from pathlib import Path
 
 from .errors import Error, ServerError, SetupError, error_from_json
 
+# The options of the server that are arguments of a client, with the placeholder that a hint may have after one.
+CLIENT_OPTION = re.compile(rb"--(limit|token|key|home|passphrase-file|devnet)(?![a-z-])(?: [A-Z]{2,}\b)?")
+
 # A client that is garbage must not end its server, since its jobs and leases may still be in use.
 _running: set["Server"] = set()
+
+
+def _as_argument(option: re.Match[bytes]) -> bytes:
+    return b"`" + option[1].replace(b"-", b"_") + b"`"
 
 
 def find_program() -> str:
@@ -104,7 +112,7 @@ class Server:
 
     def _failure_at_start(self, stdout: bytes) -> Error:
         try:
-            return error_from_json(json.loads(stdout)["error"])
+            return error_from_json(json.loads(CLIENT_OPTION.sub(_as_argument, stdout))["error"])
         except (ValueError, KeyError):
             return SetupError(f"`iono serve` has not started: {self._read_stderr()}")
 

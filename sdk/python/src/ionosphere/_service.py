@@ -6,8 +6,10 @@ from typing import cast
 from . import types
 from ._api import Api, path_of
 from ._compat import Unpack
+from ._keywords import with_keywords
 
 
+@with_keywords
 class Service:
     """Replicas behind one address. A service outlives its client, and is billed until `down`."""
 

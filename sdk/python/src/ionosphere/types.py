@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Literal, TypeAlias, TypedDict
 
 from ._compat import NotRequired
-from ._fields import Contents, LocalPath, LocalPaths, Number
+from ._fields import Contents, Duration, LocalPath, LocalPaths, Number, Values, Words
 
 Access: TypeAlias = Literal["owner", "read", "write"]
 """An account's access to a wallet's leases."""
@@ -239,7 +239,7 @@ class Executed(TypedDict):
 class ExtendRequest(TypedDict):
     """More time for a lease."""
 
-    seconds: int
+    seconds: Duration
     """The time to add."""
 
 
@@ -669,7 +669,7 @@ class RenewalRequest(TypedDict):
 
     budget: Number
     """The most that all renewals cost, in whole tokens. All of it counts against the server's limit."""
-    seconds: NotRequired[int | None]
+    seconds: NotRequired[Duration | None]
     """For how many seconds from now the lease is kept; by default 30 days."""
 
 
@@ -947,7 +947,7 @@ class Snapshot(TypedDict):
 class SnapshotRequest(TypedDict):
     """The snapshots of a service with persistent volumes."""
 
-    every: NotRequired[int | None]
+    every: NotRequired[Duration | None]
     """The seconds between two."""
     hook: NotRequired[str | None]
     """A line for the image's `sh` that makes the files consistent. Without one, the replica stops for each snapshot."""
@@ -1223,7 +1223,7 @@ class ExecOptions(TypedDict):
     """The service of the manifest, if that has several."""
     stdin: NotRequired[str]
     """Its standard input."""
-    timeout: NotRequired[int | None]
+    timeout: NotRequired[Duration | None]
     """The seconds after which the command is ended; by default 600."""
     user: NotRequired[str | None]
     """`USER` or `USER:GROUP`; by default the image's."""
@@ -1242,21 +1242,23 @@ class JobOptions(TypedDict):
     """A folder whose Dockerfile is built in place of `image`."""
     checkpoint: NotRequired[LocalPath | None]
     """A folder that is saved here at intervals, and that a further attempt gets back."""
-    checkpoint_every: NotRequired[int | None]
+    checkpoint_every: NotRequired[Duration | None]
     """The time between two savings; by default 600."""
     cpus: NotRequired[float | None]
     """Cores of each node; by default 1."""
     deny: NotRequired[list[int]]
     """Not these providers."""
+    detach: NotRequired[bool]
+    """Whether the server leaves the job as soon as its command has started. The job ends with its paid time."""
     directory: NotRequired[LocalPath | None]
     """The folder at which relative paths start; by default the current directory."""
     disk: NotRequired[str | None]
     """Its disk; by default `2g`."""
-    duration: NotRequired[int | None]
-    """How long a lease is paid ahead; by default 3600."""
-    env: NotRequired[dict[str, str]]
+    duration: NotRequired[Duration | None]
+    """How long a lease is paid ahead; by default 3600, and a day with `detach` or `renew`."""
+    env: NotRequired[Values]
     """Environment variables."""
-    exclude: NotRequired[list[str]]
+    exclude: NotRequired[Words]
     """Patterns of inputs that are not sent."""
     files: NotRequired[Contents]
     """The contents of files, by their paths in the working directory."""
@@ -1266,13 +1268,13 @@ class JobOptions(TypedDict):
     """The least memory of one GPU in GiB."""
     gpus: NotRequired[int | None]
     """The number of GPUs of each node."""
-    include: NotRequired[list[str]]
+    include: NotRequired[Words]
     """Patterns of inputs that are sent although `.gitignore` names them."""
     inputs: NotRequired[LocalPaths]
     """Files and folders of this machine, or `iono://BUCKET/KEY`, that are copied into the working directory."""
     join: NotRequired[bool]
     """Whether a last task of the array gets the outputs of all others."""
-    keep: NotRequired[int | None]
+    keep: NotRequired[Duration | None]
     """How long the outputs of an unattended job can be fetched after the command's end."""
     keep_going: NotRequired[bool]
     """Whether an array runs all its tasks even if the first ones fail alike."""
@@ -1290,7 +1292,7 @@ class JobOptions(TypedDict):
     """The folder that comes back to this machine, or `iono://BUCKET/KEY` to store it there. By default the command writes into `out`, and the server keeps that."""
     parallel: NotRequired[int | None]
     """The most leases of an array at a time; by default 4."""
-    parameters: NotRequired[dict[str, str]]
+    parameters: NotRequired[Values]
     """The template's parameters. One that takes a file can name one of `files`."""
     region: NotRequired[str | None]
     """Only providers of this region."""
@@ -1302,13 +1304,13 @@ class JobOptions(TypedDict):
     """A line for `/bin/sh` that prepares each lease once."""
     spread: NotRequired[bool]
     """Whether each node gets a lease of its own."""
-    stop_grace: NotRequired[int | None]
+    stop_grace: NotRequired[Duration | None]
     """The time between SIGTERM and SIGKILL when a task is stopped; by default 60."""
     template: NotRequired[str | None]
     """A template in place of `image`."""
-    timeout: NotRequired[int | None]
+    timeout: NotRequired[Duration | None]
     """The time after which a task is stopped."""
-    unattended: NotRequired[int | None]
+    unattended: NotRequired[Duration | None]
     """How long the job goes on after the server has ended."""
     until_output: NotRequired[LocalPath | None]
     """An array ends when a task has this file among its outputs."""
@@ -1318,8 +1320,10 @@ class JobOptions(TypedDict):
     """Only providers whose hardware was checked."""
     verify: NotRequired[int | None]
     """The percentage of an array's tasks that another provider repeats."""
-    wait: NotRequired[int | None]
+    wait: NotRequired[Duration | None]
     """How long to wait while all providers are busy."""
+    wait_for_limit: NotRequired[bool]
+    """Whether the job waits while other jobs hold what it needs of the limit; by default true."""
     workdir: NotRequired[str | None]
     """The absolute path of the folder in which the command runs."""
 
@@ -1337,9 +1341,9 @@ class LeaseOptions(TypedDict):
     """Not these providers."""
     disk: NotRequired[str | None]
     """Its disk, such as `2g`."""
-    duration: NotRequired[int | None]
+    duration: NotRequired[Duration | None]
     """The time that is paid for; by default the manifest's, or 3600 without one. With `renew` it is one period."""
-    env: NotRequired[dict[str, str]]
+    env: NotRequired[Values]
     """Environment variables of the image or the template."""
     file: NotRequired[LocalPath | None]
     """The path of a manifest or a Compose file on this machine, in place of `manifest`."""
@@ -1357,7 +1361,7 @@ class LeaseOptions(TypedDict):
     """Its memory, such as `512m`."""
     name: NotRequired[str | None]
     """The lease's name."""
-    parameters: NotRequired[dict[str, str]]
+    parameters: NotRequired[Values]
     """The template's parameters."""
     port: NotRequired[int | None]
     """The port on which `image` serves HTTP, which gets a public URL."""
@@ -1400,9 +1404,9 @@ class ServiceOptions(TypedDict):
     """Its disk, such as `2g`."""
     domain: NotRequired[str | None]
     """A domain to serve by HTTPS. With it you agree to the terms of Let's Encrypt."""
-    duration: NotRequired[int | None]
+    duration: NotRequired[Duration | None]
     """For how long a replica's lease is ordered and extended; by default 6 hours."""
-    env: NotRequired[dict[str, str]]
+    env: NotRequired[Values]
     """Environment variables of the image or the template."""
     file: NotRequired[LocalPath | None]
     """The path of a manifest or a Compose file on this machine, in place of `manifest`."""
@@ -1414,7 +1418,7 @@ class ServiceOptions(TypedDict):
     """The path that a healthy replica answers with 2xx or 3xx."""
     hosted: NotRequired[bool]
     """Whether controller and gateway run in a lease, so that the service needs no computer of yours."""
-    idle: NotRequired[int | None]
+    idle: NotRequired[Duration | None]
     """How long the load has to be low before the service shrinks; by default 600."""
     listen: NotRequired[str | None]
     """Where the gateway serves HTTP on this machine; by default `127.0.0.1:8080` or a free port."""
@@ -1426,7 +1430,7 @@ class ServiceOptions(TypedDict):
     """Its memory, such as `512m`."""
     no_wait: NotRequired[bool]
     """Whether the answer comes without waiting for the replicas."""
-    parameters: NotRequired[dict[str, str]]
+    parameters: NotRequired[Values]
     """The template's parameters."""
     port: NotRequired[int | None]
     """The port in the container that gets them."""
@@ -1579,6 +1583,8 @@ class Job(TypedDict):
 
     bucket: str | None
     """Where in a vault they go from there, as `iono://BUCKET/KEY`."""
+    can_be_left: bool
+    """Whether it runs here, is unattended, and its command has started. It then goes on after the server has ended."""
     command: list[str]
     """Its command."""
     cost: Amount
@@ -1592,13 +1598,15 @@ class Job(TypedDict):
     ended: UnfetchedEnd | None
     """Set by `refresh` if its command has ended while no process followed it."""
     error: Failure | None
-    """Why its last run here has stopped early. A task that fails is no such error."""
+    """Why its last run has stopped early. A task that fails is no such error."""
     failed: list[TaskResult]
     """Those whose last attempt has failed."""
     image: str
     """Its image, as the tenant has named it."""
     is_array: bool
     """Whether it has an array."""
+    is_cost_estimated: bool
+    """Whether the chain has not told what a closed lease has cost, so that `cost` is only the most that it can be."""
     is_from_elsewhere: bool
     """Whether another computer has started it."""
     job: str
@@ -1619,6 +1627,8 @@ class Job(TypedDict):
     """The task that has the output which ends the job."""
     state: JobState
     """How far it is."""
+    task_numbers: str | None
+    """The numbers of an array's tasks, such as `0-99` or `1,5,7-9:2`."""
     tasks: int
     """The number of its tasks."""
     token: str
@@ -1627,6 +1637,8 @@ class Job(TypedDict):
     """Finished tasks that a second one was to repeat, and has not."""
     verified: int
     """The number of tasks with the same results at two providers."""
+    warnings: list[str]
+    """The first warnings of its latest run here."""
 
 
 class JobEventMessage(TypedDict):

@@ -1,11 +1,14 @@
 """Jobs and arrays."""
 
 import asyncio
+import threading
+from collections.abc import Iterator
 from decimal import Decimal
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
 import pytest
-from market import IMAGE, PROGRAM, SMALL, open_leases, shell, wait_until
+from market import IMAGE, PROGRAM, SMALL, TIMEOUT_SECONDS, iono, open_leases, shell, wait_until
 
 import ionosphere
 
@@ -63,7 +66,7 @@ def test_a_stopped_job_resumes_and_gives_back_its_budget(cloud: ionosphere.Clien
     with pytest.raises(ionosphere.TimedOutError):
         job.wait(timeout=0)
     with pytest.raises(ionosphere.FundsError, match="hint: nothing is paid"):
-        cloud.run(IMAGE, ["true"], **SMALL)
+        cloud.run(IMAGE, ["true"], wait_for_limit=False, **SMALL)
     assert job.stop()["state"] == "stopped"
 
     ended = cloud.resume(job.id).wait()
@@ -77,6 +80,60 @@ def test_an_exception_in_the_block_of_a_job_stops_it(cloud: ionosphere.Client) -
         wait_until(open_leases)
         raise KeyError
     assert open_leases() == []
+
+
+def test_jobs_beyond_a_small_limit_wait_for_each_other(caplog: pytest.LogCaptureFixture) -> None:
+    with ionosphere.Client(limit=1, program=PROGRAM) as cloud:
+        jobs = [cloud.run(IMAGE, ["echo", number], **SMALL) for number in range(3)]
+        assert jobs[2].cancel()["leases"] == []
+        assert [list(job.logs()) for job in jobs[:2]] == [["0"], ["1"]]
+    assert f"job {jobs[1].id} waits for jobs that hold the rest of the limit; with a `budget`" in caplog.text
+
+
+def test_warnings_reach_a_program_that_reads_no_log(cloud: ionosphere.Client, caplog: pytest.LogCaptureFixture) -> None:
+    for name, content in [(".gitignore", "data/"), ("data/rows", "1"), ("state/epoch", "20")]:
+        Path(name).parent.mkdir(exist_ok=True)
+        Path(name).write_text(content)
+    job = cloud.run(IMAGE, "true", inputs=".", checkpoint="state", **SMALL)
+    wait_until(lambda: job.status()["state"] == "done")
+    assert "because of .gitignore; `include` sends it" in caplog.text
+    assert "is older than this job" in caplog.text
+
+
+class EmptyRegistry(BaseHTTPRequestHandler):
+    def do_GET(self) -> None:
+        body = b'{"errors": [{"code": "MANIFEST_UNKNOWN", "message": "manifest unknown"}]}'
+        self.send_response(200 if self.path == "/v2/" else 404)
+        self.send_header("Content-Length", str(len(body)))
+        self.end_headers()
+        self.wfile.write(body)
+
+    def do_HEAD(self) -> None:
+        self.send_error(404)
+
+
+@pytest.fixture
+def absent_image() -> Iterator[str]:
+    with ThreadingHTTPServer(("127.0.0.1", 0), EmptyRegistry) as registry:
+        threading.Thread(target=registry.serve_forever).start()
+        yield f"127.0.0.1:{registry.server_port}/absent:1"
+        registry.shutdown()
+
+
+def test_a_missing_image_is_not_ordered(cloud: ionosphere.Client, absent_image: str) -> None:
+    with pytest.raises(ionosphere.ManifestError, match="absent"):
+        cloud.run(absent_image, "true", **SMALL).wait(timeout=TIMEOUT_SECONDS)
+    assert Decimal(cloud.spending()["left"]) == Decimal(cloud.spending()["limit"])
+
+
+def test_a_job_whose_provider_lacks_the_image_keeps_its_reason(cloud: ionosphere.Client, absent_image: str) -> None:
+    # A provider that the tenant has chosen may have an image that no registry has.
+    job = cloud.run(absent_image, "true", allow=[1], **SMALL)
+    with pytest.raises(ionosphere.WorkloadError) as failure:
+        job.wait(timeout=TIMEOUT_SECONDS)
+    assert "is billed" not in str(failure.value)
+    shown = iono("jobs", "show", job.id)
+    assert (shown["state"], shown["error"]["message"]) == ("failed", failure.value.message)
 
 
 def test_refusals_have_their_classes(cloud: ionosphere.Client) -> None:

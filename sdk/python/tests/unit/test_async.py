@@ -1,6 +1,7 @@
 """The async form, and calls that are given up."""
 
 import asyncio
+import inspect
 import queue
 import socket
 import threading
@@ -23,6 +24,13 @@ def public_names(of_class: type) -> set[str]:
 @pytest.mark.parametrize("name", ["Client", "Job", "Lease", "Service"])
 def test_it_has_all_that_the_plain_form_has(name: str) -> None:
     assert public_names(getattr(ionosphere, name)) <= public_names(getattr(ionosphere, f"Async{name}"))
+
+
+@pytest.mark.parametrize("client", [ionosphere.Client, ionosphere.AsyncClient])
+def test_notebooks_find_the_real_keywords(client: type) -> None:
+    keywords = inspect.signature(client.run).parameters
+    assert {"array", "detach", "gpu", "unattended"} <= keywords.keys()
+    assert "options" not in keywords
 
 
 def test_what_a_cancelled_task_has_ordered_is_undone() -> None:

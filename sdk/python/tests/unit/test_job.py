@@ -8,7 +8,18 @@ import pytest
 
 from ionosphere import Job, JobFailedError, NoMatchError, ServerError
 
-STARTED = {"job": "7e1f", "output": "/out", "is_array": True, "tasks": 3, "done": 0, "failed": [], "differing": []}
+STARTED = {
+    "job": "7e1f",
+    "output": "/out",
+    "is_array": True,
+    "tasks": 3,
+    "task_numbers": "0-2",
+    "done": 0,
+    "failed": [],
+    "differing": [],
+    "warnings": [],
+    "ended": None,
+}
 
 
 class RecordedApi:
@@ -82,8 +93,30 @@ def test_skipped_results_come_once_and_no_attempt_that_is_repeated() -> None:
     assert tasks == [(0, True, "/out/0"), (1, True, "/out/1"), (2, False, "/out/2")]
 
 
+def test_a_task_that_succeeds_in_a_later_run_comes_once_as_a_success() -> None:
+    attempts = [{"kind": "task_ended", "result": result(0, code)} for code in (1, 0)]
+    job = job_with(*attempts, ended("done"), results=[[result(0, 0)]])
+    assert [(task.number, task.ok) for task in job.results(check=False)] == [(0, True)]
+
+
+def test_each_task_that_has_not_succeeded_tells_why() -> None:
+    stopped = ended("stopped", error={"code": "funds", "message": "the budget is used up"})
+    job = job_with(stopped, results=[[result(0, 0), result(1, 3)]])
+    errors = [task.error for task in job.results(check=False)]
+    assert errors == [None, "exit code 3", "it has not run: the budget is used up"]
+
+
+def test_the_log_of_a_detached_job_ends_with_a_failure_only_if_its_command_has_failed() -> None:
+    def detached(exit_code: int) -> Job:
+        return job_with(output("a\n"), ended("detached", ended={"exit_code": exit_code, "are_outputs_gone": False}))
+
+    assert list(detached(0).logs()) == ["a"]
+    with pytest.raises(JobFailedError, match="exit code 3"):
+        list(detached(3).logs())
+
+
 def test_a_warning_is_logged_once_for_all_readers(caplog: pytest.LogCaptureFixture) -> None:
-    job = job_with({"kind": "message", "level": "warning", "text": "100% full"}, ended("done"))
+    job = job_with({"kind": "message", "level": "warning", "text": "100% full"}, ended("done", warnings=["100% full"]))
     job.wait()
     job.wait()
     assert caplog.messages == ["100% full"]

@@ -77,6 +77,9 @@ impl fmt::Display for Event {
             Self::ImageNotInspected { image, reason } => {
                 write!(f, "cannot tell what {image} runs on: {reason}")
             }
+            Self::DiffersFromCompose { difference } => {
+                write!(f, "unlike in Docker, {difference}; only an up-to-date provider on Docker does it the same way")
+            }
             Self::BuildingImage { name } => write!(f, "building {name}"),
             Self::WholeFolderBuilt { folder } => write!(
                 f,

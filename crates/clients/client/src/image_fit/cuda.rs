@@ -5,6 +5,7 @@
 
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 
 use iono_primitives::platform::GpuDriver;
 
@@ -14,11 +15,13 @@ const TRUE: [&str; 6] = ["1", "t", "T", "true", "True", "TRUE"];
 /// Longer requirements are not read, since each is compared with many offers. NVIDIA's own have a few thousand bytes.
 const MAX_REQUIREMENT_BYTES: usize = 16 << 10;
 const MAX_REQUIREMENTS: usize = 8;
+/// The lowest compute capability by major version of CUDA: 12 has dropped Kepler, and 13 Maxwell, Pascal and Volta.
+const OLDEST_CARDS: [(RangeInclusive<u32>, &str); 2] = [(12..=12, "5.0"), (13..=99, "7.5")];
 
 /// The requirements in a container's environment. All of them have to be met.
 pub(super) fn requirements(environment: &BTreeMap<String, String>) -> Vec<String> {
     let value_of = |name: &str| environment.get(name).map_or("", String::as_str);
-    if TRUE.contains(&value_of("NVIDIA_DISABLE_REQUIRE")) {
+    if are_disabled(environment) {
         return Vec::new();
     }
     let is_requirement =
@@ -33,6 +36,20 @@ pub(super) fn requirements(environment: &BTreeMap<String, String>) -> Vec<String
     all.retain(|requirement| requirement.len() <= MAX_REQUIREMENT_BYTES);
     all.truncate(MAX_REQUIREMENTS);
     all
+}
+
+/// The requirement that keeps out the cards for which the image's version of CUDA compiles no code. The toolkit would
+/// start such a container, and its program would fail later.
+pub(super) fn oldest_card(image: &str, environment: &BTreeMap<String, String>) -> Option<String> {
+    let in_name = image.rsplit_once("cuda").map(|(_, rest)| rest.trim_start_matches(['-', ':']));
+    let version = environment.get("CUDA_VERSION").map(String::as_str).or(in_name)?;
+    let major: u32 = version.split(['.', '-', '@']).next()?.parse().ok()?;
+    let (_, capability) = OLDEST_CARDS.iter().find(|(majors, _)| majors.contains(&major))?;
+    (!are_disabled(environment)).then(|| format!("arch>={capability}"))
+}
+
+fn are_disabled(environment: &BTreeMap<String, String>) -> bool {
+    environment.get("NVIDIA_DISABLE_REQUIRE").is_some_and(|value| TRUE.contains(&value.as_str()))
 }
 
 /// Whether a driver may meet a requirement. What the provider does not state, and what cannot be read, counts for it.

@@ -19,7 +19,8 @@ fn needs(architectures: &[&str], gpu: Option<&str>) -> ImageNeeds {
         image: "app".to_owned(),
         download_bytes: 0,
         gpu: gpu.map(|model| model.parse().unwrap()),
-        builds: architectures.iter().map(|name| ((*name).to_owned(), requirements.clone())).collect(),
+        builds: Some(architectures.iter().map(|name| ((*name).to_owned(), requirements.clone())).collect()),
+        own_requirements: Vec::new(),
     };
     ImageNeeds { services: vec![service], ..ImageNeeds::default() }
 }
@@ -91,6 +92,32 @@ fn each_machine_that_may_get_a_replica_has_to_fit() {
         let misfit = needs.misfit_of_host(&Hosting { features, ..Hosting::default() });
         assert_eq!(misfit.map(|misfit| misfit.dimension), lacks, "{needs:?} on {stated:?}");
     }
+}
+
+#[test]
+fn an_image_runs_only_on_the_cards_of_its_vendor_that_are_new_enough() {
+    let amd = "arch=amd64,gpu=mi300x-192gi";
+    let volta = "arch=amd64,gpu=v100-16gi,cuda=13.0,compute=7.0";
+    let ampere = "arch=amd64,gpu=a100-80gi,cuda=13.0,compute=8.0";
+    for (image, fitting) in [
+        ("pytorch/pytorch:2.9.0-cuda13.0-cudnn9-runtime", &[ampere][..]),
+        ("pytorch/pytorch:2.8.0-cuda12.8-cudnn9-runtime", &[volta, ampere]),
+        ("nvidia/cuda:13.1.0-base", &[ampere]),
+        ("llama.cpp:server-cuda", &[volta, ampere]),
+        ("ollama/ollama:rocm", &[amd]),
+        ("barracuda", &[amd, volta, ampere]),
+    ] {
+        let own_requirements = Vec::from_iter(cuda::oldest_card(image, &BTreeMap::new()));
+        let gpu = Some(GpuModel::ANY);
+        let service =
+            ServiceNeeds { image: image.to_owned(), download_bytes: 0, gpu, builds: None, own_requirements };
+        let mut cards = vec![amd, volta, ampere];
+        cards.retain(|card| service.misfit(&platform(card)).is_none());
+        assert_eq!(cards, fitting, "{image}");
+        assert_eq!(service.fits_everywhere(), cards.len() == 3, "{image}");
+    }
+    let by_its_variables = needs(&["amd64"], Some(""));
+    assert!(by_its_variables.misfit(&platform(amd)).unwrap().reason.ends_with("app is built for CUDA"));
 }
 
 #[test]

@@ -3,27 +3,25 @@
 use std::io;
 use std::path::Path;
 
-use iono_manifest::{Addition, BuildBase, Dockerfile};
+use iono_manifest::{Addition, Build, BuildBase, Dockerfile};
 use serde_json::json;
 use tokio::process::Command;
 
+use super::bind_mount::{owner_option, write_emptying_step};
+use super::destination::platform_or_usual;
 use super::own::REPOSITORY;
-use super::registry::is_devnet;
 use crate::client::Client;
 use crate::docker;
 use crate::error::{ErrorContext as _, ErrorKind, Result};
 use crate::event::Event;
 use crate::files;
 
-/// The platform of most providers, whatever the tenant's laptop has.
-const USUAL_PLATFORM: &str = "linux/amd64";
-
 impl Client {
     /// Builds an own image, and returns its name for manifests. The platform is `linux/amd64` unless it is given, and on
     /// a devnet that of this machine.
     pub async fn build_image(&self, dockerfile: &Dockerfile, platform: Option<&str>) -> Result<String> {
         self.emit(Event::BuildingImage { name: dockerfile.path.display().to_string() });
-        build(self, &BuildBase::Dockerfile(dockerfile.clone()), &[], platform).await
+        build(self, &Build::of(dockerfile.clone()), platform).await
     }
 
     /// Has this machine's Docker pull an image with its logins. The platform is that of [`Client::build_image`].
@@ -37,16 +35,11 @@ impl Client {
 }
 
 /// Builds an own image in one or more steps, and returns its name for manifests.
-pub(super) async fn build(
-    client: &Client,
-    base: &BuildBase,
-    additions: &[Addition],
-    platform: Option<&str>,
-) -> Result<String> {
+pub(super) async fn build(client: &Client, wanted: &Build, platform: Option<&str>) -> Result<String> {
     // BuildKit takes no id after `FROM`, so the result of each step needs a name.
     let tag = format!("{REPOSITORY}:building-{:016x}", rand::random::<u64>());
     let builder = Builder { client, platform, tag: &tag };
-    let built = Box::pin(builder.run_steps(base, additions)).await;
+    let built = Box::pin(builder.run_steps(wanted)).await;
     // This fails if the first step has failed, and then there is nothing to remove.
     let _ = docker::command(&["rmi", "--no-prune", &tag]).output().await;
     built
@@ -59,8 +52,8 @@ struct Builder<'a> {
 }
 
 impl Builder<'_> {
-    async fn run_steps(&self, base: &BuildBase, additions: &[Addition]) -> Result<String> {
-        let mut image = match base {
+    async fn run_steps(&self, wanted: &Build) -> Result<String> {
+        let mut image = match &wanted.base {
             BuildBase::Image(image) => image.as_str(),
             BuildBase::Dockerfile(dockerfile) => {
                 if copies_everything(dockerfile) {
@@ -71,14 +64,43 @@ impl Builder<'_> {
                 self.tag
             }
         };
-        for addition in additions {
-            let folder = tempfile::tempdir().or_fail(ErrorKind::Setup, "cannot make a temporary folder")?;
-            let dockerfile = write_step(folder.path(), image, addition)
-                .or_fail(ErrorKind::Setup, "cannot add to the image")?;
-            self.run_step(&dockerfile).await?;
+        for addition in &wanted.additions {
+            let mut owner = None;
+            if let Addition::Copy { target, .. } = addition
+                && let Some(mount) = wanted.bind_mounts.get(target)
+            {
+                if mount.hides_image_files {
+                    let platform = platform_or_usual(self.client, self.platform);
+                    // Docker mounts a folder over the destination of a link.
+                    let target = docker::follow_links(image, platform, Path::new(target)).await?;
+                    self.run_own_step(|folder| {
+                        write_emptying_step(folder, image, &target, mount.is_writable)
+                    })
+                    .await?;
+                    image = self.tag;
+                }
+                if mount.is_writable {
+                    owner = self.owner_option(image, wanted.user.as_deref()).await?;
+                }
+            }
+            self.run_own_step(|folder| write_step(folder, image, addition, owner.as_deref())).await?;
             image = self.tag;
         }
-        self.client.adopt_image(image).await
+        self.client.adopt_image_for(image, self.platform).await
+    }
+
+    async fn owner_option(&self, image: &str, user_of_service: Option<&str>) -> Result<Option<String>> {
+        // Docker may not have pulled the image yet.
+        let unchanged = Addition::Instruction(String::new());
+        self.run_own_step(|folder| write_step(folder, image, &unchanged, None)).await?;
+        Ok(owner_option(user_of_service, &docker::inspect(self.tag).await?))
+    }
+
+    /// Runs the step that `write` puts into an empty folder.
+    async fn run_own_step(&self, write: impl FnOnce(&Path) -> io::Result<Dockerfile>) -> Result<()> {
+        let folder = tempfile::tempdir().or_fail(ErrorKind::Setup, "cannot make a temporary folder")?;
+        let dockerfile = write(folder.path()).or_fail(ErrorKind::Setup, "cannot add to the image")?;
+        self.run_step(&dockerfile).await
     }
 
     async fn run_step(&self, dockerfile: &Dockerfile) -> Result<()> {
@@ -116,20 +138,26 @@ fn copies_everything(dockerfile: &Dockerfile) -> bool {
     })
 }
 
-/// Writes into an empty folder the Dockerfile that applies an addition to an image.
-fn write_step(folder: &Path, image: &str, addition: &Addition) -> io::Result<Dockerfile> {
+/// Writes into an empty folder the Dockerfile that applies an addition to an image. `owner` is an option of `COPY`.
+fn write_step(
+    folder: &Path,
+    image: &str,
+    addition: &Addition,
+    owner: Option<&str>,
+) -> io::Result<Dockerfile> {
+    let copy = owner.map_or_else(|| "COPY".to_owned(), |owner| format!("COPY {owner}"));
     let mut dockerfile = Dockerfile::in_folder(folder);
     let instruction = match addition {
         Addition::Instruction(line) => line.clone(),
         Addition::Copy { source, target } if source.is_dir() => {
             dockerfile.context.clone_from(source);
-            format!("COPY {}", json!([".", target]))
+            format!("{copy} {}", json!([".", target]))
         }
         Addition::Copy { source, target } => {
             // Its own folder may be large, or its `.dockerignore` may name it.
             std::fs::copy(source, folder.join("file"))
                 .map_err(|error| io::Error::other(format!("{}: {error}", source.display())))?;
-            format!("COPY {}", json!(["file", target]))
+            format!("{copy} {}", json!(["file", target]))
         }
     };
     std::fs::write(&dockerfile.path, format!("FROM {image}\n{instruction}\n"))?;
@@ -137,9 +165,8 @@ fn write_step(folder: &Path, image: &str, addition: &Addition) -> io::Result<Doc
 }
 
 fn command_for(client: &Client, action: &str, platform: Option<&str>) -> Command {
-    let usual = (!is_devnet(client)).then_some(USUAL_PLATFORM);
     let mut command = docker::command(&[action]);
-    command.args(platform.or(usual).map(|platform| format!("--platform={platform}")));
+    command.args(platform_or_usual(client, platform).map(|platform| format!("--platform={platform}")));
     command
 }
 
@@ -177,7 +204,7 @@ mod tests {
             (copy(project.path()), &project, r#"COPY [".","/a b"]"#),
             (copy(&file), &step, r#"COPY ["file","/a b"]"#),
         ] {
-            let dockerfile = write_step(step.path(), "nginx", &addition).unwrap();
+            let dockerfile = write_step(step.path(), "nginx", &addition, None).unwrap();
             assert_eq!(dockerfile.context, context.path());
             assert_eq!(
                 std::fs::read_to_string(dockerfile.path).unwrap(),

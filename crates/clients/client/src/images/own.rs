@@ -12,6 +12,7 @@ use std::sync::Arc;
 use iono_manifest::{BlobDigest, LeaseManifest};
 use serde_json::Value;
 
+use super::destination::platform_or_usual;
 use super::folder;
 use crate::client::Client;
 use crate::docker::{self, BlobSizes, Configuration, Export};
@@ -47,13 +48,24 @@ impl Client {
 
     /// Makes an image of this machine's Docker an own image, and returns its name for manifests.
     pub async fn adopt_image(&self, image: &str) -> Result<String> {
+        self.adopt_image_for(image, None).await
+    }
+
+    /// [`Client::adopt_image`] for the platform of [`Client::build_image`], if Docker holds several under that name.
+    pub async fn adopt_image_for(&self, image: &str, platform: Option<&str>) -> Result<String> {
+        let platform = platform_or_usual(self, platform);
         let inspected = docker::inspect(image).await?;
-        if let Some(digest) = tagged_digest(&inspected) {
+        let is_wanted = |digest: &BlobDigest| {
+            let is_for =
+                |wanted: &str| cached_platform(self, *digest).is_some_and(|has| wanted.starts_with(&has));
+            !has_variants(&inspected) || platform.is_none_or(is_for)
+        };
+        if let Some(digest) = tagged_digests(&inspected).into_iter().find(is_wanted) {
             return Ok(digest.image_name());
         }
         // The name could move to another image meanwhile, and without a tag it would stand for all tags.
         let id = inspected["Id"].as_str().unwrap_or(image);
-        let export = read_from_docker(self, id).await?;
+        let export = read_from_docker(self, id, platform).await?;
         let digest = export.configuration.digest;
         docker::run(docker::command(&["tag", "--", id, &tag_of(digest)]), "cannot tag the image", |_| {})
             .await?;
@@ -113,7 +125,8 @@ pub(super) async fn export(client: &Client, image: BlobDigest) -> Result<Arc<Exp
 async fn find_in_docker(client: &Client, image: BlobDigest) -> Result<Arc<Export>> {
     require_in_docker(client, image).await?;
     let tag = tag_of(image);
-    let export = read_from_docker(client, &tag).await?;
+    let platform = cached_platform(client, image);
+    let export = read_from_docker(client, &tag, platform_or_usual(client, platform.as_deref())).await?;
     if export.configuration.digest != image {
         return Err(Error::new(ErrorKind::Setup, format!("Docker has another image under the name {tag}"))
             .hint("remove that name with `docker rmi`, and build again"));
@@ -133,9 +146,28 @@ async fn require_in_docker(client: &Client, image: BlobDigest) -> Result<()> {
     docker::inspect(&tag_of(image)).await.map(drop).map_err(|error| error.hint(hint))
 }
 
-async fn read_from_docker(client: &Client, image: &str) -> Result<Arc<Export>> {
+/// Without a platform, Docker saves all variants that it holds, and describes that of its own machine: arm64 on a Mac.
+async fn read_from_docker(client: &Client, image: &str, platform: Option<&str>) -> Result<Arc<Export>> {
     client.emit(Event::ReadingImage);
-    keep(client, docker::export(image, file_for_blobs(client)?).await?)
+    // This fails at once before version 28 of Docker, and for an image that was built for another platform.
+    if platform.is_some()
+        && let Ok(export) = docker::export(image, platform, file_for_blobs(client)?).await
+    {
+        return keep(client, export);
+    }
+    keep(client, docker::export(image, None, file_for_blobs(client)?).await?)
+}
+
+/// The platform of an own image that this machine has read before, such as `linux/amd64`.
+fn cached_platform(client: &Client, image: BlobDigest) -> Option<String> {
+    let document = Configuration::parse(cached(client, image, CONFIGURATION_FILE)?).ok()?.document;
+    Some(format!("{}/{}", document["os"].as_str()?, document["architecture"].as_str()?))
+}
+
+/// Whether containerd's image store holds an index under this name, which may have builds for several platforms.
+fn has_variants(inspected: &Value) -> bool {
+    let media_type = inspected["Descriptor"]["mediaType"].as_str().unwrap_or_default();
+    media_type.contains("index") || media_type.contains("list")
 }
 
 /// The file has no name, so it ends with this process.
@@ -169,12 +201,13 @@ fn tag_of(image: BlobDigest) -> String {
     format!("{REPOSITORY}:{}", image.hex())
 }
 
-/// The digest of an image that was adopted before. Docker's id is another one with containerd's image store.
-fn tagged_digest(inspected: &Value) -> Option<BlobDigest> {
-    inspected["RepoTags"].as_array()?.iter().find_map(|tag| {
+/// The digests of an image's variants that were adopted before. Docker's id is another one with containerd's image store.
+fn tagged_digests(inspected: &Value) -> Vec<BlobDigest> {
+    let digest_of = |tag: &Value| {
         let digits = tag.as_str()?.strip_prefix(REPOSITORY)?.strip_prefix(':')?;
         format!("sha256:{digits}").parse().ok()
-    })
+    };
+    inspected["RepoTags"].as_array().into_iter().flatten().filter_map(digest_of).collect()
 }
 
 impl Client {
@@ -206,8 +239,8 @@ mod tests {
     fn an_adopted_image_is_known_by_its_tag_alone() {
         let digest = BlobDigest([7; 32]);
         let mut tags = vec![format!("app:{}", digest.hex()), format!("{REPOSITORY}:building-1")];
-        assert_eq!(tagged_digest(&json!({ "Id": digest, "RepoTags": tags })), None);
+        assert_eq!(tagged_digests(&json!({ "Id": digest, "RepoTags": tags })), []);
         tags.push(tag_of(digest));
-        assert_eq!(tagged_digest(&json!({ "RepoTags": tags })), Some(digest));
+        assert_eq!(tagged_digests(&json!({ "RepoTags": tags })), [digest]);
     }
 }

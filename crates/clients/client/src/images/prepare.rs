@@ -38,7 +38,7 @@ impl<'a> Preparation<'a> {
             }
             for wanted in written.builds()? {
                 client.emit(Event::BuildingImage { name: wanted.service.clone() });
-                let image = build(client, &wanted.base, &wanted.additions, platform.as_deref()).await?;
+                let image = build(client, &wanted, platform.as_deref()).await?;
                 manifest = manifest.with_image(&wanted.service, &image);
             }
             let services = manifest.parse()?.services;
@@ -75,7 +75,7 @@ impl<'a> Preparation<'a> {
                     client.emit(Event::ImageRefused { reason, error });
                     continue;
                 }
-                let own = client.adopt_image(&image).await?;
+                let own = client.adopt_image_for(&image, platform.as_deref()).await?;
                 manifest = manifest.with_image(&service, &own);
             }
             Ok(manifest)

@@ -1,17 +1,11 @@
 //! Decides which registries a tenant asks, and resolves tags there.
 
-use std::ops::Range;
-
 use iono_image_registry::{ImageQuery, Resolution};
 use iono_manifest::{Credentials, Secret};
 
+use super::destination::is_devnet;
 use super::own::is_own;
 use crate::client::Client;
-
-/// The chain id that Anvil has by default.
-const ANVIL_CHAIN_ID: u64 = 31_337;
-/// The ids that the chains of `iono devnet`, of the demo and of tests draw.
-const LOCAL_CHAIN_IDS: Range<u64> = 900_000_000..2_000_000_000;
 
 /// A login at the registry of this image.
 pub fn login_for(image: &str, user: &str, password: &str) -> Credentials {
@@ -27,12 +21,6 @@ impl Client {
             None => Resolution::Unknown,
         }
     }
-}
-
-/// Whether the market's providers run on this machine.
-pub(super) fn is_devnet(client: &Client) -> bool {
-    let chain_id = client.chain().book.chain_id;
-    chain_id == ANVIL_CHAIN_ID || LOCAL_CHAIN_IDS.contains(&chain_id)
 }
 
 /// `None` if the image has no registry whose answer would hold for a provider.

@@ -5,20 +5,24 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use iono_lease_api::{LeaseStatus, Problem, ServiceStatus};
+use iono_manifest::{LeaseManifest, Service};
 
 use crate::error::{Error, ErrorKind};
 use crate::event::{Event, describe_problem};
 
-/// How long a problem lasts before it is reported, and before the wait ends.
-fn time_limits(code: &str) -> (Duration, Option<Duration>) {
+/// When a service's time to become ready is over, its provider needs this long to say what the service has answered.
+const REPORT_TIME: Duration = Duration::from_secs(10);
+
+/// How long a problem lasts before it is reported, and before the wait ends. `ready_time` is that of the manifest.
+fn time_limits(code: &str, ready_time: Option<Duration>) -> (Duration, Option<Duration>) {
     let seconds = Duration::from_secs;
     match code {
         // The registry has answered the provider, which retries in the meantime.
         Problem::IMAGE_UNAVAILABLE | Problem::REFUSED => (Duration::ZERO, Some(seconds(10))),
         // A service may exit until another service that it needs is up.
         Problem::EXITED => (seconds(3), Some(seconds(60))),
-        // Large programs start slowly: only the order's timeout limits that.
-        Problem::NO_ANSWER => (seconds(10), None),
+        // Large programs start slowly: without a time in the manifest, only the order's timeout limits that.
+        Problem::NO_ANSWER => (seconds(10), ready_time.map(|time| time + REPORT_TIME)),
         _ => (seconds(3), None),
     }
 }
@@ -27,6 +31,8 @@ fn time_limits(code: &str) -> (Duration, Option<Duration>) {
 #[derive(Debug, Default)]
 pub(crate) struct ProblemTracker {
     current: BTreeMap<String, ObservedProblem>,
+    /// By service, how long its replicas may take to become ready, one after the other.
+    ready_times: BTreeMap<String, Duration>,
 }
 
 #[derive(Debug)]
@@ -34,11 +40,19 @@ struct ObservedProblem {
     problem: Problem,
     since: Instant,
     reported: bool,
-    /// For how long the service has exited while another one was starting.
+    /// For how long the problem has lasted while another service was starting.
     waited_for_others: Duration,
 }
 
 impl ProblemTracker {
+    pub(crate) fn new(manifest: &LeaseManifest) -> Self {
+        let ready_time = |service: &Service| {
+            let seconds = u64::from(service.ready.as_ref()?.within) * u64::from(service.count);
+            Some((service.name.clone(), Duration::from_secs(seconds)))
+        };
+        Self { ready_times: manifest.services.iter().filter_map(ready_time).collect(), ..Self::default() }
+    }
+
     /// Reports new problems. Returns a failure when waiting any longer is useless.
     pub(crate) fn update(
         &mut self,
@@ -50,6 +64,8 @@ impl ProblemTracker {
         self.current.retain(|service, observed| {
             blocked.get(service.as_str()).is_some_and(|problem| problem.code == observed.problem.code)
         });
+        let starting: Vec<&ServiceStatus> =
+            status.services.iter().filter(|service| self.is_starting(service, now)).collect();
         let mut failure = None;
         for (service, problem) in blocked {
             let new_problem = || ObservedProblem {
@@ -60,17 +76,20 @@ impl ProblemTracker {
             };
             let observed = self.current.entry(service.to_owned()).or_insert_with(new_problem);
             observed.problem = problem.clone();
-            let (report_after, fail_after) = time_limits(&problem.code);
+            let (report_after, fail_after) =
+                time_limits(&problem.code, self.ready_times.get(service).copied());
             let lasted = now.saturating_duration_since(observed.since);
             if !observed.reported && lasted >= report_after {
                 emit(Event::ServiceBlocked { service: service.to_owned(), problem: problem.clone() });
                 observed.reported = true;
             }
-            if problem.code == Problem::EXITED && status.services.iter().any(is_starting) {
+            let may_need_others = matches!(problem.code.as_str(), Problem::EXITED | Problem::NO_ANSWER);
+            if may_need_others && starting.iter().any(|other| other.name != service) {
                 observed.waited_for_others = lasted;
             }
             // Engines double the pause between two starts, so the next one can be as far away as the wait was long.
-            let excused = 2 * observed.waited_for_others;
+            let pauses = if problem.code == Problem::EXITED { 2 } else { 1 };
+            let excused = pauses * observed.waited_for_others;
             if fail_after.is_some_and(|limit| lasted >= limit + excused) {
                 failure = failure.or_else(|| Some(workload_failure(status, service, problem)));
             }
@@ -84,11 +103,20 @@ impl ProblemTracker {
         let all: Vec<String> = all.collect();
         (!all.is_empty()).then(|| all.join("; "))
     }
-}
 
-fn is_starting(service: &ServiceStatus) -> bool {
-    let code = service.problem.as_ref().map(|problem| problem.code.as_str());
-    matches!(code, Some(Problem::STARTING | Problem::NO_ANSWER))
+    /// Whether a service is on its way up, and still has time for that.
+    fn is_starting(&self, service: &ServiceStatus, now: Instant) -> bool {
+        let observed = self.current.get(&service.name);
+        let lasted =
+            observed.map_or(Duration::ZERO, |observed| now.saturating_duration_since(observed.since));
+        match service.problem.as_ref().map(|problem| problem.code.as_str()) {
+            Some(Problem::STARTING) => true,
+            Some(Problem::NO_ANSWER) => {
+                self.ready_times.get(&service.name).is_none_or(|time| lasted <= *time)
+            }
+            _ => false,
+        }
+    }
 }
 
 /// The problem of a service, if any; starting does not count as one.
@@ -146,6 +174,22 @@ mod tests {
             both.services.push(ServiceStatus { name: "db".into(), ..database });
             let failure = problems.update(&both, start + Duration::from_secs(seconds), drop);
             assert_eq!(failure.is_some(), has_failed, "after {seconds} s");
+        }
+    }
+
+    #[test]
+    fn the_wait_ends_with_the_time_that_the_manifest_gives_a_service() {
+        let start = Instant::now();
+        let alone = status(Some(Problem::NO_ANSWER));
+        let mut both = alone.clone();
+        both.services.push(ServiceStatus { name: "db".into(), ..alone.services[0].clone() });
+        // Each of two services may have waited for the other.
+        for (status, last_second) in [(alone, 130), (both, 250)] {
+            let ready_times = ["app", "db"].map(|name| (name.to_owned(), Duration::from_secs(120))).into();
+            let mut problems = ProblemTracker { ready_times, ..ProblemTracker::default() };
+            let has_failed =
+                |second: &u64| problems.update(&status, start + Duration::from_secs(*second), drop).is_some();
+            assert_eq!((0..600).find(has_failed), Some(last_second));
         }
     }
 

@@ -36,7 +36,7 @@ pub(super) async fn run(
     put_manifest(remote, manifest).await?;
     record.done = true;
     client.store().save_deployment(&record).await?;
-    wait_for_rollout(client, remote, &rollout, timeout).await
+    wait_for_rollout(client, remote, &rollout, ProblemTracker::new(manifest.manifest()), timeout).await
 }
 
 /// Compares the current manifest and status with the new manifest, to know when the update is complete.
@@ -65,10 +65,10 @@ async fn wait_for_rollout(
     client: &Client,
     remote: &RemoteLease,
     rollout: &Rollout,
+    mut problems: ProblemTracker,
     timeout: Duration,
 ) -> Result<Option<Error>> {
     let started = Instant::now();
-    let mut problems = ProblemTracker::default();
     while started.elapsed() < timeout {
         if let Ok(status) = remote.api.status(remote.lease).await {
             if rollout.is_done(&status) {

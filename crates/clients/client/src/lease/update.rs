@@ -16,6 +16,7 @@ use super::terms::{self, LeaseTerms};
 use super::{Approval, Lease, rollout, signed_quote};
 use crate::amount::HourlyRate;
 use crate::chain::{CallContext, Chain};
+use crate::compose_features;
 use crate::draft::{self, OrderDraft, Price, ProviderFilter, bracket_steps};
 use crate::error::{Error, ErrorKind, Result};
 use crate::event::Event;
@@ -139,6 +140,7 @@ impl Lease {
         let remote = self.connect(Permission::Write).await?;
         let is_paused = check_state(&remote)?;
         require_keys(&remote, &deployment).await?;
+        compose_features::warn_of_lacks(&self.client, &remote, &deployment).await?;
         let terms = terms::load(chain, self.id).await?;
         let token = tokens.by_id(remote.words.token)?;
         // A paused lease may wait for its lost manifest, whatever has become of the image's tag.

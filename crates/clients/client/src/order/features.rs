@@ -11,6 +11,7 @@ use iono_primitives::Resources;
 use rand::seq::SliceRandom as _;
 
 use crate::client::Client;
+use crate::compose_features::{self, ComposeFeature};
 use crate::draft::{MAX_LISTED_PROVIDERS, OrderDraft, ProviderFilter};
 use crate::error::{Error, ErrorKind, Result};
 use crate::image_fit::{ImageNeeds, LeftOut};
@@ -133,6 +134,46 @@ impl<'a> Wanted<'a> {
         offers
             .retain(|id, answer| !left_out.contains(*id) && self.prospect(answer) == Some(Prospect::Likely));
         offers.into_iter().filter_map(|(id, answer)| Some((id, answer.ok()?))).collect()
+    }
+
+    /// Also asks for the features of Compose that a likely bidder has, and warns of the others.
+    pub(super) async fn add_compose_features(
+        &mut self,
+        client: &Client,
+        deployment: &Deployment,
+        draft: &OrderDraft,
+        screening: &Screening,
+    ) -> Result<()> {
+        let wanted = ComposeFeature::wanted_by(deployment);
+        if wanted.is_empty() {
+            return Ok(());
+        }
+        let candidates = draft.provider_filter.load(client.chain()).await?;
+        let (mut sample, _) = eligible_providers(&candidates, draft);
+        sample.retain(|provider| !screening.barred.contains(provider.id));
+        if sample.is_empty() {
+            // The order is refused for another reason.
+            return Ok(());
+        }
+        sample.shuffle(&mut rand::rng());
+        sample.truncate(MAX_ASKED);
+        let mut offers = self.offers_of_likely_bidders(client, &sample).await;
+        if offers.is_empty() {
+            // One that is slow, full or dear now may still bid.
+            let answers = ask_all(client, &sample, SLOW_ANSWER_TIMEOUT).await;
+            offers = answers.into_iter().filter_map(|(id, answer)| Some((id, answer.ok()?))).collect();
+        }
+
+        let stated = offers.values().map(|offer| match self.mode {
+            Mode::Provider => offer.hosting.features.as_slice(),
+            Mode::Fizz => offer.hosting.light_node_features.as_slice(),
+        });
+        let obtainable = compose_features::obtainable(&wanted, stated.collect());
+        for lacking in wanted.difference(&obtainable) {
+            client.emit(lacking.lack());
+        }
+        self.features.extend(obtainable.iter().map(|feature| feature.name().to_owned()));
+        Ok(())
     }
 
     /// Whether a provider that states nothing may not bid.

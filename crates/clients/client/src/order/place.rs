@@ -113,6 +113,7 @@ impl Client {
             return Err(Error::new(ErrorKind::Usage, "a client with `public_only` cannot lease addresses")
                 .hint("leave `endpoints` out of the manifest"));
         }
+        let names_providers = matches!(filter, ProviderFilter::Allowed(_));
         let screening = Screening::read(self, manifest, &deployment, &filter).await?;
         let filter = filter_providers(chain, &deployment, filter, &screening).await?;
         let draft_for = |filter| {
@@ -127,7 +128,12 @@ impl Client {
         };
         let open_draft = draft_for(filter)?;
         let images = ImageNeeds::of(self, manifest, &deployment).await;
-        let wanted = Wanted::new(self, &deployment, &open_draft, options.needs, &images);
+        // A provider that the tenant has chosen may hold an image that its registry has not.
+        if !names_providers && !manifest.is_prepared() {
+            Box::pin(images.require_in_registries(self, manifest, &deployment)).await?;
+        }
+        let mut wanted = Wanted::new(self, &deployment, &open_draft, options.needs, &images);
+        Box::pin(wanted.add_compose_features(self, &deployment, &open_draft, &screening)).await?;
         let serving =
             features::serving_providers(self, &deployment, &open_draft, &wanted, &screening).await?;
         let mut draft = draft_for(serving)?;

@@ -48,7 +48,7 @@ impl PendingOrder {
         self.client.emit(Event::ManifestSent);
         let mut answered = false;
         let mut restorer = self.client.restorer.clone();
-        let mut problems = ProblemTracker::default();
+        let mut problems = ProblemTracker::new(manifest.manifest());
         loop {
             let status = self.poll_status(remote, manifest).await?;
             if status.is_none() && self.has_completed(manifest).await?

@@ -21,7 +21,13 @@ pub(super) fn events(selection: &Selection) -> Vec<JobEvent> {
     let bytes = selection.bytes_by_top_name.values().sum();
     let mut events = vec![JobEvent::Inputs { files: selection.file_count, bytes, names: largest(selection) }];
     for (reason, items) in &selection.left_out {
-        events.push(JobEvent::InputsNotSent { why: explain(*reason, items) });
+        let why = explain(*reason, items);
+        let is_surprise = may_be_missed(*reason, items);
+        events.push(if is_surprise {
+            JobEvent::InputsMissed { why }
+        } else {
+            JobEvent::InputsNotSent { why }
+        });
     }
     if !selection.secrets.is_empty() {
         let names = enumerate(selection.secrets.iter().map(|name| name.display().to_string()));
@@ -38,6 +44,15 @@ pub(super) fn largest(selection: &Selection) -> String {
     let mut names: Vec<&PathBuf> = selection.bytes_by_top_name.keys().collect();
     names.sort_by_key(|name| Reverse(selection.bytes_by_top_name[*name]));
     enumerate(names.iter().map(|name| name.display().to_string()))
+}
+
+/// Whether the command may need what is not sent, although the tenant has not chosen to leave it out.
+fn may_be_missed(reason: Reason, items: &[Item]) -> bool {
+    match reason {
+        Reason::Ignored => items.iter().any(|item| !is_made_by_tools(&item.name)),
+        Reason::BehindLink => true,
+        Reason::Excluded | Reason::Repository | Reason::Output | Reason::Special => false,
+    }
 }
 
 fn explain(reason: Reason, items: &[Item]) -> String {

@@ -175,8 +175,8 @@ struct GpuAttributes {
 
 impl GpuAttributes {
     fn new(model: String) -> Self {
-        // AMD's cards are the Instinct MI and the Radeon RX.
-        let vendor = if model.starts_with("mi") || model.starts_with("rx") { "amd" } else { "nvidia" };
+        let is_amd = model.parse().is_ok_and(|card: iono_primitives::GpuModel| card.is_amd());
+        let vendor = if is_amd { "amd" } else { "nvidia" };
         Self { vendor: named(vendor, vec![GpuModel { model }]) }
     }
 }

@@ -41,7 +41,10 @@ fn a_failed_task_is_retried_away_from_where_it_failed() {
         let result = exited(0, provider, 1);
         let attempt = Attempt { run: 0, task: 0, is_check: false };
         let verdict = tasks.finish(&job(), &state_with([result.clone()]), attempt, &result);
-        assert_eq!(verdict, Verdict::Failed { is_retried: avoided.is_some() });
+        assert_eq!(
+            verdict,
+            Verdict::Failed { retry: if avoided.is_some() { Retry::Queued } else { Retry::Never } }
+        );
         assert_eq!(tasks.queue.waiting().pop(), avoided.map(|avoided| WaitingTasks { avoided, count: 1 }));
         tasks.queue.take(9);
     }
@@ -54,7 +57,7 @@ fn a_check_is_compared_only_if_it_has_ended() {
     for (check, expected) in [
         (exited(1, 6, 0), Verdict::Good),
         (exited(1, 6, 1), Verdict::Differs { first_provider: 5 }),
-        (TaskResult { exit_code: None, ..exited(1, 6, 0) }, Verdict::Failed { is_retried: true }),
+        (TaskResult { exit_code: None, ..exited(1, 6, 0) }, Verdict::Failed { retry: Retry::Queued }),
     ] {
         let mut tasks = Tasks { may_start: true, ..Tasks::default() };
         assert_eq!(tasks.finish(&job(), &state, attempt, &check), expected);
@@ -107,4 +110,21 @@ fn an_array_stops_only_if_its_first_tasks_fail_alike_at_a_second_provider_too() 
     let mut search = job();
     search.spec.array.as_mut().unwrap().until_output = Some("found".into());
     assert_eq!(attempts(search, |_, _| 1), 60);
+}
+
+#[test]
+fn a_failure_whose_retry_is_held_back_is_not_final() {
+    let job = job();
+    let mut state = State::default();
+    let mut tasks = Tasks::remaining(&job, &state, RunMode::Finish);
+    let mut finish = |tasks: &mut Tasks, result: TaskResult| {
+        let attempt = Attempt { run: 0, task: result.task, is_check: false };
+        state.results.insert(result.task, result.clone());
+        (tasks.finish(&job, &state, attempt, &result), tasks.held_failures(&state).len())
+    };
+    while tasks.queue.take(5).is_some() {}
+    finish(&mut tasks, exited(0, 5, 1));
+    finish(&mut tasks, exited(1, 6, 1));
+    assert_eq!(finish(&mut tasks, exited(2, 7, 1)), (Verdict::Failed { retry: Retry::Held }, 3));
+    assert_eq!(finish(&mut tasks, exited(3, 5, 0)), (Verdict::Good, 0));
 }

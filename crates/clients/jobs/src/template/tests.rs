@@ -74,6 +74,55 @@ fn a_model_behind_a_gateway_has_no_volume_and_no_key_of_its_own() {
     assert!(database.secret().is_some() && database.text().unwrap().contains("persistent"));
 }
 
+fn parsed(service: &Service) -> iono_client::manifest::Deployment {
+    iono_client::Manifest::from_text(service.text().unwrap()).parse().unwrap()
+}
+
+#[test]
+fn llama_cpp_keeps_to_the_rented_cores_and_memory() {
+    for (cpus, memory, own_threads, expected) in [
+        ("4", "8g", None, ["4", "1024"]),
+        ("1.5", "1g", None, ["1", "128"]),
+        ("0.5", "1g", Some("3"), ["3", "128"]),
+    ] {
+        let mut llama = service("llama-cpp", &[]);
+        llama.size.set(Some(cpus.to_owned()), Some(memory.to_owned()), None, None, None);
+        llama.env.extend(own_threads.map(|count| ("LLAMA_ARG_THREADS".to_owned(), count.to_owned())));
+        let env = &parsed(&llama).services[0].service.env;
+        assert_eq!(["LLAMA_ARG_THREADS", "LLAMA_ARG_CACHE_RAM"].map(|name| env[name].expose()), expected);
+    }
+}
+
+/// Runs the template's script with a `vllm` that prints its arguments, and a `torch` that finds no card.
+fn arguments_of_vllm(words: &[&str]) -> String {
+    use std::os::unix::fs::symlink;
+
+    let folder = tempfile::tempdir().unwrap();
+    symlink("/bin/echo", folder.path().join("vllm")).unwrap();
+    std::fs::write(folder.path().join("torch.py"), "class cuda:\n  device_count = int\n").unwrap();
+    let service = parsed(&service("vllm", words)).services.remove(0).service;
+    let script = service.command[2].replace("/tmp/iono", &folder.path().to_string_lossy());
+    let mut shell = std::process::Command::new("/bin/sh");
+    shell.args(["-c", &script]).envs(service.env.iter().map(|(name, value)| (name, value.expose())));
+    shell.env("PATH", format!("{}:/usr/bin:/bin", folder.path().display()));
+    let output = shell.output().unwrap();
+    assert!(output.status.success(), "{output:?}");
+    String::from_utf8(output.stdout).unwrap()
+}
+
+#[test]
+fn vllm_answers_tool_calls_and_takes_further_arguments() {
+    for (words, expected) in [
+        (&[][..], "--enable-auto-tool-choice --tool-call-parser hermes "),
+        (&["model=meta-llama/Llama-3.1-8B-Instruct"], "--tool-call-parser llama3_json "),
+        (&["tool_parser=granite"], "--tool-call-parser granite "),
+        (&["arguments=--seed 1 --name 'a  $(id)'"], " --seed 1 --name a  $(id)\n"),
+    ] {
+        let arguments = arguments_of_vllm(words);
+        assert!(arguments.contains(expected), "{arguments}");
+    }
+}
+
 #[test]
 fn only_vllm_rents_a_gpu_unasked() {
     let with_gpu = Template::all().into_iter().filter(|template| template.size().gpus > 0);

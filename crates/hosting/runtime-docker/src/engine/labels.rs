@@ -81,6 +81,11 @@ impl Names {
         format!("iono-{}-{lease}-look", self.owner_hash)
     }
 
+    /// The container through which a replica's new volumes get the files of its image.
+    pub(crate) fn filling_container(&self, lease: LeaseId, service: &str, replica: u32) -> String {
+        format!("iono-{}-{lease}-{service}-{replica}-fill", self.owner_hash)
+    }
+
     /// The container through which a replica's volumes are read after the lease's end.
     pub(crate) fn kept_volumes_container(&self, lease: LeaseId, service: &str, replica: u32) -> String {
         format!("iono-{}-{lease}-{service}-{replica}-kept", self.owner_hash)
@@ -128,6 +133,8 @@ pub(crate) struct Container {
     pub(crate) ports: Vec<Port>,
     pub(crate) ready_within: Duration,
     pub(crate) http_probe: Option<HttpProbe>,
+    /// The header `Host` of its probes, if that is not its address.
+    pub(crate) probe_host: Option<String>,
     pub(crate) live: Option<Live>,
     pub(crate) is_sandboxed: bool,
     pub(crate) has_gpus: bool,
@@ -178,6 +185,7 @@ impl Container {
                     .map(|http| format!("{} {}", http.port, http.path))
                     .unwrap_or_default(),
             ),
+            ("probe-host", self.probe_host.clone().unwrap_or_default()),
             ("live", serde_json::to_string(&self.live).unwrap_or_default()),
             ("sandboxed", self.is_sandboxed.to_string()),
             ("gpus", self.has_gpus.to_string()),
@@ -212,12 +220,13 @@ impl Container {
                 "on-failure" => RestartPolicy::OnFailure,
                 _ => RestartPolicy::Always,
             },
-            // Containers of earlier releases lack these five.
+            // Containers of earlier releases lack these six.
             live: get("live").and_then(|text| serde_json::from_str(text).ok()),
             http_probe: get("probe").and_then(|text| {
                 let (port, path) = text.split_once(' ')?;
                 Some(HttpProbe { path: path.to_owned(), port: port.parse().ok()? })
             }),
+            probe_host: text("probe-host").filter(|host| !host.is_empty()),
             is_sandboxed: get("sandboxed").is_some_and(|text| text == "true"),
             has_gpus: get("gpus").is_some_and(|text| text == "true"),
             is_sealed: get("sealed").is_some_and(|text| text == "true"),
@@ -259,6 +268,7 @@ mod tests {
         let container = Container {
             is_sealed: true,
             http_probe: None,
+            probe_host: None,
             live: Some(Live::new(HttpProbe { path: "/up".into(), port: 80 })),
             is_sandboxed: false,
             has_gpus: false,

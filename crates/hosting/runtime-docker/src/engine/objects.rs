@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 use std::time::Duration;
 
+use bollard::Docker;
 use bollard::models::{
     ContainerCreateBody, ContainerInspectResponse, ContainerSummary, ContainerSummaryStateEnum as State,
     Volume,
@@ -103,7 +104,24 @@ impl Engine {
         name: &str,
         body: ContainerCreateBody,
     ) -> Result<String, RuntimeError> {
-        let docker = self.docker()?;
+        self.create_with(self.docker()?, name, body).await
+    }
+
+    /// [`Engine::create_container`] for a container into whose volumes the engine first copies any amount of files.
+    pub(crate) async fn create_container_patiently(
+        &self,
+        name: &str,
+        body: ContainerCreateBody,
+    ) -> Result<String, RuntimeError> {
+        self.create_with(&self.docker_without_timeout()?, name, body).await
+    }
+
+    async fn create_with(
+        &self,
+        docker: &Docker,
+        name: &str,
+        body: ContainerCreateBody,
+    ) -> Result<String, RuntimeError> {
         let mut retries = NAME_RETRY.start();
         loop {
             let options = CreateContainerOptionsBuilder::default().name(name).build();

@@ -78,7 +78,14 @@ impl Leases {
             host_config: Some(host),
             ..Default::default()
         };
-        self.engine.create_container(name, body).await.map(drop)
+        match self.engine.create_container(name, body.clone()).await {
+            // Another provider on this engine removes unused images when it ends.
+            Err(RuntimeError::NotFound(_)) => {
+                program_images::import_empty(&self.engine).await?;
+                self.engine.create_container(name, body).await.map(drop)
+            }
+            created => created.map(drop),
+        }
     }
 
     /// Whether the container exists with these mounts. It has others after the data folder was moved.

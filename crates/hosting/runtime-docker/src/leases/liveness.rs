@@ -85,7 +85,7 @@ impl Prober {
             return Ok(());
         }
         let limit = Duration::from_secs(self.live.timeout.into());
-        let Err(why) = probe::request(self.container.address, &self.live.http, limit).await else {
+        let Err(why) = probe::request(&self.container, &self.live.http, limit).await else {
             run.failures_in_a_row = 0;
             return Ok(());
         };

@@ -30,6 +30,7 @@ use parking_lot::Mutex;
 use crate::engine::{Engine, to_runtime_error};
 use crate::events::Events;
 use crate::guard::Guard;
+use crate::image_files::INSPECTION_KIND;
 use crate::images::Images;
 use crate::logs::Logs;
 use crate::manifests::Manifests;
@@ -134,7 +135,10 @@ impl Leases {
     async fn remove_containers(&self, lease: LeaseId) -> Result<(), RuntimeError> {
         self.discard_all(&self.engine.containers(Some(lease)).await?).await?;
         // Left by a run that was killed while it inspected an image.
-        self.engine.remove_container(&self.engine.names.inspection_container(lease)).await
+        for left in self.engine.containers_of_kind(Some(lease), INSPECTION_KIND).await? {
+            self.engine.remove_container(&left.id.unwrap_or_default()).await?;
+        }
+        Ok(())
     }
 
     /// Removes the network with its rules, secret files and saved logs.

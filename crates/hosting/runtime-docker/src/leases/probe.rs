@@ -13,7 +13,8 @@ use http_body_util::Empty;
 use hyper::{Request, StatusCode, header};
 use hyper_util::rt::TokioIo;
 use iono_runtime::{
-    EventKind, ExitReason, HttpProbe, LeaseLocks, Port, Protocol, RestartPolicy, RuntimeError, now,
+    EventKind, ExitReason, HttpProbe, LeaseLocks, Port, Protocol, READY_TIME_HINT, RestartPolicy,
+    RuntimeError, now,
 };
 use socket2::SockRef;
 use tokio::net::{TcpSocket, TcpStream};
@@ -56,11 +57,12 @@ fn tcp_ports(ports: &[Port]) -> BTreeSet<u16> {
 }
 
 /// The status of the probe's answer, if there is one.
-async fn get(address: Ipv4Addr, probe: &HttpProbe) -> Option<StatusCode> {
-    let address = SocketAddr::from((address, probe.port));
+async fn get(container: &Container, probe: &HttpProbe) -> Option<StatusCode> {
+    let address = SocketAddr::from((container.address, probe.port));
+    let host = container.probe_host.clone().unwrap_or_else(|| address.to_string());
     let stream = TokioIo::new(TcpStream::connect(address).await.ok()?);
     let (mut sender, connection) = hyper::client::conn::http1::handshake(stream).await.ok()?;
-    let request = Request::get(&probe.path).header(header::HOST, address.to_string());
+    let request = Request::get(&probe.path).header(header::HOST, host);
     let request = request.header(header::USER_AGENT, "ionosphere-probe").header(header::CONNECTION, "close");
     let answer = sender.send_request(request.body(Empty::<Bytes>::new()).ok()?);
     // The answer is dropped at once, which ends the connection.
@@ -77,14 +79,14 @@ async fn pass_request(
     if events.histories.has_passed_probe(&container.id) {
         return Ok(());
     }
-    request(container.address, probe, limit).await?;
+    request(container, probe, limit).await?;
     events.histories.record_passed_probe(&container.id);
     Ok(())
 }
 
 /// Sends a probe's request once. The error says what happened.
-pub(super) async fn request(address: Ipv4Addr, probe: &HttpProbe, limit: Duration) -> Result<(), String> {
-    match timeout(limit, get(address, probe)).await {
+pub(super) async fn request(container: &Container, probe: &HttpProbe, limit: Duration) -> Result<(), String> {
+    match timeout(limit, get(container, probe)).await {
         Ok(Some(status)) if status.is_success() || status.is_redirection() => Ok(()),
         Ok(Some(status)) => Err(format!("answers {}", status.as_u16())),
         _ => Err("gets no answer".to_owned()),
@@ -187,9 +189,7 @@ pub(super) async fn wait_ready(
         }
         if timed_out {
             let waited = humantime::format_duration(container.ready_within);
-            return Err(not_ready(format!(
-                "{why_not} after {waited}; `ready.within` in the manifest sets that time"
-            )));
+            return Err(not_ready(format!("{why_not} after {waited}; {READY_TIME_HINT}")));
         }
         let shortest = if container.http_probe.is_some() { MIN_REQUEST_INTERVAL } else { PROBE_INTERVALS.0 };
         sleep((start.elapsed() / 50).clamp(shortest, PROBE_INTERVALS.1)).await;

@@ -70,6 +70,7 @@ impl Leases {
             ready_within: service.ready_within,
             restart: service.restart,
             http_probe: service.http_probe().cloned(),
+            probe_host: service.compose_behaviour().ready_host,
             live: service.live.clone(),
             is_sandboxed: self.specs.sandbox(service).is_some(),
             has_gpus: service.limits.gpus > 0,

@@ -95,12 +95,14 @@ impl Specs {
         mounts: Vec<Mount>,
         gpus: GpuAccess,
     ) -> ContainerCreateBody {
+        let mut aliases = vec![own.name.clone(), format!("{}-{}", own.name, container.replica)];
+        aliases.extend(own.compose_behaviour().aliases);
         let address = EndpointSettings {
             ipam_config: Some(EndpointIpamConfig {
                 ipv4_address: Some(container.address.to_string()),
                 ..Default::default()
             }),
-            aliases: Some(vec![own.name.clone(), format!("{}-{}", own.name, container.replica)]),
+            aliases: Some(aliases),
             ..Default::default()
         };
         let network = self.names.network(container.lease);

@@ -15,6 +15,7 @@ use crate::folders::entries;
 use crate::image_files::Access;
 
 const MIB: u64 = 1 << 20;
+const BLOCK_BYTES: u64 = 4_096;
 /// Smallest ext4 file system in MiB.
 const MIN_VOLUME_MIB: u32 = 2;
 
@@ -82,9 +83,14 @@ pub(super) async fn mount_existing(dir: &Path, name: &str) -> Result<Option<Path
     Ok(Some(prepare_volume(dir, name, 0, Allocation::Preallocated).await?).filter(|data| data.exists()))
 }
 
+/// The name of the container's directory until it is complete.
+pub(super) fn unfinished_data_dir(data: &Path) -> PathBuf {
+    data.with_extension("new")
+}
+
 /// Creates the container's directory in an empty volume, atomically with its owner and mode.
 pub(super) fn create_data_dir(data: &Path, access: Access) -> Result<(), RuntimeError> {
-    let temporary = data.with_extension("new");
+    let temporary = unfinished_data_dir(data);
     let make = || {
         match fs::create_dir(&temporary) {
             Err(error) if error.kind() != ErrorKind::AlreadyExists => return Err(error),
@@ -120,9 +126,11 @@ async fn grow_volume(
     allocation: Allocation,
 ) -> Result<(), RuntimeError> {
     unmount(mount).await?;
-    allocate(image, size, allocation)?;
+    // The file's length tells whether the volume has grown, so it gets its last block only after the other steps.
+    allocate(image, size - BLOCK_BYTES, allocation)?;
     run("e2fsck", &["-p", "-f"], &[image]).await?;
-    run("resize2fs", &[], &[image]).await
+    run("resize2fs", &[], &[image]).await?;
+    allocate(image, size, allocation)
 }
 
 fn allocate(path: &Path, size: u64, allocation: Allocation) -> Result<(), RuntimeError> {
@@ -214,7 +222,9 @@ async fn run(program: &str, options: &[&str], paths: &[&Path]) -> Result<(), Run
     if output.status.success() {
         return Ok(());
     }
-    let text = String::from_utf8_lossy(&output.stderr).trim().to_owned();
+    // `e2fsck` reports on standard output.
+    let report = if output.stderr.is_empty() { &output.stdout } else { &output.stderr };
+    let text = String::from_utf8_lossy(report).trim().to_owned();
     if text.contains("No space left") {
         return Err(RuntimeError::NoSpace(format!("{program}: {text}")));
     }
@@ -249,6 +259,21 @@ mod tests {
         assert_eq!(fs::metadata(data.join("filler")).unwrap().len(), 16 << 20);
         remove_volumes_where(dir.path(), |name| name == "db").await.unwrap();
         assert!(entries(dir.path()).unwrap().is_empty());
+    }
+
+    #[tokio::test]
+    async fn a_growth_that_has_failed_is_finished_by_the_next_attempt() {
+        let dir = tempfile::tempdir().unwrap();
+        let mount = dir.path().join("db");
+        prepare_volume(dir.path(), "db", 8, Allocation::Preallocated).await.unwrap();
+        unmount(&mount).await.unwrap();
+        // `e2fsck` corrects this count, and reports that as a failure.
+        run("debugfs", &["-w", "-R", "set_inode_field / links_count 9"], &[&image_of(&mount)]).await.unwrap();
+        assert!(prepare_volume(dir.path(), "db", 32, Allocation::Preallocated).await.is_err());
+        prepare_volume(dir.path(), "db", 32, Allocation::Preallocated).await.unwrap();
+        let written = fs::write(mount.join("filler"), vec![1; 16 << 20]);
+        unmount(&mount).await.unwrap();
+        written.unwrap();
     }
 
     #[tokio::test]

@@ -49,12 +49,12 @@ fn file_system_name(spec: &str) -> String {
     format!("{spec}~{NAME}")
 }
 
-fn is_same_path(one: &str, other: &str) -> bool {
+pub(super) fn is_same_path(one: &str, other: &str) -> bool {
     Path::new(one).components().eq(Path::new(other).components())
 }
 
 /// An engine volume in this directory: unlike a bind mount, it is filled with the image's files.
-fn mount(folder: &Path, path: &str) -> Mount {
+pub(super) fn mount(folder: &Path, path: &str) -> Mount {
     let options = [("type", "none"), ("o", "bind"), ("device", &*folder.to_string_lossy())];
     let driver = MountVolumeOptionsDriverConfig {
         name: Some("local".to_owned()),

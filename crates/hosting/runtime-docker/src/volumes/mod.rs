@@ -13,6 +13,7 @@
 //! The name of an ephemeral volume begins with the spec hash of its container: `<spec>~<name>`.
 
 mod file_system;
+mod fill;
 mod image_volumes;
 mod missing;
 mod moved;
@@ -114,11 +115,16 @@ impl Volumes {
         }
         for volume in &service.volumes {
             let name = volume_file_name(volume, spec);
+            let id = VolumeId { lease, service: service.name.clone(), replica, name };
             let (typ, source) = match volume.kind {
                 VolumeKind::Ram => (MountType::TMPFS, None),
                 _ if can_mount() => {
-                    let data = prepare_volume(&dir, &name, volume.size_mib, Allocation::Preallocated).await?;
+                    let data =
+                        prepare_volume(&dir, &id.name, volume.size_mib, Allocation::Preallocated).await?;
                     if !data.exists() {
+                        if service.compose_behaviour().filled_volumes.contains(&volume.name) {
+                            self.fill(&id, volume, image, &data).await?;
+                        }
                         let access = self.image_files.volume_access(lease, image, &volume.path).await?;
                         create_data_dir(&data, access)?;
                     }
@@ -127,10 +133,7 @@ impl Volumes {
                 _ => (MountType::VOLUME, self.engine_volume(lease, &service.name, replica, volume).await?),
             };
             if volume.kind == VolumeKind::Persistent {
-                self.folder
-                    .records
-                    .add(&VolumeId { lease, service: service.name.clone(), replica, name })
-                    .await?;
+                self.folder.records.add(&id).await?;
             }
             let bytes = i64::from(volume.size_mib) << 20;
             let memory =

@@ -2,7 +2,7 @@
 //! when it counts as hung.
 
 use iono_runtime::{HttpProbe, Protocol, Service};
-use k8s_openapi::api::core::v1::{HTTPGetAction, Probe, TCPSocketAction};
+use k8s_openapi::api::core::v1::{HTTPGetAction, HTTPHeader, Probe, TCPSocketAction};
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
 const REQUEST_TIMEOUT_SECONDS: i32 = 5;
@@ -33,7 +33,12 @@ pub(super) fn liveness_probe(service: &Service) -> Option<Probe> {
 pub(super) fn readiness_probe(service: &Service) -> Option<Probe> {
     let every_second = Probe { period_seconds: Some(1), failure_threshold: Some(3), ..Probe::default() };
     if let Some(http) = service.http_probe() {
-        return Some(Probe { http_get: Some(request(http)), ..every_second });
+        let host = service.compose_behaviour().ready_host;
+        let http_headers = host.map(|value| vec![HTTPHeader { name: "Host".to_owned(), value }]);
+        return Some(Probe {
+            http_get: Some(HTTPGetAction { http_headers, ..request(http) }),
+            ..every_second
+        });
     }
     // UDP ports cannot be probed.
     let first = service.ports.iter().find(|port| port.protocol == Protocol::Tcp)?;

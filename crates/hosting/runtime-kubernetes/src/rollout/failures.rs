@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use iono_runtime::{ExitReason, Protocol, ReplicaState, RuntimeError, Service, VolumeKind};
+use iono_runtime::{ExitReason, Protocol, READY_TIME_HINT, ReplicaState, RuntimeError, Service, VolumeKind};
 use k8s_openapi::api::core::v1::Pod;
 use tokio::time::Instant;
 
@@ -73,7 +73,7 @@ pub(super) fn check_timeouts(
         None => format!("no port of {} accepts connections", ports.join(", ")),
     };
     let waited = service.ready_within.as_secs();
-    Err(not_ready(service, format!("{what} after {waited}s; `ready.within` in the manifest sets that time")))
+    Err(not_ready(service, format!("{what} after {waited}s; {READY_TIME_HINT}")))
 }
 
 /// Whether a replica has reached its goal: it accepts connections, has started if it has no TCP port, or has

@@ -83,6 +83,12 @@ impl Hosting {
     pub const FUNCTIONS_2: &str = "functions-2";
     /// The provider renews the leases that a spending key has marked as renewing.
     pub const RENEWAL: &str = "renewal";
+    /// [`ComposeBehaviour::aliases`](iono_manifest::ComposeBehaviour::aliases).
+    pub const COMPOSE_ALIASES: &str = "compose-aliases";
+    /// [`ComposeBehaviour::filled_volumes`](iono_manifest::ComposeBehaviour::filled_volumes).
+    pub const COMPOSE_VOLUMES: &str = "compose-volumes";
+    /// [`ComposeBehaviour::ready_host`](iono_manifest::ComposeBehaviour::ready_host).
+    pub const COMPOSE_READY_HOST: &str = "compose-ready-host";
 
     /// The feature of a version of the canonical manifest; `None` for the first, which all serve.
     #[must_use]

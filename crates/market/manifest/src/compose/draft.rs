@@ -4,8 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use super::health::HealthCheck;
-use crate::build::{Addition, Dockerfile};
+use crate::build::{Addition, BindMount, Dockerfile};
 use crate::deployment::SecretSource;
+use crate::lease::compose_behaviour::{ComposeBehaviour, is_host_name};
 use crate::lease::{PullPolicy, Service, ServiceResources};
 use crate::parse::reader::{Reader, excerpt};
 use crate::rules;
@@ -18,6 +19,9 @@ pub(super) struct Draft<'n> {
     pub(super) secrets: Vec<SecretSource>,
     pub(super) dockerfile: Option<Dockerfile>,
     pub(super) copies: Vec<ImageCopy>,
+    /// The copies that stand in for bind mounts, by their targets.
+    pub(super) bind_mounts: BTreeMap<String, BindMount>,
+    pub(super) behaviour: ComposeBehaviour,
     /// Lines of a Dockerfile, for settings that a lease's manifest lacks.
     pub(super) instructions: Vec<Addition>,
     /// Where it mounts each named volume, by the name in the file.
@@ -39,13 +43,6 @@ impl<'n> Draft<'n> {
     pub(super) fn new(key: &'n Key, node: &'n YamlNode, reader: &mut Reader) -> Self {
         let name = label(&key.name);
         reader.check(key.position, rules::label(&name));
-        if !name.eq_ignore_ascii_case(&key.name) {
-            let message = format!(
-                "a host name has no `_` or `.`, so other services and --service know this one only as `{}`",
-                excerpt(&name)
-            );
-            reader.warn(key.position, message);
-        }
         let service = Service {
             name,
             image: String::new(),
@@ -66,18 +63,34 @@ impl<'n> Draft<'n> {
             run_once: false,
             sealed: false,
         };
-        Self {
+        let mut draft = Self {
             key,
             node,
             service,
             secrets: Vec::new(),
             dockerfile: None,
             copies: Vec::new(),
+            bind_mounts: BTreeMap::new(),
+            behaviour: ComposeBehaviour::default(),
             instructions: Vec::new(),
             named_volumes: BTreeMap::new(),
             health_check: None,
             dependencies: BTreeSet::new(),
+        };
+        draft.add_alias(&key.name);
+        draft
+    }
+
+    /// Lets the other services reach it under a further name.
+    pub(super) fn add_alias(&mut self, name: &str) {
+        if is_host_name(name) && !name.eq_ignore_ascii_case(&self.service.name) {
+            self.behaviour.aliases.insert(name.to_owned());
         }
+    }
+
+    /// All names under which the other services reach it.
+    pub(super) fn host_names(&self) -> impl Iterator<Item = &String> {
+        [&self.service.name, &self.key.name].into_iter().chain(&self.behaviour.aliases)
     }
 }
 

@@ -1,6 +1,6 @@
 //! `healthcheck`. It decides when a service is ready. As in Compose, a service that fails it later is not restarted.
 
-use super::health_command::Probe;
+use super::health_command::{Checked, Probe};
 use super::units::seconds_at;
 use crate::lease::{Expose, Protocol, Ready, Service};
 use crate::limits::MAX_READY_WITHIN;
@@ -22,7 +22,13 @@ pub(super) struct HealthCheck {
 }
 
 impl HealthCheck {
-    pub(super) fn read(service_node: &YamlNode, service: &Service, reader: &mut Reader) -> Option<Self> {
+    /// `name` is the service's name in the file.
+    pub(super) fn read(
+        service_node: &YamlNode,
+        service: &Service,
+        name: &str,
+        reader: &mut Reader,
+    ) -> Option<Self> {
         let node = service_node.get("healthcheck")?;
         let known = ["test", "interval", "timeout", "retries", "start_period", "start_interval", "disable"];
         reader.compose_keys(node, "healthcheck", &known, &[]);
@@ -41,7 +47,7 @@ impl HealthCheck {
         let until_unhealthy = interval.saturating_add(timeout).saturating_mul(retries).saturating_add(start);
         Some(Self {
             position: node.position_at("test"),
-            probe: Probe::of(&command, service),
+            probe: Probe::of(&command, Checked { service, name }),
             within_seconds: until_unhealthy.clamp(MIN_READY_SECONDS, MAX_READY_WITHIN),
         })
     }
@@ -49,6 +55,14 @@ impl HealthCheck {
     /// The port at which it expects the service.
     pub(super) fn port(&self) -> Option<u16> {
         self.probe.as_ref().map(Probe::port)
+    }
+
+    /// The header `Host` of its request, if it sends one.
+    pub(super) fn host(&self) -> Option<String> {
+        match &self.probe {
+            Some(Probe::Request(request)) => Some(request.host.clone()),
+            _ => None,
+        }
     }
 
     /// The readiness of a service with these ports. Without a request, a provider waits for connections to them.
@@ -62,7 +76,7 @@ impl HealthCheck {
                 let message = format!("healthcheck: port {} is not checked unless `expose` lists it", probe.port());
                 reader.warn(self.position, message);
             }
-            Some(Probe::Request(request)) => ready.http = Some(request),
+            Some(Probe::Request(request)) => ready.http = Some(request.http),
             Some(Probe::Connection(_)) => {}
             None => reader.warn(self.position, "healthcheck: this command is not run; the service is ready when its ports accept connections"),
         }

@@ -7,17 +7,32 @@ use crate::rules;
 const NEUTRAL_WORDS: &str = "- /dev/null > >/dev/null 2>&1 --fail --location --no-verbose --output --quiet \
     --show-error --silent --spider --tries=1";
 
+/// The service that a command checks.
+#[derive(Clone, Copy)]
+pub(super) struct Checked<'a> {
+    pub(super) service: &'a Service,
+    /// Its name in the file.
+    pub(super) name: &'a str,
+}
+
+/// The request of `curl` or `wget`.
+pub(super) struct Request {
+    pub(super) http: HttpProbe,
+    /// The header `Host`. Frameworks such as Django refuse a request for a name that they do not know.
+    pub(super) host: String,
+}
+
 /// What a command finds out about its own service.
 pub(super) enum Probe {
     /// Whether a request succeeds.
-    Request(HttpProbe),
+    Request(Request),
     /// Whether a server listens at this port.
     Connection(u16),
 }
 
 impl Probe {
     /// `None` for a command that is unknown, asks another host, or does more than to ask.
-    pub(super) fn of(command: &[String], service: &Service) -> Option<Self> {
+    pub(super) fn of(command: &[String], checked: Checked<'_>) -> Option<Self> {
         let words: Vec<&str> = command.iter().map(String::as_str).collect();
         let words = words.strip_suffix(&["||", "exit", "1"]).unwrap_or(&words);
         let words = match words {
@@ -30,17 +45,17 @@ impl Probe {
         let (path, arguments) = words.split_first()?;
         match path.rsplit('/').next()? {
             "curl" if !fails_by_status(arguments) => {
-                Some(Self::Connection(request(arguments, service)?.port))
+                Some(Self::Connection(request(arguments, checked)?.http.port))
             }
-            "curl" | "wget" => request(arguments, service).map(Self::Request),
-            "nc" | "ncat" | "netcat" => scanned_port(arguments, service).map(Self::Connection),
-            program => pinged_port(program, arguments, service).map(Self::Connection),
+            "curl" | "wget" => request(arguments, checked).map(Self::Request),
+            "nc" | "ncat" | "netcat" => scanned_port(arguments, checked).map(Self::Connection),
+            program => pinged_port(program, arguments, checked).map(Self::Connection),
         }
     }
 
     pub(super) fn port(&self) -> u16 {
         match self {
-            Self::Request(request) => request.port,
+            Self::Request(request) => request.http.port,
             Self::Connection(port) => *port,
         }
     }
@@ -52,7 +67,7 @@ fn fails_by_status(arguments: &[&str]) -> bool {
 }
 
 /// The request of `curl` or `wget`, if it is a plain one.
-fn request(arguments: &[&str], service: &Service) -> Option<HttpProbe> {
+fn request(arguments: &[&str], checked: Checked<'_>) -> Option<Request> {
     let is_neutral =
         |word: &str| is_short_options(word) || NEUTRAL_WORDS.split_whitespace().any(|known| known == word);
     let others: Vec<&str> = arguments.iter().copied().filter(|word| !is_neutral(word)).collect();
@@ -62,7 +77,7 @@ fn request(arguments: &[&str], service: &Service) -> Option<HttpProbe> {
     let (host, port) = address.split_once(':').unwrap_or((address, "80"));
     let probe = HttpProbe { path: format!("/{path}"), port: port.parse().ok()? };
     let is_plain = !path.contains('$') && rules::probe_path("test", &probe.path).is_ok();
-    (is_plain && is_own_host(host, service)).then_some(probe)
+    (is_plain && is_own_host(host, checked)).then(|| Request { http: probe, host: address.to_owned() })
 }
 
 /// Whether a word has only short options that do not change the request, such as `-fsS` or `-qO-`.
@@ -71,18 +86,18 @@ fn is_short_options(word: &str) -> bool {
 }
 
 /// The TCP port of `nc -z HOST PORT`.
-fn scanned_port(arguments: &[&str], service: &Service) -> Option<u16> {
+fn scanned_port(arguments: &[&str], checked: Checked<'_>) -> Option<u16> {
     let [options @ .., host, port] = arguments else { return None };
     let has_option = |letter: char| options.iter().any(|word| word.starts_with('-') && word.contains(letter));
-    if !has_option('z') || has_option('u') || !is_own_host(host, service) {
+    if !has_option('z') || has_option('u') || !is_own_host(host, checked) {
         return None;
     }
     port.parse().ok()
 }
 
 /// The port at which a database's client asks whether its server is up.
-fn pinged_port(program: &str, arguments: &[&str], service: &Service) -> Option<u16> {
-    let variable = |name: &str| Some(service.env.get(name)?.expose());
+fn pinged_port(program: &str, arguments: &[&str], checked: Checked<'_>) -> Option<u16> {
+    let variable = |name: &str| Some(checked.service.env.get(name)?.expose());
     let is_ping = arguments.iter().any(|word| word.eq_ignore_ascii_case("ping"));
     let mut host = option(arguments, "-h", "--host");
     let port = match program {
@@ -98,7 +113,7 @@ fn pinged_port(program: &str, arguments: &[&str], service: &Service) -> Option<u
     };
     // A URL can name any server.
     let has_address = arguments.iter().any(|word| word.contains("://"));
-    if has_address || host.is_some_and(|host| !is_own_host(host, service)) {
+    if has_address || host.is_some_and(|host| !is_own_host(host, checked)) {
         return None;
     }
     port.parse().ok()
@@ -113,6 +128,8 @@ fn option<'a>(arguments: &[&'a str], short: &str, long: &str) -> Option<&'a str>
     arguments.iter().copied().find_map(|word| word.strip_prefix(short).or(word.strip_prefix(&long_prefix)))
 }
 
-fn is_own_host(host: &str, service: &Service) -> bool {
-    matches!(host, "localhost" | "127.0.0.1" | "0.0.0.0") || host == service.name
+fn is_own_host(host: &str, checked: Checked<'_>) -> bool {
+    matches!(host, "localhost" | "127.0.0.1" | "0.0.0.0")
+        || host == checked.service.name
+        || host == checked.name
 }

@@ -76,5 +76,11 @@ pub(super) fn take_build(draft: &mut Draft<'_>) -> Option<Build> {
     }
     let image = mem::replace(&mut draft.service.image, UNBUILT_IMAGE.to_owned());
     let base = draft.dockerfile.take().map_or(BuildBase::Image(image), BuildBase::Dockerfile);
-    Some(Build { service: draft.service.name.clone(), base, additions })
+    Some(Build {
+        service: draft.service.name.clone(),
+        base,
+        additions,
+        bind_mounts: mem::take(&mut draft.bind_mounts),
+        user: draft.node.get("user").and_then(YamlNode::as_text).map(str::to_owned),
+    })
 }

@@ -4,13 +4,13 @@ use crate::parse::reader::{Reader, excerpt};
 use crate::yaml::{Key, YamlNode};
 
 /// The keys of a service that other modules read.
-const TRANSLATED: &str = "build command configs cpus depends_on deploy entrypoint env_file environment expose gpus \
-    healthcheck image init mem_limit mem_reservation networks platform ports profiles pull_policy restart scale \
-    secrets shm_size stop_grace_period storage_opt tmpfs user volumes working_dir";
+const TRANSLATED: &str = "build command configs container_name cpus depends_on deploy entrypoint env_file environment \
+    expose gpus healthcheck image init mem_limit mem_reservation networks platform ports profiles pull_policy \
+    restart scale secrets shm_size stop_grace_period storage_opt tmpfs user volumes working_dir";
 
 /// Keys without which a service still does its work, and what applies in their place.
 const LEFT_OUT: [(&str, &str); 7] = [
-    ("container_name domainname hostname links", "a service is reached only by its own name"),
+    ("domainname hostname links", "a service is reached by its name, its `container_name` and its `aliases`"),
     ("annotations attach develop label_file labels logging", "it is for tools on your own machine"),
     ("stdin_open tty", "a service has no terminal; `iono shell` opens one"),
     ("stop_signal", "set STOPSIGNAL in the image"),
@@ -85,7 +85,7 @@ pub(super) fn check_service(service: &Key, node: &YamlNode, reader: &mut Reader)
 
 fn changes_nothing(key: &str, value: &YamlNode, service: &str) -> bool {
     let usual = match key {
-        "container_name" | "hostname" => service,
+        "hostname" => service,
         "privileged" | "read_only" | "stdin_open" | "tty" => "false",
         "network_mode" => "bridge",
         _ => return false,

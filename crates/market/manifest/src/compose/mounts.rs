@@ -12,6 +12,7 @@ use iono_primitives::StorageClass;
 use super::draft::{Draft, ImageCopy, check_literal, label};
 use super::outside::warn_if_outside;
 use super::units::{mebibytes, mebibytes_at};
+use crate::build::BindMount;
 use crate::lease::{Volume, VolumeKind};
 use crate::limits::MAX_VOLUMES;
 use crate::parse::reader::{Reader, excerpt};
@@ -32,6 +33,8 @@ struct Mount<'n> {
     source: Source<'n>,
     target: &'n str,
     is_read_only: bool,
+    /// Whether `nocopy` keeps the image's files out of a new volume.
+    starts_empty: bool,
 }
 
 #[derive(Clone, Copy)]
@@ -48,30 +51,69 @@ pub(super) fn read(
     surroundings: &dyn Surroundings,
     reader: &mut Reader,
 ) {
-    for mount in listed(draft.node, reader) {
+    let mounts = listed(draft.node, reader);
+    for mount in &mounts {
         reader.check(mount.position, rules::mount(mount.target));
         match mount.source {
-            Source::Path(path) => copy_into_image(draft, &mount, path, surroundings, reader),
+            Source::Path(path) => {
+                copy_into_image(draft, mount, path, surroundings, reader);
+                let is_folder = surroundings.read(Path::new(path)).is_err();
+                let hides_image_files =
+                    is_folder && can_hide_image_files(draft, mount, path, &mounts, reader);
+                let bind_mount = BindMount { hides_image_files, is_writable: !mount.is_read_only };
+                draft.bind_mounts.insert(mount.target.to_owned(), bind_mount);
+            }
             Source::Memory { size_mib } => {
                 draft
                     .service
                     .volumes
                     .push(mount.volume(VolumeKind::Ram, size_mib.unwrap_or(USUAL_TMPFS_MIB)));
             }
-            // Such a volume keeps the image's packages visible below mounted sources. Here it would hide them.
+            // Such a volume only keeps the image's packages visible below mounted sources, and here they stay so.
             _ if Path::new(mount.target).ends_with("node_modules") => {
                 reader.warn(mount.position, "this volume is left out: the image's node_modules are used");
             }
-            Source::Anonymous => {
-                draft.service.volumes.push(mount.volume(VolumeKind::Persistent, USUAL_VOLUME_MIB))
-            }
+            Source::Anonymous => add_persistent(draft, mount, USUAL_VOLUME_MIB),
             Source::Named(name) => {
                 let size_mib = declared_size(root, name, mount.position, reader).unwrap_or(USUAL_VOLUME_MIB);
-                draft.service.volumes.push(mount.volume(VolumeKind::Persistent, size_mib));
+                add_persistent(draft, mount, size_mib);
                 draft.named_volumes.insert(name, mount.position);
             }
         }
     }
+}
+
+fn add_persistent(draft: &mut Draft<'_>, mount: &Mount<'_>, size_mib: u32) {
+    let volume = mount.volume(VolumeKind::Persistent, size_mib);
+    if !mount.starts_empty {
+        draft.behaviour.filled_volumes.insert(volume.name.clone());
+    }
+    draft.service.volumes.push(volume);
+}
+
+/// A mounted folder hides what the image has at its place. Where its copy must not do so, the tenant is told.
+fn can_hide_image_files(
+    draft: &Draft<'_>,
+    mount: &Mount<'_>,
+    folder: &str,
+    all: &[Mount<'_>],
+    reader: &mut Reader,
+) -> bool {
+    let needs_image_files = |other: &Mount<'_>| {
+        let is_volume = matches!(other.source, Source::Named(_) | Source::Anonymous);
+        is_volume && !other.starts_empty && Path::new(other.target).starts_with(mount.target)
+    };
+    let why = if is_build_context(draft, Path::new(folder)) {
+        // The copy lacks what .dockerignore names, such as installed packages, and the image has made these.
+        "the image is built from this folder"
+    } else if all.iter().any(needs_image_files) {
+        "a volume within it begins with them"
+    } else {
+        return true;
+    };
+    let message = format!("the image's own files in {} stay visible, since {why}", excerpt(mount.target));
+    reader.warn(mount.position, message);
+    false
 }
 
 fn listed<'n>(service: &'n YamlNode, reader: &mut Reader) -> Vec<Mount<'n>> {
@@ -87,10 +129,11 @@ fn listed<'n>(service: &'n YamlNode, reader: &mut Reader) -> Vec<Mount<'n>> {
         let (target, options) = text.split_once(':').unwrap_or((text, ""));
         let size = options.split(',').find_map(|option| option.strip_prefix("size="));
         let size_mib = size.and_then(|size| mebibytes(size, item.position, reader));
-        mounts.push(Mount::in_memory(target, size_mib, item.position));
+        mounts.push(Mount::plain(Source::Memory { size_mib }, target, item.position));
     }
     if let Some(node) = service.get("shm_size") {
-        mounts.push(Mount::in_memory("/dev/shm", mebibytes_at(service, "shm_size", reader), node.position));
+        let size_mib = mebibytes_at(service, "shm_size", reader);
+        mounts.push(Mount::plain(Source::Memory { size_mib }, "/dev/shm", node.position));
     }
     mounts
 }
@@ -142,11 +185,15 @@ fn copy_into_image(
 
 /// Whether a folder is the context of the service's build, or its `src`.
 fn is_source_code(draft: &Draft<'_>, folder: &Path) -> bool {
+    let is_src =
+        folder.ends_with("src") && folder.parent().is_some_and(|above| is_build_context(draft, above));
+    is_src || is_build_context(draft, folder)
+}
+
+fn is_build_context(draft: &Draft<'_>, folder: &Path) -> bool {
     let Some(dockerfile) = &draft.dockerfile else { return false };
     // Comparisons of paths ignore every `.` but a leading one.
-    let context = Path::new(".").join(&dockerfile.context);
-    let folder = Path::new(".").join(folder);
-    folder == context || folder == context.join("src")
+    Path::new(".").join(folder) == Path::new(".").join(&dockerfile.context)
 }
 
 /// Checks that each copy has a source, and that no volume hides it.
@@ -194,7 +241,7 @@ impl<'n> Mount<'n> {
     /// Reads `[SOURCE:]TARGET[:OPTIONS]`.
     fn short(text: &'n str, position: Position, reader: &mut Reader) -> Option<Self> {
         let Some((source, rest)) = text.split_once(':') else {
-            return Some(Self { position, source: Source::Anonymous, target: text, is_read_only: false });
+            return Some(Self::plain(Source::Anonymous, text, position));
         };
         let (target, options) = rest.split_once(':').unwrap_or((rest, "rw"));
         let known = ["rw", "ro", "z", "Z", "nocopy", "cached", "delegated", "consistent"];
@@ -207,7 +254,8 @@ impl<'n> Mount<'n> {
         }
         let source =
             if source.starts_with(['.', '/', '~']) { Source::Path(source) } else { Source::Named(source) };
-        Some(Self { position, source, target, is_read_only: options.split(',').any(|option| option == "ro") })
+        let has = |wanted: &str| options.split(',').any(|option| option == wanted);
+        Some(Self { position, source, target, is_read_only: has("ro"), starts_empty: has("nocopy") })
     }
 
     fn long(node: &'n YamlNode, reader: &mut Reader) -> Option<Self> {
@@ -226,11 +274,12 @@ impl<'n> Mount<'n> {
             }
         };
         let is_read_only = reader.boolean_at(node, "read_only").unwrap_or(false);
-        Some(Self { position: node.position, source, target, is_read_only })
+        let starts_empty = reader.boolean_at(node, "volume.nocopy").unwrap_or(false);
+        Some(Self { position: node.position, source, target, is_read_only, starts_empty })
     }
 
-    fn in_memory(target: &'n str, size_mib: Option<u32>, position: Position) -> Self {
-        Self { position, source: Source::Memory { size_mib }, target, is_read_only: false }
+    fn plain(source: Source<'n>, target: &'n str, position: Position) -> Self {
+        Self { position, source, target, is_read_only: false, starts_empty: false }
     }
 
     fn volume(&self, kind: VolumeKind, size_mib: u32) -> Volume {

@@ -8,7 +8,7 @@ use super::draft::Draft;
 use super::health::HealthCheck;
 use super::ports;
 use crate::lease::Protocol;
-use crate::parse::reader::{Reader, excerpt};
+use crate::parse::reader::Reader;
 use crate::project::Surroundings;
 use crate::yaml::{Value, YamlNode};
 
@@ -38,7 +38,6 @@ struct Peer {
 
 pub(super) fn connect(drafts: &mut [Draft<'_>], surroundings: &dyn Surroundings, reader: &mut Reader) {
     let peers: Vec<Peer> = drafts.iter().map(|draft| Peer::of(draft, surroundings, reader)).collect();
-    warn_of_changed_names(drafts, reader);
     for (draft, own) in drafts.iter_mut().zip(&peers) {
         let neighbours: Vec<&Peer> =
             peers.iter().filter(|peer| !peer.networks.is_disjoint(&own.networks)).collect();
@@ -56,36 +55,16 @@ pub(super) fn connect(drafts: &mut [Draft<'_>], surroundings: &dyn Surroundings,
     }
 }
 
-/// Names each line that uses a service's name in a spelling that no host name can have. It is not rewritten, since
-/// the same word may also be the name of a database or a user.
-fn warn_of_changed_names(drafts: &[Draft<'_>], reader: &mut Reader) {
-    for renamed in drafts.iter().filter(|draft| !draft.service.name.eq_ignore_ascii_case(&draft.key.name)) {
-        for draft in drafts {
-            for node in
-                ["environment", "command", "entrypoint"].into_iter().filter_map(|key| draft.node.get(key))
-            {
-                warn_of_uses(node, renamed, reader);
-            }
-        }
+/// Docker also resolves a service's `container_name`, and its `aliases` in a network.
+pub(super) fn read_aliases(draft: &mut Draft<'_>, reader: &mut Reader) {
+    let node = draft.node;
+    if let Some(name) = reader.text_at(node, "container_name") {
+        draft.add_alias(name);
     }
-}
-
-fn warn_of_uses(node: &YamlNode, renamed: &Draft<'_>, reader: &mut Reader) {
-    let values: Vec<&YamlNode> = match &node.value {
-        Value::List(items) => items.iter().collect(),
-        Value::Map(entries) => entries.iter().map(|(_, value)| value).collect(),
-        _ => vec![node],
-    };
-    for value in values {
-        let text = value.as_text().unwrap_or_default();
-        let mut words = text.split(|c: char| !c.is_ascii_alphanumeric() && !"-_.".contains(c));
-        if words.any(|word| word == renamed.key.name) {
-            let message = format!(
-                "no host has the name `{}`; write `{}` to reach that service",
-                excerpt(&renamed.key.name),
-                excerpt(&renamed.service.name)
-            );
-            reader.warn(value.position, message);
+    let Some(Value::Map(attachments)) = node.get("networks").map(|node| &node.value) else { return };
+    for aliases in attachments.iter().filter_map(|(_, attachment)| attachment.get("aliases")) {
+        for alias in reader.strings(aliases, "aliases") {
+            draft.add_alias(&alias);
         }
     }
 }
@@ -97,7 +76,7 @@ fn add_unlisted_ports(
     reader: &mut Reader,
 ) {
     let mut found = BTreeSet::new();
-    for name in [&draft.service.name, &draft.key.name] {
+    for name in draft.host_names() {
         found.extend(clients.iter().flat_map(|peer| mentioned_ports(&peer.settings, name)));
     }
     // A worker may have the image of a server. It would never be ready with a port that it does not open.
@@ -181,12 +160,9 @@ fn check_attachments(service: &YamlNode, reader: &mut Reader) {
     let Some(Value::Map(attachments)) = service.get("networks").map(|node| &node.value) else { return };
     for (_, attachment) in attachments {
         let addresses = ["ipv4_address", "ipv6_address", "link_local_ips", "mac_address"];
-        reader.compose_keys(
-            attachment,
-            "networks",
-            &addresses,
-            &["aliases", "driver_opts", "gw_priority", "interface_name", "priority"],
-        );
+        let known = [&addresses[..], &["aliases"]].concat();
+        let left_out = ["driver_opts", "gw_priority", "interface_name", "priority"];
+        reader.compose_keys(attachment, "networks", &known, &left_out);
         for node in addresses.into_iter().filter_map(|key| attachment.get(key)) {
             reader.error(
                 node.position,

@@ -10,9 +10,12 @@ use crate::yaml::YamlNode;
 
 /// Ports that are taken for HTTP unless `app_protocol` says otherwise.
 const WEB_PORTS: [u16; 11] = [80, 3000, 4200, 5000, 5173, 5601, 7860, 8000, 8080, 8501, 8888];
-/// Ports of databases, queues and debuggers. Files publish them for a developer's machine, often without a password.
-const PRIVATE_PORTS: [u16; 15] =
-    [1433, 2379, 3306, 5005, 5432, 5672, 6379, 9042, 9092, 9200, 9229, 9230, 9300, 11211, 27017];
+/// Ports of databases, queues, debuggers and model servers. Files publish them for a developer's machine, often without
+/// a password.
+const PRIVATE_PORTS: [u16; 23] = [
+    1433, 2181, 2379, 3306, 4222, 5005, 5432, 5672, 6333, 6334, 6379, 8123, 8265, 9042, 9092, 9200, 9229,
+    9230, 9300, 11211, 11434, 19530, 27017,
+];
 /// Compose has no proxy before a service, so the router's limits are wide.
 const MAX_BODY_BYTES: u64 = 1 << 30;
 const TIMEOUT_MILLIS: u32 = 600_000;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::build::{Build, BuildBase, UNBUILT_IMAGE};
+use crate::build::{Build, UNBUILT_IMAGE};
 use crate::deployment::{SecretSource, SecretTarget};
 use crate::lease::{Credentials, PullPolicy};
 use crate::limits::{MAX_ARGS, MAX_PORTS, MAX_SECRETS};
@@ -121,8 +121,8 @@ fn image(service: &str, fields: &Fields<'_>, reader: &mut Reader) -> String {
         if let Some(position) = fields.position_of("image") {
             reader.error(position, "a service has either `image` or `build`");
         }
-        let base = BuildBase::Dockerfile(dockerfile::read(node, &|_| None, reader));
-        reader.builds.push(Build { service: service.to_owned(), base, additions: Vec::new() });
+        let build = Build::of(dockerfile::read(node, &|_| None, reader));
+        reader.builds.push(Build { service: service.to_owned(), ..build });
         return UNBUILT_IMAGE.to_owned();
     }
     let Some(node) = fields.require("image", reader) else { return String::new() };

@@ -1,6 +1,6 @@
 //! Compose files: what each key becomes, and what is said about the others.
 
-use iono_manifest::{Addition, BuildBase, LeaseManifest, Project, Service, load, resolve};
+use iono_manifest::{Addition, BuildBase, ComposeBehaviour, LeaseManifest, Project, Service, load, resolve};
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 use serde_json::{Value, json};
@@ -142,19 +142,33 @@ fn a_needed_service_is_reached_at_the_port_of_its_health_check() {
 }
 
 #[test]
-fn a_line_that_uses_an_impossible_host_name_is_named() {
+fn a_service_is_reached_under_each_name_that_docker_resolves() {
     let text = "services:
-  my_db: {image: own}
-  web:
-    image: web
-    ports: [80]
-    environment:
-      DB: http://my_db:9000
-      USER: my_db_user
+  my_db: {image: own, container_name: shop_db, networks: {default: {aliases: [db.internal]}}}
+  web: {image: web, ports: [80], environment: ['DB=http://shop_db:9000']}
 ";
-    let found = project(text).deployment.warnings;
-    assert_eq!(found.iter().map(|one| one.line).collect::<Vec<_>>(), [2, 7], "{found:?}");
-    assert!(found[1].message.contains("write `my-db`"), "{found:?}");
+    assert_eq!(project(text).deployment.warnings, []);
+    let database = &services(text)[0];
+    assert_eq!(ports(database), "9000/Tcp/");
+    let aliases = ComposeBehaviour::of(&database.env).aliases;
+    assert_eq!(Vec::from_iter(aliases), ["db.internal", "my_db", "shop_db"]);
+}
+
+#[test]
+fn a_provider_is_asked_for_what_docker_does_by_itself() {
+    for (keys, expected) in [
+        ("volumes: ['plain:/data:nocopy']", None),
+        ("volumes: [{type: volume, source: plain, target: /data, volume: {nocopy: true}}]", None),
+        ("volumes: ['plain:/data']", Some("filled_volumes")),
+        ("ports: [81], healthcheck: {test: 'curl -f localhost:81'}", Some(r#""ready_host":"localhost:81""#)),
+        ("ports: [81], healthcheck: {test: 'nc -z localhost 81'}", None),
+    ] {
+        let asked = field(keys, "/env/IONO_COMPOSE");
+        match expected {
+            Some(part) => assert!(asked.as_str().unwrap().contains(part), "{keys}: {asked}"),
+            None => assert_eq!(asked, Value::Null, "{keys}"),
+        }
+    }
 }
 
 #[test]
@@ -207,7 +221,7 @@ fn files_of_the_project_become_part_of_the_image() {
 #[test]
 fn what_is_left_out_is_named_with_its_line() {
     for (keys, words) in [
-        ("container_name: other", "its own name"),
+        ("hostname: other", "reached by its name"),
         ("restart: 'no'", "started again"),
         ("deploy: {placement: {}}", "`placement` is left out"),
         ("healthcheck: {test: ./check}", "not run"),
@@ -219,6 +233,7 @@ fn what_is_left_out_is_named_with_its_line() {
         ("volumes: [/app/node_modules]", "left out"),
         ("volumes: ['.:/code:ro']", ".dockerignore"),
         ("ports: [5432]", "stays within"),
+        ("ports: [11434]", "stays within"),
         ("volumes: ['../key:/key:ro']", "outside"),
         ("configs: [far]", "outside"),
         ("secrets: [far]", "outside"),

@@ -6,17 +6,20 @@ use std::time::Duration;
 
 use iono_client::{ErrorContext as _, ErrorKind, Result};
 use iono_operations::Operations;
+use rmcp::model::JsonObject;
 use schemars::JsonSchema;
 use serde::Deserialize;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::Nothing;
-use crate::reply::{MAX_TEXT_BYTES, Reply, tail};
+use crate::calls::ANSWER_TIME;
+use crate::effect::Effect;
+use crate::reply::{MAX_TEXT_BYTES, Reply, Subject, tail};
 use crate::target::OwnJob;
-use crate::tool::{Effect, Tool};
+use crate::tool::Tool;
 
-/// Assistants commonly give a call up after a minute.
-const MAX_WAIT: Duration = Duration::from_secs(45);
+/// How long `get_job` waits, so that it has its result before its answer is due.
+const MAX_WAIT: Duration = ANSWER_TIME.saturating_sub(Duration::from_secs(5));
 const MAX_LISTED_OUTPUTS: usize = 100;
 
 #[derive(Deserialize, JsonSchema)]
@@ -35,22 +38,25 @@ struct OutputFile {
 
 pub(super) fn all() -> Vec<Tool> {
     vec![
-        Tool::new(
+        Tool::with_progress(
             "run_job",
-            Effect::Destroys,
+            Effect::SpendsAndDestroys,
             "Rents a machine, runs a command in an image, fetches its outputs and closes the lease. This waits for up \
-             to 45 seconds; call get_job while the state is `running`. Paths are relative to the shared folder, and \
+             to 40 seconds; call get_job while the state is `running`. Paths are relative to the shared folder, and \
              `outputs` replaces files there. Times are in seconds, and amounts in whole tokens.",
-            |operations, (), request| async move {
+            |operations, (), request, progress| async move {
                 let id = operations.start_job(request).await?.status.summary.job;
-                report(&operations, &id, None).await
+                progress.start(Subject::Job(id.clone()), json!({"job": id, "state": "running"}));
+                report(&operations, &id, None, Duration::MAX).await
             },
         ),
         Tool::new(
             "get_job",
             Effect::Reads,
-            "Waits for up to 45 seconds for a job's end, and returns its state, its cost and the end of its log.",
-            |operations, OwnJob(id), WhichLog { task }| async move { report(&operations, &id, task).await },
+            "Waits for up to 35 seconds for a job's end, and returns its state, its cost and the end of its log.",
+            |operations, OwnJob(id), WhichLog { task }| async move {
+                report(&operations, &id, task, MAX_WAIT).await
+            },
         ),
         Tool::new(
             "read_job_output",
@@ -64,14 +70,31 @@ pub(super) fn all() -> Vec<Tool> {
             "Stops a job's command, fetches what it has written, and closes its leases.",
             |operations, OwnJob(id), Nothing {}| async move {
                 operations.stop_job(&id).await?;
-                report(&operations, &id, None).await
+                report(&operations, &id, None, MAX_WAIT).await
             },
         ),
     ]
 }
 
-async fn report(operations: &Operations, id: &str, task: Option<u32>) -> Result<Reply> {
-    let job = operations.job(id, MAX_WAIT).await?;
+/// Whether a call names inputs of which one was written within this time.
+pub(crate) fn has_new_input(operations: &Operations, arguments: &JsonObject, within: Duration) -> bool {
+    #[derive(Deserialize)]
+    struct Inputs {
+        directory: Option<PathBuf>,
+        inputs: Vec<PathBuf>,
+    }
+    let named = Inputs::deserialize(Value::Object(arguments.clone()));
+    named.is_ok_and(|named| operations.has_new_input(named.directory.as_deref(), &named.inputs, within))
+}
+
+/// The job after up to `wait` for its end.
+pub(crate) async fn report(
+    operations: &Operations,
+    id: &str,
+    task: Option<u32>,
+    wait: Duration,
+) -> Result<Reply> {
+    let job = operations.job(id, wait).await?;
     let summary = &job.status.summary;
     let task = task.or(summary.failed.first().map(|result| result.task)).unwrap_or(0);
     // A task that has written nothing has no file.
@@ -91,9 +114,15 @@ async fn report(operations: &Operations, id: &str, task: Option<u32>) -> Result<
         "cost": summary.cost,
         "token": summary.token,
     });
-    let written_by_others =
-        json!({"log": tail(&log), "outputs": outputs, "failures": failures, "error": job.error});
-    Reply::new(facts)?.with_untrusted(written_by_others)
+    let written_by_others = json!({
+        "log": tail(&log),
+        "outputs": outputs,
+        "failures": failures,
+        "error": job.status.error,
+        "warnings": job.warnings,
+    });
+    let reply = Reply::new(facts)?.with_untrusted(written_by_others)?;
+    Ok(if job.status.is_active() { reply } else { reply.showing_end_of(Subject::Job(id.to_owned())) })
 }
 
 fn read_output(operations: &Operations, id: &str, name: PathBuf) -> Result<Reply> {

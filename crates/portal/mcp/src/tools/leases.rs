@@ -1,12 +1,15 @@
 //! The tools of leases.
 
+use iono_client::Event;
 use iono_operations::LeaseRequest;
 use serde_json::json;
 
 use super::Nothing;
-use crate::reply::{Reply, tail};
+use crate::calls::Progress;
+use crate::effect::Effect;
+use crate::reply::{Reply, Subject, tail};
 use crate::target::OwnLease;
-use crate::tool::{Effect, Tool};
+use crate::tool::Tool;
 
 pub(super) fn all() -> Vec<Tool> {
     [life(), workload()].into_iter().flatten().collect()
@@ -14,15 +17,16 @@ pub(super) fn all() -> Vec<Tool> {
 
 fn life() -> Vec<Tool> {
     vec![
-        Tool::new(
+        Tool::with_progress(
             "rent_lease",
             Effect::Spends,
             "Rents a container from an image, a template or a manifest, and waits until it is ready. It is billed \
              until close_lease, and closed when these tools end unless it has `renew`. Times are in seconds, and \
              amounts in whole tokens.",
-            |operations, (), mut request: LeaseRequest| async move {
+            |operations, (), mut request: LeaseRequest, progress| async move {
                 request.temporary = request.renew.is_none();
-                let rented = operations.rent(request).await?;
+                let report = Box::new(move |event: &Event| note_order(&progress, event));
+                let rented = operations.rent_with_progress(request, report).await?;
                 let lease = &rented.deployed;
                 let facts = json!({
                     "lease": lease.lease,
@@ -64,10 +68,17 @@ fn life() -> Vec<Tool> {
             Effect::Destroys,
             "Ends a lease's billing, and deletes its data.",
             |operations, OwnLease(lease), Nothing {}| async move {
-                Reply::new(operations.close_lease(lease).await?)
+                Ok(Reply::new(operations.close_lease(lease).await?)?.showing_end_of(Subject::Lease(lease)))
             },
         ),
     ]
+}
+
+/// An order has the number of its lease.
+fn note_order(progress: &Progress, event: &Event) {
+    if let Event::Ordered { order, .. } = event {
+        progress.start(Subject::Lease(*order), json!({"lease": order, "state": "starting"}));
+    }
 }
 
 fn workload() -> Vec<Tool> {

@@ -2,23 +2,29 @@
 
 use iono_client::{ErrorKind, Result};
 use iono_operations::{DownOptions, Operations};
+use serde_json::json;
 
 use super::Nothing;
-use crate::reply::Reply;
+use crate::effect::Effect;
+use crate::reply::{Reply, Subject};
 use crate::target::{AnyService, OwnService, not_own};
-use crate::tool::{Effect, Tool};
+use crate::tool::Tool;
 
 pub(super) fn all() -> Vec<Tool> {
     vec![
-        Tool::new(
+        Tool::with_progress(
             "start_service",
             Effect::Spends,
             "Keeps replicas of a web server at several providers behind one address, or updates them. The service \
              goes on after these tools have ended, and its whole deposit counts against the limit. Times are in \
              seconds, and amounts in whole tokens.",
-            |operations, AnyService(name), request| async move {
+            |operations, AnyService(name), request, progress| async move {
                 require_new_or_own(&operations, &name).await?;
-                Reply::untrusted(operations.start_service(&name, request).await?)
+                let note_key = |api_key: Option<&str>| {
+                    let facts = json!({"name": name, "state": "starting", "api_key": api_key});
+                    progress.start(Subject::Service(name.clone()), facts);
+                };
+                Reply::untrusted(operations.start_service_with_progress(&name, request, note_key).await?)
             },
         ),
         Tool::new(
@@ -42,7 +48,8 @@ pub(super) fn all() -> Vec<Tool> {
             Effect::Destroys,
             "Closes all that a service has, and returns its money.",
             |operations, OwnService(name), Nothing {}| async move {
-                Reply::new(operations.end_service(&name, DownOptions::default()).await?)
+                let ended = operations.end_service(&name, DownOptions::default()).await?;
+                Ok(Reply::new(ended)?.showing_end_of(Subject::Service(name)))
             },
         ),
     ]

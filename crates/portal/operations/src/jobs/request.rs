@@ -119,12 +119,18 @@ pub struct JobRequest {
 
     /// The most that the job spends, with fees. By default it reserves all that is left of the server's limit.
     pub budget: Option<String>,
+    /// Whether the job waits while other jobs hold what it needs of the server's limit. Otherwise it is refused.
+    #[serde(default)]
+    pub wait_for_limit: bool,
     /// The highest price of a lease for an hour; by default twice the usual one.
     pub max_rate: Option<String>,
-    /// How long a lease is paid ahead; by default 3600.
+    /// How long a lease is paid ahead; by default 3600, and a day with `detach` or `renew`.
     pub duration: Option<u32>,
     /// How long to wait while all providers are busy.
     pub wait: Option<u32>,
+    /// Whether the server leaves the job as soon as its command has started. The job ends with its paid time.
+    #[serde(default)]
+    pub detach: bool,
     /// How long the job goes on after the server has ended.
     pub unattended: Option<u32>,
     /// Whether the provider renews the lease for as long as the budget lasts, also after the server has ended.
@@ -171,6 +177,17 @@ pub(super) struct Places<'a> {
 }
 
 impl JobRequest {
+    /// Refuses to leave a job alone that only a running client brings to its end.
+    pub(super) fn check_detach(&self, spec: &JobSpec) -> Result<()> {
+        if self.detach && (spec.array.is_some() || spec.timeout.is_some()) {
+            let why = "`detach` excludes `array` and `timeout`, which need a running client";
+            return Err(
+                Error::new(ErrorKind::Usage, why).hint("`duration` limits the time of a detached job")
+            );
+        }
+        Ok(())
+    }
+
     /// The job without its budget and its GPU. This writes the request's files.
     pub(super) fn spec(&self, places: &Places<'_>) -> Result<JobSpec> {
         let mut spec = self.bare_spec(places)?;

@@ -9,6 +9,7 @@ use iono_jobs::{Job, JobPath, JobSettings, JobSpec, JobState, RunMode, RunOption
 use super::request::{JobRequest, Places, ResumeRequest};
 use crate::claims::{Claim, Paths};
 use crate::feed::{Feed, JobEvent};
+use crate::funding::{self, Holding, Want};
 use crate::job_view::JobView;
 use crate::limit::{Reservation, Subject};
 use crate::operations::Operations;
@@ -22,18 +23,35 @@ struct Run {
     mode: RunMode,
     /// The most that the job may cost with its earlier runs.
     budget: U256,
+    /// `None` while it has taken nothing from the limit.
+    holding: Option<Holding>,
+    /// What it may wait for, if the limit has too little.
+    awaited: Option<Want>,
     feed: Feed,
     claim: Option<Claim>,
+}
+
+impl Run {
+    /// A run that has its budget, or needs none.
+    fn funded(job: Job, mode: RunMode, budget: U256, holding: Holding, claim: Option<Claim>) -> Self {
+        Self { job, mode, budget, holding: Some(holding), awaited: None, feed: Feed::default(), claim }
+    }
 }
 
 impl Operations {
     /// Creates a job, and returns while it runs.
     pub async fn start_job(self: &Arc<Self>, request: JobRequest) -> Result<JobView> {
-        let reservation = match &request.budget {
-            Some(budget) => self.limit.reserve(self.token.parse(budget)?)?,
-            None => self.limit.reserve_rest()?,
+        let asked = request.budget.as_deref().map(|budget| self.token.parse(budget)).transpose()?;
+        let want = asked.map_or(Want::Rest { above: U256::ZERO }, Want::Budget);
+        let reservation = match funding::reserve(&self.limit, want) {
+            Ok(reservation) => Some(reservation),
+            Err(_) if request.wait_for_limit && self.job_queue.may_free(&self.limit, want) => None,
+            Err(refusal) => return Err(refusal),
         };
-        let budget = reservation.amount();
+        let reserved = reservation.as_ref().map(Reservation::amount);
+        let holding = reserved.map(|amount| self.job_queue.hold(amount));
+        // A job that waits for the rest of the limit does not know yet how much that is.
+        let budget = reserved.or(asked).unwrap_or(self.limit.total());
         let feed = Feed::default();
         let own_folder = self.folder.join(format!("{:016x}", rand::random::<u64>()));
         let created = self.unless_stopped(self.create(&request, budget, &own_folder, &feed)).await;
@@ -41,8 +59,12 @@ impl Operations {
 
         let subject = Subject::Job(job.id().to_owned());
         self.created.lock().insert(subject.clone());
-        reservation.assign(subject);
-        Ok(self.run_in_background(Run { job, mode: RunMode::Finish, budget, feed, claim }))
+        if let Some(reservation) = reservation {
+            reservation.assign(subject);
+        }
+        let mode = if request.detach { RunMode::Detach } else { RunMode::Finish };
+        let awaited = request.wait_for_limit.then_some(want);
+        Ok(self.run_in_background(Run { job, mode, budget, holding, awaited, feed, claim }))
     }
 
     /// Continues a job that no process runs, and returns while it runs. All that it has cost counts against the limit.
@@ -58,10 +80,11 @@ impl Operations {
         let budget_of_copy = job.spec().terms.budget.as_deref().filter(|_| job.status().is_from_elsewhere);
         let (budget, reservation) =
             self.reserve_further(request.budget.as_deref().or(budget_of_copy), taken)?;
+        let holding = self.job_queue.hold(reservation.amount());
         reservation.assign(subject);
         let only_fetches = request.only_fetch || job.status().can_only_be_followed();
         let mode = if only_fetches { RunMode::Fetch } else { RunMode::Finish };
-        Ok(self.run_in_background(Run { job, mode, budget, feed: Feed::default(), claim }))
+        Ok(self.run_in_background(Run::funded(job, mode, budget, holding, claim)))
     }
 
     /// Stops a job's command, fetches what it has written, and closes its leases.
@@ -75,7 +98,7 @@ impl Operations {
         job.request_stop()?;
         // With what it has reserved as its budget, it buys no more time.
         let budget = job.summary().cost.units;
-        let run = Run { job, mode: RunMode::Fetch, budget, feed: Feed::default(), claim };
+        let run = Run::funded(job, RunMode::Fetch, budget, self.job_queue.hold(U256::ZERO), claim);
         self.announce(&run);
         Ok(Box::pin(self.run(run)).await)
     }
@@ -89,6 +112,7 @@ impl Operations {
     ) -> Result<(Job, Option<Claim>)> {
         let places = Places { access: &self.local_access, own_folder };
         let mut spec = request.spec(&places)?;
+        request.check_detach(&spec)?;
         let mut settings = request.settings(&places)?;
         let claim = self.claim(paths_of(&spec, &settings))?;
         let gpu_choice = request.gpu_choice()?;
@@ -96,12 +120,19 @@ impl Operations {
 
         let client = self.reporting_to(feed);
         let client = if request.attested { client.attested_only() } else { client };
+        if request.detach {
+            spec.detach(&client, request.duration).await?;
+        }
         if let Some(options) = request.image_options(&self.local_access)? {
             Box::pin(options.apply(&client, &mut spec, &mut settings)).await?;
         }
         // The machine grows with its card only while the job has no budget, so the default one is set afterwards.
         if let Some(choice) = gpu_choice {
+            let least_memory = spec.size.memory.clone();
             Box::pin(choice.apply_to_job(&client, &mut spec)).await?;
+            if let Some(warning) = choice.warning_of_size(&least_memory, &spec.size) {
+                feed.say(Level::Warning, warning);
+            }
         }
         spec.terms.budget = Some(self.token.plain(budget));
         Ok((Box::pin(self.store.create_with(&client, spec, settings)).await?, claim))
@@ -136,7 +167,7 @@ impl Operations {
         self.client.reporting_to(move |event| {
             // The job tells of its leases itself, in fewer words.
             if event.level() == Level::Warning {
-                feed.push(JobEvent::Message { level: Level::Warning, text: event.to_string() });
+                feed.say(Level::Warning, &event.to_string());
             }
         })
     }
@@ -156,35 +187,85 @@ impl Operations {
         runs.running.insert(run.job.id().to_owned(), run.feed.clone());
     }
 
-    async fn run(&self, run: Run) -> JobView {
-        let Run { job, mode, budget, feed, claim } = run;
-        let id = job.id().to_owned();
-        let client = self.reporting_to(&feed);
+    async fn run(&self, mut run: Run) -> JobView {
+        let ran = Box::pin(self.run_within_limit(&mut run)).await;
+        let Run { job, feed, claim, .. } = run;
+        // Whoever learns of the end finds the limit settled, and the job free to be opened.
+        let mut status = job.status();
+        status.error = ran.clone().err().or(status.error);
+        let view = JobView::new(status, feed.notices());
+        self.remember_end(job.id().to_owned(), ran.err());
+        drop((job, claim));
+        feed.push(JobEvent::Ended { job: Box::new(view.clone()) });
+        view
+    }
+
+    /// A job without a budget starts with what is left of the limit. If that is too little, it may wait for more.
+    async fn run_within_limit(&self, run: &mut Run) -> Result<()> {
+        let subject = Subject::Job(run.job.id().to_owned());
+        loop {
+            if let (None, Some(want)) = (&run.holding, run.awaited) {
+                let Some((reservation, holding)) = self.wait_for_limit(run, want).await? else {
+                    return Ok(());
+                };
+                reservation.assign(subject.clone());
+                run.budget = self.limit.taken(&subject).unwrap_or_default();
+                run.holding = Some(holding);
+            }
+            let ran = Box::pin(self.run_once(run)).await;
+            let cost = run.job.summary().cost.units;
+            self.limit.settle(&subject, cost);
+            run.holding = None;
+
+            let error = match ran {
+                Err(error)
+                    if error.kind == ErrorKind::Funds && matches!(run.awaited, Some(Want::Rest { .. })) =>
+                {
+                    error
+                }
+                ran => return ran,
+            };
+            let more = Want::Rest { above: run.budget.saturating_sub(cost) };
+            if !self.job_queue.may_free(&self.limit, more) && funding::reserve(&self.limit, more).is_err() {
+                let note = "without --budget, a job has what is left of the limit";
+                return Err(Error { message: format!("{error}; {note}"), ..error });
+            }
+            run.awaited = Some(more);
+        }
+    }
+
+    /// `None` if the job is stopped meanwhile.
+    async fn wait_for_limit(&self, run: &Run, want: Want) -> Result<Option<(Reservation<'_>, Holding)>> {
+        let why =
+            "waits for jobs that hold the rest of the limit; with a --budget for each, they run side by side";
+        run.feed.say(Level::Warning, &format!("job {} {why}", run.job.id()));
+        tokio::select! {
+            biased;
+            () = self.stop.cancelled() => Ok(None),
+            () = run.job.cancel_requested() => Ok(None),
+            funded = self.job_queue.wait(&self.limit, want) => funded.map(Some),
+        }
+    }
+
+    async fn run_once(&self, run: &Run) -> Result<()> {
+        let Run { job, feed, .. } = run;
+        let client = self.reporting_to(feed);
         let options = RunOptions {
-            mode,
+            mode: run.mode,
             observer: Box::new(feed.clone()),
             terminal: None,
-            budget: Some(Amount { units: budget, ..job.summary().cost }.plain()),
-            buckets: self.buckets(&feed),
+            budget: Some(Amount { units: run.budget, ..job.summary().cost }.plain()),
+            buckets: self.buckets(feed),
         };
         let left_alone = async {
             self.stop.cancelled().await;
             job.can_be_left().then_some(())
         };
-        let ran = tokio::select! {
+        tokio::select! {
             biased;
             Some(()) = left_alone => Ok(()),
             ran = job.run(&client, options, self.stop.cancelled()) => ran,
-        };
-
-        // Whoever learns of the end finds the limit settled, and the job free to be opened.
-        let status = job.status();
-        self.limit.settle(&Subject::Job(id.clone()), status.summary.cost.units);
-        let view = JobView { status, error: ran.err() };
-        self.remember_end(id, view.error.clone());
-        drop((job, claim));
-        feed.push(JobEvent::Ended { job: Box::new(view.clone()) });
-        view
+        }
     }
 
     fn remember_end(&self, id: String, error: Option<Error>) {

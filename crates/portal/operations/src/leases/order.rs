@@ -7,13 +7,14 @@ use iono_client::market::{Quote, QuoteOptions};
 use iono_client::order::{Deployed, PendingOrder};
 use iono_client::spending_keys::RenewalStatus;
 use iono_client::{Client, Error, Event, Level, Result, U256};
-use iono_jobs::ServiceManifest;
+use iono_jobs::{ServiceManifest, warning_of_secret};
 use parking_lot::Mutex;
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::has_paid_nothing;
 use super::request::LeaseRequest;
+use crate::field_names::with_field_names;
 use crate::limit::Subject;
 use crate::operations::Operations;
 
@@ -95,14 +96,11 @@ impl Operations {
             // The lease is paid, so a failure to read its renewal must not make the caller order again.
             renewal = client.lease(deployed.lease).renewal().await.ok().flatten();
         }
-        let warnings = std::mem::take(&mut *warnings.lock());
-        Ok(Rented {
-            url: deployed.urls.first().map(|url| page_url(url, order.template.as_ref())),
-            secret: order.template.and_then(|template| template.secret),
-            deployed,
-            renewal,
-            warnings,
-        })
+        let url = deployed.urls.first().map(|url| page_url(url, order.template.as_ref()));
+        let secret = order.template.and_then(|template| template.secret);
+        let mut warnings = std::mem::take(&mut *warnings.lock());
+        warnings.extend(warning_of_secret(url.as_deref(), secret.is_some()).map(str::to_owned));
+        Ok(Rented { deployed, url, secret, renewal, warnings })
     }
 
     /// Takes the most that an order and its renewals can cost from the limit, and then sends it.
@@ -161,7 +159,7 @@ fn collecting_warnings(client: &Client, warnings: Arc<Mutex<Vec<String>>>, repor
     client.reporting_to(move |event| {
         report(&event);
         if event.level() == Level::Warning {
-            warnings.lock().push(event.to_string());
+            warnings.lock().push(with_field_names(&event.to_string()));
         }
     })
 }

@@ -8,6 +8,7 @@ use axum::response::{IntoResponse as _, Response};
 use futures::StreamExt as _;
 use futures::stream::BoxStream;
 use iono_client::{ErrorContext as _, ErrorKind, Result};
+use iono_operations::error_with_field_names;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -53,7 +54,7 @@ pub(super) struct Lines<T>(pub(super) BoxStream<'static, Result<T>>);
 
 impl<T: Serialize + JsonSchema + 'static> Answer for Lines<T> {
     fn respond(self) -> Result<Response> {
-        Ok(lines(self.0.map(|item| encode(&item?)).boxed()))
+        Ok(lines(self.0.map(|item| encode(&item.map_err(error_with_field_names)?)).boxed()))
     }
 
     fn describe(description: &mut Description) {

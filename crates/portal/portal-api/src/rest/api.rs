@@ -10,7 +10,7 @@ use axum::routing::{MethodFilter, on};
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
 use iono_client::{Error, ErrorKind, Result};
-use iono_operations::Operations;
+use iono_operations::{Operations, error_with_field_names};
 use serde_json::Value;
 
 use super::answer::Answer;
@@ -112,7 +112,8 @@ impl Served {
 
         let repeatable = Repeatable::of(&head, &incoming.body)?;
         let repeats = Arc::clone(&self.repeats);
-        let work = work.map(|response| response.map_err(Refusal::from).into_response());
+        let work = work
+            .map(|response| response.map_err(error_with_field_names).map_err(Refusal::from).into_response());
         // A payment that stopped with its caller's connection would leave the limit wrong.
         let carried_out = self.operations.run_to_end(async move {
             match repeatable {

@@ -56,6 +56,20 @@ async def runs_a_job(tools: Tools, folder: Path) -> None:
     assert output == {"text": "hello world\n"}
 
 
+async def runs_a_job_anew_only_after_an_edit(tools: Tools, folder: Path) -> None:
+    async def run() -> tuple[str, str]:
+        while True:
+            job, written = await tools.call("run_job", **SMALL, command=["sh", "script"], inputs=["script"])
+            if "pending" not in job:
+                return job["job"], written["log"]
+
+    (folder / "script").write_text("echo first")
+    first = await run()
+    assert await run() == first
+    (folder / "script").write_text("echo second")
+    assert (await run())[1] == "second\n"
+
+
 async def is_refused_above_the_limit(tools: Tools) -> None:
     service = {"name": "web", "port": 8080, "daily_limit": "20", "duration": 3600}
     assert "server's limit" in await tools.refusal("run_job", **SMALL, command=["true"], budget="5")
@@ -95,6 +109,7 @@ async def main(folder: Path) -> None:
         assert "run_job" in [tool.name for tool in (await session.list_tools()).tools]
         tools = Tools(session)
         await runs_a_job(tools, folder)
+        await runs_a_job_anew_only_after_an_edit(tools, folder)
         await is_refused_above_the_limit(tools)
         await reaches_only_its_own(tools, folder)
     await asyncio.wait_for(until_only_the_users_lease_runs(), 120)

@@ -249,7 +249,7 @@ def job_of_another_computer_is_fetched(server: Server, other_home: Path) -> None
     subprocess.run(command, cwd=other_home, check=True)
     [found] = server.get("listJobsElsewhere")["jobs"]
     job = found["job"]
-    assert "no job of another computer" in server.refusal("adoptJob", job="00000000")
+    assert "no other computer has a job" in server.refusal("adoptJob", job="00000000")
     server.get("adoptJob", job=job)
     before = server.spent()
     server.get("resumeJob", {}, job=job)

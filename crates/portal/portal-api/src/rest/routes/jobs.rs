@@ -34,7 +34,7 @@ fn add_life(api: &mut Api) {
         (Method::GET, "/v1/jobs"),
         "listJobs",
         "The jobs of this machine, oldest first",
-        |operations, ()| async move { Ok(Json(operations.jobs())) },
+        |operations, ()| async move { Ok(Json(operations.jobs().await)) },
     );
     api.add((Method::POST, "/v1/jobs"), "createJob", "Start a job", |operations, Body(request)| async move {
         operations.start_job(request).await.map(Accepted)
@@ -123,7 +123,7 @@ fn add_other_computers(api: &mut Api) {
     api.add(
         (Method::POST, "/v1/jobs/{job}/adopt"),
         "adoptJob",
-        "Save another computer's job here by its id, to resume, stop or cancel it",
+        "Save another computer's job here by its id or name, to resume, stop or cancel it",
         |operations, Job(job)| async move { operations.adopt_job(&job).await.map(Json) },
     );
 }

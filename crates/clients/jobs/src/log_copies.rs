@@ -1,0 +1,101 @@
+//! The logs of a job without an array, byte for byte as its nodes have them. A process that does not run the job reads
+//! these while another one does, and the nodes otherwise. The offsets are the same, so no line is lost or repeated.
+
+use std::fs::{self, File};
+use std::io::{self, Read as _, Seek as _, SeekFrom};
+use std::os::unix::fs::FileExt as _;
+use std::path::{Path, PathBuf};
+
+use crate::event::Stream;
+
+/// The most bytes that are kept of one log.
+const MAX_BYTES: u64 = 16 << 20;
+
+/// What one node has written to one stream in one attempt.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct LogId {
+    pub(crate) run: u64,
+    /// The node's rank in the whole job.
+    pub(crate) rank: u32,
+    pub(crate) stream: Stream,
+}
+
+impl LogId {
+    fn file_name(self) -> String {
+        format!("{}-{}.{}", self.run, self.rank, self.stream.name())
+    }
+
+    fn of_file(name: &str) -> Option<Self> {
+        let (numbers, stream) = name.split_once('.')?;
+        let (run, rank) = numbers.split_once('-')?;
+        let stream = Stream::BOTH.into_iter().find(|known| known.name() == stream)?;
+        Some(Self { run: run.parse().ok()?, rank: rank.parse().ok()?, stream })
+    }
+}
+
+pub(crate) struct LogCopies {
+    folder: PathBuf,
+}
+
+impl LogCopies {
+    pub(crate) fn in_logs(logs_folder: &Path) -> Self {
+        Self { folder: logs_folder.join("streams") }
+    }
+
+    /// An attempt that is followed again brings the same bytes for the same places.
+    pub(crate) fn write(&self, log: LogId, offset: u64, bytes: &[u8]) -> io::Result<()> {
+        if offset >= MAX_BYTES {
+            return Ok(());
+        }
+        fs::create_dir_all(&self.folder)?;
+        let file = File::options().write(true).create(true).truncate(false).open(self.path(log))?;
+        file.write_all_at(bytes, offset)
+    }
+
+    /// The logs that have a copy, those of earlier attempts first.
+    pub(crate) fn list(&self) -> Vec<LogId> {
+        let files = self.folder.read_dir().into_iter().flatten().flatten();
+        let mut logs: Vec<LogId> =
+            files.filter_map(|file| LogId::of_file(file.file_name().to_str()?)).collect();
+        logs.sort_unstable();
+        logs
+    }
+
+    pub(crate) fn path(&self, log: LogId) -> PathBuf {
+        self.folder.join(log.file_name())
+    }
+}
+
+/// What a file has from `offset` on, up to the size of a copy.
+pub(crate) fn read_from(path: &Path, offset: u64) -> io::Result<Vec<u8>> {
+    // A provider can send a link in place of a log.
+    if !path.symlink_metadata()?.is_file() {
+        return Err(io::Error::other("it is no file"));
+    }
+    let mut file = File::open(path)?;
+    file.seek(SeekFrom::Start(offset))?;
+    let mut bytes = Vec::new();
+    file.take(MAX_BYTES).read_to_end(&mut bytes)?;
+    Ok(bytes)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_reader_misses_and_repeats_nothing_when_an_attempt_is_followed_again() {
+        let folder = tempfile::tempdir().unwrap();
+        let copies = LogCopies::in_logs(folder.path());
+        let first = LogId { run: 9, rank: 0, stream: Stream::Stderr };
+        let retry = LogId { run: 10, rank: 0, stream: Stream::Stdout };
+        copies.write(retry, 0, b"one two").unwrap();
+        copies.write(first, 0, b"lost").unwrap();
+        assert_eq!(copies.list(), [first, retry]);
+
+        copies.write(retry, 0, b"one").unwrap();
+        assert_eq!(read_from(&copies.path(retry), 7).unwrap(), b"");
+        copies.write(retry, 3, b" two three").unwrap();
+        assert_eq!(read_from(&copies.path(retry), 7).unwrap(), b" three");
+    }
+}

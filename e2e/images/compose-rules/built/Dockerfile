@@ -1,0 +1,2 @@
+FROM ionosphere/compose-rules:test
+RUN uname -m > /data/built-on

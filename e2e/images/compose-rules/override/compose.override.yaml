@@ -1,0 +1,3 @@
+services:
+  app:
+    environment: {STAGE: development}
