@@ -48,17 +48,17 @@ impl Daemon {
         let start = std::time::Instant::now();
         let client = crate::http::client();
         loop {
-            // A daemon that accepts the connection and never answers must not outlast the limit.
-            if let Ok(response) = client.get(url).timeout(limit).send().await
-                && response.status().is_success()
-            {
-                return Ok(());
-            }
+            // One request that is never answered must leave time for another one.
+            let last_answer = match client.get(url).timeout(limit / 3).send().await {
+                Ok(response) if response.status().is_success() => return Ok(()),
+                Ok(response) => response.text().await.unwrap_or_default(),
+                Err(error) => format!("{error:?}"),
+            };
             if let Some(status) = self.child.try_wait()? {
                 bail!("ended with {status} before it was ready:\n{}", self.logs());
             }
             if start.elapsed() > limit {
-                bail!("{url} was not ready within {limit:?}:\n{}", self.logs());
+                bail!("{url} was not ready within {limit:?}: {last_answer}\n{}", self.logs());
             }
             tokio::time::sleep(Duration::from_millis(30)).await;
         }
