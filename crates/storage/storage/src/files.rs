@@ -1,9 +1,16 @@
 //! Treats a vault's objects as files, and the slashes in their keys as folders.
 
+mod archived;
 mod attributes;
 mod download;
+mod exclusions;
+mod hard_links;
+mod holes;
+mod linked_files;
+mod losses;
 mod names;
 mod new_headers;
+mod originals;
 mod plan;
 mod restore;
 mod selection;
@@ -14,6 +21,7 @@ mod tally;
 mod tree;
 mod upload;
 mod uploaded;
+mod xattrs;
 
 use std::sync::Arc;
 

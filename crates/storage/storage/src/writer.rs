@@ -24,6 +24,8 @@ const BATCH_CHANGES: usize = 1_000;
 const BATCH_SLICES: usize = 64;
 /// A batch is committed when its tails have so many bytes. They share a slice, which must have room for the last one.
 const BATCH_TAIL_BYTES: usize = 15 << 20;
+/// A batch is committed when its headers have so many bytes. Those of one object can have a third of that.
+pub(crate) const BATCH_HEADER_BYTES: usize = 1 << 20;
 /// A program that is killed loses about this much of its work.
 const COMMIT_INTERVAL: Duration = Duration::from_secs(15);
 /// A checkpoint adds at least this part of the bytes before it, so that an object of 1 TiB has under a thousand.
@@ -64,6 +66,7 @@ struct Batch {
     changes: Vec<Pending>,
     slices: usize,
     tail_bytes: usize,
+    header_bytes: usize,
     /// When it got its first change.
     began_at: Option<Instant>,
 }
@@ -78,6 +81,7 @@ impl Batch {
         self.changes.len() >= BATCH_CHANGES
             || self.slices >= BATCH_SLICES
             || self.tail_bytes >= BATCH_TAIL_BYTES
+            || self.header_bytes >= BATCH_HEADER_BYTES
             || self.began_at.is_some_and(|began_at| began_at.elapsed() >= COMMIT_INTERVAL)
     }
 }
@@ -237,6 +241,7 @@ impl Writer {
             self.flush().await?;
         }
         self.batch.tail_bytes += tail_bytes;
+        self.batch.header_bytes += header_bytes(&staged.object.headers);
         self.batch.slices += staged.slice_count();
         self.growth.add(staged.object.size());
         self.add(Pending::Put(name, Box::new(staged))).await
@@ -247,6 +252,10 @@ impl Writer {
         self.batch.began_at.get_or_insert_with(Instant::now);
         if self.batch.is_due() { self.flush().await } else { Ok(()) }
     }
+}
+
+pub(crate) fn header_bytes(headers: &BTreeMap<String, String>) -> usize {
+    headers.iter().map(|(name, value)| name.len() + value.len()).sum()
 }
 
 fn is_checkpoint_due(since_last: Duration, new_bytes: u64, all_bytes: u64) -> bool {

@@ -71,33 +71,28 @@ impl Attributes {
         self.mode & KIND_BITS == LINK_KIND
     }
 
-    /// Gives them to an open file or folder.
-    pub(super) fn apply(self, file: impl AsFd) -> io::Result<()> {
-        // Only root can give a file away. This comes first, since it clears bits of the mode.
-        let has_owner = fchown(&file, Some(self.user_id.into()), Some(self.group_id.into())).is_ok();
+    /// Gives an open file or folder its owner and group, and returns whether it could. Only root can give a file away.
+    pub(super) fn set_owner(self, file: impl AsFd) -> bool {
+        fchown(file, Some(self.user_id.into()), Some(self.group_id.into())).is_ok()
+    }
+
+    pub(super) fn set_mode_and_time(self, file: impl AsFd, has_owner: bool) -> io::Result<()> {
         let kind = SFlag::from_bits_truncate(fstat(&file)?.st_mode);
         let is_folder = kind == SFlag::S_IFDIR;
         fchmod(&file, system_mode(self.permissions(has_owner || is_folder)))?;
         Ok(futimens(&file, &TimeSpec::UTIME_OMIT, &self.modified())?)
     }
 
-    /// Gives them to a symbolic link, which has no mode of its own. Its target stays as it is.
-    pub(super) fn apply_to_link(self, folder: impl AsFd, name: &str) -> io::Result<()> {
-        // Only root can give a link away.
-        let _ = fchownat(
-            &folder,
-            name,
-            Some(self.user_id.into()),
-            Some(self.group_id.into()),
-            AtFlags::AT_SYMLINK_NOFOLLOW,
-        );
-        Ok(utimensat(
-            &folder,
-            name,
-            &TimeSpec::UTIME_OMIT,
-            &self.modified(),
-            UtimensatFlags::NoFollowSymlink,
-        )?)
+    /// [`Attributes::set_owner`] for a symbolic link. Its target stays as it is.
+    pub(super) fn set_owner_of_link(self, folder: impl AsFd, name: &str) -> bool {
+        let user = Some(self.user_id.into());
+        let group = Some(self.group_id.into());
+        fchownat(folder, name, user, group, AtFlags::AT_SYMLINK_NOFOLLOW).is_ok()
+    }
+
+    /// A symbolic link has no mode of its own. Its target stays as it is.
+    pub(super) fn set_time_of_link(self, folder: impl AsFd, name: &str) -> io::Result<()> {
+        Ok(utimensat(folder, name, &TimeSpec::UTIME_OMIT, &self.modified(), UtimensatFlags::NoFollowSymlink)?)
     }
 
     fn modified(self) -> TimeSpec {

@@ -1,5 +1,6 @@
 //! Copies objects out of a vault, into files or a stream.
 
+use std::fs::File;
 use std::io;
 use std::path::{Component, Path, PathBuf};
 
@@ -7,12 +8,16 @@ use futures::stream::BoxStream;
 use futures::{StreamExt as _, TryStreamExt as _};
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_vault::{Object, ObjectName};
+use parking_lot::Mutex;
 use tokio::io::{AsyncWrite, AsyncWriteExt as _};
 
 use super::Transferred;
-use super::attributes::Attributes;
+use super::archived::Archived;
+use super::holes::{self, SparseWriter};
+use super::linked_files::LinkedFiles;
+use super::losses::{Loss, Losses};
 use super::names::{ESCAPED_HEADER, unescape};
-use super::restore::{self, Folder};
+use super::restore::{self, Folder, Restored};
 use super::selection::{Purpose, Selection, select};
 use super::tally::{Fetched, Tally};
 use crate::continuations;
@@ -41,16 +46,21 @@ pub(crate) async fn get_path(
     progress: Progress<'_>,
 ) -> Result<Transferred> {
     let Selection { entries, bytes, folder, skipped } = select(vault, from, Purpose::Download).await?;
-    let download = Download { vault, folder, to, is_archive, counter: ProgressCounter::new(progress, bytes) };
-    let mut outcomes = download.fetch_all(entries);
-    let mut tally = Tally::default();
-    while let Some(outcome) = outcomes.try_next().await? {
-        tally.add(outcome);
-    }
-    for reason in restore::finish_folders(to, tally.take_archived_folders()) {
-        tally.add(Ok(Fetched::Skipped { reason }));
-    }
+    let download = Download {
+        vault,
+        folder,
+        to,
+        is_archive,
+        counter: ProgressCounter::new(progress, bytes),
+        linked_files: LinkedFiles::default(),
+        losses: Mutex::default(),
+    };
+    let mut tally = download.fetch_all(entries).await?;
+    let mut losses = download.losses.into_inner();
+    restore::finish_folders(to, tally.take_archived_folders(), &mut losses);
+    download.linked_files.report_missing_names(&mut losses);
     let mut done = tally.finish()?;
+    done.skipped.extend(losses.into_reasons());
     done.skipped.extend(skipped);
     Ok(done)
 }
@@ -60,6 +70,8 @@ struct Output<'a> {
     name: &'a ObjectName,
     object: Object,
     path: &'a Path,
+    /// It is `None` unless the object is that of an archive, and is restored as such.
+    archived: Option<Archived>,
 }
 
 /// What the objects of one [`get_path`] share.
@@ -71,11 +83,22 @@ struct Download<'a> {
     /// Whether links and attributes are restored.
     is_archive: bool,
     counter: ProgressCounter<'a>,
+    linked_files: LinkedFiles,
+    losses: Mutex<Losses>,
 }
 
 impl Download<'_> {
-    /// The outer error is the listing's. The inner one is that of one object, and does not stop the others.
-    fn fetch_all<'a>(
+    /// It fails only if the listing does. The failure of one object does not stop the others.
+    async fn fetch_all(&self, entries: BoxStream<'_, Result<Entry>>) -> Result<Tally> {
+        let mut outcomes = self.outcomes(entries);
+        let mut tally = Tally::default();
+        while let Some(outcome) = outcomes.try_next().await? {
+            tally.add(outcome);
+        }
+        Ok(tally)
+    }
+
+    fn outcomes<'a>(
         &'a self,
         entries: BoxStream<'a, Result<Entry>>,
     ) -> BoxStream<'a, Result<Result<Fetched>>> {
@@ -86,10 +109,10 @@ impl Download<'_> {
     async fn fetch(&self, entry: Entry) -> Result<Fetched> {
         let name = &entry.name;
         let object = self.vault.object(name).await?.ok_or_else(|| self.vault.missing(name))?;
-        let attributes = Attributes::of_object(&object);
+        let archived = Archived::of_object(&object);
         match self.destination(&entry, object.headers.contains_key(ESCAPED_HEADER)) {
-            Destination::File(path) => self.fetch_file(&entry, object, &path, attributes).await,
-            Destination::Folder(path) => create_folder(self.to, path, self.is_archive, attributes),
+            Destination::File(path) => self.fetch_file(&entry, object, &path, archived).await,
+            Destination::Folder(path) => create_folder(self.to, path, self.is_archive, archived),
             Destination::Outside => {
                 let reason = format!("{:?} is no path within the folder", name.to_string());
                 Ok(Fetched::Skipped { reason })
@@ -102,7 +125,7 @@ impl Download<'_> {
         entry: &Entry,
         object: Object,
         path: &Path,
-        attributes: Option<Attributes>,
+        archived: Option<Archived>,
     ) -> Result<Fetched> {
         let name = &entry.name;
         // The file would take the path that all objects in the folder need.
@@ -116,19 +139,29 @@ impl Download<'_> {
             )
             .hint("fetch this object alone, into a file of another name; `iono storage sync` keeps only the one that your folder has"));
         }
-        let link = attributes.filter(|attributes| attributes.is_link());
-        if link.is_some() && !self.is_archive {
+        let is_link = archived.as_ref().is_some_and(|archived| archived.attributes.is_link());
+        if is_link && !self.is_archive {
             let reason = format!("{:?} is a symbolic link, which only --archive restores", name.to_string());
             return Ok(Fetched::Skipped { reason });
         }
         let bytes = object.size();
-        let file = Output { name, object, path };
-        match link {
-            Some(attributes) => self.write_link(file, attributes).await?,
-            None if self.is_device(path) => self.write_device(file).await?,
-            None => self.write_file(file, attributes.filter(|_| self.is_archive)).await?,
+        if self.is_archive && archived.is_none() {
+            self.note(
+                path,
+                [Loss::new("the mode, owner and time", "the object was stored without --archive")],
+            );
+        }
+        let output = Output { name, object, path, archived: archived.filter(|_| self.is_archive) };
+        if !is_link && self.is_device(path) {
+            self.write_device(output).await?;
+        } else {
+            self.write_or_hard_link(output).await?;
         }
         Ok(Fetched::File { bytes })
+    }
+
+    fn note(&self, path: &Path, losses: impl IntoIterator<Item = Loss>) {
+        self.losses.lock().add(path, losses);
     }
 
     /// A rename would replace a device or a pipe, so a single object is written into it. Only a link that the user has
@@ -138,17 +171,55 @@ impl Download<'_> {
         may_be_followed && path.metadata().is_ok_and(|present| !present.is_file())
     }
 
-    async fn write_device(&self, Output { name, object, path }: Output<'_>) -> Result<()> {
+    async fn write_device(&self, Output { name, object, path, archived }: Output<'_>) -> Result<()> {
+        if archived.is_some() {
+            self.note(path, [Loss::new("the mode, owner and time", "it is a device or a pipe")]);
+        }
         let device = tokio::fs::OpenOptions::new().write(true).open(path).await;
         let device = device.or_fail(ErrorKind::Failed, format_args!("cannot write {}", path.display()))?;
         copy(self.vault, name, object, device, &|bytes| self.counter.add(bytes)).await
     }
 
+    /// Of the names of one file, only the first is fetched. One that cannot be linked to it becomes a copy.
+    async fn write_or_hard_link(&self, output: Output<'_>) -> Result<()> {
+        let linked =
+            if self.is_archive { self.linked_files.of_object(output.name, &output.object) } else { None };
+        let Some(linked) = linked else { return self.write(output).await.map(drop) };
+        let mut file = linked.lock().await;
+        file.missing_names = file.missing_names.saturating_sub(1);
+        if let Some(restored) = &file.restored {
+            match self.hard_link(restored, output.path) {
+                Ok(()) => {
+                    self.counter.add(output.object.size());
+                    return Ok(());
+                }
+                Err(error) => {
+                    self.note(output.path, [Loss::new("a hard link", format!("it is a copy: {error}"))])
+                }
+            }
+        }
+        file.restored = Some(self.write(output).await?);
+        Ok(())
+    }
+
+    fn hard_link(&self, file: &Restored, path: &Path) -> io::Result<()> {
+        let its_folder = self.folder_of(&file.path)?;
+        self.folder_of(path)?.create_hard_link(&its_folder, file)?.name(path)?;
+        Ok(())
+    }
+
+    async fn write(&self, mut output: Output<'_>) -> Result<Restored> {
+        match output.archived.take_if(|archived| archived.attributes.is_link()) {
+            Some(archived) => self.write_link(output, &archived).await,
+            None => self.write_file(output).await,
+        }
+    }
+
     async fn write_link(
         &self,
-        Output { name, object, path }: Output<'_>,
-        attributes: Attributes,
-    ) -> Result<()> {
+        Output { name, object, path, .. }: Output<'_>,
+        archived: &Archived,
+    ) -> Result<Restored> {
         let cannot_write = format!("cannot create the link {}", path.display());
         if object.size() > MAX_LINK_BYTES {
             return Err(Error::new(ErrorKind::Failed, format!("{cannot_write}: its target is too long")));
@@ -156,26 +227,41 @@ impl Download<'_> {
         let mut link_target = Vec::new();
         copy(self.vault, name, object, &mut link_target, &|bytes| self.counter.add(bytes)).await?;
         let folder = self.folder_of(path).or_fail(ErrorKind::Failed, &cannot_write)?;
-        let link = folder.create_link(&link_target, attributes).or_fail(ErrorKind::Failed, &cannot_write)?;
-        link.name(path.file_name().unwrap_or_default()).or_fail(ErrorKind::Failed, &cannot_write)
+        let (link, losses) =
+            folder.create_link(&link_target, archived).or_fail(ErrorKind::Failed, &cannot_write)?;
+        self.note(path, losses);
+        link.name(path).or_fail(ErrorKind::Failed, &cannot_write)
     }
 
     /// The file gets its name only when it is complete.
-    async fn write_file(
-        &self,
-        Output { name, object, path }: Output<'_>,
-        attributes: Option<Attributes>,
-    ) -> Result<()> {
+    async fn write_file(&self, Output { name, object, path, archived }: Output<'_>) -> Result<Restored> {
         let cannot_write = format!("cannot write {}", path.display());
         let folder = self.folder_of(path).or_fail(ErrorKind::Failed, &cannot_write)?;
-        let (unnamed, file) = folder.create_file().or_fail(ErrorKind::Failed, &cannot_write)?;
-        let mut file = tokio::fs::File::from_std(file);
-        copy(self.vault, name, object, &mut file, &|bytes| self.counter.add(bytes)).await?;
-        if let Some(attributes) = attributes {
-            attributes.apply(&file).or_fail(ErrorKind::Failed, &cannot_write)?;
+        let (unnamed, mut file) = folder.create_file().or_fail(ErrorKind::Failed, &cannot_write)?;
+        if object.headers.contains_key(holes::HEADER) {
+            self.copy_with_holes(object, &file, path).await?;
+        } else {
+            let mut writer = tokio::fs::File::from_std(file);
+            copy(self.vault, name, object, &mut writer, &|bytes| self.counter.add(bytes)).await?;
+            file = writer.into_std().await;
         }
-        file.sync_data().await.or_fail(ErrorKind::Failed, &cannot_write)?;
-        unnamed.name(path.file_name().unwrap_or_default()).or_fail(ErrorKind::Failed, &cannot_write)
+        if let Some(archived) = archived {
+            self.note(path, archived.apply(&file).or_fail(ErrorKind::Failed, &cannot_write)?);
+        }
+        tokio::fs::File::from_std(file).sync_data().await.or_fail(ErrorKind::Failed, &cannot_write)?;
+        unnamed.name(path).or_fail(ErrorKind::Failed, &cannot_write)
+    }
+
+    async fn copy_with_holes(&self, object: Object, file: &File, path: &Path) -> Result<()> {
+        let cannot_write = format!("cannot write {}", path.display());
+        let mut writer = SparseWriter::new(file, object.size()).or_fail(ErrorKind::Failed, &cannot_write)?;
+        let mut chunks = continuations::read(&self.vault.reader, object, 0..u64::MAX);
+        while let Some(chunk) = chunks.try_next().await? {
+            self.counter.add(chunk.len() as u64);
+            writer.write(chunk).await.or_fail(ErrorKind::Failed, &cannot_write)?;
+        }
+        self.note(path, writer.finish().or_fail(ErrorKind::Failed, &cannot_write)?);
+        Ok(())
     }
 
     /// Creates and opens the folder of a file. That of a single object is one that the user has named.
@@ -207,16 +293,11 @@ impl Download<'_> {
 }
 
 /// Creates a folder that is `to` or below it. An empty one has no file that would fail in its place.
-fn create_folder(
-    to: &Path,
-    path: PathBuf,
-    is_archive: bool,
-    attributes: Option<Attributes>,
-) -> Result<Fetched> {
+fn create_folder(to: &Path, path: PathBuf, is_archive: bool, archived: Option<Archived>) -> Result<Fetched> {
     let created = Folder::create(to, &path, is_archive);
     created.or_fail(ErrorKind::Failed, format_args!("cannot create the folder {}", path.display()))?;
-    Ok(match attributes.filter(|_| is_archive) {
-        Some(attributes) => Fetched::ArchivedFolder { path, attributes },
+    Ok(match archived.filter(|_| is_archive) {
+        Some(archived) => Fetched::ArchivedFolder { path, archived },
         None => Fetched::Folder,
     })
 }

@@ -1,14 +1,17 @@
 //! Finds the files of an upload, and names their objects.
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 use std::fmt::Display;
 use std::fs::Metadata;
+use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
-use ignore::gitignore::{Gitignore, GitignoreBuilder};
-use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_client::{Error, ErrorKind, Result};
 use iono_vault::ObjectName;
 
+use super::exclusions::Exclusions;
+use super::hard_links::HardLink;
+use super::losses::{Loss, Losses};
 use super::names::{self, KeyText};
 use super::uploaded::UploadOptions;
 use super::{folder_prefix, is_folder};
@@ -25,6 +28,7 @@ pub(super) struct Plan {
     pub(super) failed: Vec<String>,
     /// Whether a file was removed or renamed while its folder was read.
     pub(super) has_lost_files: bool,
+    pub(super) losses: Losses,
 }
 
 /// Something on this machine that becomes an object.
@@ -35,6 +39,18 @@ pub(super) struct Item {
     pub(super) size: u64,
     pub(super) name: ObjectName,
     pub(super) has_escaped_key: bool,
+    /// Only the item of an archive has this, and only if another item is the same file.
+    pub(super) hard_link: Option<HardLink>,
+    /// It is `None` for a folder, and for a file that has no other name on its disk.
+    shared_inode: Option<SharedInode>,
+}
+
+/// A file with several names.
+#[derive(Debug, Clone, Copy)]
+struct SharedInode {
+    /// The numbers of its device and its inode.
+    id: (u64, u64),
+    names: u64,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -46,37 +62,6 @@ pub(super) enum Kind {
     Folder,
     /// A pipe or a device, which can be read only once.
     Stream,
-}
-
-/// Patterns of paths that are left out, as in a `.gitignore` at the top of the folder.
-#[derive(Clone)]
-pub(super) struct Exclusions(Gitignore);
-
-impl Exclusions {
-    pub(super) fn new(patterns: &[String]) -> Result<Self> {
-        let mut builder = GitignoreBuilder::new(".");
-        for pattern in patterns {
-            let line = gitignore_line(pattern);
-            builder.add_line(None, &line).or_fail(ErrorKind::Usage, "a pattern to exclude is not valid")?;
-        }
-        builder.build().map(Self).or_fail(ErrorKind::Usage, "the patterns to exclude are not valid")
-    }
-
-    /// Whether a path below the folder, or a folder above that path, is left out.
-    pub(super) fn cover(&self, relative: &Path, is_folder: bool) -> bool {
-        let mut folders = relative.ancestors().skip(1).filter(|folder| !folder.as_os_str().is_empty());
-        self.0.matched(relative, is_folder).is_ignore()
-            || folders.any(|folder| self.0.matched(folder, true).is_ignore())
-    }
-}
-
-fn gitignore_line(pattern: &str) -> String {
-    // Users of tar write a path at the top in this way, which would match nothing.
-    if let Some(path) = pattern.strip_prefix("./") {
-        return format!("/{path}");
-    }
-    // In a file of patterns, a line that begins with this sign is a comment.
-    if pattern.starts_with('#') { format!("\\{pattern}") } else { pattern.to_owned() }
 }
 
 impl Plan {
@@ -119,6 +104,36 @@ impl Plan {
         plan
     }
 
+    /// Marks the items that are names of one file, and notes a loss for each file with names that are not among them.
+    pub(super) fn find_hard_links(&mut self, from: &Path) {
+        let relative = |item: &Item| item.path.strip_prefix(from).unwrap_or(&item.path).to_owned();
+        let mut positions_by_inode: HashMap<_, Vec<usize>> = HashMap::new();
+        for (position, item) in self.items.iter().enumerate() {
+            if let Some(inode) = item.shared_inode {
+                positions_by_inode.entry(inode.id).or_default().push(position);
+            }
+        }
+        let mut files: Vec<Vec<usize>> = positions_by_inode.into_values().collect();
+        files.sort();
+        for positions in files {
+            let names = positions.len();
+            let first = &self.items[positions[0]];
+            if first.shared_inode.is_some_and(|inode| inode.names > names as u64) {
+                let loss =
+                    Loss::new("a hard link", "another name of the file is not among those that are stored");
+                self.losses.add(&first.path, [loss]);
+            }
+            if names == 1 {
+                continue;
+            }
+            let first_path = relative(first);
+            for position in positions {
+                let item = &mut self.items[position];
+                item.hard_link = Some(HardLink::new(&relative(item), &first_path, names));
+            }
+        }
+    }
+
     /// Whether the folder has something for an object's key, or may have behind a link.
     pub(super) fn accounts_for(&self, key: &str) -> bool {
         let mut folders = key.match_indices('/').map(|(end, _)| &key[..end]);
@@ -142,7 +157,7 @@ impl Plan {
             return Err("another file has the key that stands for its name".to_owned());
         }
         match kind {
-            Kind::Stream => self.skipped.push(format!("{} is a special file", path.display())),
+            Kind::Stream => self.skipped.push(format!("{} is a device, a pipe or a socket", path.display())),
             Kind::Link if !is_archive => {
                 self.skipped_links.insert(key.text);
                 self.skipped
@@ -168,7 +183,10 @@ impl Item {
     ) -> Result<Self, String> {
         let name = ObjectName::new(to.bucket(), &key.text).map_err(|why| why.to_string())?;
         let size = if kind == Kind::Folder { 0 } else { metadata.len() };
-        Ok(Self { path: path.to_owned(), kind, size, name, has_escaped_key: key.is_escaped })
+        let inode = SharedInode { id: (metadata.dev(), metadata.ino()), names: metadata.nlink() };
+        let shared_inode = (matches!(kind, Kind::File | Kind::Link) && inode.names > 1).then_some(inode);
+        let has_escaped_key = key.is_escaped;
+        Ok(Self { path: path.to_owned(), kind, size, name, has_escaped_key, hard_link: None, shared_inode })
     }
 }
 

@@ -12,10 +12,13 @@ use std::path::{Path, PathBuf};
 
 use nix::errno::Errno;
 use nix::fcntl::{AT_FDCWD, AtFlags, OFlag, open, openat, renameat};
-use nix::sys::stat::{Mode, fchmod, fstat, mkdirat};
+use nix::libc::{dev_t, ino_t};
+use nix::sys::stat::{Mode, fchmod, fstat, fstatat, mkdirat};
 use nix::unistd::{UnlinkatFlags, linkat, symlinkat, unlinkat};
 
-use super::attributes::{Attributes, system_mode};
+use super::archived::Archived;
+use super::attributes::system_mode;
+use super::losses::{Loss, Losses};
 
 /// The mode of a folder before the process's mask is applied.
 const USUAL_FOLDER_MODE: u32 = 0o777;
@@ -28,7 +31,13 @@ const WRITE_FILE: OFlag = OFlag::O_WRONLY.union(OFlag::O_CLOEXEC);
 const OPEN_FILES: &str = "/proc/self/fd";
 
 /// An open folder.
-pub(super) struct Folder(OwnedFd);
+pub(super) struct Folder(File);
+
+/// A file or a symbolic link that a download has written.
+pub(super) struct Restored {
+    pub(super) path: PathBuf,
+    inode: (dev_t, ino_t),
+}
 
 /// A file or a link that has not got its name yet. It is removed if it is dropped before.
 pub(super) struct Unnamed<'a> {
@@ -65,7 +74,7 @@ impl Folder {
                 allow_writing(&opened);
             }
         }
-        Ok(Self(opened))
+        Ok(Self(opened.into()))
     }
 
     pub(super) fn create_file(&self) -> io::Result<(Unnamed<'_>, File)> {
@@ -91,29 +100,51 @@ impl Folder {
         }
     }
 
-    pub(super) fn create_link(&self, link_target: &[u8], attributes: Attributes) -> io::Result<Unnamed<'_>> {
+    /// Returns the link with what it could not be given.
+    pub(super) fn create_link(
+        &self,
+        link_target: &[u8],
+        archived: &Archived,
+    ) -> io::Result<(Unnamed<'_>, Vec<Loss>)> {
         let name = temporary_name();
         symlinkat(link_target, &self.0, name.as_str())?;
+        // No call sets the extended attributes of a link by its open folder, but this path leads there.
+        let path = PathBuf::from(format!("{OPEN_FILES}/{}/{name}", self.0.as_raw_fd()));
         let link = Unnamed { folder: self, temporary_name: name, anonymous: None };
-        attributes.apply_to_link(&self.0, &link.temporary_name)?;
+        let losses = archived.apply_to_link(&self.0, &link.temporary_name, &path)?;
+        Ok((link, losses))
+    }
+
+    /// Creates a further name for a file, which lies in `its_folder`.
+    pub(super) fn create_hard_link(&self, its_folder: &Self, file: &Restored) -> io::Result<Unnamed<'_>> {
+        let name = temporary_name();
+        linkat(&its_folder.0, file_name(&file.path), &self.0, name.as_str(), AtFlags::empty())?;
+        let link = Unnamed { folder: self, temporary_name: name, anonymous: None };
+        // Another user may have put a file of theirs in its place.
+        if link.inode()? != file.inode {
+            return Err(io::Error::other("its first name was replaced meanwhile"));
+        }
         Ok(link)
     }
 }
 
 impl Unnamed<'_> {
-    /// Replaces a file or a link that has this name.
-    pub(super) fn name(self, name: &OsStr) -> io::Result<()> {
+    /// Gives it the last part of the path as its name, and so replaces a file or a link that has this name.
+    pub(super) fn name(self, path: &Path) -> io::Result<Restored> {
+        let folder = &self.folder.0;
+        let temporary_name = self.temporary_name.as_str();
         if let Some(file) = &self.anonymous {
-            let path = format!("{OPEN_FILES}/{}", file.as_raw_fd());
-            linkat(
-                AT_FDCWD,
-                path.as_str(),
-                &self.folder.0,
-                self.temporary_name.as_str(),
-                AtFlags::AT_SYMLINK_FOLLOW,
-            )?;
+            let open_file = format!("{OPEN_FILES}/{}", file.as_raw_fd());
+            linkat(AT_FDCWD, open_file.as_str(), folder, temporary_name, AtFlags::AT_SYMLINK_FOLLOW)?;
         }
-        Ok(renameat(&self.folder.0, self.temporary_name.as_str(), &self.folder.0, name)?)
+        let inode = self.inode()?;
+        renameat(folder, temporary_name, folder, file_name(path))?;
+        Ok(Restored { path: path.to_owned(), inode })
+    }
+
+    fn inode(&self) -> io::Result<(dev_t, ino_t)> {
+        let status = fstatat(&self.folder.0, self.temporary_name.as_str(), AtFlags::AT_SYMLINK_NOFOLLOW)?;
+        Ok((status.st_dev, status.st_ino))
     }
 }
 
@@ -138,21 +169,25 @@ fn temporary_name() -> String {
     format!(".iono-{:016x}", rand::random::<u64>())
 }
 
-/// Gives folders their attributes once their files are written, since writing changes their times. Returns the failures.
-pub(super) fn finish_folders(target: &Path, mut folders: Vec<(PathBuf, Attributes)>) -> Vec<String> {
+fn file_name(path: &Path) -> &OsStr {
+    path.file_name().unwrap_or_default()
+}
+
+/// Gives folders their attributes once their files are written, since writing changes their times.
+pub(super) fn finish_folders(target: &Path, mut folders: Vec<(PathBuf, Archived)>, losses: &mut Losses) {
     // A folder's mode may shut its user out of those below it, so those come first.
     folders.sort_by(|(one, _), (other, _)| other.cmp(one));
-    let finish = |(path, attributes): (PathBuf, Attributes)| {
-        let applied = Folder::create(target, &path, true).and_then(|folder| attributes.apply(&folder.0));
-        Some(format!("the mode and time of {}: {}", path.display(), applied.err()?))
-    };
-    folders.into_iter().filter_map(finish).collect()
+    for (path, archived) in folders {
+        let applied = Folder::create(target, &path, true).and_then(|folder| archived.apply(&folder.0));
+        losses.add(&path, applied.unwrap_or_else(|error| vec![Loss::new("the mode and time", error)]));
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use std::os::unix::fs::symlink;
 
+    use super::super::attributes::Attributes;
     use super::*;
 
     #[test]
@@ -167,14 +202,36 @@ mod tests {
 
         std::fs::rename(path("real/a"), path("real/moved")).unwrap();
         symlink("../outside", path("real/a")).unwrap();
-        opened.create_file().unwrap().0.name(OsStr::new("kept")).unwrap();
+        opened.create_file().unwrap().0.name(Path::new("kept")).unwrap();
         drop(opened.create_file().unwrap());
         assert!(Folder::create(&path("target"), &path("target/a/b"), false).is_err());
         let attributes = Attributes::of_file(&path("real").metadata().unwrap());
-        let failures = finish_folders(&path("target"), vec![(path("target/a"), attributes)]);
+        let mut losses = Losses::default();
+        finish_folders(
+            &path("target"),
+            vec![(path("target/a"), Archived { attributes, xattrs: None })],
+            &mut losses,
+        );
 
+        let failures = losses.into_reasons();
         assert!(failures[0].ends_with("target/a is a symbolic link"), "{failures:?}");
         assert_eq!(path("outside").read_dir().unwrap().count(), 0);
         assert_eq!(path("real/moved").read_dir().unwrap().count(), 1);
+    }
+
+    #[test]
+    fn a_hard_link_leads_only_to_the_file_that_was_restored() {
+        let root = tempfile::tempdir().unwrap();
+        let target = root.path().join("target");
+        let folder = Folder::create(&target, &target, true).unwrap();
+        let first = folder.create_file().unwrap().0.name(&target.join("first")).unwrap();
+        let second = folder.create_hard_link(&folder, &first).unwrap().name(&target.join("second")).unwrap();
+        assert_eq!(second.inode, first.inode);
+
+        std::fs::write(root.path().join("secret"), "").unwrap();
+        std::fs::remove_file(&first.path).unwrap();
+        symlink("../secret", &first.path).unwrap();
+        assert!(folder.create_hard_link(&folder, &first).is_err());
+        assert_eq!(target.read_dir().unwrap().count(), 2);
     }
 }

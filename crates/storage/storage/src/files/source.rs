@@ -1,7 +1,6 @@
 //! Opens what an upload has found, and compares it with the object of its name.
 
-use std::collections::BTreeMap;
-use std::fs::Metadata;
+use std::fs::{File, Metadata};
 use std::io::{self, Cursor};
 use std::os::unix::ffi::OsStringExt as _;
 use std::path::Path;
@@ -11,59 +10,89 @@ use nix::fcntl::{OFlag, open, openat};
 use nix::sys::stat::Mode;
 use tokio::io::{AsyncBufRead, AsyncSeek, BufReader};
 
+use super::archived::Headers;
 use super::attributes::{self, Attributes};
+use super::losses::Loss;
 use super::names::ESCAPED_HEADER;
 use super::plan::{Item, Kind};
+use super::xattrs::{Inode, Xattrs};
+use super::{hard_links, holes};
 
 /// So much of a local file is read at a time, since each read costs a switch of threads.
 pub(crate) const FILE_BUFFER_BYTES: usize = 256 << 10;
 
-pub(super) trait Content: AsyncBufRead + AsyncSeek + Unpin + Send {}
-impl<T: AsyncBufRead + AsyncSeek + Unpin + Send> Content for T {}
+pub(super) trait Content: AsyncBufRead + AsyncSeek + Unpin + Send + Sync {}
+impl<T: AsyncBufRead + AsyncSeek + Unpin + Send + Sync> Content for T {}
 
 /// The content of an item, and the metadata that belongs to exactly that content.
 pub(super) struct Source {
     pub(super) content: Box<dyn Content>,
     pub(super) metadata: Metadata,
+    /// The headers that the item's object has to have.
+    pub(super) headers: Headers,
+    /// What the item has, and the headers lack.
+    pub(super) losses: Vec<Loss>,
 }
 
 impl Source {
     /// `from` is the file or folder that the user has named.
-    pub(super) async fn open(from: &Path, item: &Item) -> io::Result<Self> {
+    pub(super) async fn open(from: &Path, item: &Item, is_archive: bool) -> io::Result<Self> {
         let path = &item.path;
         match item.kind {
-            Kind::Folder => Ok(Self { content: Box::new(Cursor::new([])), metadata: path.metadata()? }),
+            Kind::Folder => {
+                // The folder that the user has named may be a link to one.
+                let folder = if path == from { path.canonicalize()? } else { path.clone() };
+                let source = Self::new(item, Cursor::new([]), path.metadata()?);
+                Ok(if is_archive { source.archived(item, Inode::At(&folder)) } else { source })
+            }
             Kind::Link => {
                 let target = path.read_link()?.into_os_string().into_vec();
-                Ok(Self { content: Box::new(Cursor::new(target)), metadata: path.symlink_metadata()? })
+                let source = Self::new(item, Cursor::new(target), path.symlink_metadata()?);
+                Ok(if is_archive { source.archived(item, Inode::At(path)) } else { source })
             }
-            Kind::File => {
-                let source = Self::of_file(open_below(from, path)?)?;
-                if !source.metadata.is_file() {
-                    return Err(io::Error::other("it is no regular file any more"));
-                }
-                Ok(source)
+            Kind::File => Self::of_file(item, open_below(from, path)?, is_archive),
+            Kind::Stream => {
+                let stream = tokio::fs::File::open(path).await?.into_std().await;
+                let metadata = stream.metadata()?;
+                Ok(Self::new(item, buffered(stream), metadata))
             }
-            Kind::Stream => Self::of_file(tokio::fs::File::open(path).await?.into_std().await),
         }
     }
 
-    fn of_file(file: std::fs::File) -> io::Result<Self> {
+    fn of_file(item: &Item, file: File, is_archive: bool) -> io::Result<Self> {
         let metadata = file.metadata()?;
-        let content = BufReader::with_capacity(FILE_BUFFER_BYTES, tokio::fs::File::from_std(file));
-        Ok(Self { content: Box::new(content), metadata })
+        if !metadata.is_file() {
+            return Err(io::Error::other("it is no regular file any more"));
+        }
+        if !is_archive {
+            return Ok(Self::new(item, buffered(file), metadata));
+        }
+        let has_holes = holes::has_holes(&file, &metadata)?;
+        let mut source = Self::new(item, buffered(file.try_clone()?), metadata);
+        if has_holes {
+            source.headers.insert(holes::HEADER.to_owned(), "1".to_owned());
+        }
+        Ok(source.archived(item, Inode::Open(&file)))
     }
 
-    /// The headers that the item's object has to have.
-    pub(super) fn headers(&self, item: &Item, is_archive: bool) -> BTreeMap<String, String> {
-        let mut headers = BTreeMap::new();
+    fn new(item: &Item, content: impl Content + 'static, metadata: Metadata) -> Self {
+        let mut headers = Headers::new();
         if item.has_escaped_key {
             headers.insert(ESCAPED_HEADER.to_owned(), "1".to_owned());
         }
-        if is_archive && item.kind != Kind::Stream {
-            headers.insert(attributes::HEADER.to_owned(), Attributes::of_file(&self.metadata).to_header());
+        Self { content: Box::new(content), metadata, headers, losses: Vec::new() }
+    }
+
+    /// Adds the headers that an archive has for every kind of item.
+    fn archived(mut self, item: &Item, inode: Inode<'_>) -> Self {
+        self.headers.insert(attributes::HEADER.to_owned(), Attributes::of_file(&self.metadata).to_header());
+        if let Some(link) = item.hard_link {
+            self.headers.insert(hard_links::HEADER.to_owned(), link.to_header());
         }
-        headers
+        let (xattrs, losses) = Xattrs::read(inode);
+        let (name, value) = xattrs.to_header();
+        self.headers.insert(name.to_owned(), value);
+        Self { losses, ..self }
     }
 
     /// Whether the object is of the same kind and size, so that it may have the same content.
@@ -77,9 +106,13 @@ impl Source {
     }
 }
 
+fn buffered(file: File) -> impl Content {
+    BufReader::with_capacity(FILE_BUFFER_BYTES, tokio::fs::File::from_std(file))
+}
+
 /// Follows no link below `from`, and waits for no pipe. A user could have put either in place of a file or its folder, so
 /// that the upload takes a secret, or never ends.
-pub(crate) fn open_below(from: &Path, path: &Path) -> io::Result<std::fs::File> {
+pub(crate) fn open_below(from: &Path, path: &Path) -> io::Result<File> {
     let flags = OFlag::O_NONBLOCK | OFlag::O_CLOEXEC;
     let mut opened = open(from, flags, Mode::empty())?;
     for name in path.strip_prefix(from).map_err(io::Error::other)? {

@@ -6,8 +6,9 @@ use futures::TryStreamExt as _;
 use iono_client::{Error, ErrorKind, Result};
 use iono_vault::ObjectName;
 
+use super::exclusions::Exclusions;
 use super::folder_prefix;
-use super::plan::{Exclusions, Kind, Plan};
+use super::plan::{Kind, Plan};
 use crate::listing::Entry;
 use crate::vault::Vault;
 

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use iono_client::{Error, Result};
 
 use super::Transferred;
-use super::attributes::Attributes;
+use super::archived::Archived;
 
 /// So many objects that are left out are named. The others are only counted.
 const MAX_REASONS: usize = 1_000;
@@ -21,7 +21,7 @@ pub(super) enum Fetched {
     /// A folder that still needs its attributes.
     ArchivedFolder {
         path: PathBuf,
-        attributes: Attributes,
+        archived: Archived,
     },
     Skipped {
         reason: String,
@@ -36,7 +36,7 @@ pub(super) struct Tally {
     last_failure: Option<Error>,
     /// The messages of the first failures before the last one.
     earlier_failures: Vec<String>,
-    archived_folders: Vec<(PathBuf, Attributes)>,
+    archived_folders: Vec<(PathBuf, Archived)>,
 }
 
 impl Tally {
@@ -47,9 +47,7 @@ impl Tally {
                 self.done.bytes += bytes;
             }
             Ok(Fetched::Folder) => {}
-            Ok(Fetched::ArchivedFolder { path, attributes }) => {
-                self.archived_folders.push((path, attributes))
-            }
+            Ok(Fetched::ArchivedFolder { path, archived }) => self.archived_folders.push((path, archived)),
             Ok(Fetched::Skipped { reason }) if self.done.skipped.len() < MAX_REASONS => {
                 self.done.skipped.push(reason)
             }
@@ -63,7 +61,7 @@ impl Tally {
         }
     }
 
-    pub(super) fn take_archived_folders(&mut self) -> Vec<(PathBuf, Attributes)> {
+    pub(super) fn take_archived_folders(&mut self) -> Vec<(PathBuf, Archived)> {
         std::mem::take(&mut self.archived_folders)
     }
 

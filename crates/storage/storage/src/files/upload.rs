@@ -1,6 +1,5 @@
 //! Copies a file or a folder into a vault. It sends only what the vault lacks.
 
-use std::collections::BTreeMap;
 use std::fs::Metadata;
 use std::io;
 use std::os::unix::fs::MetadataExt as _;
@@ -12,8 +11,12 @@ use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_vault::{Object, ObjectName};
 use tokio::io::AsyncSeekExt as _;
 
+use super::archived::{Headers, is_up_to_date};
+use super::exclusions::Exclusions;
+use super::losses::Losses;
 use super::new_headers::NewHeaders;
-use super::plan::{Exclusions, Item, Kind, Plan, about};
+use super::originals::{Original, Originals, Rounds};
+use super::plan::{Item, Kind, Plan, about};
 use super::source::Source;
 use super::stamps::{Stamp, Stamps};
 use super::uploaded::{Action, Step, UploadOptions, Uploaded};
@@ -37,7 +40,7 @@ pub(crate) async fn upload(
     let exclusions = Exclusions::new(&options.exclude)?;
     let metadata =
         from.metadata().or_fail(ErrorKind::Usage, format_args!("cannot read {}", from.display()))?;
-    let plan = if metadata.is_dir() {
+    let mut plan = if metadata.is_dir() {
         tokio::task::block_in_place(|| Plan::of_folder(from, to, &exclusions, options))
     } else if options.removes_others {
         let why = format!("{} is no folder", from.display());
@@ -49,26 +52,27 @@ pub(crate) async fn upload(
     if options.stop.is_cancelled() {
         return Ok(Uploaded { is_interrupted: true, ..Uploaded::default() });
     }
+    if options.archive {
+        plan.find_hard_links(from);
+    }
     let counter = ProgressCounter::new(progress, plan.items.iter().map(|item| item.size).sum());
     let mut upload = Upload::begin(vault, options, counter).await?;
     let mut surplus = Vec::new();
     if options.removes_others {
         surplus = surplus::find(vault, from, to, &plan, &exclusions).await?;
     }
-    let Plan { items, skipped, failed, has_lost_files, .. } = plan;
+    let Plan { items, skipped, failed, has_lost_files, losses, .. } = plan;
     upload.done.stored.skipped = skipped;
     upload.done.failed = failed;
     upload.has_lost_files = has_lost_files;
-    for item in &items {
-        upload.done.is_interrupted |= options.stop.is_cancelled();
-        if upload.done.is_interrupted {
-            break;
-        }
-        match upload.store(from, item).await {
-            Ok(()) => {}
-            Err(failure) if metadata.is_dir() => upload.note_failure(item, failure)?,
-            Err(failure) => return Err(failure.of_object(&item.name)),
-        }
+    upload.losses = losses;
+    let Rounds { first_names, further_names } = Rounds::of(vault, &items).await?;
+    upload.store_all(from, &first_names, metadata.is_dir()).await?;
+    if !further_names.is_empty() {
+        upload.flush().await?;
+        upload.store_all(from, &further_names, metadata.is_dir()).await?;
+        // Nothing may be removed before it is certain that these names are stored.
+        upload.flush().await?;
     }
     if metadata.is_dir() && !is_still_there(from, &metadata) {
         upload.done.failed.push(about(from, "it was moved or unmounted meanwhile"));
@@ -78,7 +82,11 @@ pub(crate) async fn upload(
     if metadata.is_dir() {
         upload.stamps.forget_removed(&format!("{}/{}", to.bucket(), folder_prefix(to))).await?;
     }
-    Ok(upload.done)
+    let mut done = upload.done;
+    done.stored.skipped.extend(upload.losses.into_reasons());
+    done.unused_patterns = options.exclude.clone();
+    done.unused_patterns.retain(|pattern| !exclusions.has_used(pattern));
+    Ok(done)
 }
 
 struct Upload<'a> {
@@ -87,12 +95,14 @@ struct Upload<'a> {
     /// A dry run has none.
     writer: Option<Writer>,
     new_headers: NewHeaders,
+    originals: Originals,
     stamps: Stamps,
     /// Whether there are checkpoints to continue from.
     has_checkpoints: bool,
     /// Whether a file was gone before it could be stored.
     has_lost_files: bool,
     counter: ProgressCounter<'a>,
+    losses: Losses,
     done: Uploaded,
 }
 
@@ -110,29 +120,76 @@ impl<'a> Upload<'a> {
             options,
             writer,
             new_headers: NewHeaders::default(),
+            originals: Originals::default(),
             stamps: Stamps::new(vault.index().pool.clone()),
             has_checkpoints: !options.resends && checkpoints::has_any(vault).await?,
             has_lost_files: false,
             counter,
+            losses: Losses::default(),
             done: Uploaded::default(),
         })
     }
 
+    async fn store_all(&mut self, from: &Path, items: &[&Item], is_folder: bool) -> Result<()> {
+        for item in items {
+            self.done.is_interrupted |= self.options.stop.is_cancelled();
+            if self.done.is_interrupted {
+                break;
+            }
+            match self.store(from, item).await {
+                Ok(()) => {}
+                Err(failure) if is_folder => self.note_failure(item, failure)?,
+                Err(failure) => return Err(failure.of_object(&item.name)),
+            }
+        }
+        Ok(())
+    }
+
     async fn store(&mut self, from: &Path, item: &Item) -> Result<(), WriteError> {
         let opened_at = now();
-        let mut source = Source::open(from, item).await.map_err(WriteError::Input)?;
+        let mut source = Source::open(from, item, self.options.archive).await.map_err(WriteError::Input)?;
+        self.losses.add(&item.path, std::mem::take(&mut source.losses));
+        if let Some(original) = self.originals.find(item, Stamp::of(&source.metadata))
+            && self.share_content(item, &source, original).await?
+        {
+            return Ok(());
+        }
         let stamp = Stamp::if_settled(&source.metadata, opened_at).filter(|_| item.kind == Kind::File);
-        let headers = source.headers(item, self.options.archive);
         // Reading a large file takes minutes, in which nothing is sent that would have to be kept.
         let stop = &self.options.stop;
         let Some(equal) = stop.run_until_cancelled(self.equal_object(item, &mut source, stamp)).await else {
             self.done.is_interrupted = true;
             return Ok(());
         };
-        match equal? {
-            Some(object) => Ok(self.keep(item, &object, headers).await?),
-            None => self.send(item, source, headers, stamp).await,
+        let Some(object) = equal? else { return self.send(item, source, stamp).await };
+        self.originals.add(item, Stamp::of(&source.metadata), Some(object.hash));
+        Ok(self.keep(item, &object, &source.headers).await?)
+    }
+
+    /// Stores a further name of a file without reading it. Returns false if the vault does not have the original.
+    async fn share_content(&mut self, item: &Item, source: &Source, original: Original) -> Result<bool> {
+        let Some(hash) = original.hash else {
+            self.done.steps.push(Step { action: Action::Update, name: item.name.clone() });
+            self.count_unsent(item, item.size);
+            return Ok(true);
+        };
+        let stored = self.vault.object(&original.name).await?;
+        let Some(shared) = stored.filter(|object| object.hash == hash) else { return Ok(false) };
+        if let Some(own) = self.resembling_object(item, source).await?
+            && own.etag == shared.etag
+        {
+            self.keep(item, &own, &source.headers).await?;
+        } else {
+            self.count_unsent(item, shared.size());
+            self.update(item, (&original.name, &shared), &source.headers).await?;
         }
+        Ok(true)
+    }
+
+    /// The item's object, if that may have the content of the source and need not be sent again.
+    async fn resembling_object(&self, item: &Item, source: &Source) -> Result<Option<Object>> {
+        let stored = if self.options.resends { None } else { self.vault.object(&item.name).await? };
+        Ok(stored.filter(|object| source.resembles(item, object)))
     }
 
     /// The item's object, if that has the content of the source. Otherwise the source is at its start again.
@@ -142,8 +199,7 @@ impl<'a> Upload<'a> {
         source: &mut Source,
         stamp: Option<Stamp>,
     ) -> Result<Option<Object>, WriteError> {
-        let stored = if self.options.resends { None } else { self.vault.object(&item.name).await? };
-        let Some(object) = stored.filter(|object| source.resembles(item, object)) else { return Ok(None) };
+        let Some(object) = self.resembling_object(item, source).await? else { return Ok(None) };
         if let Some(stamp) = stamp
             && self.stamps.has(&item.name, stamp, object.hash).await?
         {
@@ -159,25 +215,33 @@ impl<'a> Upload<'a> {
         Ok(Some(object))
     }
 
-    async fn keep(&mut self, item: &Item, object: &Object, headers: BTreeMap<String, String>) -> Result<()> {
-        self.counter.add(object.size());
-        self.count_stored(item, object.size());
+    async fn keep(&mut self, item: &Item, object: &Object, headers: &Headers) -> Result<()> {
+        self.count_unsent(item, object.size());
         self.done.unchanged += usize::from(item.kind != Kind::Folder);
-        if headers.iter().all(|(name, value)| object.headers.get(name) == Some(value)) {
+        if is_up_to_date(&object.headers, headers) {
             return Ok(());
         }
+        self.update(item, (&item.name, object), headers).await
+    }
+
+    /// Writes the item's object with the content of one that the vault has.
+    async fn update(
+        &mut self,
+        item: &Item,
+        content: (&ObjectName, &Object),
+        headers: &Headers,
+    ) -> Result<()> {
         if self.options.is_dry_run {
             self.done.steps.push(Step { action: Action::Update, name: item.name.clone() });
             return Ok(());
         }
-        self.new_headers.add(self.vault, &item.name, object, headers).await
+        self.new_headers.add(self.vault, &item.name, content, headers.clone()).await
     }
 
     async fn send(
         &mut self,
         item: &Item,
         mut source: Source,
-        headers: BTreeMap<String, String>,
         stamp: Option<Stamp>,
     ) -> Result<(), WriteError> {
         require_size(item.size, self.vault.stager.max_object_bytes())?;
@@ -197,9 +261,10 @@ impl<'a> Upload<'a> {
             self.done.steps.push(Step { action: Action::Send, name: item.name.clone() });
             self.done.sent_bytes += item.size.saturating_sub(resumed_bytes);
             self.count_stored(item, item.size);
+            self.originals.add(item, Stamp::of(&source.metadata), None);
             return Ok(());
         };
-        let object = NewObject { name: item.name.clone(), headers, resumed };
+        let object = NewObject { name: item.name.clone(), headers: source.headers, resumed };
         let taken = writer.put_until(object, source.content, &|bytes| self.counter.add(bytes), stop).await?;
         self.done.sent_bytes += taken.bytes;
         let Some(hash) = taken.hash else {
@@ -207,6 +272,7 @@ impl<'a> Upload<'a> {
             return Ok(());
         };
         self.count_stored(item, resumed_bytes + taken.bytes);
+        self.originals.add(item, Stamp::of(&source.metadata), Some(hash));
         let has_changed = |now: Metadata| Stamp::of(&now) != Stamp::of(&source.metadata);
         if item.kind == Kind::File && item.path.metadata().is_ok_and(has_changed) {
             self.done.changed_meanwhile.push(item.path.display().to_string());
@@ -215,6 +281,11 @@ impl<'a> Upload<'a> {
             self.stamps.add(&item.name, stamp, hash).await?;
         }
         Ok(())
+    }
+
+    fn count_unsent(&mut self, item: &Item, bytes: u64) {
+        self.counter.add(bytes);
+        self.count_stored(item, bytes);
     }
 
     fn count_stored(&mut self, item: &Item, bytes: u64) {
@@ -257,6 +328,9 @@ impl<'a> Upload<'a> {
             writer.flush().await?;
         }
         self.new_headers.flush(self.vault).await?;
+        for name in self.new_headers.unwritten.drain(..) {
+            self.done.failed.push(format!("{name}: another machine has changed a hard link of it meanwhile"));
+        }
         Ok(self.stamps.save().await?)
     }
 }

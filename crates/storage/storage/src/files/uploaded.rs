@@ -13,7 +13,7 @@ use super::Transferred;
 pub struct UploadOptions {
     /// Paths below the folder that are left out, as patterns of a `.gitignore`.
     pub exclude: Vec<String>,
-    /// Whether links, folders, modes, owners and times are stored too.
+    /// Whether symbolic and hard links, folders, modes, owners, times, extended attributes and holes are stored too.
     pub archive: bool,
     /// Whether the objects are removed that the folder has no file for. Excluded ones stay.
     pub removes_others: bool,
@@ -44,6 +44,9 @@ pub struct Uploaded {
     pub failed: Vec<String>,
     /// The files that changed while they were read. Their objects may mix two versions.
     pub changed_meanwhile: Vec<String>,
+    /// The patterns to exclude that have decided about no file and no object.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub unused_patterns: Vec<String>,
     /// Whether it was stopped before its end.
     pub is_interrupted: bool,
     /// What a dry run would do.
@@ -67,7 +70,7 @@ pub struct Step {
 pub enum Action {
     /// Its content is sent.
     Send,
-    /// It keeps its content, and gets another mode, owner or time.
+    /// No content is sent. It gets other attributes, or the content that the vault has for another name of its file.
     Update,
     /// It is removed.
     Remove,

@@ -44,9 +44,9 @@ fn a_link_gets_its_time_and_leaves_its_target_alone() {
 
     let of_file =
         Attributes { mode: 0o100_640, modified_seconds: -5, modified_nanoseconds: 7, ..read(&file) };
-    of_file.apply(File::open(&file).unwrap()).unwrap();
+    of_file.set_mode_and_time(File::open(&file).unwrap(), true).unwrap();
     let of_link = Attributes { modified_seconds: 1_000, ..read(&link) };
-    of_link.apply_to_link(File::open(folder.path()).unwrap(), "link").unwrap();
+    of_link.set_time_of_link(File::open(folder.path()).unwrap(), "link").unwrap();
 
     assert!(of_link.is_link());
     assert_eq!(read(&link), of_link);

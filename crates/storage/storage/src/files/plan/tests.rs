@@ -33,6 +33,37 @@ fn patterns_are_those_of_gitignore() {
 }
 
 #[test]
+fn a_pattern_is_used_once_it_has_decided_about_a_path() {
+    let patterns = ["*.tmp", "!keep.tmp", "./logs", "cache", "cache/", "*.bak"];
+    let exclusions = exclusions(&patterns);
+    for path in ["a.tmp", "keep.tmp", "logs/a", "cache"] {
+        exclusions.clone().cover(Path::new(path), false);
+    }
+    assert_eq!(patterns.map(|pattern| exclusions.has_used(pattern)), [true, true, true, true, false, false]);
+}
+
+#[test]
+fn the_names_of_one_file_get_one_id_and_a_name_elsewhere_is_a_loss() {
+    let item = |path: &str, number, names| Item {
+        path: Path::new("top").join(path),
+        kind: Kind::File,
+        size: 0,
+        name: ObjectName::new("bucket", path).unwrap(),
+        has_escaped_key: false,
+        hard_link: None,
+        shared_inode: Some(SharedInode { id: (1, number), names }),
+    };
+    let items = vec![item("a", 7, 2), item("b", 8, 3), item("c", 9, 2), item("d/a", 7, 2), item("d/b", 8, 3)];
+    let mut plan = Plan { items, ..Plan::default() };
+    plan.find_hard_links(Path::new("top"));
+
+    let link = |path, first_path| Some(HardLink::new(Path::new(path), Path::new(first_path), 2));
+    let expected = [link("a", "a"), link("b", "b"), None, link("d/a", "a"), link("d/b", "b")];
+    assert_eq!(Vec::from_iter(plan.items.iter().map(|item| item.hard_link)), expected);
+    assert!(plan.losses.into_reasons()[0].starts_with("a hard link of top/b and 1 more: "));
+}
+
+#[test]
 fn only_an_archive_has_links_and_folders() {
     let folder = tempfile::tempdir().unwrap();
     let path = |name: &str| folder.path().join(name);
