@@ -139,7 +139,7 @@ fn wanted_checksums(headers: &HeaderMap, also_algorithm: Option<&str>) -> S3Resu
     let mut algorithms: Vec<&str> = names.filter_map(|name| name.strip_prefix(checksums::PREFIX)).collect();
     // These headers have the same prefix, and are no checksums.
     algorithms.retain(|name| !["algorithm", "mode", "type"].contains(name));
-    algorithms.extend(text(headers, "x-amz-sdk-checksum-algorithm"));
+    algorithms.extend(text(headers, checksums::SDK_ALGORITHM));
     algorithms.extend(also_algorithm);
     algorithms.into_iter().map(checksums::header_of).collect()
 }

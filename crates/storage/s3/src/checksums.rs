@@ -10,6 +10,8 @@ use s3s::{S3Result, s3_error};
 pub(crate) const PREFIX: &str = "x-amz-checksum-";
 /// The header of an upload that names the checksum which each part gets.
 pub(crate) const ALGORITHM: &str = "x-amz-checksum-algorithm";
+/// The header by which an SDK names the checksum that it has computed itself.
+pub(crate) const SDK_ALGORITHM: &str = "x-amz-sdk-checksum-algorithm";
 /// The header that says whether an object's checksum is [`FULL_OBJECT`] or [`COMPOSITE`].
 pub(crate) const TYPE: &str = "x-amz-checksum-type";
 /// The checksum is that of all content.

@@ -17,6 +17,7 @@ mod errors;
 mod files;
 mod get;
 mod headers;
+mod hoisted;
 mod keys;
 mod lifecycle;
 mod links;

@@ -83,6 +83,14 @@ async fn a_page_of_another_origin_uploads_by_a_presigned_url() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_presigned_url_carries_its_headers_in_the_query() {
+    let storage = StorageNetwork::start(Network::start().await.unwrap(), 3, 3_600).await.unwrap();
+    storage.create_vault().await.unwrap();
+    let server = S3Server::start(&storage.owner).await.unwrap();
+    run(&storage, &python("s3_presigned.py", &[&server.url])).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn the_guide_to_versions_works_as_written() {
     run_page("docs/guides/s3-versions.md").await;
 }
