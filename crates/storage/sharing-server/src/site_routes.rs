@@ -33,15 +33,17 @@ pub(crate) async fn serve(sharing: Arc<Sharing>, label: String, request: Parts) 
 async fn answer(sharing: Arc<Sharing>, label: String, mut request: Parts) -> Result<Response, Failure> {
     let path = file_path(request.uri.path()).unwrap_or_default();
     let index = format!("{path}/{INDEX}");
-    let site =
-        site_store::find(&sharing.database, &label, [&path, &index, FALLBACK_PAGE, NOT_FOUND_PAGE]).await?;
+    let page = page_path(&path).unwrap_or_default();
+    let candidates = [&path, &page, &index, FALLBACK_PAGE, NOT_FOUND_PAGE];
+    let site = site_store::find(&sharing.database, &label, candidates).await?;
     let site = site.ok_or(Failure::NOT_FOUND)?;
     if site.is_removed {
         return Err(Failure::SITE_REMOVED);
     }
     sharing.slices.require_unlocked(site.vault).await?;
     let find = |path: &str| site.files.iter().find(|file| file.path == path).cloned();
-    if let Some(file) = find(&path) {
+    // As on GitHub Pages, `blog.html` comes before the folder `blog`, whose index stays at `/blog/`.
+    if let Some(file) = find(&path).or_else(|| find(&page)) {
         return Source { sharing, label, site, file }.respond(&request).await;
     }
     if find(&index).is_some() {
@@ -73,6 +75,11 @@ fn redirect_into_folder(request: &Parts) -> Response {
         None => format!("{}/", request.uri.path()),
     };
     (StatusCode::FOUND, [(LOCATION, location)]).into_response()
+}
+
+/// The page that a link without `.html` means. Generators of static sites write such links.
+fn page_path(path: &str) -> Option<String> {
+    (!path.is_empty()).then(|| format!("{path}.html"))
 }
 
 /// The file that a request's path names.

@@ -24,11 +24,12 @@ pub(crate) struct StoredSite {
 pub(crate) async fn find(
     database: &AnyPool,
     label: &str,
-    paths: [&str; 4],
+    paths: [&str; 5],
 ) -> Result<Option<StoredSite>, Refusal> {
     let mut query = sqlx::query(
         "SELECT vault, daily_traffic, is_removed, record FROM index_sites LEFT JOIN index_site_files
-         ON index_site_files.label = index_sites.label AND path IN ($2, $3, $4, $5) WHERE index_sites.label = $1",
+         ON index_site_files.label = index_sites.label AND path IN ($2, $3, $4, $5, $6)
+         WHERE index_sites.label = $1",
     )
     .bind(label.to_owned());
     for path in paths {

@@ -27,7 +27,7 @@ pub async fn remove_reported(
 ) -> Result<Removed, Refusal> {
     // The site comes first, since it can have a file at the path of somebody else's link.
     let label = label_at(database, settings, url.host_str().unwrap_or_default()).await?;
-    let no_files = [""; 4];
+    let no_files = [""; 5];
     if let Some(site) = site_store::find(database, &label, no_files).await? {
         site_store::remove(database, &label).await?;
         return Ok(Removed { kind: "site", vault: site.vault });

@@ -135,6 +135,40 @@ async fn an_application_gets_its_page_for_each_route_and_for_no_missing_script()
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_page_is_found_without_its_extension() {
+    let server = Server::start().await;
+    let paths = [
+        ".html",
+        "200.html",
+        "about.html",
+        "blog.html",
+        "blog/first.html",
+        "both.html",
+        "both/index.html",
+        "exact",
+        "exact.html",
+        "v1.2.html",
+    ];
+    let files = paths.map(|path| (path, path.as_bytes()));
+    server.sharing.publish_site(VAULT, &server.site(1, &files)).await.unwrap();
+    for (path, file) in [
+        ("/about?from=home", "about.html"),
+        ("/about.html", "about.html"),
+        ("/blog", "blog.html"),
+        ("/blog/first", "blog/first.html"),
+        ("/both", "both.html"),
+        ("/both/", "both/index.html"),
+        ("/exact", "exact"),
+        ("/v1.2", "v1.2.html"),
+        ("/about/", "200.html"),
+        ("/%00", "200.html"),
+    ] {
+        assert_eq!(server.page(path).await, (200, file.into()), "{path}");
+    }
+    assert_eq!(server.visit("/about", &[]).await.headers()["content-type"], "text/html; charset=utf-8");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn versions_switch_at_once_and_never_back() {
     let server = Server::start().await;
     let paths = Vec::from_iter((0..500).map(|number| number.to_string()));
