@@ -316,8 +316,9 @@ impl Asked {
             // A bill leaves out what another indexer has counted and not paid.
             Some(_) if period.earlier.is_inherited() => Self { rent: unknown_debt, until: claim.counted_at },
             Some(bill) => {
+                // The total of a holder that has lost its disk begins anew, and all its open rent is then new.
                 let increase =
-                    period.earlier.billed_rent.map(|billed| bill.total_rent.saturating_sub(billed));
+                    period.earlier.billed_rent.and_then(|billed| bill.total_rent.checked_sub(billed));
                 Self { rent: increase.unwrap_or(bill.rent), until: bill.counted_at }
             }
             // The debt alone can be too low, since such a holder takes its share of others' traffic for rent.

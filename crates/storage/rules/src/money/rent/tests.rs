@@ -83,6 +83,13 @@ fn a_failed_audit_costs_its_time_and_an_unanswered_one_nothing() {
 }
 
 #[test]
+fn a_holder_whose_total_has_begun_anew_gets_its_open_rent() {
+    let mut period = period(2, 2, proven(Some(20), 20));
+    period.earlier.billed_rent = Some(precise(500));
+    assert_eq!(accrue(&mut waiting(), &period, &fund(0)).rent, precise(20));
+}
+
+#[test]
 fn a_holder_bills_only_the_time_in_which_it_was_at_work() {
     assert_eq!(Presence::new(HOUR).bill(3 * DAY, 1, NOW), 0, "it was stopped");
     let mut presence = Presence::new(HOUR);
