@@ -7,6 +7,7 @@ mod crashes;
 mod faults;
 mod init;
 mod jobs;
+mod locks;
 mod losses;
 mod merging;
 mod money;

@@ -9,7 +9,7 @@ use axum::routing::{get, post};
 use axum::{Extension, Router};
 use iono_storage_api::server::{Caller, Record};
 use iono_storage_api::{
-    Acknowledgements, IndexerInfo, KnownUndoTime, MAX_BODY_BYTES, Notice, PiecesByProvider, Refusal,
+    Acknowledgements, IndexerInfo, KnownUndoTime, MAX_BODY_BYTES, Notice, PiecesByProvider, Pinning, Refusal,
     SliceCount, Snapshots, VaultState,
 };
 use iono_vault::{Signed, SignedDescriptor, SignedUndoTime, Snapshot};
@@ -40,6 +40,7 @@ pub(crate) fn routes(node: Arc<Node>) -> Router {
         .route("/v1/vaults/{vault}/promises", post(promises))
         .route("/v1/vaults/{vault}/snapshots", get(snapshots).post(add_snapshot))
         .route("/v1/vaults/{vault}/undo-time", get(undo_time).post(take_undo_time))
+        .route("/v1/vaults/{vault}/pinning", get(pinning))
         .route("/v1/vaults/{vault}/notices", get(notices).post(change_notices))
         .route("/v1/vaults/{vault}/skip-silent", post(skip_silent))
         .with_state(node)
@@ -126,6 +127,15 @@ async fn take_undo_time(
 ) -> Answer<()> {
     let managed = node.find_for(caller, id)?;
     undo::take(&managed.vault, &signed).await.map(Record)
+}
+
+async fn pinning(
+    State(node): Shared,
+    Extension(caller): Extension<Caller>,
+    Path(id): Path<B256>,
+) -> Answer<Pinning> {
+    let managed = node.find_for(caller, id)?;
+    Ok(Record(Pinning { is_active: managed.vault.index.undo.time().await?.is_locked }))
 }
 
 async fn notices(

@@ -78,15 +78,24 @@ struct Believed {
     verdict: Verdict,
 }
 
-/// Visits the holders in `states` at the same time. `head` is that of the indexer's journal.
+/// The state of the index that a round's audits go by.
+#[derive(Clone, Copy)]
+pub(crate) struct Basis {
+    /// The end of the indexer's journal.
+    pub(crate) head: Head,
+    /// See [`Commits::clearings`](crate::index::commits::Commits::clearings).
+    pub(crate) clearings: u64,
+}
+
+/// Visits the holders in `states` at the same time.
 pub(crate) async fn visit_all(
     vault: &Vault,
     states: &heartbeat::States,
-    head: Head,
+    basis: Basis,
     is_audit_round: bool,
 ) -> Result<Vec<Visit>, Refusal> {
     let visiting =
-        states.iter().map(|(provider, state)| visit(vault, *provider, state, head, is_audit_round));
+        states.iter().map(|(provider, state)| visit(vault, *provider, state, basis, is_audit_round));
     let visits: Vec<Visit> = join_all(visiting).await.into_iter().collect::<Result<_, _>>()?;
     let clock = vault.parts.settings.clock();
     vault.members.update_all(|members| silence::note_unanswered_audits(members, &visits, clock)).await?;
@@ -97,7 +106,7 @@ async fn visit(
     vault: &Vault,
     provider: u32,
     state: &HolderState,
-    head: Head,
+    Basis { head, clearings }: Basis,
     is_audit_round: bool,
 ) -> Result<Visit, Refusal> {
     let holder = vault.members.holder(provider)?;
@@ -123,6 +132,11 @@ async fn visit(
     } else {
         Attempt::new(Subject { vault, provider, holder: &holder, questions }, audited_head).run().await?
     };
+    // The index that the holder was compared with is gone, and the new one has yet to learn its copies.
+    if vault.index.commits.clearings() != clearings {
+        vault.index.unused.check_all_again();
+        return Ok(Visit::without_audit(provider, push));
+    }
     if terms::has_raised_prices(&member, state.prices) && vault.index.copies.bytes_at(provider).await? == 0 {
         vault.members.update(provider, |member| terms::take_anew(member, state.prices)).await?;
     }

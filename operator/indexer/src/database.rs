@@ -24,6 +24,7 @@ const SCHEMA: Schema = Schema {
         include_str!("journal/migration.sql"),
         include_str!("index/undo.sql"),
         iono_sharing_server::DOMAINS_SCHEMA,
+        include_str!("index/pins.sql"),
     ],
 };
 const VERSION_TABLE: VersionTable = VersionTable { name: "index_version", postgres_lock: 7420 };

@@ -7,7 +7,9 @@
 pub(crate) mod commits;
 pub(crate) mod copies;
 pub(crate) mod pieces;
+pub(crate) mod pins;
 pub(crate) mod receipts;
+mod slices;
 pub(crate) mod snapshots;
 pub(crate) mod undo;
 pub(crate) mod unused;
@@ -18,6 +20,7 @@ use sqlx::AnyPool;
 use self::commits::Commits;
 use self::copies::Copies;
 use self::pieces::Pieces;
+use self::pins::Pins;
 use self::snapshots::KnownSnapshots;
 use self::undo::UndoRecords;
 use self::unused::UnusedCopies;
@@ -27,6 +30,7 @@ pub(crate) struct Index {
     pub(crate) snapshots: KnownSnapshots,
     pub(crate) pieces: Pieces,
     pub(crate) copies: Copies,
+    pub(crate) pins: Pins,
     pub(crate) undo: UndoRecords,
     pub(crate) unused: UnusedCopies,
 }
@@ -38,6 +42,7 @@ impl Index {
             snapshots: KnownSnapshots::new(vault, database.clone()),
             pieces: Pieces::new(vault, database.clone()),
             copies: Copies::new(vault, database.clone()),
+            pins: Pins::new(vault, database.clone()),
             undo: UndoRecords::new(vault, database.clone()),
             unused: UnusedCopies::new(vault, database.clone()),
         }

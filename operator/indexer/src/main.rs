@@ -35,6 +35,7 @@ mod naming;
 mod node;
 mod parts;
 mod pay;
+mod pins;
 mod placement;
 mod progress;
 mod repair;

@@ -48,12 +48,12 @@ impl ManagedVault {
         if self.mandate.is_dismissed() {
             return Err(Code::Forbidden.because("it does not manage the vault's fund"));
         }
-        // Only new data needs the deposit. A removal or a snapshot adds none, and a repeated commit has been accepted.
+        // Only new data needs the collateral. A removal or a snapshot adds none, and a repeated commit has been accepted.
         let commits = &self.vault.index.commits;
         let adds_data =
             commits.head().await?.number < head.number && !commits.new_slices(&commit).await?.is_empty();
         if adds_data {
-            self.payments.deposit.require_funded().await?;
+            self.payments.collateral.require_funded().await?;
         }
         self.journal.append(signed, &commit, head).await
     }

@@ -9,10 +9,10 @@
 //! Right after that, [`payout`] sends each holder that has answered the round's heartbeat a statement of all that it has
 //! earned, with a voucher for as much as the fund has money for. The holder redeems vouchers on the chain by itself.
 //!
-//! [`terms`] sets a holder's prices and the time from which it earns. [`fee`] is the indexer's own pay, and [`deposit`]
+//! [`terms`] sets a holder's prices and the time from which it earns. [`fee`] is the indexer's own pay, and [`collateral`]
 //! is money that stays reserved without being owed.
 
-pub(crate) mod deposit;
+pub(crate) mod collateral;
 pub(crate) mod fee;
 mod payout;
 mod rent;
@@ -24,7 +24,7 @@ use std::sync::Arc;
 use iono_storage_api::{FundView, Refusal};
 use iono_storage_rules::holders::Visit;
 
-use self::deposit::Deposit;
+use self::collateral::Collateral;
 use self::fee::IndexerFee;
 use self::rent::Counted;
 use crate::heartbeat::States;
@@ -35,19 +35,19 @@ use crate::vault::Vault;
 pub(crate) struct Payments {
     vault: Arc<Vault>,
     pub(crate) fee: IndexerFee,
-    pub(crate) deposit: Deposit,
+    pub(crate) collateral: Collateral,
 }
 
 impl Payments {
     pub(crate) async fn load(vault: Arc<Vault>) -> Result<Self, Refusal> {
         Ok(Self {
             fee: IndexerFee::load(Arc::clone(&vault)).await?,
-            deposit: Deposit::new(Arc::clone(&vault)),
+            collateral: Collateral::new(Arc::clone(&vault)),
             vault,
         })
     }
 
-    /// Pays rent and traffic in an audit round, and then tops the deposits up.
+    /// Pays rent and traffic in an audit round, and then tops the collateral up.
     pub(crate) async fn settle_after_audit(
         &self,
         view: &mut FundView,
@@ -63,7 +63,7 @@ impl Payments {
         let rent = rent::count(&self.vault, view, states, visits).await?;
         let paid = self.count_traffic_and_pay(view, states, &senders, rent).await;
         rent::begin_retentions(&self.vault, view, visits, offered_commit).await?;
-        self.deposit.top_up(view).await?;
+        self.collateral.top_up(view).await?;
         paid
     }
 

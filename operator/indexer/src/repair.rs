@@ -8,10 +8,12 @@ use alloy::primitives::B256;
 use bytes::Bytes;
 use iono_storage_api::{Code, Refusal, Sources as _, read_piece};
 use iono_storage_rules::holders::repair::{missing_copies, targets, wanted_copies};
+use iono_storage_rules::pins::occupied_holders;
 use iono_telemetry::fail_point;
 use iono_vault::{DATA_SHARDS, Piece, Slice};
 
 pub(crate) use self::pass::Pass;
+use crate::index::copies::PlacedCopy;
 use crate::vault::Vault;
 
 /// After this time a vault's repair pauses, so that heartbeats and rent have their turn.
@@ -42,9 +44,19 @@ async fn repair_slice(vault: &Vault, root: B256) -> Result<(), Refusal> {
         let message = format!("slice {} has fewer than six shards", slice.piece.root);
         return Err(Code::Unavailable.because(message));
     }
-    let holders_of_slice: Vec<u32> = copies.iter().map(|copy| copy.provider).collect();
+    let is_pinned = vault.index.pins.contains(root).await?;
+    let holders_of_slice = if is_pinned && !slice.shards.is_empty() {
+        occupied_holders(&holders_by_shard(&slice, &copies, &vault.members.counted()))
+    } else {
+        copies.iter().map(|copy| copy.provider).collect()
+    };
     let mut targets = targets(&members, &holders_of_slice, slice.pieces()[0].size, &mut rand::rng());
     targets.retain(|provider| !vault.members.is_failing(*provider));
+    // A holder that does not pin would delete the copy after a week, and fail its audit before that.
+    if is_pinned {
+        let pinning_holders = vault.index.pins.pinning_holders.lock();
+        targets.retain(|provider| pinning_holders.contains(provider));
+    }
     for (piece_number, piece) in slice.pieces().iter().enumerate() {
         let holders: Vec<u32> =
             copies.iter().filter(|copy| copy.root == piece.root).map(|copy| copy.provider).collect();
@@ -54,6 +66,15 @@ async fn repair_slice(vault: &Vault, root: B256) -> Result<(), Refusal> {
         }
     }
     Ok(())
+}
+
+/// For each shard, those of the `counted` holders that have it.
+fn holders_by_shard(slice: &Slice, copies: &[PlacedCopy], counted: &[u32]) -> Vec<Vec<u32>> {
+    let holders_of = |shard: &Piece| {
+        let of_shard = copies.iter().filter(|copy| copy.root == shard.root);
+        of_shard.map(|copy| copy.provider).filter(|provider| counted.contains(provider)).collect()
+    };
+    slice.shards.iter().map(holders_of).collect()
 }
 
 /// Reads a piece and gives it to the first `missing` of the `targets` that take it. Each that is tried leaves the list.

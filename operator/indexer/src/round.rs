@@ -5,7 +5,6 @@
 //! holders and counts rent.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering::SeqCst;
 use std::time::{Duration, Instant};
 
 use iono_storage_api::{Code, FundView, Refusal};
@@ -20,7 +19,7 @@ use crate::pay::terms;
 use crate::placement::{recruit, release, roster};
 use crate::standby::RentWatch;
 use crate::vault::Vault;
-use crate::{audit, repair, surplus, undo};
+use crate::{audit, pins, repair, surplus, undo};
 
 /// For this time after a registration the RPC may not show the fund's new manager yet, so each round looks again.
 const RPC_LAG: Duration = Duration::from_secs(600);
@@ -92,22 +91,24 @@ impl Rounds {
         }
 
         let were_silent = vault.members.providers_where(|member| member.is_silent);
-        let states = self.send_heartbeats(view.as_ref()).await?;
+        let mut states = self.send_heartbeats(view.as_ref()).await?;
         let head = match managed.journal.current_head().await {
             Ok(head) => head,
             Err(refusal) => return outcome.and(Err(refusal)),
         };
-        if vault.has_forgotten_terms.load(SeqCst) {
+        let basis = audit::Basis { head, clearings: vault.index.commits.clearings() };
+        if vault.index.commits.must_forget_terms().await? {
             terms::forget(vault).await?;
-            vault.has_forgotten_terms.store(false, SeqCst);
+            vault.index.commits.set_must_forget_terms(false).await?;
             self.schedule.make_audits_due();
         }
         if let Some(view) = &view {
-            let answering: Vec<u32> = states.keys().copied().collect();
-            outcome = outcome.and(undo::spread(vault, &answering).await);
-            outcome = outcome.and(vault.index.undo.age_notices(view.now).await);
+            outcome = outcome.and(self.follow_undo_time(&mut states, view.now).await);
         }
-        let visits = audit::visit_all(vault, &states, head, is_audit_round).await?;
+        let visits = audit::visit_all(vault, &states, basis, is_audit_round).await?;
+        if visits.iter().any(Visit::has_answered_audit) && vault.index.undo.time().await?.is_locked {
+            outcome = outcome.and(vault.index.pins.want_restorable(vault.descriptor().replicas).await);
+        }
         if is_audit_round {
             managed.progress.note_settled(registration);
             // A new vault tries again in each round, until enough holders have taken it.
@@ -200,6 +201,17 @@ impl Rounds {
         }
         terms::learn(vault, &states, view).await?;
         Ok(states)
+    }
+
+    /// Passes the undo time on, and has the index follow it. A holder that may have missed a lock leaves `states`: it
+    /// deletes expired pieces as soon as their rent is paid, so it has to hear of the lock first.
+    async fn follow_undo_time(&self, states: &mut States, now: u64) -> Result<(), Refusal> {
+        let vault = self.vault();
+        let answering: Vec<u32> = states.keys().copied().collect();
+        let uninformed = undo::spread(vault, &answering).await?;
+        states.retain(|provider, _| !uninformed.contains(provider));
+        pins::follow_lock(vault, &answering).await?;
+        vault.index.undo.age_notices(now).await
     }
 
     async fn repair(&mut self, counted_holders: Vec<u32>) -> Result<(), Refusal> {

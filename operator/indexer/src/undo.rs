@@ -1,53 +1,70 @@
 //! Enforces a vault's undo time, and keeps its record at all holders, where the next indexer finds it.
 
 use futures::future::join_all;
-use iono_storage_api::{Code, Holder, Refusal};
+use iono_storage_api::{Code, KnownUndoTime, Refusal};
+use iono_storage_rules::pins::has_been_locked;
 use iono_storage_rules::undo::{needs_notices, newest, require_unlocked};
-use iono_vault::{Commit, Signed, SignedUndoTime};
+use iono_vault::{Commit, Signed, SignedUndoTime, UndoTime};
 
+use crate::pins;
 use crate::vault::Vault;
-
-/// A holder that knows undo times, and the record that it has.
-struct Answer {
-    holder: Holder,
-    signed: Option<SignedUndoTime>,
-}
 
 /// Takes the owner's record, and passes it on. A holder that misses it gets it in the next audit round.
 pub(crate) async fn take(vault: &Vault, signed: &SignedUndoTime) -> Result<(), Refusal> {
     signed.verify(&vault.signed_descriptor(), vault.parts.market.book)?;
     vault.index.undo.keep_time(signed).await?;
-    spread(vault, &vault.members.providers_where(|member| !member.is_silent)).await
+    spread(vault, &vault.members.providers_where(|member| !member.is_silent)).await.map(drop)
 }
 
-/// Gives the index and these holders the latest record that any of them has.
-pub(crate) async fn spread(vault: &Vault, providers: &[u32]) -> Result<(), Refusal> {
+/// Gives the index and these holders the latest record that any of them has. Returns those that may have missed a lock
+/// or its end.
+pub(crate) async fn spread(vault: &Vault, providers: &[u32]) -> Result<Vec<u32>, Refusal> {
     let answers = join_all(providers.iter().map(|provider| ask(vault, *provider))).await;
-    let mut answers: Vec<Answer> = answers.into_iter().flatten().collect();
-    learn(vault, answers.iter().filter_map(|answer| answer.signed.clone()).collect()).await?;
-    let Some(latest) = vault.index.undo.signed_time().await? else { return Ok(()) };
-    answers.retain(|answer| answer.signed.as_ref() != Some(&latest));
-    let requests: Vec<_> = answers.iter().map(|answer| answer.holder.give_undo_time(&latest)).collect();
-    for refusal in join_all(requests).await.into_iter().filter_map(Result::err) {
-        tracing::debug!(vault = %vault.id, %refusal, "a holder did not take the undo time");
+    let shown = answers.iter().filter_map(|answer| answer.as_ref().ok()?.as_ref()?.signed.clone());
+    learn(vault, shown.collect()).await?;
+    let Some(latest) = vault.index.undo.signed_time().await? else { return Ok(Vec::new()) };
+    let mut requests = Vec::new();
+    for (provider, answer) in providers.iter().zip(answers) {
+        requests.push(give_if_lacking(vault, *provider, answer, &latest));
     }
-    Ok(())
+    let mut uninformed = Vec::new();
+    for (provider, outcome) in providers.iter().zip(join_all(requests).await) {
+        if let Err(refusal) = outcome {
+            tracing::debug!(vault = %vault.id, provider, %refusal, "a holder did not take the undo time");
+            uninformed.push(*provider);
+        }
+    }
+    Ok(if has_been_locked(latest.time) { uninformed } else { Vec::new() })
+}
+
+/// Whether a holder may disagree with the undo time `time` about which slices are pinned.
+pub(crate) async fn may_disagree(vault: &Vault, provider: u32, time: UndoTime) -> bool {
+    if !has_been_locked(time) {
+        return false;
+    }
+    match ask(vault, provider).await {
+        Ok(Some(known)) => known.signed.is_none_or(|signed| signed.time != time),
+        Ok(None) => false,
+        Err(_) => true,
+    }
 }
 
 /// Keeps the latest of the records that holders have shown, if it is later than the index's own.
 pub(crate) async fn learn(vault: &Vault, mut shown: Vec<SignedUndoTime>) -> Result<(), Refusal> {
     let own_revision = vault.index.undo.time().await?.revision;
     shown.retain(|signed| signed.time.revision > own_revision);
-    match newest(shown, &vault.signed_descriptor(), vault.parts.market.book) {
-        Some(later) => vault.index.undo.keep_time(&later).await,
-        None => Ok(()),
+    if let Some(later) = newest(shown, &vault.signed_descriptor(), vault.parts.market.book) {
+        vault.index.undo.keep_time(&later).await?;
     }
+    // This comes before the holders hear that a lock has ended. An audit would otherwise miss their pinned copies.
+    pins::unpin_outdated(vault).await
 }
 
-/// Fails with [`Code::Forbidden`] if the vault is locked, or the commit frees a slice too early.
+/// Fails with [`Code::Forbidden`] if the vault is locked, or the commit breaks the undo time.
 pub(crate) async fn admit(vault: &Vault, commit: &Commit) -> Result<(), Refusal> {
-    let time = vault.index.undo.time().await?;
+    let Some(SignedUndoTime { time, .. }) = vault.index.undo.signed_time().await? else { return Ok(()) };
     require_unlocked(time)?;
+    refuse_freed(vault, commit).await?;
     if !needs_notices(time) {
         return Ok(());
     }
@@ -74,8 +91,32 @@ pub(crate) async fn admit_page(vault: &Vault, page: &[Signed<Commit>]) -> Result
     Ok(())
 }
 
-async fn ask(vault: &Vault, provider: u32) -> Option<Answer> {
-    let holder = vault.members.holder(provider).ok()?;
-    let known = holder.undo_time().await.ok()??;
-    Some(Answer { holder, signed: known.signed })
+/// Fails with [`Code::Forbidden`] if the commit adds what the journal has freed. A thief could otherwise give a freed
+/// slice a false record, in whose place no lock could pin the true one.
+async fn refuse_freed(vault: &Vault, commit: &Commit) -> Result<(), Refusal> {
+    for slice in vault.index.commits.new_slices(commit).await? {
+        if vault.index.pins.overlaps_freed(&slice).await? {
+            return Err(Code::Forbidden.because("the commit adds a slice that has been freed"));
+        }
+    }
+    Ok(())
+}
+
+/// A holder of 0.3.0 knows no undo times, and answers `None`.
+async fn ask(vault: &Vault, provider: u32) -> Result<Option<KnownUndoTime>, Refusal> {
+    vault.members.holder(provider)?.undo_time().await
+}
+
+async fn give_if_lacking(
+    vault: &Vault,
+    provider: u32,
+    answer: Result<Option<KnownUndoTime>, Refusal>,
+    latest: &SignedUndoTime,
+) -> Result<(), Refusal> {
+    match answer? {
+        Some(known) if known.signed.as_ref() != Some(latest) => {
+            vault.members.holder(provider)?.give_undo_time(latest).await
+        }
+        _ => Ok(()),
+    }
 }

@@ -1,7 +1,6 @@
 //! What the indexer knows of one vault. Every job works on this, and none is done here.
 
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
 
 use alloy::primitives::B256;
 use iono_storage_api::{FundView, Refusal};
@@ -18,9 +17,6 @@ pub(crate) struct Vault {
     pub(crate) parts: Arc<Parts>,
     pub(crate) members: Members,
     pub(crate) index: Index,
-    /// The holders' accounts were begun anew, perhaps by a request. A round may have written its older copies over
-    /// that, so the next one does it again.
-    pub(crate) has_forgotten_terms: AtomicBool,
     descriptor: Mutex<SignedDescriptor>,
 }
 
@@ -31,7 +27,6 @@ impl Vault {
             id,
             members: Members::load(id, parts.database.clone(), parts.dialer.clone()).await?,
             index: Index::new(id, &parts.database),
-            has_forgotten_terms: AtomicBool::new(false),
             descriptor: Mutex::new(signed),
             parts,
         })

@@ -11,8 +11,8 @@ use axum::{Extension, Json, Router};
 use iono_metered::DrainState;
 use iono_storage_api::server::{Caller, Record};
 use iono_storage_api::{
-    Attach, Bill, Code, GRANT_HEADER, HolderState, KnownUndoTime, MAX_BODY_BYTES, Offer, PAGE_ITEMS, Promise,
-    Refusal, SignedStatement, Snapshots, read_grant,
+    Attach, Bill, Code, GRANT_HEADER, HolderState, KnownUndoTime, MAX_BODY_BYTES, Offer, PAGE_ITEMS, Pinning,
+    Promise, Refusal, SignedStatement, Snapshots, read_grant,
 };
 use iono_storage_rules::money::ledger::Payment;
 use iono_time::unix_now;
@@ -67,6 +67,7 @@ pub(crate) fn routes(node: Arc<Node>) -> Router {
         .route("/v1/vaults/{vault}/promises", post(promise))
         .route("/v1/vaults/{vault}/snapshots", get(snapshots).post(take_snapshots))
         .route("/v1/vaults/{vault}/undo-time", get(undo_time).post(take_undo_time))
+        .route("/v1/vaults/{vault}/pinning", get(pinning))
         .route("/v1/vaults/{vault}/releases", post(release))
         .route("/v1/vaults/{vault}/vouchers", post(pay))
         .route("/v1/vaults/{vault}/bill", get(bill))
@@ -187,7 +188,17 @@ async fn take_undo_time(
     Record(offered): Record<SignedUndoTime>,
 ) -> Answer<()> {
     let vault = Vault::load_for(&node.parts.database, caller, id).await?;
-    undo::take(&node.parts, &vault, offered).await.map(Record)
+    undo::take(&node.parts, &vault, offered).await?;
+    expiry::start_retention(&node.parts, id, vault.account.estimated_now(unix_now())).await.map(Record)
+}
+
+async fn pinning(
+    State(node): Shared,
+    Extension(caller): Extension<Caller>,
+    Path(id): Path<B256>,
+) -> Answer<Pinning> {
+    let vault = Vault::load_for(&node.parts.database, caller, id).await?;
+    Ok(Record(Pinning { is_active: vault.undo_time().is_locked }))
 }
 
 async fn roots(

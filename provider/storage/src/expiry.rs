@@ -6,6 +6,7 @@ use iono_storage_rules::expiry::{Disuse, Fate, Marks, UnusedPiece};
 use sqlx::SqliteConnection;
 
 use crate::parts::Parts;
+use crate::pins;
 use crate::vault::Vault;
 
 /// Pieces that are looked at in one transaction.
@@ -25,14 +26,18 @@ pub(crate) async fn remove_expired(parts: &Parts, vault: B256, view: &FundView) 
     let now = view.now;
     let Vault { account, prices, billed_bytes, .. } = Vault::load(&parts.database, vault).await?;
     let settled_until = account.settled_until(prices.storage, billed_bytes, view);
+    let mut writing = database::write(&parts.database).await?;
+    // The lock may be from before an upgrade, or have come at the same time as a commit.
+    pins::pin_if_locked(&mut writing, vault).await?;
     sqlx::query(
         "UPDATE pieces SET unused_since = ?
          WHERE vault = ? AND unused_since IS NULL AND (is_freed OR is_released OR NOT is_committed)",
     )
     .bind(database::integer(now))
     .bind(&vault[..])
-    .execute(&parts.database)
+    .execute(&mut *writing)
     .await?;
+    writing.commit().await?;
     let mut after = None;
     loop {
         let mut writing = database::write(&parts.database).await?;

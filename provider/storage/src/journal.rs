@@ -13,9 +13,9 @@ use iono_vault::{Commit, Custody, Head, Piece, PublicKey, Signed, Slice, decode,
 use sqlx::{SqliteConnection, SqlitePool};
 
 pub(crate) use self::promises::Asker;
-use crate::admission;
 use crate::parts::Parts;
 use crate::vault::Vault;
+use crate::{admission, pins};
 
 /// A commit that the vault has signed.
 struct CheckedCommit {
@@ -78,6 +78,10 @@ pub(crate) async fn append(
 
     let mut writing = database::write(&parts.database).await?;
     store(&mut writing, vault.id, &checked).await?;
+    // A holder that was away gets the commits from before a lock only now.
+    if vault.undo_time().is_locked {
+        pins::pin_if_locked(&mut writing, vault.id).await?;
+    }
     let mut pieces = Vec::new();
     for piece in last.commit.added.iter().flat_map(Slice::pieces) {
         if has_intact_row(&mut writing, vault.id, piece.root).await? && parts.files.has(vault.id, piece.root)
@@ -102,7 +106,7 @@ async fn store(
         match Place::of(next.commit.previous, present) {
             Place::Next => {
                 insert(writing, vault, &next.signed, next.head).await?;
-                name_and_free_pieces(writing, vault, &next.commit).await?;
+                name_and_free_pieces(writing, vault, next).await?;
                 present = next.head;
             }
             Place::Gap => {
@@ -200,7 +204,7 @@ async fn insert(
 async fn name_and_free_pieces(
     writing: &mut SqliteConnection,
     vault: B256,
-    commit: &Commit,
+    CheckedCommit { commit, head, .. }: &CheckedCommit,
 ) -> Result<(), Refusal> {
     for slice in &commit.added {
         for piece in slice.pieces() {
@@ -219,8 +223,10 @@ async fn name_and_free_pieces(
     }
     for root in &commit.freed {
         sqlx::query(
-            "UPDATE named_pieces INDEXED BY pieces_of_slices SET is_freed = 1 WHERE vault = ? AND slice = ?",
+            "UPDATE named_pieces INDEXED BY pieces_of_slices SET is_freed = 1, freed_by = ?
+             WHERE vault = ? AND slice = ? AND NOT is_freed",
         )
+        .bind(integer(head.number))
         .bind(&vault[..])
         .bind(&root[..])
         .execute(&mut *writing)

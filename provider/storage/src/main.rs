@@ -32,6 +32,7 @@ mod files;
 mod journal;
 mod node;
 mod parts;
+mod pins;
 mod prizes;
 mod receipts;
 mod recheck;

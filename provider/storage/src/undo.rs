@@ -7,6 +7,7 @@ use iono_storage_api::{Code, Refusal, database};
 use iono_vault::{SignedUndoTime, encode};
 
 use crate::parts::Parts;
+use crate::pins;
 use crate::vault::Vault;
 
 /// Keeps the record if it is later than the holder's own.
@@ -20,6 +21,11 @@ pub(crate) async fn take(parts: &Parts, vault: &Vault, offered: SignedUndoTime) 
             .bind(&vault.id[..])
             .execute(&mut *writing)
             .await?;
+        if offered.time.is_locked {
+            pins::pin_if_locked(&mut writing, vault.id).await?;
+        } else {
+            pins::unpin(&mut writing, vault.id).await?;
+        }
     }
     Ok(writing.commit().await?)
 }

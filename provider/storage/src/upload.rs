@@ -18,7 +18,7 @@ use tokio::time::timeout;
 
 use crate::parts::Parts;
 use crate::vault::Vault;
-use crate::{admission, expiry};
+use crate::{admission, expiry, pins};
 
 /// Uploads at the same time. Each takes a thread and some memory.
 const MAX_UPLOADS: usize = 128;
@@ -73,6 +73,9 @@ impl Uploads {
         let forwarding = self.forward(id, &signed, piece, later_holders, for_next);
         let (stored, later_statements) = tokio::join!(storing, forwarding);
         stored?;
+        if vault.undo_time().is_locked {
+            pins::pin_repaired(&parts.database, id, piece.root).await?;
+        }
         fail_point("storage.after_piece");
         metrics::counter!("iono_storage_received_bytes_total").increment(piece.size.into());
 

@@ -19,6 +19,7 @@ const SCHEMA: Schema = Schema {
         include_str!("scrub.sql"),
         include_str!("expiry.sql"),
         include_str!("undo.sql"),
+        include_str!("pins.sql"),
     ],
 };
 

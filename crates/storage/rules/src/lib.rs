@@ -9,6 +9,7 @@ pub mod holders;
 pub mod journal;
 pub mod money;
 pub mod payroll;
+pub mod pins;
 pub mod scrub;
 pub mod snapshot;
 pub mod standby;

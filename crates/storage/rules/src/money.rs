@@ -19,6 +19,7 @@ pub mod limit;
 pub mod outlook;
 pub mod rent;
 pub mod shortage;
+pub mod top_up;
 
 #[cfg(test)]
 pub(crate) mod fixtures;

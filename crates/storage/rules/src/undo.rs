@@ -10,6 +10,8 @@ use alloy::primitives::{Address, B256};
 use iono_storage_api::{Code, Notice, Refusal};
 use iono_vault::{RETENTION, SignedDescriptor, SignedUndoTime, UndoTime};
 
+use crate::pins::locked_at;
+
 /// The seconds after which a notice is due. Holders keep the slice for the rest of the undo time once it is freed.
 #[must_use]
 pub fn notice_seconds(time: UndoTime) -> u64 {
@@ -25,8 +27,7 @@ pub fn needs_notices(time: UndoTime) -> bool {
 /// Refuses a request of the vault's own keys while its owner has locked them out.
 pub fn require_unlocked(time: UndoTime) -> Result<(), Refusal> {
     if time.is_locked {
-        return Err(Code::Forbidden
-            .because("the vault is locked until `iono storage unlock`; its owner reads it with `get --at`"));
+        return Err(Code::Forbidden.because("the vault is locked; only its owner reads it, with `get --at`"));
     }
     Ok(())
 }
@@ -34,8 +35,10 @@ pub fn require_unlocked(time: UndoTime) -> Result<(), Refusal> {
 /// The earliest Unix time of which the vault still has all data.
 #[must_use]
 pub fn earliest_time(time: UndoTime, unix_now: u64) -> u64 {
-    let promised = unix_now.saturating_sub(time.seconds()).max(time.kept_since);
-    promised.min(unix_now.saturating_sub(RETENTION))
+    // Nothing is deleted after a lock.
+    let end = locked_at(time).map_or(unix_now, |locked_at| locked_at.min(unix_now));
+    let promised = end.saturating_sub(time.seconds()).max(time.kept_since);
+    promised.min(end.saturating_sub(RETENTION))
 }
 
 /// The undo time with another number of days.

@@ -24,7 +24,7 @@ use tokio::time::Instant;
 use crate::billing::{Bill, SignedStatement};
 use crate::meter::{Meter, Reading};
 use crate::optional;
-use crate::types::{Attach, HolderState, KnownUndoTime, Offer, Promise, Snapshots};
+use crate::types::{Attach, HolderState, KnownUndoTime, Offer, Pinning, Promise, Snapshots};
 
 /// The header that has the signed grant of an upload, in Base64.
 pub const GRANT_HEADER: &str = "iono-grant";
@@ -131,6 +131,11 @@ impl Holder {
     /// Gives it an undo time, which it keeps unless it has a later one.
     pub async fn give_undo_time(&self, signed: &SignedUndoTime) -> Result<(), Refusal> {
         self.peer.post(&self.path("/undo-time"), signed, PATIENCE).await
+    }
+
+    /// Whether it pins freed pieces, or `None` if it is a holder of 0.4.0, which deletes them in spite of a lock.
+    pub async fn pinning(&self) -> Result<Option<Pinning>, Refusal> {
+        optional::send(self.peer.request(Method::GET, &self.path("/pinning")), PATIENCE).await
     }
 
     /// A page of the roots of its pieces that are not known to be damaged, in their order: those in use, or those that

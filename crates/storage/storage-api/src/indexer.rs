@@ -12,8 +12,8 @@ use serde::de::DeserializeOwned;
 
 use crate::optional;
 use crate::types::{
-    Acknowledgements, IndexerInfo, KnownUndoTime, Notice, NoticeChange, PiecesByProvider, SliceCount,
-    Snapshots, VaultState,
+    Acknowledgements, IndexerInfo, KnownUndoTime, Notice, NoticeChange, PiecesByProvider, Pinning,
+    SliceCount, Snapshots, VaultState,
 };
 
 /// Longest time for a request that changes something. The indexer may wait for holders meanwhile.
@@ -84,6 +84,11 @@ impl Indexer {
     /// Gives it an undo time, which it keeps and passes on to the holders unless it has a later one.
     pub async fn give_undo_time(&self, signed: &SignedUndoTime) -> Result<(), Refusal> {
         self.post("/undo-time", signed).await
+    }
+
+    /// Whether it pins freed slices, or `None` if it is an indexer of 0.4.0, which neither repairs nor pays for them.
+    pub async fn pinning(&self) -> Result<Option<Pinning>, Refusal> {
+        self.get_if_served("/pinning").await
     }
 
     /// A page of its notices, in the order of their slices.

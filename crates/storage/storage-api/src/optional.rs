@@ -1,4 +1,4 @@
-//! Requests that holders and indexers of 0.3.0 do not know.
+//! Requests that older holders and indexers do not know.
 
 use std::time::Duration;
 

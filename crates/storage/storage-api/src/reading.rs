@@ -196,6 +196,8 @@ fn common_cause(codes: &[Code]) -> Code {
         Code::Forbidden
     } else if codes.contains(&Code::Unpaid) {
         Code::Unpaid
+    } else if !codes.is_empty() && codes.iter().all(|code| *code == Code::UnknownPiece) {
+        Code::UnknownPiece
     } else {
         Code::Unavailable
     }

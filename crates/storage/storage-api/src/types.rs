@@ -188,6 +188,13 @@ pub struct KnownUndoTime {
     pub signed: Option<SignedUndoTime>,
 }
 
+/// The answer of a holder or an indexer that can pin: it keeps a locked vault's freed slices in use.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+pub struct Pinning {
+    /// Whether it does that now, because it knows the vault to be locked.
+    pub is_active: bool,
+}
+
 /// The vault's word to its indexer that no object uses a slice any more. The slice's undo time runs from then on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Notice {

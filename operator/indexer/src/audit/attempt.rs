@@ -14,6 +14,7 @@ use tokio::time::{Instant, timeout};
 
 use super::{MAX_AUDIT_TIME, Subject, absence, unused};
 use crate::index::copies::LAST_ROOT;
+use crate::{pins, undo};
 
 /// Each piece that fails adds a sample to the audit, up to this number.
 const MAX_SAMPLES: u64 = 512;
@@ -96,6 +97,7 @@ impl<'a> Attempt<'a> {
         let mut verdict = Verdict::Passed;
         let mut after = member.notes.listed_until;
         let mut lost_copies = 0;
+        let undo_time = pins::time_in_effect(vault).await?;
         for _ in 0..max_pages {
             let page = match holder.roots(after, false).await {
                 Ok(page) => page,
@@ -105,6 +107,12 @@ impl<'a> Attempt<'a> {
                 }
             };
             let difference = vault.index.copies.compare(provider, after, &page, last_commit).await?;
+            // The owner can end a lock at the holders alone. This one then rightly lists no pinned copies.
+            if !difference.lost.is_empty() && undo::may_disagree(vault, provider, undo_time).await {
+                undo::spread(vault, &[provider]).await?;
+                verdict = verdict.max(Verdict::Unanswered);
+                break;
+            }
             vault.index.copies.remove_all(provider, &difference.lost).await?;
             if !member.is_taking_stock() {
                 lost_copies += difference.lost.len() as u64;

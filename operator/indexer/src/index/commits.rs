@@ -1,24 +1,34 @@
 //! The indexer's copy of a vault's journal. Storing a commit also adds and frees the slices that it names.
 
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::SeqCst;
+
 use alloy::primitives::B256;
 use futures::TryStreamExt as _;
 use iono_storage_api::database::{hash, integer};
 use iono_storage_api::{Code, PAGE_BYTES, PAGE_ITEMS, Refusal};
-use iono_storage_rules::holders::repair::wanted_copies;
 use iono_storage_rules::journal::Place;
-use iono_vault::{Commit, Descriptor, Head, RETENTION, Signed, Slice, decode, encode};
+use iono_vault::{Commit, Descriptor, Head, Signed, Slice, decode, encode};
 use sqlx::{AnyConnection, AnyExecutor, AnyPool};
 
+use super::slices;
 use crate::database;
 
 pub(crate) struct Commits {
     vault: B256,
     database: AnyPool,
+    clearings: AtomicU64,
 }
 
 impl Commits {
     pub(super) fn new(vault: B256, database: AnyPool) -> Self {
-        Self { vault, database }
+        Self { vault, database, clearings: AtomicU64::new(0) }
+    }
+
+    /// How often this process has [cleared](Self::clear) the index. A request can do that in the middle of a round, whose
+    /// findings are then void.
+    pub(crate) fn clearings(&self) -> u64 {
+        self.clearings.load(SeqCst)
     }
 
     pub(crate) async fn head(&self) -> Result<Head, Refusal> {
@@ -65,6 +75,25 @@ impl Commits {
         Ok(())
     }
 
+    /// Whether a request has begun the holders' accounts anew. A round may have written its older copies over that, so
+    /// the next one does it again, also after a restart.
+    pub(crate) async fn must_forget_terms(&self) -> Result<bool, Refusal> {
+        let flag: i64 = sqlx::query_scalar("SELECT must_forget_terms FROM index_vaults WHERE vault = $1")
+            .bind(&self.vault[..])
+            .fetch_one(&self.database)
+            .await?;
+        Ok(flag == 1)
+    }
+
+    pub(crate) async fn set_must_forget_terms(&self, must_forget: bool) -> Result<(), Refusal> {
+        sqlx::query("UPDATE index_vaults SET must_forget_terms = $2 WHERE vault = $1")
+            .bind(&self.vault[..])
+            .bind(i64::from(must_forget))
+            .execute(&self.database)
+            .await?;
+        Ok(())
+    }
+
     /// A page of the commits with numbers above `after`, up to `last`. It is empty if the first has been trimmed.
     pub(crate) async fn page(&self, after: u64, last: u64) -> Result<Vec<Signed<Commit>>, Refusal> {
         let last = last.min(after + PAGE_ITEMS as u64);
@@ -106,10 +135,10 @@ impl Commits {
                 Place::Next => {
                     self.insert(&mut writing, signed, *head).await?;
                     for slice in &commit.added {
-                        self.add_slice(&mut writing, slice, head.number, descriptor).await?;
+                        slices::add(&mut writing, self.vault, slice, head.number, descriptor).await?;
                     }
                     for root in &commit.freed {
-                        self.free_slice(&mut writing, *root, head.number).await?;
+                        slices::free(&mut writing, self.vault, *root, head.number).await?;
                     }
                     present = *head;
                 }
@@ -128,6 +157,7 @@ impl Commits {
 
     /// Forgets the journal and all that follows from it.
     pub(crate) async fn clear(&self) -> Result<(), Refusal> {
+        self.clearings.fetch_add(1, SeqCst);
         let mut writing = database::write(&self.database).await?;
         for statement in [
             "DELETE FROM index_snapshots WHERE vault = $1",
@@ -137,6 +167,7 @@ impl Commits {
             "DELETE FROM index_copies WHERE vault = $1",
             "DELETE FROM index_freed WHERE vault = $1",
             "DELETE FROM index_notices WHERE vault = $1",
+            "DELETE FROM index_pins WHERE vault = $1",
             "UPDATE index_vaults SET journal_bytes = 0 WHERE vault = $1",
         ] {
             sqlx::query(statement).bind(&self.vault[..]).execute(&mut *writing).await?;
@@ -163,88 +194,6 @@ impl Commits {
             .bind(body)
             .execute(&mut *writing)
             .await?;
-        Ok(())
-    }
-
-    /// Adds a slice, its pieces, and a copy for each holder that the commit names.
-    async fn add_slice(
-        &self,
-        writing: &mut AnyConnection,
-        slice: &Slice,
-        commit_number: u64,
-        descriptor: &Descriptor,
-    ) -> Result<(), Refusal> {
-        let inserted = sqlx::query("INSERT INTO index_slices VALUES ($1, $2, $3, $4) ON CONFLICT DO NOTHING")
-            .bind(&self.vault[..])
-            .bind(&slice.piece.root[..])
-            .bind(i64::from(slice.piece.size))
-            .bind(encode(slice))
-            .execute(&mut *writing)
-            .await?;
-        // A snapshot states a slice with its first holders, and repairs may have moved it since.
-        if inserted.rows_affected() == 0 {
-            return Ok(());
-        }
-        for (piece_number, piece) in slice.pieces().iter().enumerate() {
-            sqlx::query("INSERT INTO index_pieces VALUES ($1, $2, $3, $4, $5, $6) ON CONFLICT DO NOTHING")
-                .bind(&self.vault[..])
-                .bind(&piece.root[..])
-                .bind(&slice.piece.root[..])
-                .bind(i64::from(piece.size))
-                .bind(i64::from(wanted_copies(slice, descriptor)))
-                .bind(i64::from(slice.is_temporary))
-                .execute(&mut *writing)
-                .await?;
-            for provider in slice.holders_of(piece_number) {
-                sqlx::query("INSERT INTO index_copies VALUES ($1, $2, $3, $4, $5, 0) ON CONFLICT DO NOTHING")
-                    .bind(&self.vault[..])
-                    .bind(i64::from(*provider))
-                    .bind(&piece.root[..])
-                    .bind(i64::from(piece.size))
-                    .bind(integer(commit_number))
-                    .execute(&mut *writing)
-                    .await?;
-            }
-        }
-        Ok(())
-    }
-
-    /// Removes a slice and its pieces. Its copies are kept for seven days from now, also released ones. But holders delete
-    /// those of a temporary slice at once.
-    async fn free_slice(
-        &self,
-        writing: &mut AnyConnection,
-        root: B256,
-        commit_number: u64,
-    ) -> Result<(), Refusal> {
-        sqlx::query(
-            "INSERT INTO index_freed SELECT vault, root, size, $3 FROM index_pieces
-             WHERE vault = $1 AND slice = $2 AND is_temporary = 0 ON CONFLICT DO NOTHING",
-        )
-        .bind(&self.vault[..])
-        .bind(&root[..])
-        .bind(integer(commit_number))
-        .execute(&mut *writing)
-        .await?;
-        sqlx::query(
-            "UPDATE index_copies SET kept_until = $3, number = $4 WHERE vault = $1 AND number >= 0
-             AND root IN (SELECT root FROM index_pieces WHERE vault = $1 AND slice = $2)",
-        )
-        .bind(&self.vault[..])
-        .bind(&root[..])
-        .bind(-integer(RETENTION))
-        .bind(-integer(commit_number))
-        .execute(&mut *writing)
-        .await?;
-        for statement in [
-            "DELETE FROM index_copies WHERE vault = $1
-             AND root IN (SELECT root FROM index_pieces WHERE vault = $1 AND slice = $2 AND is_temporary = 1)",
-            "DELETE FROM index_pieces WHERE vault = $1 AND slice = $2",
-            "DELETE FROM index_slices WHERE vault = $1 AND root = $2",
-            "DELETE FROM index_notices WHERE vault = $1 AND slice = $2",
-        ] {
-            sqlx::query(statement).bind(&self.vault[..]).bind(&root[..]).execute(&mut *writing).await?;
-        }
         Ok(())
     }
 }

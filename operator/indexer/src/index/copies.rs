@@ -46,7 +46,7 @@ impl Copies {
         Self { vault, database }
     }
 
-    /// Notes copies. It leaves out a piece that has been freed meanwhile.
+    /// Notes copies. It leaves out a piece that has been freed meanwhile, unless a lock has pinned it.
     pub(crate) async fn add(&self, provider: u32, roots: &[B256]) -> Result<(), Refusal> {
         if roots.is_empty() {
             return Ok(());
@@ -55,7 +55,8 @@ impl Copies {
         for root in roots {
             sqlx::query(
                 "INSERT INTO index_copies SELECT vault, $2, root, size, 0, 0 FROM index_pieces WHERE vault = $1 AND root = $3
-                 ON CONFLICT (vault, provider, root) DO UPDATE SET kept_until = 0",
+                 ON CONFLICT (vault, provider, root)
+                 DO UPDATE SET kept_until = 0, number = CASE WHEN index_copies.number < 0 THEN 0 ELSE index_copies.number END",
             )
             .bind(&self.vault[..])
             .bind(i64::from(provider))

@@ -79,7 +79,8 @@ impl Pieces {
                 (SELECT COALESCE(MIN(copies), -1) FROM index_health WHERE vault = $1 AND root = slice AND wanted > 0),
                 (SELECT COALESCE(MIN(shards), -1) FROM (SELECT COUNT(NULLIF(copies, 0)) AS shards FROM index_health
                     WHERE vault = $1 AND root <> slice AND wanted > 0 GROUP BY slice) AS coded)
-             FROM index_slices WHERE vault = $1",
+             FROM index_slices s WHERE vault = $1
+             AND NOT EXISTS (SELECT 1 FROM index_pins WHERE vault = $1 AND slice = s.root)",
         )
         .bind(&self.vault[..])
         .fetch_one(&self.database)
@@ -135,10 +136,12 @@ impl Pieces {
         Ok(lacking.is_none())
     }
 
+    /// A pinned piece has no surplus. A later index would take a released copy for a freed one, and end its rent early.
     pub(crate) async fn with_surplus(&self) -> Result<Vec<SurplusPiece>, Refusal> {
         let rows: Vec<(Vec<u8>, i64, i64, i64)> = sqlx::query_as(
             "SELECT root, size, wanted, is_temporary FROM index_health
-             WHERE vault = $1 AND healthy_copies > wanted LIMIT $2",
+             WHERE vault = $1 AND healthy_copies > wanted
+             AND NOT EXISTS (SELECT 1 FROM index_pins n WHERE n.vault = $1 AND n.slice = index_health.slice) LIMIT $2",
         )
         .bind(&self.vault[..])
         .bind(MAX_SURPLUS_PIECES)

@@ -33,7 +33,7 @@ impl UndoRecords {
     pub(crate) async fn keep_time(&self, signed: &SignedUndoTime) -> Result<(), Refusal> {
         let mut writing = database::write(&self.database).await?;
         let kept = sqlx::query(
-            "INSERT INTO index_undo_times VALUES ($1, $2, $3)
+            "INSERT INTO index_undo_times (vault, revision, record) VALUES ($1, $2, $3)
              ON CONFLICT (vault) DO UPDATE SET revision = $2, record = $3 WHERE index_undo_times.revision < $2",
         )
         .bind(&self.vault[..])

@@ -1,7 +1,5 @@
 //! Takes from the holders the commits that the index lacks.
 
-use std::sync::atomic::Ordering::SeqCst;
-
 use futures::future::join_all;
 use iono_storage_api::{Code, Holder, Refusal, Snapshots};
 use iono_storage_rules::journal::{CatchUp, reading_order, support, unproven};
@@ -55,8 +53,8 @@ pub(super) async fn catch_up(vault: &Vault) -> Result<(), Refusal> {
     if unsent::has_lost_pieces(vault, rule, &heads_by_provider).await? {
         tracing::warn!(vault = %vault.id, "the pieces of an unsent commit are gone; reading the journal anew");
         // The index also loses its repairs and releases, so the holders have to list their copies.
+        vault.index.commits.set_must_forget_terms(true).await?;
         crate::pay::terms::forget(vault).await?;
-        vault.has_forgotten_terms.store(true, SeqCst);
         vault.index.commits.clear().await?;
     }
 
@@ -72,7 +70,6 @@ pub(super) async fn catch_up(vault: &Vault) -> Result<(), Refusal> {
             .retain(|source| !rule.is_unacknowledged(source.head.number.max(source.trimmed_commits), &heads));
     }
 
-    vault.index.unused.check_all_again();
     let mut rollbacks = Vec::new();
     for source in &sources {
         rollbacks.extend(verified_rollbacks(&source.snapshots.rollbacks, &vault.descriptor().key));
@@ -94,6 +91,8 @@ pub(super) async fn catch_up(vault: &Vault) -> Result<(), Refusal> {
             journals_read += 1;
         }
     }
+    // This follows the reading, since an audit may have checked a holder against the index that was cleared there.
+    vault.index.unused.check_all_again();
     let last_commit = vault.index.commits.head().await?.number;
     let is_within_snapshot =
         snapshots::origin(vault).await?.is_some_and(|origin| last_commit < origin.end.number);

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use futures::future::join_all;
 use iono_storage_api::{Code, HolderState, Refusal, Snapshots};
+use iono_storage_rules::pins::prevents_trimming;
 use iono_storage_rules::snapshot::{Follower, add_rollbacks, may_trim};
 use iono_vault::{Signed, Snapshot};
 
@@ -47,7 +48,7 @@ pub(super) async fn due_origin(
 ) -> Result<Option<Snapshot>, Refusal> {
     let descriptor = vault.descriptor();
     let undo_time = vault.index.undo.time().await?;
-    if undo_time.is_locked {
+    if prevents_trimming(undo_time, now) {
         return Ok(None);
     }
     // Commits have the keys of removed objects, so they stay as long as those. An indexer that loses its database also

@@ -8,6 +8,7 @@ use iono_storage_rules::holders::roster::Size;
 use iono_time::unix_now;
 
 use crate::channels::Channels;
+use crate::pins;
 use crate::vault::Vault;
 
 pub(crate) async fn release_holders(vault: &Vault, view: &FundView, visits: &[Visit]) -> Result<(), Refusal> {
@@ -16,7 +17,8 @@ pub(crate) async fn release_holders(vault: &Vault, view: &FundView, visits: &[Vi
     if members.values().all(|member| member.health().counts()) {
         return Ok(());
     }
-    let is_data_safe = vault.index.pieces.are_all_at_healthy_holders().await?;
+    let is_data_safe =
+        vault.index.pieces.are_all_at_healthy_holders().await? && !pins::awaits_holders(vault).await?;
     for provider in to_release(&members, visits, Size::of(&vault.descriptor()), is_data_safe, unix_now()) {
         let member = &members[&provider];
         if awaits_payment(member, member.account.is_paid(view), view.now) {

@@ -46,6 +46,7 @@ pub(super) async fn take(
         }
         if adoption != Adoption::Keep {
             trim(writing, vault, origin.base).await?;
+            mark_trimmed(writing, vault, origin.end).await?;
             kept.origin = offered.origin;
         }
     }
@@ -70,7 +71,7 @@ pub(super) async fn resolve_doubts(
         return Ok(false);
     }
     for statement in [
-        "UPDATE named_pieces SET is_freed = 1, is_in_doubt = 0 WHERE vault = ? AND is_in_doubt",
+        "UPDATE named_pieces SET is_freed = 1, is_trimmed = 1, is_in_doubt = 0 WHERE vault = ? AND is_in_doubt",
         "UPDATE vaults SET doubts_until = NULL WHERE vault = ?",
     ] {
         sqlx::query(statement).bind(&vault[..]).execute(&mut *writing).await?;
@@ -97,6 +98,17 @@ async fn doubt_all_pieces(writing: &mut SqliteConnection, vault: B256, until: He
     sqlx::query("UPDATE vaults SET doubts_until = ? WHERE vault = ?")
         .bind(integer(until.number))
         .bind(&vault[..])
+        .execute(writing)
+        .await?;
+    Ok(())
+}
+
+/// Marks the pieces that were freed up to the `end` of the journal's first snapshot. Setting `is_freed` again has the
+/// schema's trigger free those that a lock has pinned.
+async fn mark_trimmed(writing: &mut SqliteConnection, vault: B256, end: Head) -> Result<(), Refusal> {
+    sqlx::query("UPDATE named_pieces SET is_freed = 1, is_trimmed = 1 WHERE vault = ? AND freed_by <= ?")
+        .bind(&vault[..])
+        .bind(integer(end.number))
         .execute(writing)
         .await?;
     Ok(())

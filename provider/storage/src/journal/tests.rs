@@ -80,6 +80,18 @@ impl Fixture {
         snapshots::take(&mut connection, VAULT, &self.keys.signing.public(), offered).await
     }
 
+    async fn pin(&self, freed_after: u64) {
+        pins::pin(&mut self.database.acquire().await.unwrap(), VAULT, freed_after).await.unwrap();
+    }
+
+    async fn execute(&self, statement: &'static str) {
+        sqlx::query(statement).execute(&self.database).await.unwrap();
+    }
+
+    fn snapshot(&self, base: Head, end: Head) -> Signed<Snapshot> {
+        Signed::new(&Snapshot { base, end, may_trim: true, signed_at: 0 }, &self.keys.signing)
+    }
+
     async fn pieces_where(&self, condition: &str) -> Vec<u32> {
         let select = sqlx::AssertSqlSafe(format!("SELECT size FROM pieces WHERE {condition} ORDER BY size"));
         sqlx::query_scalar(select).fetch_all(&self.database).await.unwrap()
@@ -96,6 +108,55 @@ async fn a_released_piece_that_is_freed_gets_its_seven_days() {
         .unwrap();
     holder.store(holder.sign(first, &[], &[1])).await;
     assert_eq!(holder.pieces_where("unused_since IS NULL").await, [1]);
+}
+
+#[tokio::test]
+async fn a_lock_pins_recently_freed_pieces_and_its_end_frees_them_anew() {
+    let holder = Fixture::with_pieces(&[1, 2, 3, 4, 5]).await;
+    let first = holder.store(holder.sign(Head::default(), &[1, 2, 3, 4, 5], &[])).await;
+    holder.store(holder.sign(first, &[], &[1, 2, 3, 4])).await;
+    holder.execute("UPDATE pieces SET unused_since = 100, is_expired = 1 WHERE size = 1").await;
+    holder
+        .execute("UPDATE pieces SET unused_since = 101, is_expired = 1, is_released = 1 WHERE size = 2")
+        .await;
+    holder.execute("UPDATE named_pieces SET is_temporary = 1 WHERE size = 4").await;
+
+    holder.pin(100).await;
+    assert_eq!(holder.pieces_where("is_live AND billed_bytes > 0 AND unused_since IS NULL").await, [2, 3, 5]);
+    let live_pieces = sqlx::query_scalar::<_, u64>("SELECT live_pieces FROM vaults");
+    assert_eq!(live_pieces.fetch_one(&holder.database).await.unwrap(), 3);
+
+    pins::unpin(&mut holder.database.acquire().await.unwrap(), VAULT).await.unwrap();
+    assert_eq!(holder.pieces_where("is_live").await, [5]);
+    assert_eq!(holder.pieces_where("unused_since IS NOT NULL").await, [1]);
+}
+
+#[tokio::test]
+async fn a_piece_whose_commits_are_trimmed_is_not_pinned() {
+    let holder = Fixture::with_pieces(&[1, 2]).await;
+    let base = holder.store(holder.sign(Head::default(), &[1, 2], &[])).await;
+    let end = holder.store(holder.sign(base, &[2], &[1])).await;
+    holder.store(holder.sign(end, &[], &[2])).await;
+    holder.pin(0).await;
+    assert_eq!(holder.pieces_where("is_live").await, [1, 2]);
+
+    holder.begin_at(holder.snapshot(base, end)).await.unwrap();
+    holder.pin(0).await;
+    assert_eq!(holder.pieces_where("is_live").await, [2]);
+}
+
+#[tokio::test]
+async fn a_piece_that_a_skipped_commit_has_freed_is_not_pinned() {
+    let holder = Fixture::with_pieces(&[1, 2]).await;
+    let first = holder.store(holder.sign(Head::default(), &[1, 2], &[])).await;
+    let skipped = holder.sign(first, &[], &[1]).head;
+    let restating = holder.sign(skipped, &[2], &[]);
+    holder.begin_at(holder.snapshot(skipped, restating.head)).await.unwrap();
+    let end = holder.store(restating).await;
+    holder.store(holder.sign(end, &[], &[2])).await;
+
+    holder.pin(0).await;
+    assert_eq!(holder.pieces_where("is_live").await, [2]);
 }
 
 #[tokio::test]

@@ -20,6 +20,7 @@ fn a_longer_undo_time_does_not_reach_what_was_freed_before() {
         (month, 140, 110),
         (year, 250, 177),
         (fortnight, 300, 286),
+        (UndoTime { is_locked: true, revision: 140 * DAY, ..month }, 500, 110),
     ] {
         assert_eq!(earliest_time(time, today * DAY), earliest_day * DAY, "{time:?} on day {today}");
     }

@@ -5,16 +5,18 @@ use std::ops::RangeInclusive;
 
 use iono_storage_api::TokenUnits;
 use iono_time::{DAY, HOUR};
-use iono_vault::Prices;
+use iono_vault::{Prices, Slice};
 
 use crate::client::Client;
 use crate::holder::File;
 use crate::indexer::Indexer;
+use crate::journal::Journal;
 use crate::meter::Meter;
 use crate::network::Party;
 use crate::world::World;
 
 const STATED_OUTAGE_SECONDS: u64 = 3 * DAY;
+pub(crate) const STATED_RETENTION_SECONDS: u64 = 7 * DAY;
 /// Both sides sample a holder's bytes once an hour, so a season's pay may differ from the meter by this much rent.
 const SAMPLING_SECONDS: u64 = 6 * HOUR;
 
@@ -41,6 +43,10 @@ impl Tenures {
         let tenure = self.by_provider.entry(provider).or_default();
         tenure.has_lost_data = true;
         tenure.reason = Some("releases after a loss of data");
+    }
+
+    pub(crate) fn has_changed_price(&self, provider: u32) -> bool {
+        self.by_provider.get(&provider).is_some_and(|tenure| tenure.has_changed_price)
     }
 
     /// No honest holder is expelled for a short outage. This follows each round of the manager.
@@ -115,27 +121,44 @@ pub(crate) fn objects_are_readable(world: &mut World, owner: &Client) {
         let found = objects.remove(name);
         assert!(expected.contains(&found), "{moment}: an acknowledged write of object {name} is undone");
         let Some(slice) = found else { continue };
-        let is_read = world.read(Party::Client, &slice, world.view().providers()).unwrap_or(false);
-        let keepers = world.holders.values().filter(|holder| !holder.held(slice.pieces()).is_empty()).count();
-        assert!(
-            is_read,
-            "{moment}: object {name} is unreadable, and {keepers} holders have {:#}",
-            slice.piece.root
-        );
-        let present = world.view().providers();
-        for piece in slice.pieces() {
-            let is_keeper = |provider: &&u32| {
-                world
-                    .holders
-                    .get(provider)
-                    .and_then(|holder| holder.files.get(&piece.root))
-                    .is_some_and(File::is_live)
-            };
-            let copies = present.iter().filter(is_keeper).count();
-            let wanted = if slice.shards.is_empty() { world.descriptor.replicas.into() } else { 1 };
-            assert!(copies >= wanted, "{moment}: {:#} is not repaired, and has {copies} copies", piece.root);
-        }
+        slice_is_whole(world, &slice, &format!("object {name}"));
         world.note("objects read", name);
+    }
+}
+
+/// A slice can be read, and has all its copies. `what` names it in a message.
+pub(crate) fn slice_is_whole(world: &mut World, slice: &Slice, what: &str) {
+    let moment = world.moment();
+    let present = world.view().providers();
+    let is_read = world.read(Party::Client, slice, present.iter().copied()).unwrap_or(false);
+    let keepers = world.holders.values().filter(|holder| !holder.held(slice.pieces()).is_empty()).count();
+    assert!(is_read, "{moment}: {what} is unreadable, and {keepers} holders have {:#}", slice.piece.root);
+    for piece in slice.pieces() {
+        let is_keeper = |provider: &&u32| {
+            let file = world.holders.get(provider).and_then(|holder| holder.files.get(&piece.root));
+            file.is_some_and(File::is_live)
+        };
+        let copies = present.iter().filter(is_keeper).count();
+        let wanted = if slice.shards.is_empty() { world.descriptor.replicas.into() } else { 1 };
+        assert!(
+            copies >= wanted,
+            "{moment}: {:#} of {what} is not repaired, and has {copies} copies",
+            piece.root
+        );
+    }
+}
+
+/// Each slice is whole until it is freed, and none is freed before its notice has had the undo time less seven days.
+pub(crate) fn undo_time_is_kept(world: &mut World, journal: &Journal, owner: &Client, undo_days: u16) {
+    for slice in journal.kept_slices().values() {
+        slice_is_whole(world, slice, "a slice that is not freed");
+    }
+    let notice_seconds = u64::from(undo_days) * DAY - STATED_RETENTION_SECONDS;
+    for commit in journal.commits() {
+        let Some(slice) = &commit.freed else { continue };
+        let noticed_at = owner.noticed_at.get(&slice.piece.root).copied().unwrap_or(commit.signed_at);
+        let is_in_time = noticed_at + notice_seconds <= commit.signed_at;
+        assert!(is_in_time, "{}: {:#} is freed too early", world.moment(), slice.piece.root);
     }
 }
 

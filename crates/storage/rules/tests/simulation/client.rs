@@ -1,25 +1,28 @@
 //! The owner's commands, as in `crates/storage/storage`.
 
 mod commit;
+mod undo;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::slice::from_ref;
 
 use alloy::primitives::B256;
-use iono_storage_api::Code;
+use iono_storage_api::{Code, NoticeChange};
 use iono_storage_rules::custody::Custodies;
 use iono_storage_rules::freeing::SliceState;
 use iono_storage_rules::holders::repair::wanted_copies;
 use iono_storage_rules::journal::{Comparison, Verdict, reading_order, support};
 use iono_storage_rules::money::limit::{self, Stored};
+use iono_storage_rules::undo::Upkeep;
 use iono_time::DAY;
 use iono_vault::{DATA_SHARDS, Head, MAX_PIECE_BYTES, Piece, RETENTION, SHARDS, Slice};
 use rand::Rng as _;
 use rand::seq::SliceRandom as _;
 
 use self::commit::{ATTEMPTS, obtain_promises, restore_missing_copies, send, writable_providers};
-use crate::indexer::Indexer;
+pub(crate) use self::undo::change_undo_time;
+use crate::indexer::{self, Indexer};
 use crate::journal::{Commit, Content, Journal, Name};
 use crate::network::{Aborted, Party, Step};
 use crate::world::World;
@@ -42,6 +45,10 @@ pub(crate) struct Client {
     pub(crate) cache: Journal,
     asked_former: BTreeSet<u32>,
     freed_by_day: BTreeMap<u64, u64>,
+    /// Its commits free no slice that they leave unused, since the vault's undo time needs notices.
+    pub(crate) gives_notices: bool,
+    /// When the first notice for each slice was sent.
+    pub(crate) noticed_at: BTreeMap<B256, u64>,
     /// What a read of each name may give: its acknowledged content, or that of a later write which has failed.
     pub(crate) expected: BTreeMap<Name, Vec<Content>>,
 }
@@ -155,11 +162,53 @@ impl Client {
             new_users * i64::from(slice.piece.size)
         };
         let added = content.clone().filter(|slice| state(slice).is_added(growth_bytes(slice)));
-        let freed = old.clone().filter(|slice| state(slice).is_freed(growth_bytes(slice)));
+        let freed =
+            old.clone().filter(|slice| !self.gives_notices && state(slice).is_freed(growth_bytes(slice)));
+        self.expected.entry(name).or_insert_with(|| vec![None]).push(content.clone());
+        Rc::new(Commit { name: Some(name), content, added, freed, ..self.empty_commit(world) })
+    }
+
+    fn empty_commit(&self, world: &mut World) -> Commit {
         let previous = self.cache.head();
         let head = Head { number: previous.number + 1, hash: B256::new(world.random.random()) };
-        self.expected.entry(name).or_insert_with(|| vec![None]).push(content.clone());
-        Rc::new(Commit { previous, head, name, content, added, freed })
+        Commit { previous, head, signed_at: world.now(), name: None, content: None, added: None, freed: None }
+    }
+
+    /// It sends no request for a vault with the default undo time.
+    pub(crate) fn update_notices(&mut self, world: &mut World, manager: &mut Indexer) -> Step {
+        if !self.gives_notices {
+            return Ok(());
+        }
+        let to = Party::Indexer(world.manager());
+        let notices =
+            world.send(Party::Client, to, |_| Ok(indexer::notices(manager)))?.map_err(|_| Aborted)?;
+        self.sync(world)?;
+        let mut unused = self.cache.kept_slices();
+        for slice in self.cache.objects().values() {
+            unused.remove(&slice.piece.root);
+        }
+        let upkeep = Upkeep::of(&notices, unused.keys().copied().collect());
+        send_notices(world, manager, &NoticeChange::Withdraw(upkeep.withdraw))?;
+        self.give_notices(world, manager, upkeep.give)?;
+        for root in upkeep.free {
+            let commit = Rc::new(Commit { freed: unused.remove(&root), ..self.empty_commit(world) });
+            self.commit(world, manager, &commit, &mut Custodies::default())?.ok_or(Aborted)?;
+            self.cache.append(&commit).expect("it continues the cache");
+            world.note("slices freed after a notice", root);
+        }
+        Ok(())
+    }
+
+    pub(crate) fn give_notices(
+        &mut self,
+        world: &mut World,
+        manager: &mut Indexer,
+        roots: Vec<B256>,
+    ) -> Step {
+        for root in &roots {
+            self.noticed_at.entry(*root).or_insert(world.now());
+        }
+        send_notices(world, manager, &NoticeChange::Give(roots))
     }
 
     pub(crate) fn fit_daily_limit(&mut self, world: &mut World) -> Step {
@@ -178,6 +227,14 @@ impl Client {
         world.note("raised limits", raised);
         world.transact(Party::Client, |chain| chain.view.fund.settings.dailyLimit = raised.to())
     }
+}
+
+fn send_notices(world: &mut World, manager: &mut Indexer, change: &NoticeChange) -> Step {
+    let answer = world.send(Party::Client, Party::Indexer(world.manager()), |_| {
+        indexer::change_notices(manager, change);
+        Ok(())
+    })?;
+    answer.map_err(|_| Aborted)
 }
 
 pub(crate) fn upload(world: &mut World, manager: &Indexer) -> Step<Change> {

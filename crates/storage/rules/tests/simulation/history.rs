@@ -2,15 +2,18 @@
 
 use std::collections::BTreeSet;
 
+use alloy::primitives::B256;
+use iono_storage_rules::undo::{needs_notices, notice_seconds};
 use iono_time::{DAY, HOUR};
-use iono_vault::Price;
+use iono_vault::{Price, UndoTime};
 use rand::Rng as _;
 use rand::seq::{IndexedRandom as _, IteratorRandom as _};
 
 use crate::chain::{DOLLAR, NOTICE_SECONDS, START};
-use crate::checks::{self, Season};
+use crate::checks::{self, STATED_RETENTION_SECONDS, Season};
 use crate::client::{self, Change};
 use crate::journal::Name;
+use crate::lock::{self, Lock};
 use crate::network::{Crash, Cut, Party, Step};
 use crate::parties::Parties;
 use crate::world::{Tally, World, account_of};
@@ -22,12 +25,26 @@ const MAX_LOSERS: usize = 2;
 /// After a takeover some rent is paid only when the old channels have ended.
 const CALM_SECONDS: u64 = NOTICE_SECONDS + DAY;
 
+/// How far the owner is in dealing with a thief. It repeats `lock` and `unlock` until they succeed.
+enum Incident {
+    None,
+    Unnoticed,
+    Locking,
+    Locked(Lock),
+    Unlocking,
+}
+
 pub(crate) struct History {
     parties: Parties,
     has_standby: bool,
     has_stable_token: bool,
     season: Season,
     losers: BTreeSet<u32>,
+    /// The undo time that the owner signs at first. A vault without one has given out no credential.
+    undo_time: Option<UndoTime>,
+    incident: Incident,
+    /// A lock has ended since the last calm.
+    has_unlocked: bool,
 }
 
 fn new_season(world: &World) -> Season {
@@ -38,7 +55,12 @@ fn new_season(world: &World) -> Season {
 impl History {
     pub(crate) fn new(seed: u64, is_traced: bool) -> Self {
         let mut world = World::new(seed, is_traced);
+        let undo_days =
+            [None, Some(7), Some(7), Some(14), Some(30)].choose(&mut world.random).expect("not empty");
         Self {
+            undo_time: undo_days.map(|days| UndoTime { days, ..UndoTime::default() }),
+            incident: Incident::None,
+            has_unlocked: false,
             has_standby: seed.is_multiple_of(2),
             has_stable_token: world.random.random_ratio(2, 3),
             season: new_season(&world),
@@ -49,6 +71,10 @@ impl History {
 
     pub(crate) fn run(mut self, min_days: u64) -> Tally {
         self.parties.pass(HOUR);
+        if let Some(time) = self.undo_time {
+            assert!(self.change_undo_time(|_| time).is_ok(), "a new vault takes no undo time");
+            self.parties.client.gives_notices = needs_notices(time);
+        }
         while self.parties.world.now() < START + min_days * DAY {
             self.begin_season();
             self.storm();
@@ -67,6 +93,11 @@ impl History {
             world.chain.view.fund.settings.standby = account_of(1 - world.manager());
         }
         self.parties.top_up();
+        if matches!(self.incident, Incident::Locked(_)) {
+            let is_stored = self.upload().and_then(|change| self.write(&change)).is_ok();
+            assert!(!is_stored, "{}: a locked vault takes a put", self.parties.world.moment());
+            return;
+        }
         for _ in 0..3 {
             let is_stored = self.upload().and_then(|change| self.write(&change)).is_ok();
             assert!(
@@ -89,8 +120,79 @@ impl History {
                 18 => self.change_money(),
                 _ => self.parties.client.delete_cache(),
             }
+            self.advance_incident();
             let pause = self.duration(5 * DAY);
             self.parties.pass(pause);
+        }
+    }
+
+    fn advance_incident(&mut self) {
+        let random = &mut self.parties.world.random;
+        match self.incident {
+            Incident::None if self.undo_time.is_some() && random.random_ratio(1, 15) => self.steal(),
+            // The owner also locks on a mere suspicion, and soon after an unlock.
+            Incident::None if self.undo_time.is_some() && random.random_ratio(1, 40) => {
+                self.incident = Incident::Locking;
+            }
+            Incident::Unnoticed if random.random_ratio(1, 3) => self.incident = Incident::Locking,
+            Incident::Locked(_) if random.random_ratio(1, 25) => self.incident = Incident::Unlocking,
+            _ => {}
+        }
+        self.repeat_lock_or_unlock();
+    }
+
+    fn repeat_lock_or_unlock(&mut self) {
+        let is_locked = match self.incident {
+            Incident::Locking => true,
+            Incident::Unlocking => false,
+            Incident::None | Incident::Unnoticed | Incident::Locked(_) => return,
+        };
+        let owners_reader = B256::repeat_byte(1);
+        let Ok(time) = self.change_undo_time(|present| UndoTime { is_locked, owners_reader, ..present })
+        else {
+            self.parties.world.note("failed locks and unlocks", is_locked);
+            return;
+        };
+        let world = &mut self.parties.world;
+        world.note(if is_locked { "locks" } else { "unlocks" }, time.revision);
+        self.incident =
+            if is_locked { Incident::Locked(Lock::begin(world, world.now())) } else { Incident::None };
+        self.has_unlocked = !is_locked;
+    }
+
+    fn change_undo_time(&mut self, change: impl FnOnce(UndoTime) -> UndoTime) -> Step<UndoTime> {
+        let Parties { world, indexers, .. } = &mut self.parties;
+        client::change_undo_time(world, &mut indexers[world.manager()], change)
+    }
+
+    /// A thief removes or overwrites every object, and frees its slice as early as the indexer allows. It has the
+    /// vault's keys, so the owner's client stands for it.
+    fn steal(&mut self) {
+        self.incident = Incident::Unnoticed;
+        self.parties.world.note("thefts", ());
+        if self.parties.client.gives_notices && self.parties.world.random.random() {
+            self.give_false_notices();
+        }
+        let gives_notices = self.parties.client.gives_notices;
+        for name in 0..NAMES {
+            let overwrites = self.parties.world.random.random_ratio(1, 4);
+            let Ok(change) = (if overwrites { self.upload() } else { Ok(Change::Remove) }) else { continue };
+            self.parties.client.gives_notices = false;
+            let is_freed = self.write_to(name, &change).is_ok();
+            self.parties.client.gives_notices = gives_notices;
+            if !is_freed && self.write_to(name, &change).is_ok() {
+                self.parties.world.note("removals that a thief could not free at once", name);
+            }
+        }
+    }
+
+    /// The thief lets the undo time pass while all objects are still there.
+    fn give_false_notices(&mut self) {
+        let Parties { world, indexers, client, .. } = &mut self.parties;
+        let roots = client.cache.kept_slices().into_keys().collect();
+        if client.give_notices(world, &mut indexers[world.manager()], roots).is_ok() {
+            world.note("false notices", ());
+            self.parties.pass(notice_seconds(self.undo_time.unwrap_or_default()) + 2 * HOUR);
         }
     }
 
@@ -113,9 +215,36 @@ impl History {
         }
         parties.top_up();
         parties.pass(CALM_SECONDS);
+        if matches!(self.incident, Incident::Locking | Incident::Unlocking) {
+            self.repeat_lock_or_unlock();
+            let is_done = matches!(self.incident, Incident::None | Incident::Locked(_));
+            assert!(
+                is_done,
+                "{}: a lock or its end fails, with all parties there",
+                self.parties.world.moment()
+            );
+            self.parties.pass(CALM_SECONDS);
+        }
+        let has_unlocked = std::mem::take(&mut self.has_unlocked);
+        if has_unlocked {
+            self.parties.pass(STATED_RETENTION_SECONDS + DAY);
+        }
+        self.check(has_unlocked);
+    }
 
+    fn check(&mut self, has_unlocked: bool) {
+        let parties = &mut self.parties;
         let manager = &parties.indexers[parties.world.manager()];
+        let journal = &manager.index.journal;
         checks::objects_are_readable(&mut parties.world, &parties.client);
+        let undo_days = self.undo_time.unwrap_or_default().days;
+        checks::undo_time_is_kept(&mut parties.world, journal, &parties.client, undo_days);
+        if let Incident::Locked(lock) = &mut self.incident {
+            lock.check_pinned(&mut parties.world, journal);
+        }
+        if has_unlocked {
+            lock::check_freed_are_gone(&mut parties.world, journal, &parties.tenures);
+        }
         checks::rent_is_agreed(&mut parties.world, manager, &parties.tenures, &self.season);
         parties.tenures.renew(manager);
     }
@@ -172,12 +301,19 @@ impl History {
     }
 
     fn write(&mut self, change: &Change) -> Step {
+        let name = self.parties.world.random.random_range(0..NAMES);
+        self.write_to(name, change)?;
         let Parties { world, indexers, client, .. } = &mut self.parties;
-        let name = world.random.random_range(0..NAMES);
+        client.update_notices(world, &mut indexers[world.manager()])?;
+        if matches!(change, Change::Put(_)) { client.fit_daily_limit(world) } else { Ok(()) }
+    }
+
+    fn write_to(&mut self, name: Name, change: &Change) -> Step {
+        let Parties { world, indexers, client, .. } = &mut self.parties;
         let manager = &mut indexers[world.manager()];
         client.write(world, manager, name, change)?;
         world.note("acknowledged writes", format_args!("{name}: {change:?}"));
-        if matches!(change, Change::Put(_)) { client.fit_daily_limit(world) } else { Ok(()) }
+        Ok(())
     }
 
     fn crash(&mut self, max_steps: u32) {
@@ -227,6 +363,9 @@ impl History {
         }
         self.losers.insert(provider);
         self.parties.tenures.note_loss(provider);
+        if let Incident::Locked(lock) = &mut self.incident {
+            lock.note_loss(provider);
+        }
         let world = &mut self.parties.world;
         if world.random.random() {
             world.holders.remove(&provider);

@@ -9,9 +9,10 @@ use iono_storage_rules::expiry::{Disuse, Fate, Marks, UnusedPiece};
 use iono_storage_rules::money::handover::Arrears;
 use iono_storage_rules::money::ledger::{Account, Payment, Usage};
 use iono_storage_rules::money::rent::Presence;
+use iono_storage_rules::pins::pins_freed_after;
 use iono_time::HOUR;
 use iono_usage::SignedVoucher;
-use iono_vault::{Head, Piece, Prices};
+use iono_vault::{Head, Piece, Prices, UndoTime};
 
 use crate::chain::Chain;
 use crate::journal::{Commit, Journal};
@@ -40,6 +41,13 @@ impl File {
         self.is_committed && !self.is_freed && !self.is_released
     }
 
+    fn pin(&mut self) {
+        self.is_freed = false;
+        self.is_released = false;
+        self.is_expired = false;
+        self.unused_since = None;
+    }
+
     fn is_billed(&self) -> bool {
         self.is_committed && !self.is_expired
     }
@@ -66,6 +74,7 @@ pub(crate) struct Holder {
     pub(crate) manager: Address,
     pub(crate) account: Account,
     pub(crate) journal: Journal,
+    pub(crate) undo_time: Option<UndoTime>,
     pub(crate) files: BTreeMap<B256, File>,
     /// Whether each piece that the journal names has been freed.
     named: BTreeMap<B256, bool>,
@@ -91,6 +100,7 @@ impl Holder {
             manager: view.fund.settings.manager,
             account: Account::opened_at(view.now),
             journal: Journal::default(),
+            undo_time: None,
             files: BTreeMap::new(),
             named: BTreeMap::new(),
             presence: Presence::new(ROUND_SECONDS),
@@ -167,6 +177,7 @@ impl Holder {
     fn remove_expired(&mut self, view: &FundView) {
         let now = view.now;
         let settled_until = self.account.settled_until(self.prices.storage, self.billed_bytes(), view);
+        self.pin_if_locked();
         self.files.retain(|_, file| {
             if file.is_live() {
                 return true;
@@ -224,13 +235,50 @@ impl Holder {
             is_freed: named == Some(&true),
             ..File::default()
         };
+        let is_locked = self.is_locked();
         let file = self.files.entry(piece.root).or_insert(new);
-        if !file.is_freed {
+        if named != Some(&true) {
             file.is_released = false;
             file.is_expired = false;
             file.unused_since = None;
+        } else if is_locked {
+            file.pin();
         }
         Ok(())
+    }
+
+    pub(crate) fn is_locked(&self) -> bool {
+        self.undo_time.is_some_and(|time| time.is_locked)
+    }
+
+    pub(crate) fn take_undo_time(&mut self, offered: UndoTime, now: u64) {
+        if self.undo_time.is_some_and(|kept| kept.revision >= offered.revision) {
+            return;
+        }
+        self.undo_time = Some(offered);
+        if offered.is_locked {
+            self.pin_if_locked();
+        } else {
+            self.unpin(now);
+        }
+    }
+
+    fn pin_if_locked(&mut self) {
+        let Some(freed_after) = self.undo_time.and_then(pins_freed_after) else { return };
+        for file in self.files.values_mut() {
+            if file.is_freed && file.unused_since.is_none_or(|since| since > freed_after) {
+                file.pin();
+            }
+        }
+    }
+
+    fn unpin(&mut self, now: u64) {
+        for (root, file) in &mut self.files {
+            if !file.is_freed && self.named.get(root) == Some(&true) {
+                file.is_freed = true;
+                file.unused_since = Some(now);
+            }
+        }
     }
 
     pub(crate) fn prove(&self, root: B256) -> Result<(), Code> {
@@ -271,6 +319,7 @@ impl Holder {
                 self.note_named(piece.root, true);
             }
         }
+        self.pin_if_locked();
         let last = self.journal.head().number;
         for file in self.files.values_mut() {
             if file.promised_commit.take_if(|number| *number <= last).is_some() {
@@ -285,6 +334,9 @@ impl Holder {
 
     /// Takes one commit from the client, and returns those of its pieces that the holder has.
     pub(crate) fn append_one(&mut self, commit: &Rc<Commit>, now: u64) -> Result<Vec<Piece>, Code> {
+        if self.undo_time.is_some() {
+            return Err(Code::Forbidden);
+        }
         let mut journal = self.journal.clone();
         journal.append(commit)?;
         self.append(&journal, now)?;

@@ -4,8 +4,10 @@ mod audit;
 mod commits;
 mod index;
 mod pay;
+mod pins;
 mod placement;
 mod repair;
+mod undo;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
@@ -19,9 +21,11 @@ use iono_storage_rules::money::channels::fullest_channel;
 
 use iono_storage_rules::standby::{RentSurvey, Role, is_newly_named, misses_rent};
 use iono_time::{HOUR, MINUTE};
+use iono_vault::UndoTime;
 
 pub(crate) use self::commits::{append, collect_promises};
 use self::index::Index;
+pub(crate) use self::undo::{change_notices, notices, take_undo_time};
 use crate::chain::{Chain, START};
 use crate::holder::State;
 use crate::network::{Party, Step};
@@ -41,6 +45,9 @@ pub(crate) struct Indexer {
     pub(crate) members: MemberMap,
     pub(crate) index: Index,
     may_skip_silent: bool,
+    undo_time: Option<UndoTime>,
+    /// The revision of the undo time after which the rent of freed copies has last begun anew.
+    followed_revision: u64,
     memory: Memory,
     pub(crate) next_round_at: u64,
 }
@@ -55,8 +62,9 @@ struct Memory {
     is_dismissed: bool,
     /// The holders that have shown their unused copies.
     checked: BTreeSet<u32>,
+    pinning_holders: BTreeSet<u32>,
     rent_requested_at: u64,
-    was_deposit_short: bool,
+    was_collateral_short: bool,
 }
 
 impl Memory {
@@ -68,8 +76,9 @@ impl Memory {
             is_caught_up: false,
             is_dismissed: false,
             checked: BTreeSet::new(),
+            pinning_holders: BTreeSet::new(),
             rent_requested_at: 0,
-            was_deposit_short: false,
+            was_collateral_short: false,
         }
     }
 }
@@ -86,6 +95,8 @@ impl Indexer {
             members: MemberMap::new(),
             index: Index::default(),
             may_skip_silent: false,
+            undo_time: None,
+            followed_revision: 0,
             memory: Memory::new(),
             next_round_at: START,
         }
@@ -127,13 +138,21 @@ impl Indexer {
         }
 
         let were_silent = self.providers_where(|member| member.is_silent);
-        let states = self.send_heartbeats(world, is_audit_round)?;
+        let mut states = self.send_heartbeats(world, is_audit_round)?;
         if is_audit_round {
             pay::learn_terms(self, world, &states)?;
         }
         commits::catch_up(self, world)?;
         let offered_commit = self.index.journal.head().number;
+        if is_audit_round {
+            let answering: Vec<u32> = states.keys().copied().collect();
+            let uninformed = undo::spread(self, world, &answering)?;
+            states.retain(|provider, _| !uninformed.contains(provider));
+            pins::follow_lock(self, world, &answering)?;
+            undo::age_notices(self, world.now());
+        }
         let visits = audit::visit_all(self, world, &states, is_audit_round)?;
+        pins::want_restorable(self);
         if is_audit_round {
             if self.providers_where(Member::has_taken_vault).len() >= world.descriptor.needed_holders() {
                 self.memory.schedule.note_audits(instant);

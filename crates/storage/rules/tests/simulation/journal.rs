@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
+use alloy::primitives::B256;
 use iono_storage_api::Code;
 use iono_storage_rules::journal::Place;
 use iono_vault::{Head, Piece, Slice};
@@ -16,7 +17,9 @@ pub(crate) type Content = Option<Rc<Slice>>;
 pub(crate) struct Commit {
     pub(crate) previous: Head,
     pub(crate) head: Head,
-    pub(crate) name: Name,
+    pub(crate) signed_at: u64,
+    /// The object that it changes, or `None` if it only frees a slice.
+    pub(crate) name: Option<Name>,
     pub(crate) content: Content,
     pub(crate) added: Option<Rc<Slice>>,
     pub(crate) freed: Option<Rc<Slice>>,
@@ -40,6 +43,24 @@ impl Journal {
 
     pub(crate) fn last(&self) -> Option<&Rc<Commit>> {
         self.commits.last()
+    }
+
+    pub(crate) fn commits(&self) -> &[Rc<Commit>] {
+        &self.commits
+    }
+
+    /// The slices that are added and not freed, whether or not an object uses them.
+    pub(crate) fn kept_slices(&self) -> BTreeMap<B256, Rc<Slice>> {
+        let mut slices = BTreeMap::new();
+        for commit in &self.commits {
+            if let Some(added) = &commit.added {
+                slices.insert(added.piece.root, Rc::clone(added));
+            }
+            if let Some(freed) = &commit.freed {
+                slices.remove(&freed.piece.root);
+            }
+        }
+        slices
     }
 
     pub(crate) fn drop_last(&mut self) {
@@ -87,9 +108,10 @@ impl Journal {
     pub(crate) fn objects(&self) -> BTreeMap<Name, Rc<Slice>> {
         let mut objects = BTreeMap::new();
         for commit in &self.commits {
+            let Some(name) = commit.name else { continue };
             match &commit.content {
-                Some(slice) => objects.insert(commit.name, Rc::clone(slice)),
-                None => objects.remove(&commit.name),
+                Some(slice) => objects.insert(name, Rc::clone(slice)),
+                None => objects.remove(&name),
             };
         }
         objects

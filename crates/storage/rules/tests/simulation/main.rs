@@ -1,9 +1,9 @@
 //! Seeded histories of one vault: its owner, an indexer, a standby, the holders and the chain, without I/O.
 //!
 //! Each party takes the steps of its program in the same order, and leaves the decisions to the rules of this crate.
-//! Its database is a few maps. [`history`] has the faults, and [`checks`] what must hold in spite of them.
+//! Its database is a few maps. [`history`] has the faults, and [`checks`] and [`lock`] what must hold in spite of them.
 //!
-//! All parties are honest, and one round or command runs at a time. Signatures, traffic, the indexer's fee, snapshots,
+//! All parties but a thief of the vault's keys are honest, and one round or command runs at a time. Signatures, traffic, the indexer's fee, snapshots,
 //! temporary slices and full disks are left out.
 //!
 //! | variable | effect |
@@ -21,6 +21,7 @@ mod history;
 mod holder;
 mod indexer;
 mod journal;
+mod lock;
 mod meter;
 mod network;
 mod parties;
@@ -37,7 +38,7 @@ const MAX_FAILURES: usize = 10;
 
 #[test]
 fn short_histories_lose_no_object_holder_or_rent() {
-    let tally = run(0..8, 30, Duration::ZERO);
+    let tally = run(0..16, 30, Duration::ZERO);
     for what in [
         "takeovers",
         "raised limits",
@@ -46,6 +47,9 @@ fn short_histories_lose_no_object_holder_or_rent() {
         "released holders",
         "objects read",
         "agreed accounts",
+        "thefts",
+        "pinned slices read",
+        "deletions after a lock",
     ] {
         assert!(tally.contains_key(what), "the histories have no {what}");
     }

@@ -140,7 +140,7 @@ impl Parties {
         }
     }
 
-    /// Brings the free money up to the debts, the deposits and a month's rent.
+    /// Brings the free money up to the debts, the collateral and a month's rent.
     pub(crate) fn top_up(&mut self) {
         let view = self.world.view();
         let mut wanted = view.cents(FIRST_DEPOSIT_CENTS);

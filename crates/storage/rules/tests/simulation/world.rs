@@ -6,7 +6,7 @@ use std::fmt::Debug;
 use alloy::primitives::{Address, B256};
 use iono_storage_api::{Code, FundView, is_lasting};
 use iono_time::{DAY, HOUR};
-use iono_vault::{DATA_SHARDS, Descriptor, Manager, Piece, Price, Prices, PublicKey, Slice};
+use iono_vault::{DATA_SHARDS, Descriptor, Manager, Piece, Price, Prices, PublicKey, Slice, UndoTime};
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom as _;
 use rand::{Rng as _, SeedableRng as _};
@@ -195,6 +195,13 @@ impl World {
         Ok(())
     }
 
+    pub(crate) fn give_undo_time(&mut self, from: Party, provider: u32, time: UndoTime) -> Answer {
+        self.ask(from, provider, |holder, view| {
+            holder.take_undo_time(time, view.now);
+            Ok(())
+        })
+    }
+
     /// Whether these providers send enough of a slice.
     pub(crate) fn read(
         &mut self,
@@ -223,7 +230,11 @@ impl World {
     ) -> Step<Option<u32>> {
         while !candidates.is_empty() {
             let provider = candidates.remove(0);
-            if self.ask(from, provider, |holder, _| holder.store(piece))?.is_ok() {
+            let store = |holder: &mut Holder, _: &FundView| {
+                let is_locked_out = from == Party::Client && holder.is_locked();
+                if is_locked_out { Err(Code::Forbidden) } else { holder.store(piece) }
+            };
+            if self.ask(from, provider, store)?.is_ok() {
                 return Ok(Some(provider));
             }
         }

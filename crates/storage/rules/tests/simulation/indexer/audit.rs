@@ -5,11 +5,12 @@ use iono_storage_rules::holders::audit::{Push, is_audit_due, judge_admitted_loss
 use iono_storage_rules::holders::questions::{OpenAudit, Questions};
 use iono_storage_rules::holders::{Member, Verdict, Visit, silence};
 use iono_storage_rules::payroll::{rent, terms};
+use iono_storage_rules::pins::has_been_locked;
 use iono_vault::{GRACE, Head, RETENTION};
 
 use super::index::{Index, Kept, PlacedCopy};
-use super::{Indexer, States, clock, commits};
-use crate::holder::Holder;
+use super::{Indexer, States, clock, commits, undo};
+use crate::holder::{File, Holder};
 use crate::network::Step;
 use crate::world::World;
 
@@ -84,6 +85,13 @@ fn audit(indexer: &mut Indexer, world: &mut World, provider: u32, head: Head) ->
     if holder.journal.head().number >= head.number && head.number > notes.freed_checked_commit {
         follow_freeing(index, provider, holder, notes.freed_checked_commit, world.scale);
         notes.freed_checked_commit = head.number;
+    }
+    let is_unlisted = |copy: &PlacedCopy| !holder.files.get(&copy.piece.root).is_some_and(File::is_live);
+    let may_disagree =
+        indexer.undo_time.is_some_and(has_been_locked) && holder.undo_time != indexer.undo_time;
+    if may_disagree && index.in_use_at(provider).iter().any(is_unlisted) {
+        undo::spread(indexer, world, &[provider])?;
+        return Ok(Verdict::Unanswered);
     }
     let mut verdict =
         compare_lists(index, provider, holder, head, indexer.members[&provider].is_taking_stock());

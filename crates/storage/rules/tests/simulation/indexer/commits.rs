@@ -7,11 +7,11 @@ use iono_storage_api::Code;
 use iono_storage_rules::custody::Custodies;
 use iono_storage_rules::holders::repair::is_beyond_repair;
 use iono_storage_rules::journal::{CatchUp, Place, reading_order, support};
-use iono_storage_rules::payroll::{deposit, terms};
+use iono_storage_rules::payroll::{collateral, terms};
 use iono_vault::{Head, Slice};
 
-use super::Indexer;
 use super::index::Index;
+use super::{Indexer, undo};
 use crate::journal::Commit;
 use crate::network::{Aborted, Step};
 use crate::world::{Answer, World};
@@ -21,8 +21,12 @@ pub(super) fn catch_up(indexer: &mut Indexer, world: &mut World) -> Step {
         return Ok(());
     }
     let mut sources = Vec::new();
+    let mut undo_times = Vec::new();
     for &provider in indexer.members.keys() {
-        sources.extend(world.state(indexer.party, provider)?);
+        let Ok(state) = world.state(indexer.party, provider)? else { continue };
+        let Ok(undo_time) = undo::ask(indexer, world, provider)? else { continue };
+        sources.push(state);
+        undo_times.extend(undo_time);
     }
     let rule = CatchUp {
         members: indexer.members.len(),
@@ -33,12 +37,16 @@ pub(super) fn catch_up(indexer: &mut Indexer, world: &mut World) -> Step {
     if sources.len() < rule.needed_journals() {
         return Err(Aborted);
     }
+    undo::learn(indexer, undo_times);
     let heads: Vec<Head> = sources.iter().map(|source| source.head).collect();
     sources.sort_by_key(|source| reading_order(source.head, 0, &heads));
     if has_unsent_commit_lost_pieces(indexer, world, rule, &heads)? {
         indexer.index = Index::default();
         indexer.members.values_mut().for_each(terms::forget);
         world.note("dropped commits", indexer.party);
+    }
+    if indexer.undo_time.is_some() {
+        sources.retain(|source| !rule.is_unacknowledged(source.head.number, &heads));
     }
     indexer.memory.checked.clear();
     let mut journals_read = 0;
@@ -57,8 +65,7 @@ pub(super) fn catch_up(indexer: &mut Indexer, world: &mut World) -> Step {
             proven_forks += 1;
         }
         let is_own_choice = indexer.members[&provider].notes.choice.is_some();
-        journals_read +=
-            usize::from(pulled.is_ok() && rule.counts(source.head, is_own_choice, sources.len()));
+        journals_read += usize::from(pulled.is_ok() && rule.counts(source.head, is_own_choice, heads.len()));
     }
     if !rule.is_complete(journals_read, proven_forks) {
         return Err(Aborted);
@@ -90,9 +97,9 @@ pub(crate) fn append(indexer: &mut Indexer, world: &mut World, commit: &Rc<Commi
     if indexer.memory.is_dismissed {
         return Ok(Err(Code::Forbidden));
     }
-    if commit.added.is_some() && indexer.memory.was_deposit_short {
-        let gaps = deposit::gaps(&indexer.members, world.nominal_price, world.view());
-        if !deposit::shortfall(&gaps, world.view()).is_zero() {
+    if commit.added.is_some() && indexer.memory.was_collateral_short {
+        let gaps = collateral::gaps(&indexer.members, world.nominal_price, world.view());
+        if !collateral::shortfall(&gaps, world.view()).is_zero() {
             return Ok(Err(Code::Unpaid));
         }
     }
@@ -107,9 +114,11 @@ pub(crate) fn append(indexer: &mut Indexer, world: &mut World, commit: &Rc<Commi
 
 fn store(indexer: &mut Indexer, world: &mut World, commit: &Rc<Commit>) -> Answer {
     let mut promises = Custodies::default();
-    if Place::of(commit.previous, indexer.index.journal.head()) == Place::Next
-        && let Some(slice) = &commit.added
-    {
+    let is_next = Place::of(commit.previous, indexer.index.journal.head()) == Place::Next;
+    if is_next && !undo::admits(indexer, commit) {
+        return Ok(Err(Code::Forbidden));
+    }
+    if is_next && let Some(slice) = &commit.added {
         promises = collect_promises(indexer, world, commit.head.number, slice)?;
         if !promises.lacking_pieces(from_ref(slice), world.descriptor.replicas).is_empty() {
             return Ok(Err(Code::Unavailable));
@@ -181,6 +190,10 @@ pub(super) fn exchange(
     if holders_head.number > head.number
         && let Ok(journal) = world.ask(indexer.party, provider, |holder, _| Ok(holder.journal.clone()))?
     {
+        let mut new_commits = journal.commits().iter().skip(head.number as usize);
+        if !new_commits.all(|commit| undo::admits(indexer, commit)) {
+            return Ok(Err(Code::Conflict));
+        }
         // A fork shows in the push.
         let _ = indexer.index.follow(&journal);
     }

@@ -32,12 +32,28 @@ pub(super) struct FreedPiece {
     pub(super) commit: u64,
 }
 
+pub(super) struct Pin {
+    pub(super) slice: Rc<Slice>,
+    pub(super) freed_by: u64,
+    /// Holders have shown enough of it for a repair.
+    pub(super) is_wanted: bool,
+}
+
+#[derive(Default)]
+pub(super) struct KeptNotice {
+    pub(super) seen_at: Option<u64>,
+    pub(super) is_due: bool,
+}
+
 #[derive(Default)]
 pub(crate) struct Index {
     pub(crate) journal: Journal,
     pub(super) slices: Vec<Rc<Slice>>,
     pub(super) copies: Vec<PlacedCopy>,
     pub(super) freed: BTreeMap<B256, FreedPiece>,
+    /// The freed slices that a lock has put back into `slices`, by their roots.
+    pub(super) pins: BTreeMap<B256, Pin>,
+    pub(super) notices: BTreeMap<B256, KeptNotice>,
 }
 
 impl Index {
@@ -65,15 +81,28 @@ impl Index {
             }
         }
         if let Some(freed) = &commit.freed {
-            self.slices.retain(|slice| slice != freed);
-            for &piece in freed.pieces() {
-                self.freed.insert(piece.root, FreedPiece { piece, commit: commit.head.number });
-            }
-            for copy in self.copies.iter_mut().filter(|copy| freed.pieces().contains(&copy.piece)) {
-                copy.freed_by = Some(commit.head.number);
+            self.free(freed, commit.head.number);
+        }
+    }
+
+    pub(super) fn free(&mut self, freed: &Slice, commit: u64) {
+        self.slices.retain(|slice| slice.piece != freed.piece);
+        self.notices.remove(&freed.piece.root);
+        for &piece in freed.pieces() {
+            self.freed.insert(piece.root, FreedPiece { piece, commit });
+        }
+        for copy in &mut self.copies {
+            if copy.freed_by.is_none() && freed.pieces().contains(&copy.piece) {
+                copy.freed_by = Some(commit);
                 copy.kept = Kept::ForSeconds(RETENTION);
             }
         }
+    }
+
+    /// The slices that are repaired: all but the pinned ones of which holders have shown too little.
+    pub(super) fn wanted_slices(&self) -> Vec<Rc<Slice>> {
+        let is_wanted = |slice: &&Rc<Slice>| self.pins.get(&slice.piece.root).is_none_or(|pin| pin.is_wanted);
+        self.slices.iter().filter(is_wanted).cloned().collect()
     }
 
     pub(super) fn piece(&self, root: B256) -> Option<Piece> {
@@ -86,7 +115,12 @@ impl Index {
 
     pub(super) fn set(&mut self, provider: u32, piece: Piece, kept: Kept) {
         match self.copy(provider, piece.root) {
-            Some(copy) => copy.kept = kept,
+            Some(copy) => {
+                copy.kept = kept;
+                if copy.freed_by.take().is_some() {
+                    copy.added_by = 0;
+                }
+            }
             None => self.copies.push(PlacedCopy { provider, piece, added_by: 0, freed_by: None, kept }),
         }
     }

@@ -9,7 +9,7 @@ use iono_storage_rules::money::handover::{Arrears, earliest_believed};
 use iono_storage_rules::money::rent::Claim;
 use iono_storage_rules::money::shortage::{self, Need};
 use iono_storage_rules::payroll::terms::{self, Answer, History, ProvenPayment};
-use iono_storage_rules::payroll::{deposit, payout, rent};
+use iono_storage_rules::payroll::{collateral, payout, rent};
 use iono_storage_rules::standby::is_takeover_near;
 use iono_usage::{ChannelKey, SignedVoucher};
 
@@ -109,7 +109,7 @@ pub(super) fn settle(
     }
     prevent_takeover(indexer, world)?;
     begin_retentions(indexer, world, visits, offered_commit);
-    top_up_deposits(indexer, world)
+    top_up_collateral(indexer, world)
 }
 
 pub(super) fn count_late_audits(indexer: &mut Indexer, world: &World, visits: &[Visit], offered_commit: u64) {
@@ -206,11 +206,11 @@ fn prevent_takeover(indexer: &Indexer, world: &mut World) -> Step {
     Ok(())
 }
 
-fn top_up_deposits(indexer: &mut Indexer, world: &mut World) -> Step {
-    let gaps = deposit::gaps(&indexer.members, world.nominal_price, world.view());
-    indexer.memory.was_deposit_short = !deposit::shortfall(&gaps, world.view()).is_zero();
-    if !indexer.memory.was_deposit_short {
-        for (gap, amount) in gaps.iter().zip(deposit::raises(&gaps, world.view())) {
+fn top_up_collateral(indexer: &mut Indexer, world: &mut World) -> Step {
+    let gaps = collateral::gaps(&indexer.members, world.nominal_price, world.view());
+    indexer.memory.was_collateral_short = !collateral::shortfall(&gaps, world.view()).is_zero();
+    if !indexer.memory.was_collateral_short {
+        for (gap, amount) in gaps.iter().zip(collateral::raises(&gaps, world.view())) {
             raise(indexer, world, &gap.channel.key, amount)?;
         }
     }

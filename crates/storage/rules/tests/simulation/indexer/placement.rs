@@ -12,7 +12,7 @@ use iono_storage_rules::money::channels::{self, Ending, MIN_RESERVE_CENTS};
 use iono_storage_rules::payroll::terms::follow_channel;
 use iono_usage::ChannelKey;
 
-use super::{Indexer, pay};
+use super::{Indexer, pay, pins};
 use crate::network::{Party, Step};
 use crate::world::{FREE_BYTES, World, account_of};
 
@@ -125,7 +125,10 @@ fn is_data_safe(indexer: &Indexer, world: &World) -> bool {
     let healthy = indexer.providers_where(|member| member.health() == HolderHealth::Healthy);
     let copies =
         |piece| indexer.index.holders_of(piece).iter().filter(|provider| healthy.contains(provider)).count();
-    indexer.index.slices.iter().all(|slice| {
+    if pins::awaits_holders(indexer) {
+        return false;
+    }
+    indexer.index.wanted_slices().iter().all(|slice| {
         let wanted = wanted_copies(slice, &world.descriptor).into();
         slice.pieces().iter().all(|piece| copies(*piece) >= wanted)
     })

@@ -2,6 +2,7 @@
 
 use iono_storage_rules::holders::repair::{Surplus, missing_copies, surplus, targets, wanted_copies};
 use iono_storage_rules::holders::roster::Size;
+use iono_storage_rules::pins::occupied_holders;
 use iono_vault::{GRACE, Piece};
 
 use super::index::Kept;
@@ -10,18 +11,31 @@ use crate::network::Step;
 use crate::world::World;
 
 pub(super) fn restore_copies(indexer: &mut Indexer, world: &mut World, states: &States) -> Step {
-    let Indexer { index, members, party, .. } = indexer;
-    for slice in index.slices.clone() {
+    let counted = indexer.counted();
+    let Indexer { index, members, party, memory, .. } = indexer;
+    for slice in index.wanted_slices() {
         let wanted = wanted_copies(&slice, &world.descriptor).into();
         for &piece in slice.pieces() {
             let missing = missing_copies(members, &index.holders_of(piece), wanted);
             if missing == 0 {
                 continue;
             }
-            let holders: Vec<u32> =
-                slice.pieces().iter().flat_map(|piece| index.holders_of(*piece)).collect();
+            let is_pinned = index.pins.contains_key(&slice.piece.root);
+            let mut by_piece: Vec<Vec<u32>> =
+                slice.pieces().iter().map(|piece| index.holders_of(*piece)).collect();
+            let holders = if is_pinned && !slice.shards.is_empty() {
+                for holders in &mut by_piece {
+                    holders.retain(|provider| counted.contains(provider));
+                }
+                occupied_holders(&by_piece)
+            } else {
+                by_piece.concat()
+            };
             let mut targets = targets(members, &holders, piece.size, &mut world.random);
             targets.retain(|provider| states.contains_key(provider));
+            if is_pinned {
+                targets.retain(|provider| memory.pinning_holders.contains(provider));
+            }
             if targets.is_empty() || !world.read(*party, &slice, members.keys().copied())? {
                 break;
             }
@@ -39,7 +53,9 @@ pub(super) fn restore_copies(indexer: &mut Indexer, world: &mut World, states: &
 
 pub(super) fn release_copies(indexer: &mut Indexer, world: &mut World) -> Step {
     let size = Size::of(&world.descriptor);
-    for slice in indexer.index.slices.clone() {
+    let mut slices = indexer.index.slices.clone();
+    slices.retain(|slice| !indexer.index.pins.contains_key(&slice.piece.root));
+    for slice in slices {
         let wanted = wanted_copies(&slice, &world.descriptor).into();
         for &piece in slice.pieces() {
             let holders = indexer.index.holders_of(piece);

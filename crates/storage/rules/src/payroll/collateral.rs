@@ -1,4 +1,4 @@
-//! A vault's deposit: a month's rent for each holder's bytes at the nominal price stays reserved in its channel (SB-7).
+//! A vault's collateral: a month's rent for each holder's bytes at the nominal price stays reserved in its channel (SB-7).
 
 use alloy::primitives::U256;
 use iono_storage_api::{FundView, TokenUnits, is_lasting};
@@ -9,7 +9,7 @@ use crate::holders::MemberMap;
 use crate::money::channels::{MIN_RESERVE_CENTS, reservable};
 use crate::money::shortage::share;
 
-/// A channel whose limit does not cover its deposit.
+/// A channel whose limit does not cover its collateral.
 pub struct Gap {
     /// The channel.
     pub channel: Channel,
@@ -26,8 +26,8 @@ pub fn gaps(members: &MemberMap, nominal_price: Price, view: &FundView) -> Vec<G
         if !member.health().counts() || !is_lasting(channel) {
             continue;
         }
-        let deposit = view.units(nominal_price.of(member.bytes, view.token.price));
-        let missing = missing(deposit, view.units(member.account.earned), channel.limit);
+        let collateral = view.units(nominal_price.of(member.bytes, view.token.price));
+        let missing = missing(collateral, view.units(member.account.earned), channel.limit);
         if !missing.is_zero() {
             gaps.push(Gap { channel: channel.clone(), missing });
         }
@@ -43,14 +43,14 @@ pub fn shortfall(gaps: &[Gap], view: &FundView) -> TokenUnits {
 
 /// By how much the channel of each gap is raised now, if there is no [`shortfall`].
 pub fn raises(gaps: &[Gap], view: &FundView) -> Vec<TokenUnits> {
-    // Rent comes first, so deposits take at most half of what can be reserved.
+    // Rent comes first, so collateral takes at most half of what can be reserved.
     let budget = reservable(view) / U256::from(2);
     raises_for(gaps, budget, view.cents(MIN_RESERVE_CENTS))
 }
 
-/// By how much a channel's limit has to rise to cover the deposit beside what the holder has earned.
-fn missing(deposit: TokenUnits, earned: TokenUnits, limit: TokenUnits) -> TokenUnits {
-    (earned + deposit).saturating_sub(limit)
+/// By how much a channel's limit has to rise to cover the collateral beside what the holder has earned.
+fn missing(collateral: TokenUnits, earned: TokenUnits, limit: TokenUnits) -> TokenUnits {
+    (earned + collateral).saturating_sub(limit)
 }
 
 /// By how much each channel is raised. They share a small `budget`, and none is raised by less than `min_raise`.

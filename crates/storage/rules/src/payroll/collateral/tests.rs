@@ -2,14 +2,14 @@ use super::*;
 use crate::money::fixtures::{channel, units};
 
 #[test]
-fn the_papers_deposit_follows_its_price() {
-    for (what, deposit, earned, limit, top_up) in [
+fn the_papers_collateral_follows_its_price() {
+    for (what, collateral, earned, limit, top_up) in [
         ("100 are locked", 100, 0, 0, 100),
         ("a month's traffic costs 10", 100, 10, 100, 10),
         ("a fall to 90 frees 10, which pay the next month", 90, 20, 110, 0),
         ("a rise needs a top-up", 105, 20, 110, 15),
     ] {
-        assert_eq!(missing(units(deposit), units(earned), units(limit)), units(top_up), "{what}");
+        assert_eq!(missing(units(collateral), units(earned), units(limit)), units(top_up), "{what}");
     }
 }
 

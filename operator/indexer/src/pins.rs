@@ -1,0 +1,118 @@
+//! Has the index follow a vault's lock: freed slices are pinned while it lasts, and freed again at its end.
+
+use futures::future::join_all;
+use iono_storage_api::Refusal;
+use iono_storage_rules::pins::has_been_locked;
+use iono_vault::UndoTime;
+
+use crate::index::pins::Search;
+use crate::vault::Vault;
+
+/// Does an audit round's work for a lock. It precedes the audits, which find the copies. `providers` have answered.
+pub(crate) async fn follow_lock(vault: &Vault, providers: &[u32]) -> Result<(), Refusal> {
+    let time = time_in_effect(vault).await?;
+    if has_been_locked(time) && !vault.index.pins.has_followed(time.revision).await? {
+        renew_freed_copies(vault, time.revision).await?;
+    }
+    if time.is_locked {
+        pin_if_locked(vault).await?;
+        let answers = join_all(providers.iter().map(|provider| if_pinning(vault, *provider))).await;
+        *vault.index.pins.pinning_holders.lock() = answers.into_iter().flatten().collect();
+    }
+    Ok(())
+}
+
+/// Holders bill freed copies during a lock and for a week after it, also if the indexer has missed all of it. So the rent
+/// of the copies that it knows goes on, and each holder may show those that it has forgotten. Only the owner makes a new
+/// revision, so no holder renews its own time.
+async fn renew_freed_copies(vault: &Vault, revision: u64) -> Result<(), Refusal> {
+    for provider in vault.members.providers() {
+        vault.members.update(provider, |member| member.notes.freed_checked_commit = 0).await?;
+    }
+    vault.index.pins.renew_freed_copies(revision).await
+}
+
+async fn pin_if_locked(vault: &Vault) -> Result<(), Refusal> {
+    let pins = &vault.index.pins;
+    let _changing = pins.changing.lock().await;
+    if !is_lock_followed(vault).await? {
+        return Ok(());
+    }
+    let clearings = vault.index.commits.clearings();
+    let before = Search { clearings, unpinned_pieces: pins.count_unpinned().await? };
+    if before.unpinned_pieces == 0 || *pins.last_search.lock() == Some(before) {
+        return Ok(());
+    }
+    search_journal(vault).await?;
+    let after = Search { clearings, unpinned_pieces: pins.count_unpinned().await? };
+    *pins.last_search.lock() = Some(after);
+    Ok(())
+}
+
+/// Frees the slices that were pinned under an earlier record. A new lock ends them too: holders may have seen an unlock
+/// in between, and let their copies expire.
+pub(crate) async fn unpin_outdated(vault: &Vault) -> Result<(), Refusal> {
+    let pins = &vault.index.pins;
+    // An audit must not wait for the pinning under the present record.
+    if is_lock_followed(vault).await? {
+        return Ok(());
+    }
+    let _changing = pins.changing.lock().await;
+    if is_lock_followed(vault).await? {
+        return Ok(());
+    }
+    *pins.last_search.lock() = None;
+    pins.unpin_all().await
+}
+
+/// The index's undo time, once nothing is pinned under an earlier record.
+pub(crate) async fn time_in_effect(vault: &Vault) -> Result<UndoTime, Refusal> {
+    let time = vault.index.undo.time().await?;
+    if has_been_locked(time) {
+        unpin_outdated(vault).await?;
+    }
+    Ok(time)
+}
+
+/// Whether a lock needs copies that the index has not counted yet. No holder is released then.
+pub(crate) async fn awaits_holders(vault: &Vault) -> Result<bool, Refusal> {
+    if !vault.index.undo.time().await?.is_locked {
+        return Ok(false);
+    }
+    Ok(!is_lock_followed(vault).await? || vault.index.pins.awaits_holders().await?)
+}
+
+/// Whether the vault is locked, and an audit round has seen that record.
+async fn is_lock_followed(vault: &Vault) -> Result<bool, Refusal> {
+    let time = vault.index.undo.time().await?;
+    Ok(time.is_locked && vault.index.pins.has_followed(time.revision).await?)
+}
+
+/// Only the commit that has added a slice says which pieces belong to it.
+async fn search_journal(vault: &Vault) -> Result<(), Refusal> {
+    let index = &vault.index;
+    let key = vault.descriptor().key;
+    let last_commit = index.commits.head().await?.number;
+    let mut after = match index.snapshots.get().await?.origin {
+        Some(origin) => origin.verify(&key)?.base.number,
+        None => 0,
+    };
+    loop {
+        let page = index.commits.page(after, last_commit).await?;
+        if page.is_empty() {
+            return Ok(());
+        }
+        after += page.len() as u64;
+        let mut added = Vec::new();
+        for signed in page {
+            added.extend(signed.verify(&key)?.added);
+        }
+        index.pins.pin_freed(&added).await?;
+    }
+}
+
+async fn if_pinning(vault: &Vault, provider: u32) -> Option<u32> {
+    let holder = vault.members.holder(provider).ok()?;
+    let pinning = holder.pinning().await.ok()??;
+    pinning.is_active.then_some(provider)
+}

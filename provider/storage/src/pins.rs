@@ -1,0 +1,67 @@
+//! Keeps the freed pieces of a locked vault in use. [`iono_storage_rules::pins`] says why.
+//!
+//! A piece is pinned if it is freed in the table `named_pieces`, and not in the table `pieces`.
+
+use alloy::primitives::B256;
+use iono_storage_api::{Refusal, database};
+use iono_storage_rules::pins::pins_freed_after;
+use sqlx::{SqliteConnection, SqlitePool};
+
+use crate::vault::Vault;
+
+/// Pins the freed pieces, if the vault is locked. The transaction keeps the lock from ending meanwhile.
+pub(crate) async fn pin_if_locked(writing: &mut SqliteConnection, vault: B256) -> Result<(), Refusal> {
+    let undo_time = Vault::load(&mut *writing, vault).await?.undo_time();
+    match pins_freed_after(undo_time) {
+        Some(freed_after) => pin(writing, vault, freed_after).await,
+        None => Ok(()),
+    }
+}
+
+/// Pins the pieces that were freed after this time of the chain.
+pub(crate) async fn pin(
+    writing: &mut SqliteConnection,
+    vault: B256,
+    freed_after: u64,
+) -> Result<(), Refusal> {
+    // A copy that was released before it was freed may be the last one now.
+    sqlx::query(
+        "UPDATE pieces SET is_freed = 0, is_released = 0, is_expired = 0, unused_since = NULL
+         WHERE vault = ?1 AND is_freed AND is_committed AND (unused_since IS NULL OR unused_since > ?2)
+         AND NOT EXISTS
+         (SELECT 1 FROM named_pieces WHERE vault = ?1 AND root = pieces.root AND (is_temporary OR is_trimmed))",
+    )
+    .bind(&vault[..])
+    .bind(database::integer(freed_after))
+    .execute(writing)
+    .await?;
+    Ok(())
+}
+
+/// Pins a piece that a repair has just brought, unless the lock has ended meanwhile.
+pub(crate) async fn pin_repaired(pool: &SqlitePool, vault: B256, root: B256) -> Result<(), Refusal> {
+    let mut writing = database::write(pool).await?;
+    if Vault::load(&mut *writing, vault).await?.undo_time().is_locked {
+        sqlx::query(
+            "UPDATE pieces SET is_freed = 0, is_released = 0, is_damaged = 0, is_expired = 0, unused_since = NULL
+             WHERE vault = ? AND root = ? AND is_freed",
+        )
+        .bind(&vault[..])
+        .bind(&root[..])
+        .execute(&mut *writing)
+        .await?;
+    }
+    Ok(writing.commit().await?)
+}
+
+/// Frees the pinned pieces again. Their seven days begin anew.
+pub(crate) async fn unpin(writing: &mut SqliteConnection, vault: B256) -> Result<(), Refusal> {
+    sqlx::query(
+        "UPDATE pieces SET is_freed = 1, unused_since = NULL WHERE vault = ?1 AND NOT is_freed
+         AND EXISTS (SELECT 1 FROM named_pieces WHERE vault = ?1 AND root = pieces.root AND is_freed)",
+    )
+    .bind(&vault[..])
+    .execute(writing)
+    .await?;
+    Ok(())
+}
