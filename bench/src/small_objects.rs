@@ -60,7 +60,19 @@ fn keys(kept: u64, removed_per_kept: u64) -> Vec<String> {
 async fn fill_vault(storage: &StorageNetwork, vault: &str, keys: &[String]) -> Result<()> {
     let indexer = &storage.indexer.endpoint;
     storage
-        .storage(&["--vault", vault, "init", "--indexer", indexer, "--deposit", "20", "--max-price", PRICE])
+        .storage(&[
+            "--vault",
+            vault,
+            "init",
+            "--indexer",
+            indexer,
+            "--deposit",
+            "20",
+            "--max-price",
+            PRICE,
+            "--undo-days",
+            "7",
+        ])
         .await?;
     let mut server = S3Server::of_vault(&storage.owner, vault).await?;
     put_all(&server, &[BUCKET.to_owned()], "").await?;

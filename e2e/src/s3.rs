@@ -35,7 +35,15 @@ impl S3Server {
     /// # Errors
     /// When it does not start.
     pub async fn of_vault(owner: &Iono, vault: &str) -> Result<Self> {
-        let mut command = owner.command(&["storage", "serve", "--vault", vault, "--port", "0", "--json"]);
+        Self::with_options(owner, &["--vault", vault]).await
+    }
+
+    /// Runs `iono storage serve` with these options, on a free port.
+    ///
+    /// # Errors
+    /// When it does not start.
+    pub async fn with_options(owner: &Iono, options: &[&str]) -> Result<Self> {
+        let mut command = owner.command(&[&["storage", "serve", "--port", "0", "--json"], options].concat());
         let mut child = command.stdout(Stdio::piped()).spawn()?;
         let mut lines = BufReader::new(child.stdout.take().context("no stdout")?).lines();
         let line = tokio::time::timeout(READY_TIMEOUT, lines.next_line()).await??.unwrap_or_default();

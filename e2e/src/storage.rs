@@ -17,6 +17,8 @@ use crate::{Iono, Network, ProviderPlan, ServiceDaemon, TestProvider};
 
 /// Dollars for a terabyte and month; so high that megabytes cost cents.
 pub const PRICE: &str = iono_testkit::deviations::STORAGE_PRICE;
+/// The options of a vault that frees a slice with its last object, for tests of what holders then do.
+pub const FREES_AT_ONCE: &[&str] = &["--undo-days", "7"];
 const WAIT: Duration = Duration::from_secs(120);
 
 /// An owner with all that its vault needs.
@@ -132,8 +134,16 @@ impl StorageNetwork {
     /// # Errors
     /// When that fails.
     pub async fn create_vault(&self) -> Result<Value> {
-        self.storage(&["init", "--indexer", &self.indexer.endpoint, "--deposit", "50", "--max-price", PRICE])
-            .await
+        self.create_vault_with(&[]).await
+    }
+
+    /// [`StorageNetwork::create_vault`] with further options of `init`.
+    ///
+    /// # Errors
+    /// When that fails.
+    pub async fn create_vault_with(&self, options: &[&str]) -> Result<Value> {
+        let init = ["init", "--indexer", &self.indexer.endpoint, "--deposit", "50", "--max-price", PRICE];
+        self.storage(&[&init, options].concat()).await
     }
 
     /// Waits until the indexer's status of the vault is as wanted.

@@ -1,13 +1,16 @@
 //! Arguments for storage.
 
+mod when;
+
 use std::net::SocketAddr;
 use std::path::PathBuf;
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
-use chrono::DateTime;
 use clap::{Args, Subcommand, ValueEnum};
-use iono_storage::{Endpoint, Filter, Moment, ObjectName, Price, UndoTime};
+use iono_storage::{Endpoint, Filter, ObjectName, Price, UndoTime};
+use iono_time::MINUTE;
 
+pub(crate) use self::when::When;
 pub(crate) use super::vaults::DEFAULT_SLICE_MIB;
 
 /// Keep files at providers, encrypted and replicated
@@ -62,7 +65,7 @@ Examples:
         /// Dismiss the standby
         #[arg(long, conflicts_with = "standby")]
         no_standby: bool,
-        /// Days for which removed and replaced data can be read with --at, and is billed [default: 7]
+        /// Days for which removed and replaced data can be read with --at, and is billed [default: 30]
         #[arg(long, value_name = "DAYS", value_parser = undo_days)]
         undo_days: Option<u16>,
         /// Agree that fewer --undo-days give up older states for good
@@ -78,9 +81,38 @@ Examples:
         /// A new file, or - for stdout
         to: PathBuf,
     },
-    /// Stop all writing and reading after the theft of a credential; only your `get --at` still reads
+    /// Stop all writing, reading and deleting after the theft of a credential; only your key still reads, with --at
     #[command(after_help = "Examples:\n  iono storage lock --vault web")]
     Lock,
+    /// Lock the vault, and copy its last good state into a new one
+    ///
+    /// That is the state before the first large removal or overwrite that `status` reports, or else the latest. The new
+    /// vault gets the settings of the old one. The same command continues after an interruption.
+    #[command(
+        after_help = "Examples:\n  iono storage rescue web2 --deposit 20 --vault web\n  iono storage rescue web2 --deposit 20 --vault web --at yesterday"
+    )]
+    Rescue {
+        /// The name of the new vault
+        new_name: String,
+        /// Whole tokens for its fund
+        #[arg(long, value_name = "AMOUNT")]
+        deposit: Option<String>,
+        /// The state on a date or at a time in UTC, so long ago (1d), or after a commit of `log` (412)
+        #[arg(long, value_name = "WHEN")]
+        at: Option<When>,
+    },
+    /// Accept the large removals and overwrites so far, so that this machine stops reporting them
+    #[command(after_help = "Examples:\n  iono storage dismiss\n  iono storage dismiss backup/old-server")]
+    Dismiss {
+        /// Instead, end the schedule that --every has given this folder
+        folder: Option<ObjectName>,
+    },
+    /// Write a page to print, with all that a new machine needs: your key, the market and the commands
+    #[command(after_help = "Examples:\n  iono storage recovery-sheet sheet.txt")]
+    RecoverySheet {
+        /// A new file, or - for stdout
+        to: PathBuf,
+    },
     /// End a lock, which lets every copy of the credential in again
     #[command(after_help = "Examples:\n  iono storage unlock --vault web")]
     Unlock,
@@ -120,11 +152,11 @@ Examples:
         /// A file or a folder, or - for stdout
         #[arg(default_value = ".")]
         to: PathBuf,
-        /// Restore the links, modes, owners and times that `put --archive` has stored
+        /// Restore the links, modes, owners, times and attributes that `put --archive` has stored
         #[arg(long, short)]
         archive: bool,
-        /// As the vault was at a time in UTC, so long ago (1d), or after a commit of `log` (412)
-        #[arg(long, value_name = "WHEN", value_parser = moment)]
+        /// As the vault was on a date or at a time in UTC, so long ago (1d), or after a commit of `log` (412)
+        #[arg(long, value_name = "WHEN")]
         at: Option<When>,
     },
     /// List objects
@@ -132,14 +164,14 @@ Examples:
     Ls {
         /// A bucket, or the beginning of BUCKET/KEY
         prefix: Option<String>,
-        /// As the vault was at a time in UTC, so long ago (1d), or after a commit of `log` (412)
-        #[arg(long, value_name = "WHEN", value_parser = moment)]
+        /// As the vault was on a date or at a time in UTC, so long ago (1d), or after a commit of `log` (412)
+        #[arg(long, value_name = "WHEN")]
         at: Option<When>,
     },
-    /// List the latest changes, to find the state that --at should read
+    /// List the latest backups and other changes, to find the state that --at should read
     #[command(after_help = "Examples:\n  iono storage log\n  iono storage log --limit 500")]
     Log {
-        /// Most commits to show
+        /// Most entries to show
         #[arg(long, default_value_t = 50, value_name = "N")]
         limit: usize,
     },
@@ -187,7 +219,7 @@ Examples:
     /// List all vaults of your key
     #[command(after_help = "Examples:\n  iono storage vaults")]
     Vaults,
-    /// Read the vault anew from its holders; needs only your key
+    /// Read the vault anew from its holders; needs only your key and the market
     #[command(after_help = "Examples:\n  iono storage recover")]
     Recover {
         /// Take what the present holders have, even if this machine has seen more
@@ -252,7 +284,7 @@ pub(crate) enum KeyPermission {
 
 #[derive(Debug, Args)]
 pub(crate) struct Upload {
-    /// Also store links, empty folders, modes, owners and times
+    /// Also store links, empty folders, modes, owners, times, extended attributes and holes
     #[arg(long, short)]
     pub(crate) archive: bool,
     /// Leave out what this pattern of a .gitignore matches; may be repeated
@@ -261,6 +293,9 @@ pub(crate) struct Upload {
     /// Send all files, also those that the vault has
     #[arg(long)]
     pub(crate) resend: bool,
+    /// How often this folder is backed up, such as 1d, so that `status` and `iono watch` report a missed run
+    #[arg(long, value_name = "INTERVAL", value_parser = interval)]
+    pub(crate) every: Option<Duration>,
 }
 
 #[derive(Debug, Args)]
@@ -283,6 +318,9 @@ pub(crate) struct Serve {
     /// Serve /metrics and /healthz here
     #[arg(long, value_name = "IP:PORT")]
     pub(crate) metrics: Option<SocketAddr>,
+    /// Serve the vault read-only, as it was on a date or at a time in UTC, so long ago (1d), or after a commit (412)
+    #[arg(long, value_name = "WHEN", conflicts_with = "listen")]
+    pub(crate) at: Option<When>,
 }
 
 fn price(text: &str) -> Result<Price, String> {
@@ -301,50 +339,7 @@ fn undo_days(text: &str) -> Result<u16, String> {
     days.ok_or_else(|| format!("write a number from {} to {}", UndoTime::DAYS.start(), UndoTime::DAYS.end()))
 }
 
-/// The value of `--at`.
-#[derive(Debug, Clone, Copy)]
-pub(crate) enum When {
-    At(Moment),
-    /// The present is not known while arguments are parsed, since a devnet has a clock of its own.
-    Ago(Duration),
-}
-
-impl When {
-    pub(crate) fn moment(self, unix_now: u64) -> Moment {
-        match self {
-            Self::At(moment) => moment,
-            Self::Ago(span) => Moment::Time(unix_now.saturating_sub(span.as_secs())),
-        }
-    }
-}
-
-fn moment(text: &str) -> Result<When, String> {
-    if let Ok(number) = text.parse() {
-        return Ok(When::At(Moment::Commit(number)));
-    }
-    if let Ok(with_offset) = DateTime::parse_from_rfc3339(text)
-        && let Ok(unix_time) = with_offset.timestamp().try_into()
-    {
-        return Ok(When::At(Moment::Time(unix_time)));
-    }
-    if let Ok(span) = humantime::parse_duration(text) {
-        return Ok(When::Ago(span));
-    }
-    let time = humantime::parse_rfc3339_weak(text).ok();
-    let since_epoch = time.and_then(|time| time.duration_since(SystemTime::UNIX_EPOCH).ok());
-    let expected = "write a time in UTC such as 2026-01-05T09:30:00Z, how long ago such as 1d, or the number of a commit";
-    since_epoch.map(|span| When::At(Moment::Time(span.as_secs()))).ok_or_else(|| expected.to_owned())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_time_is_in_utc_unless_it_has_an_offset() {
-        for text in ["2026-01-05T09:30:00Z", "2026-01-05 09:30:00", "2026-01-05T10:30:00+01:00"] {
-            assert!(matches!(moment(text), Ok(When::At(Moment::Time(1_767_605_400)))), "{text}");
-        }
-        assert!(moment("2026-01-05").is_err(), "it could mean the beginning or the end of that day");
-    }
+fn interval(text: &str) -> Result<Duration, String> {
+    let interval = humantime::parse_duration(text).ok().filter(|interval| interval.as_secs() >= MINUTE);
+    interval.ok_or_else(|| "write a minute or more, such as 1d or 6h".to_owned())
 }

@@ -7,8 +7,11 @@ mod lists;
 pub(super) mod money;
 mod past;
 pub(super) mod progress;
+mod recovery_sheet;
+mod rescue;
 mod serve;
 mod sharing;
+mod status;
 pub(super) mod upkeep;
 mod upload;
 mod view;
@@ -17,15 +20,20 @@ use std::path::Path;
 use std::sync::Arc;
 
 use iono_client::{Error, ErrorKind, Result};
-use iono_storage::{InitOptions, Vault, VaultHealth};
+use iono_storage::{Access, InitOptions, Vault, VaultHealth};
 
 use self::advice::{name_vault, name_vault_in_failure};
 use self::credential::ChosenAccess;
 use self::progress::show_progress;
 use self::upload::STANDARD_STREAM;
-use crate::args::storage::{DEFAULT_SLICE_MIB, Storage, StorageCommand as Command};
+use crate::args::storage::{DEFAULT_SLICE_MIB, Serve, Storage, StorageCommand as Command};
 use crate::context::Context;
 use crate::output::{Output, Report};
+
+/// The undo time of a new vault. A theft during a holiday is then still noticed in time.
+const NEW_VAULT_UNDO_DAYS: u16 = 30;
+/// The vault of a service keeps snapshots of its own, so it would pay for a second history.
+const SERVICE_VAULT_PREFIX: &str = "service-";
 
 pub(crate) async fn run(context: &Context, args: Storage) -> Result<Report> {
     let name = args.vault.clone();
@@ -48,12 +56,19 @@ async fn run_on_vault(context: &Context, args: Storage) -> Result<Report> {
         return sharing::run(context, name, command).await;
     }
     let output = &context.output;
+    warn_of_idle_options_of_get(output, &command, slice_mib);
     let access = ChosenAccess::of(context, &name, slice_mib).await?;
     match command {
         Command::Vaults => return Ok(lists::vaults(output, &Vault::all(access.wallet()?).await?)),
         Command::Credential { to } => return credential::write(access.wallet()?, &to).await,
         Command::Log { limit } => return past::log(output, &access.resolve().await?, limit).await,
-        Command::Ls { at: Some(when), .. } | Command::Get { at: Some(when), .. } => {
+        Command::RecoverySheet { to } => return recovery_sheet::write(context, access.wallet()?, &to).await,
+        Command::Rescue { new_name, deposit, at } => {
+            return rescue::run(output, access.wallet()?, new_name, deposit, at).await;
+        }
+        Command::Ls { at: Some(when), .. }
+        | Command::Get { at: Some(when), .. }
+        | Command::Serve(Serve { at: Some(when), settings: false, .. }) => {
             let moment = when.moment(iono_time::unix_now());
             return past::run(output, &access.resolve().await?, moment, command).await;
         }
@@ -77,6 +92,17 @@ pub(super) async fn open_named(context: &Context, name: String) -> Result<Arc<Va
     let vault = ChosenAccess::of(context, &name, DEFAULT_SLICE_MIB).await?.open().await?;
     show_warning(&vault, &name, &context.output);
     Ok(Arc::new(vault))
+}
+
+fn warn_of_idle_options_of_get(output: &Output, command: &Command, slice_mib: u8) {
+    let Command::Get { to, archive, .. } = command else { return };
+    if *archive && to == Path::new(STANDARD_STREAM) {
+        output
+            .warn("--archive had no effect: stdout takes only the content; name a file to restore the rest");
+    }
+    if slice_mib != DEFAULT_SLICE_MIB {
+        output.warn("--slice-mib had no effect: it applies only to what is stored");
+    }
 }
 
 fn show_warning(vault: &Vault, name: &str, output: &Output) {
@@ -119,13 +145,9 @@ async fn open_for(command: &Command, access: &ChosenAccess, name: &str, output: 
                 max_traffic_price: *max_traffic_price,
             };
             let vault = Vault::init(access.wallet()?, &options, &note).await?;
-            if let Some(days) = undo_days {
-                if !forget_older && vault.undo_status().await?.loses_data_with(*days) {
-                    let why =
-                        format!("the undo time stays, since {days} days would give up the states before");
-                    return Err(Error::new(ErrorKind::Usage, why).hint("add --forget-older if you mean that"));
-                }
-                vault.set_undo_days(access.wallet()?, *days).await?;
+            match undo_days {
+                Some(days) => set_undo_days(&vault, access.wallet()?, *days, *forget_older).await?,
+                None => set_default_undo_days(&vault, access.wallet()?, output).await?,
             }
             Ok(vault)
         }
@@ -135,6 +157,26 @@ async fn open_for(command: &Command, access: &ChosenAccess, name: &str, output: 
         }
         _ => access.open().await,
     }
+}
+
+async fn set_undo_days(vault: &Vault, access: &Access, days: u16, forgets_older: bool) -> Result<()> {
+    if !forgets_older && vault.undo_status().await?.loses_data_with(days) {
+        let why = format!("the undo time stays, since {days} days would give up the states before");
+        return Err(Error::new(ErrorKind::Usage, why).hint("add --forget-older if you mean that"));
+    }
+    vault.set_undo_days(access, days).await
+}
+
+async fn set_default_undo_days(vault: &Vault, access: &Access, output: &Output) -> Result<()> {
+    if access.name.starts_with(SERVICE_VAULT_PREFIX) {
+        return Ok(());
+    }
+    if !vault.set_undo_days_if_new(access, NEW_VAULT_UNDO_DAYS).await? {
+        output.warn(
+            "removed data is kept for only seven days, since the indexer or the holders are too old for more",
+        );
+    }
+    Ok(())
 }
 
 async fn perform(
@@ -149,25 +191,27 @@ async fn perform(
     let with_name = |report: Report| Report { text: name_vault(&report.text, vault_name), ..report };
     match command {
         Command::Init { .. } | Command::Recover { .. } | Command::Status { check: false } => {
-            let status = vault.status().await?;
-            let health = VaultHealth::of(&vault, Some(vault_name)).with_status(&status);
-            Ok(with_name(view::status(&status, &vault.undo_status().await?, &health)))
+            let checkup = vault.checkup().await?;
+            let health = VaultHealth::of(&vault, Some(vault_name)).with_checkup(&checkup);
+            Ok(with_name(status::report(&checkup, &health)))
         }
         Command::Status { check: true } => {
-            let status = vault.checked_status().await?;
-            let health = VaultHealth::of(&vault, Some(vault_name)).with_status(&status);
-            Ok(with_name(view::checked_status(&status, &vault.undo_status().await?, &health)))
+            let checkup = vault.thorough_checkup().await?;
+            let health = VaultHealth::of(&vault, Some(vault_name)).with_checkup(&checkup);
+            Ok(with_name(status::checked_report(&checkup, &health)))
         }
-        Command::Lock | Command::Unlock => {
-            let is_locked = matches!(command, Command::Lock);
-            vault.set_locked(access.wallet()?, is_locked).await?;
-            Ok(with_name(view::lock(is_locked)))
-        }
+        Command::Lock => Ok(with_name(rescue::lock(output, &vault, access.wallet()?).await?)),
+        Command::Unlock => rescue::unlock(&vault, access.wallet()?).await,
+        Command::Dismiss { folder: Some(folder) } => rescue::end_schedule(&vault, &folder).await,
+        Command::Dismiss { folder: None } => Ok(rescue::dismissed(&vault.dismiss_damages().await?)),
         Command::Snapshot { trim } => Ok(view::snapshot(&vault.snapshot(trim).await?)),
         Command::Pay { amount } => Ok(view::debts(&vault.pay(access.wallet()?, amount.as_deref()).await?)),
-        Command::Sharing(_) | Command::Vaults | Command::Credential { .. } | Command::Log { .. } => {
-            unreachable!("`run` handles it")
-        }
+        Command::Sharing(_)
+        | Command::Vaults
+        | Command::Credential { .. }
+        | Command::Log { .. }
+        | Command::RecoverySheet { .. }
+        | Command::Rescue { .. } => unreachable!("`run` handles it"),
         Command::Serve(args) => serve::run(output, vault, &args).await,
         Command::Key(command) => keys::run(output, &vault, command).await,
         Command::Query { prefix, filter, limit } => {
@@ -176,12 +220,14 @@ async fn perform(
         }
         Command::Ls { prefix, .. } => lists::objects(output, vault.entries(&lists::prefix_of(prefix))).await,
         Command::Put { from, to, options } => {
-            upload::run(context, &vault, &from, &to, upload::options_of(context, options)).await
+            let interval = options.every;
+            upload::run(context, &vault, &from, &to, upload::options_of(context, options), interval).await
         }
         Command::Sync { from, to, options } => {
+            let interval = options.every;
             let mut options = upload::options_of(context, options);
             options.removes_others = true;
-            upload::run(context, &vault, &from, &to, options).await
+            upload::run(context, &vault, &from, &to, options, interval).await
         }
         Command::Get { from, to, .. } if to == Path::new(STANDARD_STREAM) => {
             vault.get_into(&from, tokio::io::stdout(), &|_| {}).await?;

@@ -46,11 +46,14 @@ pub(super) async fn run(output: &Output, vault: Arc<Vault>, args: &Serve) -> Res
         "serving S3 at {}; --settings prints the credentials, and Ctrl-C ends it",
         settings.url
     ));
+    if vault.is_read_only() {
+        output.note("this state can only be read, so restic needs --no-lock");
+    }
     let listeners = Listeners { local: listener, public };
     let warn = |text: &str| output.warn(text);
     tokio::select! {
         () = iono_s3::serve(Arc::clone(&vault), listeners, &settings, shutdown.token(), &warn) => {}
-        () = money::watch(&vault, output) => {}
+        () = money::watch(&vault, output), if !vault.is_read_only() => {}
     }
     Ok(Report::streamed(0))
 }

@@ -75,7 +75,13 @@ fn source_of(path: PathBuf) -> Source {
 
 async fn link(context: &Context, vault: String, command: LinkCommand) -> Result<Report> {
     match command {
-        LinkCommand::Ls => Ok(list_links(&open(context, vault).await?.links().await?)),
+        LinkCommand::Ls => {
+            let vault = open(context, vault).await?;
+            if vault.undo_status().await?.is_locked {
+                context.output.warn("the vault is locked, so none of its links is served");
+            }
+            Ok(list_links(&vault.links().await?))
+        }
         LinkCommand::Revoke { id } => {
             open(context, vault).await?.revoke_link(id).await?;
             Ok(Report::new(&json!({ "id": id }), format!("the link {id} has ended")))
@@ -107,7 +113,8 @@ async fn site(context: &Context, vault: String, command: SiteCommand) -> Result<
         }
         SiteCommand::Ls => {
             let vault = open(context, vault).await?;
-            Ok(list_sites(&vault.sites().await?, &vault.domains().await?))
+            let is_locked = vault.undo_status().await?.is_locked;
+            Ok(list_sites(&vault.sites().await?, &vault.domains().await?, is_locked))
         }
         SiteCommand::Domain(command) => domain(context, vault, command).await,
         SiteCommand::Rm { name } => {
@@ -181,9 +188,11 @@ struct ListedSite<'a> {
     #[serde(flatten)]
     site: &'a SiteInfo,
     domains: Vec<&'a DomainInfo>,
+    /// No site of a locked vault is served, whatever its state.
+    is_locked: bool,
 }
 
-fn list_sites(sites: &[SiteInfo], domains: &[DomainInfo]) -> Report {
+fn list_sites(sites: &[SiteInfo], domains: &[DomainInfo], is_locked: bool) -> Report {
     if sites.is_empty() {
         return Report::new(&sites, "");
     }
@@ -191,7 +200,7 @@ fn list_sites(sites: &[SiteInfo], domains: &[DomainInfo]) -> Report {
         let today = format_bytes(site.traffic_today);
         vec![
             site.name.to_string(),
-            format!("{:?}", site.state).to_lowercase(),
+            if is_locked { "locked".to_owned() } else { format!("{:?}", site.state).to_lowercase() },
             or_dash(site.daily_traffic.map(|limit| format!("{today} of {}", format_bytes(limit)))),
             or_dash(site.url.as_ref()),
         ]
@@ -201,7 +210,8 @@ fn list_sites(sites: &[SiteInfo], domains: &[DomainInfo]) -> Report {
         text = format!("{}\n\n{}", text.trim_end(), domain_table(domains));
     }
     let domains_of = |site: &SiteInfo| domains.iter().filter(|domain| domain.site == site.name).collect();
-    let listed: Vec<_> = sites.iter().map(|site| ListedSite { site, domains: domains_of(site) }).collect();
+    let listed: Vec<_> =
+        sites.iter().map(|site| ListedSite { site, domains: domains_of(site), is_locked }).collect();
     Report::new(&listed, text)
 }
 

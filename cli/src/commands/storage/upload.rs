@@ -2,6 +2,7 @@
 
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 
 use iono_client::size::format_bytes;
 use iono_client::{Error, ErrorKind, Result};
@@ -18,6 +19,29 @@ use crate::output::{Output, Report};
 /// The path that stands for stdin or stdout.
 pub(super) const STANDARD_STREAM: &str = "-";
 
+/// What an upload reads.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Input {
+    Folder,
+    File,
+    /// Stdin, a pipe or a device.
+    Stream,
+}
+
+impl Input {
+    fn of(from: &Path) -> Self {
+        if from == Path::new(STANDARD_STREAM) {
+            Self::Stream
+        } else if from.is_dir() {
+            Self::Folder
+        } else if from.is_file() {
+            Self::File
+        } else {
+            Self::Stream
+        }
+    }
+}
+
 pub(super) fn options_of(context: &Context, args: Upload) -> UploadOptions {
     let mut options = UploadOptions::default();
     options.archive = args.archive;
@@ -33,21 +57,26 @@ pub(super) async fn run(
     from: &Path,
     to: &ObjectName,
     options: UploadOptions,
+    interval: Option<Duration>,
 ) -> Result<Report> {
     let output = &context.output;
+    if interval.is_some() && !from.is_dir() {
+        output.warn("--every has no effect, since only the backup of a folder has a schedule");
+    }
     let progress = |done, total| show_progress(output, done, total);
     // Afterwards, a rule could remove the objects of files that the upload has just found unchanged.
     if !options.is_dry_run {
         upkeep::expire(vault, output).await;
     }
+    let input = Input::of(from);
     let uploaded = if from == Path::new(STANDARD_STREAM) {
         put_stdin(vault, to, &options).await?
-    } else if from.is_dir() || from.is_file() {
+    } else if input != Input::Stream {
         // This has a task of its own, since the upload blocks its task while it reads the folder.
         let signals = tokio::spawn(two_signals(output.clone(), options.clone()));
         let abort = signals.abort_handle();
         let uploaded = tokio::select! {
-            uploaded = vault.upload(from, to, &options, &progress) => uploaded,
+            uploaded = vault.back_up(from, to, &options, interval, &progress) => uploaded,
             _ = signals => return Ok(Report::streamed(INTERRUPTED_STATUS)),
         };
         abort.abort();
@@ -61,6 +90,9 @@ pub(super) async fn run(
             () = keep_up(vault, output, &uploaded) => {}
             () = wait_for_signal() => {}
         }
+    }
+    for warning in idle_options(input, &options, &uploaded) {
+        output.warn(&warning);
     }
     Ok(report(output, &uploaded, &options))
 }
@@ -91,7 +123,29 @@ async fn put_stdin(vault: &Arc<Vault>, name: &ObjectName, options: &UploadOption
     uploaded.stored.objects = 1;
     uploaded.stored.bytes = bytes;
     uploaded.sent_bytes = bytes;
+    uploaded.unused_patterns = options.exclude.clone();
     Ok(uploaded)
+}
+
+/// A warning for each option that had no effect. A misspelt pattern would otherwise store what was meant to stay out.
+fn idle_options(input: Input, options: &UploadOptions, uploaded: &Uploaded) -> Vec<String> {
+    let why_unused = match input {
+        Input::Folder => {
+            "it has decided about no path; patterns begin at the folder, as in a .gitignore there"
+        }
+        Input::File | Input::Stream => "it applies only to the files in a folder",
+    };
+    let mut warnings = Vec::new();
+    for pattern in &uploaded.unused_patterns {
+        warnings.push(format!("--exclude {pattern:?} had no effect: {why_unused}"));
+    }
+    if input == Input::Stream && options.archive {
+        warnings.push("--archive had no effect: a pipe or a device has only its content to store".to_owned());
+    }
+    if input == Input::Stream && options.resends {
+        warnings.push("--resend had no effect: stdin, a pipe or a device is always sent".to_owned());
+    }
+    warnings
 }
 
 fn report(output: &Output, uploaded: &Uploaded, options: &UploadOptions) -> Report {

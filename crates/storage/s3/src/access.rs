@@ -39,6 +39,10 @@ impl Keys {
     }
 
     async fn limited(&self, access_key: &str) -> S3Result<LimitedKey> {
+        // An earlier state has the keys that were revoked since.
+        if self.vault.is_read_only() {
+            return Err(s3_error!(InvalidAccessKeyId, "only the owner's key reads an earlier state"));
+        }
         let key = LimitedKey::find(&self.vault, access_key).await.map_err(failed)?;
         key.ok_or_else(|| {
             s3_error!(InvalidAccessKeyId, "this key is unknown at this address, or was revoked")

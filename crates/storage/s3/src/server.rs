@@ -6,6 +6,7 @@ use std::time::Duration;
 use axum::body::Body;
 use axum::extract::Request;
 use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, header};
+use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Router};
 use futures::future::{BoxFuture, join};
@@ -28,7 +29,7 @@ use crate::seats::Seats;
 use crate::settings::Settings;
 use crate::tls::Certificate;
 use crate::upload::abort_abandoned;
-use crate::{attributes, lifecycle, old_signatures, region, signed_headers};
+use crate::{attributes, hoisted, lifecycle, old_signatures, region, signed_headers};
 
 /// Further connections wait. With the size of their buffers, this bounds the memory.
 const LIMITS: ConnectionLimits =
@@ -69,7 +70,10 @@ pub fn serve<'a>(
     warn: &'a (dyn Fn(&str) + Sync),
 ) -> BoxFuture<'a, ()> {
     let owner = Keys { vault: Arc::clone(&vault), owner: Some(settings.clone()) };
-    let local_router = with_s3(crate::files::router(Arc::clone(&vault), &settings.token), owner);
+    let mut local_router = with_s3(crate::files::router(Arc::clone(&vault), &settings.token), owner);
+    if vault.is_read_only() {
+        local_router = local_router.layer(middleware::from_fn(refuse_writes));
+    }
     Box::pin(async move {
         let local = async {
             let mut server = Server::new(listeners.local, LIMITS);
@@ -83,9 +87,23 @@ pub fn serve<'a>(
             stop.run_until_cancelled(serving).await;
             drain(server, warn).await;
         };
-        let upkeep = join(compact_periodically(&vault, warn), expire_periodically(&vault, warn));
+        let upkeep = async {
+            if !vault.is_read_only() {
+                join(compact_periodically(&vault, warn), expire_periodically(&vault, warn)).await;
+            }
+        };
         tokio::join!(local, public, stop.run_until_cancelled(upkeep));
     })
+}
+
+async fn refuse_writes(request: Request, next: Next) -> Response {
+    if request.method().is_safe() {
+        return next.run(request).await;
+    }
+    refusal(s3_error!(
+        AccessDenied,
+        "this is an earlier state, which can only be read; restic needs --no-lock"
+    ))
 }
 
 async fn serve_tls(server: &mut Server, vault: &Arc<Vault>, certificate: &Certificate) {
@@ -180,13 +198,16 @@ async fn answer(vault: Arc<Vault>, s3: S3Service, request: Request) -> Response 
     response
 }
 
-async fn carry_out(mut s3: S3Service, request: Request) -> Response {
+async fn carry_out(mut s3: S3Service, mut request: Request) -> Response {
     let method = request.method().clone();
     if let Some(correction) = region::correction(request.headers()) {
         return correction;
     }
     if let Err(error) = signed_headers::check(&request).and_then(|()| old_signatures::check(&request, now()))
     {
+        return refusal(error);
+    }
+    if let Err(error) = hoisted::restore_headers(&mut request) {
         return refusal(error);
     }
     // The library would keep a form in memory, before it looks at the signature.

@@ -10,7 +10,8 @@ use futures::future::join_all;
 use iono_storage_api::{Holder, PAGE_ITEMS, Refusal};
 use iono_storage_rules::census::{Census, ShortRoot};
 use iono_storage_rules::holders::repair::wanted_copies;
-use iono_vault::{Slice, decode};
+use iono_vault::{DATA_SHARDS, Slice, decode};
+use serde::Serialize;
 use tokio::time::{Instant, timeout_at};
 
 use crate::vault::Vault;
@@ -39,18 +40,52 @@ struct Finding {
     unheard: BTreeSet<u32>,
     /// Whether those could have all missing copies.
     is_explained_by_silence: bool,
+    weakest: Option<Copies>,
 }
 
-/// What the owner is told if copies are missing.
-pub(crate) async fn problem(vault: &Vault, effort: Effort) -> Result<Option<String>, Refusal> {
+/// The copies of one slice that holders have confirmed. For a coded slice they are shards.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct Copies {
+    /// The number that holders have listed to this machine.
+    pub confirmed: usize,
+    /// The number that the slice should have.
+    pub wanted: usize,
+    /// The number without which it cannot be read.
+    pub needed: usize,
+}
+
+impl Copies {
+    fn of(slice: &Slice, copies_of_piece: u8, missing: usize) -> Self {
+        let wanted = slice.pieces().len() * usize::from(copies_of_piece);
+        let needed = if slice.shards.is_empty() { 1 } else { DATA_SHARDS };
+        Self { confirmed: wanted - missing, wanted, needed }
+    }
+
+    /// How many more copies may be lost before the slice is. It is negative for one that cannot be read.
+    pub(crate) fn margin(self) -> isize {
+        self.confirmed as isize - self.needed as isize
+    }
+}
+
+/// What the holders' own lists say.
+#[derive(Default)]
+pub(crate) struct Verification {
+    /// What the owner is told if copies are missing.
+    pub(crate) problem: Option<String>,
+    /// The slice that is closest to being lost. It is `None` without slices, or if they are too many for a quick look.
+    pub(crate) weakest: Option<Copies>,
+}
+
+pub(crate) async fn verify(vault: &Vault, effort: Effort) -> Result<Verification, Refusal> {
     let slices = vault.index().live_slices().await?;
     if slices == 0 || (effort == Effort::Quick && slices > MAX_QUICK_SLICES) {
-        return Ok(None);
+        return Ok(Verification::default());
     }
     let max_pages = slices / PAGE_ITEMS as u64 + SPARE_PAGES;
     let first = compare(vault, effort, max_pages).await?;
     if first.incomplete.is_empty() {
-        return Ok(None);
+        return Ok(Verification { problem: None, weakest: first.weakest });
     }
     // Slices may have been added, freed or moved while the lists were read, so only those count that fail twice. If the
     // journal cannot be read, the warning stands.
@@ -58,7 +93,7 @@ pub(crate) async fn problem(vault: &Vault, effort: Effort) -> Result<Option<Stri
     let second = compare(vault, effort, max_pages).await?;
     let incomplete = first.incomplete.intersection(&second.incomplete).count();
     if incomplete == 0 {
-        return Ok(None);
+        return Ok(Verification { problem: None, weakest: second.weakest });
     }
     let mut message = if second.is_explained_by_silence {
         format!("{incomplete} of {slices} slices have copies that no holder confirms")
@@ -72,7 +107,7 @@ pub(crate) async fn problem(vault: &Vault, effort: Effort) -> Result<Option<Stri
         message += "; a silent holder may be away, or only out of this machine's reach";
     }
     message += "; if that number does not fall within a day, name another indexer with `iono storage init --indexer`";
-    Ok(Some(message))
+    Ok(Verification { problem: Some(message), weakest: second.weakest })
 }
 
 async fn compare(vault: &Vault, effort: Effort, max_pages: u64) -> Result<Finding, Refusal> {
@@ -98,18 +133,27 @@ async fn compare(vault: &Vault, effort: Effort, max_pages: u64) -> Result<Findin
     let descriptor = vault.terms.descriptor();
     let mut incomplete = BTreeSet::new();
     let mut is_explained_by_silence = true;
+    let mut weakest: Option<Copies> = None;
     let select = sqlx::query_scalar::<_, Vec<u8>>("SELECT record FROM slices WHERE is_freed = 0");
     let mut records = select.fetch(&vault.index().pool);
     while let Some(record) = records.try_next().await? {
         let slice: Slice = decode(&record)?;
-        let missing_copies = census.missing_copies(slice.pieces(), wanted_copies(&slice, &descriptor));
         // The indexer rightly deletes the slices of a link that has ended.
-        if missing_copies > assumed_copies && !slice.is_temporary {
+        if slice.is_temporary {
+            continue;
+        }
+        let copies_of_piece = wanted_copies(&slice, &descriptor);
+        let missing_copies = census.missing_copies(slice.pieces(), copies_of_piece);
+        let copies = Copies::of(&slice, copies_of_piece, missing_copies);
+        if weakest.is_none_or(|weakest| copies.margin() < weakest.margin()) {
+            weakest = Some(copies);
+        }
+        if missing_copies > assumed_copies {
             incomplete.insert(ShortRoot::from(slice.piece.root));
             is_explained_by_silence &= missing_copies <= unheard.len();
         }
     }
-    Ok(Finding { incomplete, unheard, is_explained_by_silence })
+    Ok(Finding { incomplete, unheard, is_explained_by_silence, weakest })
 }
 
 /// The holders whose lists are read, by provider.

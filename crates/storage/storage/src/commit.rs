@@ -291,9 +291,14 @@ impl Committer {
             }
             let may_pass = matches!(refusal.code, Code::Conflict | Code::Unavailable);
             if !may_pass || Instant::now() > deadline {
-                let mut failure = self.terms.indexer_failure(refusal);
-                failure.hint.get_or_insert_with(|| "the change may still appear; repeat it".to_owned());
-                return Err(failure);
+                let is_explained = refusal.code != Code::Unavailable;
+                let failure = self.terms.indexer_failure(refusal);
+                if is_explained && failure.hint.is_some() {
+                    return Err(failure);
+                }
+                return Err(failure.hint(
+                    "the change may still appear; repeat it, or see who fails in `iono storage status`",
+                ));
             }
             let may_copy =
                 refusal.code == Code::Unavailable && !uploaded.is_empty() && copy_rounds < MAX_COPY_ROUNDS;

@@ -18,7 +18,7 @@ use self::file::LockedPath;
 /// The name of the index in a vault's cache.
 pub(crate) const FILE_NAME: &str = "index.db";
 /// The index is a cache, so a commit need not reach the disk at once.
-const OPTIONS: Options = Options {
+pub(crate) const OPTIONS: Options = Options {
     durability: Durability::SyncAtCheckpoints,
     busy_timeout: Duration::from_secs(30),
     max_connections: 6,

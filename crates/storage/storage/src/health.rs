@@ -1,11 +1,14 @@
 //! The findings of a vault, which `iono storage status`, `iono watch` and the portal all show. Nothing here does I/O.
 
 use alloy::primitives::B256;
-use iono_client::time::format_timestamp;
+use iono_client::time::{format_span, format_timestamp};
 use iono_health::{About, Finding, Kind, Severity, capitalised};
 use iono_time::WEEK;
 
 use crate::alarm::Alarm;
+use crate::checkup::Checkup;
+use crate::damage::Damage;
+use crate::runs::Overdue;
 use crate::status::Status;
 use crate::vault::Vault;
 
@@ -22,6 +25,10 @@ pub struct VaultHealth {
     pub alarm: Option<Alarm>,
     /// What else is wrong with it.
     pub problem: Option<String>,
+    is_locked: bool,
+    /// The oldest large change that can still be undone. The state before it is the one to rescue.
+    damage: Option<Damage>,
+    overdue: Vec<Overdue>,
 }
 
 impl VaultHealth {
@@ -30,7 +37,15 @@ impl VaultHealth {
     pub fn new(fund: B256, name: Option<&str>) -> Self {
         let mut short_id = format!("{fund:x}");
         short_id.truncate(FUND_DIGITS);
-        Self { short_id, name: name.map(str::to_owned), alarm: None, problem: None }
+        Self {
+            short_id,
+            name: name.map(str::to_owned),
+            alarm: None,
+            problem: None,
+            is_locked: false,
+            damage: None,
+            overdue: Vec::new(),
+        }
     }
 
     /// A vault as its opening has found it.
@@ -50,12 +65,33 @@ impl VaultHealth {
         Self { problem: Some(problem.to_owned()), ..self }
     }
 
+    /// Adds what its status tells, and whether its backups are damaged or late.
+    #[must_use]
+    pub fn with_checkup(self, checkup: &Checkup) -> Self {
+        let is_locked = checkup.undo.is_locked;
+        // No backup can run while the vault is locked, and the lock has a finding already.
+        let overdue = if is_locked { Vec::new() } else { checkup.overdue.clone() };
+        Self {
+            is_locked,
+            damage: checkup.damages.first().copied(),
+            overdue,
+            ..self.with_status(&checkup.status)
+        }
+    }
+
+    /// The findings about what was written, or was not: a large removal or overwrite, and overdue backups.
+    #[must_use]
+    pub fn backup_findings(&self, now: u64) -> Vec<Finding> {
+        let damaged = self.damage.map(|damage| self.damaged(damage, now));
+        damaged.into_iter().chain(self.overdue.iter().map(|overdue| self.late(overdue))).collect()
+    }
+
     /// What needs its owner. `now` is in unix seconds.
     #[must_use]
     pub fn findings(&self, now: u64) -> Vec<Finding> {
         let unpaid = self.alarm.as_ref().map(|alarm| self.unpaid(alarm, now));
         let problem = self.problem.as_ref().map(|problem| self.needs_check("problem", problem));
-        unpaid.into_iter().chain(problem).collect()
+        unpaid.into_iter().chain(self.backup_findings(now)).chain(problem).collect()
     }
 
     /// The finding that it cannot be opened, for this reason.
@@ -65,10 +101,50 @@ impl VaultHealth {
     }
 
     fn unpaid(&self, alarm: &Alarm, now: u64) -> Finding {
-        let date = format_timestamp(alarm.deletes_at.saturating_mul(1_000));
-        let text = format!("holders may delete it from {date} on: {}", alarm.cause);
+        let text = format!("holders may delete it from {} on: {}", date(alarm.deletes_at), alarm.cause);
         let finding = self.about().finding(Kind::VaultUnpaid, "unpaid", text, capitalised(&alarm.remedy));
         finding.with_deadline(alarm.deletes_at, now).critical_if(alarm.deletes_at < now + WEEK)
+    }
+
+    fn damaged(&self, damage: Damage, now: u64) -> Finding {
+        let storage = format!("iono storage --vault {}", self.short_id);
+        let rescue = format!("`{storage} rescue NEW_NAME --deposit AMOUNT`");
+        let what = format!(
+            "{} on {}, after commit {}",
+            describe(damage),
+            date(damage.began_at),
+            damage.last_good_commit
+        );
+        let matter = format!("damaged:{}", damage.last_good_commit);
+        if self.is_locked {
+            let text = format!("{what}; the lock keeps the state before");
+            let remedy = format!("{rescue} copies that state into a new vault");
+            return self.about().finding(Kind::Vault, &matter, text, remedy).with_start(damage.began_at);
+        }
+        let text = format!("{what}; that can be undone until {}", date(damage.undo_until));
+        let remedy = format!(
+            "If you did not do that, run `{storage} lock` now, and then {rescue}. If you did, run `{storage} dismiss`"
+        );
+        let finding = self.about().finding(Kind::Vault, &matter, text, remedy).with_start(damage.began_at);
+        finding.with_deadline(damage.undo_until, now).with_severity(Severity::Critical)
+    }
+
+    fn late(&self, overdue: &Overdue) -> Finding {
+        let last_run = match overdue.finished_at {
+            Some(time) => format!("its last run finished on {}", date(time)),
+            None => "no run has finished yet".to_owned(),
+        };
+        // Whoever has the credential chooses the name, and it must not fake another line of a report.
+        let folder = overdue.folder.replace(char::is_control, " ");
+        let interval = format_span(overdue.interval_seconds);
+        let text =
+            format!("the backup of {folder} is overdue: it is expected every {interval}, and {last_run}");
+        let remedy = format!(
+            "Look at the machine that runs it, where a run may hang. If that backup has ended for good, run \
+             `iono storage --vault {} dismiss` with the folder as its argument",
+            self.short_id
+        );
+        self.about().finding(Kind::Vault, &format!("overdue:{folder}"), text, remedy)
     }
 
     fn needs_check(&self, matter: &str, problem: &str) -> Finding {
@@ -80,6 +156,23 @@ impl VaultHealth {
         let name = self.name.as_ref().unwrap_or(&self.short_id);
         About::new(format!("vault:{}", self.short_id), format!("vault {name}"))
     }
+}
+
+fn describe(damage: Damage) -> String {
+    let Damage { removed, overwritten, objects_before, .. } = damage;
+    if damage.is_unreadable {
+        "a commit that cannot be read was found".to_owned()
+    } else if overwritten == 0 {
+        format!("{removed} of {objects_before} objects were removed")
+    } else if removed == 0 {
+        format!("{overwritten} of {objects_before} objects were overwritten")
+    } else {
+        format!("{removed} of {objects_before} objects were removed and {overwritten} overwritten")
+    }
+}
+
+fn date(unix_time: u64) -> String {
+    format_timestamp(unix_time.saturating_mul(1_000))
 }
 
 #[cfg(test)]

@@ -68,6 +68,13 @@ pub(crate) struct Refused {
     pub(crate) refusal: Refusal,
 }
 
+impl Answer {
+    /// The refusal, with the name of the provider that it is about.
+    pub(crate) fn blame(&self, refusal: &Refusal) -> Refusal {
+        refusal.code.because(format_args!("provider {}: {refusal}", self.provider))
+    }
+}
+
 impl Refused {
     fn slow(provider: u32) -> Self {
         Self { provider, refusal: Code::Unavailable.because("it is slow") }

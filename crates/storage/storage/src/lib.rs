@@ -9,15 +9,16 @@
 //! |---|---|
 //! | create, find or open a vault | [`Vault::init`], [`Vault::all`], [`Vault::open`] |
 //! | copy files and folders | [`Vault::put_path`], [`Vault::get_path`] |
-//! | keep a backup of a folder | [`Vault::upload`], [`Vault::restore`] |
+//! | keep a backup of a folder | [`Vault::back_up`], [`Vault::restore`] |
 //! | write many objects from streams | [`Writer`] |
 //! | change several objects at once, on a [`Condition`] | [`Vault::stage`], [`Write`], [`Vault::write`] |
 //! | read and find objects | [`Vault::read`], [`Vault::list`], [`Vault::query`] |
 //! | read what was removed or replaced | [`PastVault`], [`Vault::set_undo_days`] |
+//! | recover from the theft of a credential | [`Vault::set_locked`], [`Vault::rescue`] |
 //! | use a vault without the wallet's key | [`Access::credential`], [`Vault::open_with`] |
 //! | use the versions that a bucket keeps | [`Vault::versions`], [`Vault::version`], [`Write::remove`] |
 //! | give files to others | [`Vault::share`], [`Vault::publish_site`] |
-//! | see health and costs | [`Vault::status`], [`VaultHealth`] |
+//! | see health and costs | [`Vault::checkup`], [`VaultHealth`] |
 //!
 //! This program stores a note in a vault that `iono storage init` has created, and reads it back:
 //!
@@ -30,10 +31,12 @@ mod alarm;
 mod catalog;
 mod census;
 mod checkpoints;
+mod checkup;
 mod commit;
 mod compact;
 mod continuations;
 mod credential;
+mod damage;
 mod database;
 mod draft;
 mod enlist;
@@ -59,6 +62,8 @@ mod queue;
 mod reader;
 mod recover;
 mod refresh;
+mod rescue;
+mod runs;
 mod setup;
 mod sharing;
 mod silence;
@@ -79,7 +84,10 @@ pub use iono_vault::{Endpoint, ObjectName, Price, UndoTime};
 pub use self::access::{Access, CredentialAccess};
 pub use self::alarm::Alarm;
 pub use self::catalog::VaultSummary;
+pub use self::census::Copies;
+pub use self::checkup::{Checkup, Obstacle};
 pub use self::credential::Credential;
+pub use self::damage::Damage;
 pub use self::etag::join;
 pub use self::files::{Action, Step, Transferred, UploadOptions, Uploaded};
 pub use self::filter::Filter;
@@ -90,6 +98,8 @@ pub use self::past::{LogEntry, Moment, PastVault};
 pub use self::pay::Debt;
 pub use self::progress::Progress;
 pub use self::query::{Document, Matches};
+pub use self::rescue::{RescueOptions, Rescued};
+pub use self::runs::{Overdue, Run, RunEnd};
 pub use self::setup::InitOptions;
 pub use self::sharing::{
     DnsRecord, DomainInfo, DomainState, FolderLink, LinkInfo, LinkTerms, Published, SiteInfo, SiteState,
@@ -99,6 +109,7 @@ pub use self::snapshot::SnapshotInfo;
 pub use self::stage::{Staged, now};
 pub use self::status::{HolderStatus, Status};
 pub use self::undo::UndoStatus;
+pub use self::undo::pins::LockGaps;
 pub use self::vault::Vault;
 pub use self::versions::{
     Effect, Expected, Version, VersionId, VersionPage, VersionPlace, Versioning, written_at,

@@ -5,8 +5,8 @@ use iono_storage_api::{Indexer, KnownUndoTime};
 use iono_vault::UndoTime;
 
 /// What to do about a request that has failed because the vault is locked.
-pub(crate) const LOCKED_HINT: &str = "a lock lasts until the vault's owner runs `iono storage unlock`, which also lets \
-    its credential in again; until then, only the owner's key reads it, with `iono storage get --at 0s`";
+pub(crate) const LOCKED_HINT: &str = "only the owner's key reads a locked vault, with `iono storage get --at now`; \
+    `iono storage rescue NEW_NAME --deposit AMOUNT` copies it into a new vault, for which a stolen credential is useless";
 
 /// Fails while the owner has locked the vault.
 pub(crate) fn require_unlocked(time: UndoTime) -> Result<()> {

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 
 use iono_client::{Amount, Result};
 use iono_sharing::{Id, SiteDomain, SiteName};
@@ -11,7 +12,9 @@ use tokio::io::AsyncWrite;
 use crate::access::{Access, CredentialAccess};
 use crate::catalog::{self, VaultSummary};
 use crate::census::Effort;
+use crate::checkup::{self, Checkup};
 use crate::credential::Credential;
+use crate::damage::{self, Damage};
 use crate::files::{self, Transferred, UploadOptions, Uploaded};
 use crate::filter::Filter;
 use crate::limit::{fit_daily_limit, fit_daily_limit_to};
@@ -19,17 +22,19 @@ use crate::listing::Listing;
 use crate::pay::{self, Debt};
 use crate::progress::Progress;
 use crate::query::{self, Matches};
+use crate::rescue::{self, RescueOptions, Rescued};
 use crate::setup::{self, InitOptions};
 use crate::sharing::{
     DomainInfo, FolderLink, LinkInfo, LinkTerms, Published, SiteInfo, Source, domains, links, sites,
 };
 use crate::snapshot::{self, SnapshotInfo};
 use crate::status::{self, Status};
+use crate::undo::pins::LockGaps;
 use crate::undo::{self, UndoStatus};
 use crate::vault::Vault;
 use crate::versions::{self, Effect, Version, VersionId, VersionPage};
 use crate::write::{Write, WriteError};
-use crate::{checkpoints, compact, recover};
+use crate::{checkpoints, compact, recover, runs};
 
 impl Access {
     /// The vault's credential, for a machine that is not to have the wallet's key. This first has the indexer and the
@@ -73,10 +78,32 @@ impl Vault {
         Box::pin(undo::set_days(self, access, days)).await
     }
 
+    /// [`Vault::set_undo_days`] for a vault that has never had data or an undo time. It leaves any other as it is.
+    /// Returns false if the indexer or the holders are too old for more than seven days.
+    pub async fn set_undo_days_if_new(&self, access: &Access, days: u16) -> Result<bool> {
+        Box::pin(undo::set_days_if_new(self, access, days)).await
+    }
+
     /// Locks the vault's own keys out, and so all credentials, or lets them in again. Nobody writes to a locked vault,
-    /// and only its owner reads it, as a [`PastVault`](crate::PastVault).
+    /// and only its owner reads it, as a [`PastVault`](crate::PastVault). Nothing is deleted while its fund pays.
     pub async fn set_locked(&self, access: &Access, is_locked: bool) -> Result<()> {
         Box::pin(undo::set_locked(self, access, is_locked)).await
+    }
+
+    /// The parties that go on deleting although the vault has just been locked.
+    pub async fn lock_gaps(&self) -> LockGaps {
+        Box::pin(undo::pins::gaps(self)).await
+    }
+
+    /// Locks a vault, creates another with its settings, and copies the objects of its last good state there. The same
+    /// call continues a rescue that was interrupted.
+    pub async fn rescue(
+        access: &Access,
+        options: &RescueOptions,
+        note: &(dyn Fn(&str) + Sync),
+        progress: Progress<'_>,
+    ) -> Result<Rescued> {
+        Box::pin(rescue::rescue(access, options, note, progress)).await
     }
 
     /// How far back the vault can be read, and how much it keeps for that.
@@ -86,13 +113,29 @@ impl Vault {
 
     /// The vault's health and costs. It works without the indexer, and then says so.
     pub async fn status(&self) -> Result<Status> {
-        status::status(self, Effort::Quick).await
+        Ok(status::examine(self, Effort::Quick).await?.status)
     }
 
     /// The status for monitoring. It has a problem unless the holders themselves list every copy of every piece, so it
     /// waits for slow holders, and takes longer the larger the vault is.
     pub async fn checked_status(&self) -> Result<Status> {
-        status::status(self, Effort::Thorough).await
+        Ok(status::examine(self, Effort::Thorough).await?.status)
+    }
+
+    /// [`Vault::status`], and whether the vault works and its backups are whole and fresh. The first call on a machine
+    /// reads all commits that the holders keep.
+    pub async fn checkup(&self) -> Result<Checkup> {
+        Box::pin(checkup::check(self, Effort::Quick)).await
+    }
+
+    /// [`Vault::checkup`] with the [`Vault::checked_status`].
+    pub async fn thorough_checkup(&self) -> Result<Checkup> {
+        Box::pin(checkup::check(self, Effort::Thorough)).await
+    }
+
+    /// Has this machine report none of the large removals and overwrites so far any more, and returns them.
+    pub async fn dismiss_damages(&self) -> Result<Vec<Damage>> {
+        Box::pin(damage::dismiss(self, undo::time(self).await)).await
     }
 
     /// Raises the fund's daily limit to fit the rent, unless the owner has named one, and returns the new limit. A
@@ -116,6 +159,7 @@ impl Vault {
     /// Compacts all slices of which at most half is used, and returns their number. Other clients may write meanwhile:
     /// a move applies to the objects that use the slice at its commit.
     pub async fn compact(self: &Arc<Self>) -> Result<usize> {
+        self.require_writable()?;
         checkpoints::remove_abandoned(self).await?;
         Box::pin(compact::remove_orphans(self)).await?;
         compact::compact(self).await
@@ -128,6 +172,7 @@ impl Vault {
     /// One call copies at most 4 MiB, and returns the number of slices that it has rewritten. If nothing is due, it sends
     /// no request and returns 0. A failure loses nothing, and the next call tries again.
     pub async fn tidy(self: &Arc<Self>) -> Result<usize> {
+        self.require_writable()?;
         Box::pin(checkpoints::remove_abandoned(self)).await?;
         Box::pin(compact::remove_orphans(self)).await?;
         Box::pin(compact::tidy(self)).await
@@ -136,6 +181,7 @@ impl Vault {
     /// Writes a snapshot of the journal now, which [`Vault::compact`] does when one is due. With `allows_trimming`,
     /// holders may from now on delete the commits before a snapshot, also in a vault that 0.3.0 has begun.
     pub async fn snapshot(&self, allows_trimming: bool) -> Result<SnapshotInfo> {
+        self.require_writable()?;
         Box::pin(snapshot::make(self, allows_trimming)).await
     }
 }
@@ -154,6 +200,27 @@ impl Vault {
         progress: Progress<'_>,
     ) -> Result<Uploaded> {
         Box::pin(files::upload(self, from, to, options, progress)).await
+    }
+
+    /// [`Vault::upload`], which for a folder also records the start and the end of the run. So the log shows it as one
+    /// entry, and a restore can tell whether it has finished.
+    ///
+    /// With an `interval`, the backup is [overdue](Checkup::overdue) if no run finishes for that long, and an eighth more.
+    /// Without one, the folder keeps the schedule that it has.
+    pub async fn back_up(
+        self: &Arc<Self>,
+        from: &Path,
+        to: &ObjectName,
+        options: &UploadOptions,
+        interval: Option<Duration>,
+        progress: Progress<'_>,
+    ) -> Result<Uploaded> {
+        Box::pin(runs::back_up(self, from, to, options, interval, progress)).await
+    }
+
+    /// Has the vault expect no further backup of this folder.
+    pub async fn end_schedule(&self, folder: &ObjectName) -> Result<()> {
+        runs::end_schedule(self, folder).await
     }
 
     /// [`Vault::upload`] with the default options. It fails unless all files are stored.
@@ -227,6 +294,7 @@ impl Vault {
 
     /// [`Vault::write`], which returns an effect for each single object of a bucket that the write names.
     pub async fn write_with_effects(self: &Arc<Self>, write: Write) -> Result<Vec<Effect>, WriteError> {
+        self.require_writable()?;
         self.queue.submit(write).await
     }
 

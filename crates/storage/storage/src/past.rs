@@ -5,7 +5,7 @@
 //!
 //! Nothing here depends on a later commit or snapshot, which the thief of a credential may have written.
 
-mod commits;
+pub(crate) mod commits;
 mod end_search;
 mod log;
 mod replay;
@@ -34,6 +34,8 @@ use crate::journal::Pulling;
 use crate::listing::Entry;
 use crate::lock::require_unlocked;
 use crate::progress::Progress;
+use crate::runs::record::last_whole_commit;
+use crate::runs::{self, Run};
 use crate::stage::now;
 use crate::undo;
 use crate::vault::Vault;
@@ -49,7 +51,13 @@ pub enum Moment {
 
 /// A vault as it was at a moment within its undo time. It can only be read.
 pub struct PastVault {
-    vault: Vault,
+    vault: Arc<Vault>,
+    /// The number of the last commit that it shows.
+    commit: u64,
+    /// The earliest Unix time of which the vault has all data.
+    earliest_time: u64,
+    /// The run that was left out, because it had not finished at the wanted moment.
+    skipped_run: Option<Run>,
     /// Says which objects may be gone, if the vault cannot vouch for that time.
     gaps: Option<String>,
     /// It has the index of that time.
@@ -81,24 +89,76 @@ impl PastVault {
             let folder = folder.or_fail(ErrorKind::Setup, "cannot make a folder in the vault's cache")?;
             let past = Index::open(folder.path(), Arc::clone(&vault.index().keys)).await?;
             match Box::pin(replay(answer, &answers, &past, moment)).await {
-                Ok(()) => return Ok(Self { vault: vault.showing(past), gaps, _folder: folder }),
-                Err(refusal) => failure = refusal,
+                Ok(()) => {
+                    return Ok(Self {
+                        commit: past.head().await?.number,
+                        vault: Arc::new(vault.showing(past)),
+                        earliest_time: earliest_time(undo_time, now()),
+                        skipped_run: None,
+                        gaps,
+                        _folder: folder,
+                    });
+                }
+                Err(refusal) => failure = answer.blame(&refusal),
             }
         }
-        Err(no_journal(&failure).hint("try again later; `iono storage log` shows the commits that are kept"))
+        let hint = match failure.code {
+            Code::Behind => {
+                "that state is older than the undo time; `iono storage log` shows the commits that are kept"
+            }
+            _ => "try again later; `iono storage status` shows the holders",
+        };
+        Err(no_journal(&failure).hint(hint))
     }
 
-    /// The last `limit` commits that change objects or cannot be read, oldest first.
+    /// [`PastVault::open`], but if a backup of the names that begin with `prefix` had not finished at that moment, it
+    /// goes back to the one before.
+    pub async fn open_whole(access: &CredentialAccess, moment: Moment, prefix: &str) -> Result<Self> {
+        let past = Box::pin(Self::open(access, moment)).await?;
+        let runs = past.runs(prefix).await?;
+        let Some(commit) = last_whole_commit(&runs, past.earliest_time) else { return Ok(past) };
+        let earlier = Box::pin(Self::open(access, Moment::Commit(commit))).await?;
+        let skipped_run = runs.into_iter().find(|run| !run.is_finished);
+        Ok(Self { skipped_run, gaps: past.gaps, ..earlier })
+    }
+
+    /// The number of the last commit that it shows.
+    #[must_use]
+    pub fn commit(&self) -> u64 {
+        self.commit
+    }
+
+    /// The unfinished run that [`PastVault::open_whole`] has left out.
+    #[must_use]
+    pub fn skipped_run(&self) -> Option<&Run> {
+        self.skipped_run.as_ref()
+    }
+
+    /// The latest run of each folder that has names which begin with `prefix`. Of one that has not finished, it shows
+    /// only a part.
+    pub async fn runs(&self, prefix: &str) -> Result<Vec<Run>> {
+        let mut runs = runs::all(&self.vault).await?;
+        runs.retain(|run| run.overlaps(prefix));
+        Ok(runs)
+    }
+
+    /// The same state as a vault that refuses all writes. It works for as long as this is kept.
+    #[must_use]
+    pub fn read_only(&self) -> &Arc<Vault> {
+        &self.vault
+    }
+
+    /// The last `limit` runs and other commits that change objects or cannot be read, oldest first.
     pub async fn log(access: &CredentialAccess, limit: usize) -> Result<Vec<LogEntry>> {
         let vault = Vault::open_without_journal(access).await?;
         let mut failure = Code::Unavailable.because("no holder answers");
         for answer in longest_journals_first(&vault).await? {
             match log::read(&answer, &vault.index().keys, limit).await {
                 Ok(entries) => return Ok(entries),
-                Err(refusal) => failure = refusal,
+                Err(refusal) => failure = answer.blame(&refusal),
             }
         }
-        Err(no_journal(&failure).hint("try again later"))
+        Err(no_journal(&failure).hint("try again later; `iono storage status` shows the holders"))
     }
 
     /// As [`Vault::entries`].
@@ -139,7 +199,7 @@ impl PastVault {
     }
 
     /// Says which of its objects may be gone, if it is of a time that the vault cannot vouch for. Reading one of those
-    /// fails as if its holders were away.
+    /// fails.
     #[must_use]
     pub fn gaps(&self) -> Option<&str> {
         self.gaps.as_deref()
@@ -151,7 +211,7 @@ impl PastVault {
     }
 }
 
-async fn longest_journals_first(vault: &Vault) -> Result<Vec<Answer>> {
+pub(crate) async fn longest_journals_first(vault: &Vault) -> Result<Vec<Answer>> {
     let mut answers = vault.journal.sync().await?.answers;
     answers.sort_by_key(|answer| Reverse(answer.state.head.number));
     // A holder that is far behind would pass an earlier state off as the wanted one. Half of them are tried at least.
@@ -161,7 +221,7 @@ async fn longest_journals_first(vault: &Vault) -> Result<Vec<Answer>> {
     Ok(answers)
 }
 
-fn no_journal(failure: &Refusal) -> Error {
+pub(crate) fn no_journal(failure: &Refusal) -> Error {
     Error::new(ErrorKind::Provider, format!("no holder gives that part of the vault's journal: {failure}"))
 }
 
@@ -233,14 +293,14 @@ mod tests {
     #[test]
     fn a_time_before_a_raise_or_a_lock_is_read_with_a_warning() {
         let raised_on_day_100 = with_days(UndoTime::default(), 30, 100 * DAY);
-        let locked = UndoTime { is_locked: true, ..UndoTime::default() };
+        let locked = UndoTime { is_locked: true, revision: 110 * DAY, ..UndoTime::default() };
         for (undo_time, day, expected) in [
             (raised_on_day_100, 100, Some(Kept::All)),
             (raised_on_day_100, 99, Some(Kept::AllSince(100 * DAY))),
             (raised_on_day_100, 90, Some(Kept::AllSince(100 * DAY))),
             (raised_on_day_100, 89, None),
-            (locked, 113, Some(Kept::All)),
-            (locked, 50, Some(Kept::AllSince(113 * DAY))),
+            (locked, 103, Some(Kept::All)),
+            (locked, 50, Some(Kept::AllSince(103 * DAY))),
         ] {
             assert_eq!(kept_of(day * DAY, undo_time, 120 * DAY).ok(), expected, "day {day} of {undo_time:?}");
         }

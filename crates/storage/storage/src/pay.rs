@@ -57,7 +57,7 @@ pub(crate) async fn pay_debts(journal: &Journal, access: &Access, budget: Option
 }
 
 /// What it costs to pay a holder: its debt, and what its last voucher promises beyond the channel's limit.
-fn asked_amount(answer: &Answer, fund: &FundView) -> U256 {
+pub(crate) fn asked_amount(answer: &Answer, fund: &FundView) -> U256 {
     let voucher = answer.state.voucher.as_ref();
     // A lagging RPC may not show the channel yet, which says nothing about its limit.
     let voucher = voucher.filter(|voucher| fund.channel(&voucher.key).is_some());
@@ -79,7 +79,7 @@ fn count_affordable(amounts: &[U256], budget: U256) -> usize {
 }
 
 /// A sync does not wait for slow holders, but they need their rent too. So they are asked once more.
-async fn ask_all_holders(journal: &Journal) -> Result<Vec<Answer>> {
+pub(crate) async fn ask_all_holders(journal: &Journal) -> Result<Vec<Answer>> {
     let Synced { mut answers, mut refusals } = journal.sync().await?;
     refusals.retain(|refused| refused.refusal.code == Code::Unavailable);
     let requests = refusals.into_iter().map(|refused| ask_again(&journal.holders, refused.provider));

@@ -61,6 +61,10 @@ impl Reader {
         Self { journal, past, slices, memory: Arc::new(Semaphore::new(MEMORY_BYTES)) }
     }
 
+    pub(crate) fn is_past(&self) -> bool {
+        self.past.is_some()
+    }
+
     /// The index that has the records which are read.
     pub(crate) fn index(&self) -> &Index {
         self.past.as_ref().unwrap_or(&self.journal.index)

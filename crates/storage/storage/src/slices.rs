@@ -17,6 +17,9 @@ use crate::lock::LOCKED_HINT;
 use crate::silence::Silence;
 use crate::terms::CurrentTerms;
 
+const UNREACHED_HINT: &str =
+    "check this machine's network, and try again; `iono storage status` shows the holders";
+
 /// Moves the bytes of slices between this machine and the holders.
 pub(crate) struct SliceStore {
     journal: Arc<Journal>,
@@ -78,7 +81,7 @@ impl SliceStore {
         Ok(Slice {
             piece: encoded.whole.piece,
             shards: encoded.shards.iter().map(|shard| shard.piece).collect(),
-            holders: stored?,
+            holders: stored.map_err(upload_failure)?,
             is_temporary: false,
         })
     }
@@ -93,7 +96,11 @@ impl SliceStore {
             Code::Unpaid => refusal.into(),
             // Holders forbid the vault's own key nothing else.
             Code::Forbidden => Error::from(refusal).hint(LOCKED_HINT),
-            _ => Error::from(refusal).hint("try again later; `iono storage status` shows the holders"),
+            Code::UnknownPiece => Error::from(refusal).hint(
+                "all holders say that they do not have this data, so waiting does not help; if it was removed, its undo \
+                 time is over, and otherwise `iono storage put --resend` stores it again",
+            ),
+            _ => Error::from(refusal).hint(UNREACHED_HINT),
         })
     }
 
@@ -228,6 +235,13 @@ impl SliceStore {
         };
         self.holders().note_failure(provider);
         Err(refusal.code.because(format_args!("provider {provider}: {refusal}")))
+    }
+}
+
+fn upload_failure(refusal: Refusal) -> Error {
+    match refusal.code {
+        Code::Unavailable | Code::Invalid => Error::from(refusal).hint(UNREACHED_HINT),
+        _ => refusal.into(),
     }
 }
 

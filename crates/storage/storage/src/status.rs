@@ -11,7 +11,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use self::costs::Promise;
-use crate::census::{self, Effort};
+use crate::census::{self, Copies, Effort};
 use crate::undo;
 use crate::vault::Vault;
 
@@ -69,6 +69,11 @@ impl Status {
         let lacks_shards = self.min_shards.is_some_and(|fewest| (fewest as usize) < SHARDS);
         self.problem.is_some() || lacks_replicas || lacks_shards
     }
+
+    pub(crate) fn add_problem(&mut self, problem: &str) {
+        let earlier = self.problem.take().map(|earlier| earlier + "; ").unwrap_or_default();
+        self.problem = Some(earlier + problem);
+    }
 }
 
 /// One holder of a vault.
@@ -96,6 +101,7 @@ pub struct HolderStatus {
 /// What the indexer says of the vault. The default is for an indexer that does not answer.
 #[derive(Default)]
 struct IndexerReport {
+    is_answering: bool,
     holders: Vec<HolderInfo>,
     fee: Fee,
     /// The total of the indexer's own highest voucher.
@@ -105,12 +111,21 @@ struct IndexerReport {
     problem: Option<String>,
 }
 
-pub(crate) async fn status(vault: &Vault, effort: Effort) -> Result<Status> {
+/// A [`Status`], and what else was learnt on the way to it.
+pub(crate) struct Examined {
+    pub(crate) status: Status,
+    pub(crate) weakest: Option<Copies>,
+    pub(crate) is_indexer_answering: bool,
+    pub(crate) has_indexer_problem: bool,
+}
+
+pub(crate) async fn examine(vault: &Vault, effort: Effort) -> Result<Examined> {
     let terms = vault.terms.get();
     let fund = &terms.fund;
     let descriptor = &terms.signed.descriptor;
     let report = match tokio::try_join!(terms.indexer.state(), terms.indexer.slices()) {
         Ok((state, slices)) => IndexerReport {
+            is_answering: true,
             holders: state.holders,
             fee: state.fee,
             signed_fee: state.signed_fee,
@@ -121,7 +136,10 @@ pub(crate) async fn status(vault: &Vault, effort: Effort) -> Result<Status> {
         Err(refusal) => {
             let problem = match refusal.code {
                 iono_storage_api::Code::UnknownVault => crate::catalog::forgotten_by_indexer(vault.id),
-                _ => vault.terms.indexer_failure(refusal).message,
+                _ => {
+                    let failure = vault.terms.indexer_failure(refusal);
+                    [Some(failure.message), failure.hint].into_iter().flatten().collect::<Vec<_>>().join("; ")
+                }
             };
             IndexerReport { problem: Some(problem), ..IndexerReport::default() }
         }
@@ -139,14 +157,16 @@ pub(crate) async fn status(vault: &Vault, effort: Effort) -> Result<Status> {
 
     let indexer = terms.indexer.endpoint.clone();
     let standby = descriptor.standby.as_ref().map(|standby| standby.endpoint.clone());
+    let has_indexer_problem = report.problem.is_some();
     let mut problems: Vec<String> = report.problem.into_iter().collect();
-    problems.extend(Box::pin(census::problem(vault, effort)).await?);
+    let verification = Box::pin(census::verify(vault, effort)).await?;
+    problems.extend(verification.problem);
     if effort == Effort::Thorough {
         problems.extend(Box::pin(undo::problem(vault)).await?);
     }
     let totals = vault.index().totals().await?;
     let head = vault.index().head().await?;
-    Ok(Status {
+    let status = Status {
         fund: vault.id,
         // A standby that has taken over is shown as the indexer.
         standby: standby.filter(|standby| *standby != indexer),
@@ -166,6 +186,12 @@ pub(crate) async fn status(vault: &Vault, effort: Effort) -> Result<Status> {
         money_left: fund.token.amount(money_left),
         days_left: costs::days_left(fund.precise(money_left), monthly_rent + monthly_fee),
         problem: (!problems.is_empty()).then(|| problems.join("; ")),
+    };
+    Ok(Examined {
+        status,
+        weakest: verification.weakest,
+        is_indexer_answering: report.is_answering,
+        has_indexer_problem,
     })
 }
 

@@ -153,12 +153,16 @@ fn writable_providers(state: &VaultState) -> Vec<u32> {
     state.holders.iter().filter(|holder| holder.health.counts()).map(|holder| holder.provider).collect()
 }
 
-/// The error for an indexer's refusal. It names the indexer.
+/// The error for an indexer's refusal. It names the indexer, and says what to do.
 pub(crate) fn indexer_failure(indexer: &Endpoint, refusal: Refusal) -> Error {
     let message = format!("the indexer at {}: {refusal}", indexer.address());
     let failure = Error::from(refusal.code.because(message));
-    if refusal.code == Code::UnknownVault {
-        return failure.hint("`iono storage recover` has it read the vault from the holders");
+    match refusal.code {
+        Code::UnknownVault => failure.hint("`iono storage recover` has it read the vault from the holders"),
+        Code::Unavailable => failure.hint(
+            "check this machine's network, and try again; if the indexer stays away, \
+             `iono storage init --indexer KEY@HOST:PORT` names another",
+        ),
+        _ => failure,
     }
-    failure
 }

@@ -1,6 +1,7 @@
 //! Sets and shows for how long a vault keeps removed data. [`iono_storage_rules::undo`] says how that works.
 
 pub(crate) mod notices;
+pub(crate) mod pins;
 
 use futures::future::join_all;
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
@@ -8,13 +9,16 @@ use iono_storage_api::{Code, Indexer, Refusal};
 use iono_storage_rules::journal::majority;
 use iono_storage_rules::undo::{earliest_time, needs_notices, newest, with_days};
 use iono_time::{DAY, unix_now};
-use iono_vault::{Change, Descriptor, Object, SignedDescriptor, SignedUndoTime, UndoTime, owners_reader};
+use iono_vault::{
+    Change, Descriptor, Endpoint, Object, SignedDescriptor, SignedUndoTime, UndoTime, owners_reader,
+};
 use serde::Serialize;
 
 use crate::access::{Access, Found};
 use crate::commit::undo_marker;
 use crate::holders::{Answer, Holders};
 use crate::journal::Journal;
+use crate::lock::{LOCKED_HINT, require_unlocked};
 use crate::terms::indexer_failure;
 use crate::vault::Vault;
 use crate::versions;
@@ -117,7 +121,7 @@ pub(crate) async fn problem(vault: &Vault) -> Result<Option<String>> {
     let mut endangered: u64 = query.fetch_one(&vault.index().pool).await.map_err(Refusal::from)?;
     let time = time(vault).await;
     if time.is_locked {
-        return Ok(Some("the vault is locked; `iono storage unlock` ends that".to_owned()));
+        return Ok(Some(format!("the vault is locked, so nothing is backed up into it; {LOCKED_HINT}")));
     }
     if needs_notices(time) {
         if !undo_marker::is_set(&vault.index().pool).await? {
@@ -136,7 +140,7 @@ pub(crate) async fn problem(vault: &Vault) -> Result<Option<String>> {
 fn marked_for_deletion(endangered: u64) -> String {
     format!(
         "somebody with the vault's keys has marked {endangered} slices for deletion that are in use: \
-             copy your objects into a new vault"
+         `iono storage rescue NEW_NAME --deposit AMOUNT` copies your objects into a new vault"
     )
 }
 
@@ -144,6 +148,8 @@ pub(crate) async fn set_days(vault: &Vault, access: &Access, days: u16) -> Resul
     if !UndoTime::DAYS.contains(&days) {
         return Err(Error::new(ErrorKind::Usage, "an undo time has 7 to 3,650 days"));
     }
+    // A new record would move the time of the lock, by which holders decide what they pin.
+    require_unlocked(time(vault).await)?;
     require_capable_indexers(&vault.journal.holders, &vault.terms.descriptor()).await?;
     let signed = sign(vault, access, |present| with_days(present, days, unix_now())).await?;
     // In this order, an interruption leaves no writer freeing what the indexer refuses to free.
@@ -155,6 +161,26 @@ pub(crate) async fn set_days(vault: &Vault, access: &Access, days: u16) -> Resul
         publish(vault, &signed).await?;
         remove_marker(vault).await
     }
+}
+
+/// Gives a vault that has never had data or an undo time the days of a new one, if its indexer and holders know how.
+/// Returns false if they do not.
+pub(crate) async fn set_days_if_new(vault: &Vault, access: &Access, days: u16) -> Result<bool> {
+    let had_data = sqlx::query("SELECT 1 FROM slices LIMIT 1").fetch_optional(&vault.index().pool).await;
+    if had_data.map_err(Refusal::from)?.is_some() {
+        return Ok(true);
+    }
+    let survey = Survey::of_majority(vault).await;
+    if survey.latest.is_some() {
+        return Ok(true);
+    }
+    let descriptor = vault.terms.descriptor();
+    let is_possible = survey.capable >= majority_of(vault)
+        && first_incapable_indexer(&vault.journal.holders, &descriptor).await?.is_none();
+    if is_possible {
+        set_days(vault, access, days).await?;
+    }
+    Ok(is_possible)
 }
 
 async fn set_marker(vault: &Vault) -> Result<()> {
@@ -269,6 +295,13 @@ pub(crate) async fn require_indexers_that_enforce(found: &Found, next: &Descript
 }
 
 async fn require_capable_indexers(holders: &Holders, descriptor: &Descriptor) -> Result<()> {
+    let Some(indexer) = first_incapable_indexer(holders, descriptor).await? else { return Ok(()) };
+    let why = format!("the indexer at {} cannot enforce an undo time", indexer.address());
+    Err(Error::new(ErrorKind::Provider, why).hint("it needs 0.4.0 or later"))
+}
+
+/// The indexer or the standby, if it would ignore an undo time.
+async fn first_incapable_indexer(holders: &Holders, descriptor: &Descriptor) -> Result<Option<Endpoint>> {
     for manager in [Some(&descriptor.indexer), descriptor.standby.as_ref()] {
         let Some(manager) = manager else { continue };
         let indexer = Indexer::new(&holders.dialer, &manager.endpoint, descriptor.vault)?;
@@ -278,11 +311,10 @@ async fn require_capable_indexers(holders: &Holders, descriptor: &Descriptor) ->
             Err(refusal) => return Err(indexer_failure(&manager.endpoint, refusal)),
         };
         if !is_capable {
-            let why = format!("the indexer at {} cannot enforce an undo time", manager.endpoint.address());
-            return Err(Error::new(ErrorKind::Provider, why).hint("it needs 0.4.0 or later"));
+            return Ok(Some(manager.endpoint.clone()));
         }
     }
-    Ok(())
+    Ok(None)
 }
 
 #[cfg(test)]

@@ -157,14 +157,33 @@ impl Vault {
         blake3::derive_key(purpose, self.index().keys.signing.seed())
     }
 
+    /// Whether it shows an earlier state, as [`PastVault::read_only`](crate::PastVault::read_only) does.
+    #[must_use]
+    pub fn is_read_only(&self) -> bool {
+        self.reader.is_past()
+    }
+
+    pub(crate) fn require_writable(&self) -> Result<()> {
+        if self.is_read_only() {
+            return Err(Error::new(ErrorKind::Usage, "an earlier state of a vault can only be read"));
+        }
+        Ok(())
+    }
+
     /// Reads what other clients have written. Call it before a read that has to see that. It fails if neither
     /// the indexer nor enough holders can say what that is.
     pub async fn refresh(&self) -> Result<()> {
+        if self.is_read_only() {
+            return Ok(());
+        }
         self.refresher.refresh().await
     }
 
     /// Makes all that any client has written so far visible. Concurrent calls share one [`Vault::refresh`].
     pub async fn catch_up(&self) -> Result<()> {
+        if self.is_read_only() {
+            return Ok(());
+        }
         self.refresher.catch_up().await
     }
 
@@ -250,6 +269,7 @@ impl Vault {
     /// Appends the changes to the journal, without conditions. Returns when enough holders have synced the commit and
     /// each of its slices. Slices that no object uses are left out, and an object that names a freed one is refused.
     pub async fn commit(&self, added: &[Slice], changes: &[Change]) -> Result<()> {
+        self.require_writable()?;
         let write = Write { added: added.to_vec(), changes: changes.to_vec(), ..Write::default() };
         self.queue.commit_alone(write).await?;
         Ok(())
@@ -271,7 +291,7 @@ impl Vault {
         self.reader.index()
     }
 
-    /// Has all reads go by an index of an earlier time. Nothing may be written through the result.
+    /// Has all reads go by an index of an earlier time.
     pub(crate) fn showing(self, past: Index) -> Self {
         let reader = Reader::new(Arc::clone(&self.journal), Some(past), Arc::clone(&self.slices));
         Self { reader: Arc::new(reader), ..self }

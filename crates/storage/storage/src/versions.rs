@@ -10,6 +10,8 @@ mod label;
 mod listing;
 mod lookup;
 
+use std::collections::BTreeMap;
+
 use iono_storage_api::Refusal;
 use iono_vault::{Object, ObjectName};
 
@@ -31,6 +33,12 @@ const MARKER_HEADER: &str = "delete-marker";
 /// Whether this hidden name is that of an earlier version or a delete marker.
 pub(crate) fn is_hidden_version(name: &ObjectName) -> bool {
     name.to_string().starts_with(label::FOLDER)
+}
+
+/// The headers of an object for a copy in another vault, where the id of its version means nothing.
+pub(crate) fn without_label(mut headers: BTreeMap<String, String>) -> BTreeMap<String, String> {
+    headers.remove(label::HEADER);
+    headers
 }
 
 /// The size of the earlier versions in all buckets.

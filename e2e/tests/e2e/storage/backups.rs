@@ -1,7 +1,9 @@
 //! `iono storage put`, `sync` and `get` as a backup tool.
 
 mod continuations;
+mod faithful;
 mod large;
+mod theft;
 
 use std::path::PathBuf;
 use std::process::Stdio;
@@ -145,7 +147,7 @@ impl Scene {
 
         assert_eq!(self.run("ls backup --at 0s", 0).await, json!([]));
         assert_eq!(self.run("ls backup --at 6d", 0).await, json!([]));
-        self.run("ls backup --at 8d", 2).await;
+        self.run("ls backup --at 31d", 2).await;
         self.assert_restored_equal(&format!("--at {before} "), "undone").await;
     }
 

@@ -1,4 +1,4 @@
-//! Jobs whose inputs and outputs are in a vault, and the vault's deposit.
+//! Jobs whose inputs and outputs are in a vault, and the vault's collateral.
 
 use alloy::primitives::U256;
 use alloy::primitives::aliases::U96;
@@ -34,10 +34,10 @@ async fn a_job_reads_and_writes_a_bucket_and_a_short_deposit_stops_uploads() {
     }
     assert_eq!(owner.json(&["jobs"]).await.unwrap(), json!([]));
 
-    // A megabyte at three holders needs a deposit of 60 dollars, and the fund has 50.
+    // A megabyte at three holders needs collateral of 60 dollars, and the fund has 50.
     set_price(&storage, 20_000_000).await;
     let is_short =
-        |status: &Value| status["problem"].as_str().is_some_and(|text| text.contains("for the deposit"));
+        |status: &Value| status["problem"].as_str().is_some_and(|text| text.contains("as collateral"));
     let short = async || storage.storage(&["status"]).await.ok().filter(is_short);
     eventually("the shortfall", TEST_TIMEOUT, short).await.unwrap();
     let options = "--in iono://work/set --out iono://work/results";
@@ -64,7 +64,7 @@ async fn a_job_reads_and_writes_a_bucket_and_a_short_deposit_stops_uploads() {
     // The daily limit of five dollars is reserved for it.
     let reserved =
         async || (amount(&owner.json(&["usage", "list"]).await.ok()?[0]["reserved"]) > 4.0).then_some(());
-    eventually("the deposit", TEST_TIMEOUT, reserved).await.unwrap();
+    eventually("the collateral", TEST_TIMEOUT, reserved).await.unwrap();
 
     let costs = iono_e2e::costs::balanced(owner, "100", &[]).await.unwrap();
     assert_eq!(costs["rows"][0]["name"], "lease 1", "a removed job still counts: {costs:#}");

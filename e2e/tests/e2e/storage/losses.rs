@@ -10,7 +10,7 @@ mod machine;
 use std::path::{Path, PathBuf};
 
 use iono_e2e::ServiceDaemon;
-use iono_e2e::storage::StorageNetwork;
+use iono_e2e::storage::{FREES_AT_ONCE, StorageNetwork};
 
 use crate::storage::accounts::*;
 use crate::storage::write;
@@ -84,7 +84,7 @@ async fn a_lost_database_pays_neither_traffic_nor_a_part_of_the_rent_twice() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_lost_database_pays_no_rent_for_slices_that_were_freed_long_ago() {
     let mut storage = network(3, 3_600, &[]).await;
-    create_vault(&storage, "100", &[]).await;
+    create_vault(&storage, "100", FREES_AT_ONCE).await;
     put(&storage, "kept", MEGABYTE).await;
     put(&storage, "freed", 2 * MEGABYTE).await;
     remove(&storage, "freed").await;
@@ -156,7 +156,7 @@ mod smoke {
     #[tokio::test(flavor = "multi_thread")]
     async fn an_older_database_loses_no_write_and_pays_nothing_twice() {
         let mut storage = network(3, 3_600, &[]).await;
-        create_vault(&storage, "100", &[]).await;
+        create_vault(&storage, "100", FREES_AT_ONCE).await;
         put(&storage, "first", MEGABYTE).await;
         until_paid(&storage).await;
         back_up(&mut storage.indexer).await;

@@ -6,7 +6,7 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use iono_e2e::s3::S3Server;
-use iono_e2e::storage::{StorageNetwork, files_in};
+use iono_e2e::storage::{FREES_AT_ONCE, StorageNetwork, files_in};
 use iono_e2e::storage_recovery::bytes_lost;
 use iono_e2e::{Iono, Network};
 use iono_testkit::{eventually, free_port};
@@ -38,7 +38,7 @@ impl Merging {
         storage.indexer.set("sharing.links_url", &format!("'http://localhost:{port}'")).unwrap();
         storage.indexer.set("sharing.sites_url", &format!("'http://sites.localhost:{port}'")).unwrap();
         storage.indexer.start(None).await.unwrap();
-        storage.create_vault().await.unwrap();
+        storage.create_vault_with(FREES_AT_ONCE).await.unwrap();
         let sent = storage.network.dir().join("sent");
         Self { storage, sharing_port: port, sent }
     }

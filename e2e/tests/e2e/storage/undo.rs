@@ -115,7 +115,8 @@ impl Scene {
         storage.indexer.set("indexer.accepts_anyone", "true").unwrap();
         storage.indexer.start(None).await.unwrap();
         storage.create_vault().await.unwrap();
-        let status = storage.storage(&["init", "--undo-days", "30"]).await.unwrap();
+        let status = storage.storage(&["status"]).await.unwrap();
+        assert_eq!(status["undo"]["days"], 30, "that is the default");
         let fund = status["fund"].as_str().unwrap().parse().unwrap();
 
         let network = &storage.network;
@@ -217,7 +218,7 @@ impl Scene {
             &["storage", "snapshot"],
         ] {
             let failure = self.on_server(words, 8).await.to_string();
-            assert!(failure.contains("a lock lasts until"), "{words:?}: {failure}");
+            assert!(failure.contains("only the owner's key reads a locked vault"), "{words:?}: {failure}");
         }
         self.storage.storage(&["unlock"]).await.unwrap();
     }

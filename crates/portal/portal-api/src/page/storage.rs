@@ -115,11 +115,11 @@ pub(super) fn object_name(text: &str) -> Result<ObjectName> {
 }
 
 async fn status(Path(name): Path<String>, Open(vault): Open) -> Answered<ShownVault> {
-    let status = vault.status().await?;
+    let checkup = vault.checkup().await?;
     // The vault stays open, so what its opening has found is out of date.
-    let mut health = VaultHealth::new(status.fund, Some(&name)).with_status(&status);
+    let mut health = VaultHealth::new(checkup.status.fund, Some(&name)).with_checkup(&checkup);
     health.alarm = vault.read_alarm().await.unwrap_or_default();
-    Ok(Json(ShownVault { findings: health.findings(unix_now()), status }))
+    Ok(Json(ShownVault { findings: health.findings(unix_now()), status: checkup.status }))
 }
 
 async fn list(Open(vault): Open, Query(Place { prefix, after }): Query<Place>) -> Answered<Folder> {

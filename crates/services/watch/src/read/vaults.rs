@@ -56,11 +56,11 @@ async fn checked(access: &Access, fund: B256, name: Option<String>) -> Vault {
 
 async fn health(access: &Access, name: Option<&str>) -> Result<VaultHealth> {
     let vault = iono_storage::Vault::open(access).await?;
-    let status = vault.checked_status().await;
+    let checkup = vault.thorough_checkup().await;
     vault.close().await;
     let mut health = VaultHealth::of(&vault, name);
-    match status {
-        Ok(status) => health = health.with_status(&status),
+    match checkup {
+        Ok(checkup) => health = health.with_checkup(&checkup),
         // The alarm is known all the same, and must not be lost.
         Err(failure) => health.problem = Some(failure.message),
     }

@@ -2,6 +2,11 @@
 
 use iono_vault::{Change, Object, ObjectName};
 
+/// The name of the hidden object that tells the time of a commit without any other.
+pub(crate) fn name() -> ObjectName {
+    ObjectName::internal("clock")
+}
+
 /// The unix time at which these changes were made. It is `None` for a removal by a program of 0.3.0, which notes no time.
 pub(crate) fn time_of(changes: &[Change]) -> Option<u64> {
     let times = changes.iter().filter_map(|change| match change {
@@ -14,7 +19,7 @@ pub(crate) fn time_of(changes: &[Change]) -> Option<u64> {
 /// The further change that makes a commit tell its time, unless its own changes do.
 pub(crate) fn change(changes: &[Change], now: u64) -> Option<Change> {
     let is_needed = !changes.is_empty() && time_of(changes).is_none_or(|time| time < now);
-    is_needed.then(|| Change::Put(ObjectName::internal("clock"), Object::empty(now)))
+    is_needed.then(|| Change::Put(name(), Object::empty(now)))
 }
 
 #[cfg(test)]

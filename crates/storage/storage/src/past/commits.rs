@@ -8,7 +8,7 @@ use iono_vault::{Change, Commit, Head, Signed, Snapshot, VaultKeys};
 use crate::holders::Answer;
 
 /// The snapshot at which the holder's journal begins, if it is trimmed. It is older than the undo time.
-pub(super) async fn origin(holder: &Holder, keys: &VaultKeys) -> Result<Option<Snapshot>, Refusal> {
+pub(crate) async fn origin(holder: &Holder, keys: &VaultKeys) -> Result<Option<Snapshot>, Refusal> {
     let signed = holder.snapshots().await?.and_then(|known| known.origin);
     Ok(signed.map(|signed| signed.verify(&keys.signing.public())).transpose()?)
 }
@@ -40,7 +40,7 @@ pub(super) async fn visit_after(
 }
 
 /// At least one of the commits after a number, and none beyond the last.
-pub(super) async fn page(
+pub(crate) async fn page(
     holder: &Holder,
     after: u64,
     last_number: u64,

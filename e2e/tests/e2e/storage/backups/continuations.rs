@@ -49,7 +49,8 @@ async fn an_object_with_continuations_is_read_whole_and_freed_whole() {
     let before = scene.shell("date -u +%FT%TZ; sleep 1").await;
     scene.run("rm backup/disk", 0).await;
     assert_eq!(count_continuations().await, 0);
-    assert_eq!(scene.run("status", 0).await["undo"]["kept_bytes"], 0, "a slice is not freed");
+    let shortened = scene.run("init --undo-days 7 --forget-older", 0).await;
+    assert_eq!(shortened["undo"]["kept_bytes"], 0, "a slice is not freed");
     scene.run(&format!("get --at {before} backup/disk earlier"), 0).await;
     scene.shell("cmp disk earlier").await;
 }

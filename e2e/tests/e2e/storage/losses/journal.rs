@@ -3,7 +3,7 @@
 use std::fs;
 use std::time::Duration;
 
-use iono_e2e::storage::StorageNetwork;
+use iono_e2e::storage::{FREES_AT_ONCE, StorageNetwork};
 use iono_e2e::{Network, ServiceDaemon};
 use iono_testkit::Postgres;
 use iono_time::{DAY, HOUR};
@@ -16,7 +16,7 @@ const WAIT: Duration = Duration::from_secs(120);
 #[tokio::test(flavor = "multi_thread")]
 async fn no_commit_reaches_the_indexer_before_its_pieces_are_promised() {
     let mut storage = StorageNetwork::start(Network::start().await.unwrap(), 3, HOUR).await.unwrap();
-    storage.create_vault().await.unwrap();
+    storage.create_vault_with(FREES_AT_ONCE).await.unwrap();
     put(&storage, "db.sql", 600).await;
     overwrite_until_the_indexer_dies(&mut storage, "indexer.before_promises", 1_200).await;
     for holder in &storage.holders {
@@ -58,7 +58,7 @@ async fn three_of_six_holders_acknowledge_no_write_and_four_of_seven_do() {
 #[tokio::test(flavor = "multi_thread")]
 async fn neither_a_wiped_nor_a_released_holder_misleads_a_client() {
     let mut storage = StorageNetwork::start(Network::start().await.unwrap(), 4, HOUR).await.unwrap();
-    storage.create_vault().await.unwrap();
+    storage.create_vault_with(FREES_AT_ONCE).await.unwrap();
     put(&storage, "db.sql", 600).await;
     until_all(&storage, "SELECT COUNT(*) FROM commits").await;
     an_empty_journal_confirms_no_cache(&mut storage).await;
@@ -150,7 +150,7 @@ async fn the_owner_hears_of_each_vault_that_the_indexer_has_lost() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_plain_init_lets_no_new_index_drop_an_acknowledged_write() {
     let mut storage = StorageNetwork::start(Network::start().await.unwrap(), 5, 3).await.unwrap();
-    storage.create_vault().await.unwrap();
+    storage.create_vault_with(FREES_AT_ONCE).await.unwrap();
     put(&storage, "first", 100).await;
     until_all(&storage, "SELECT COUNT(*) FROM commits").await;
     for holder in &mut storage.holders[3..] {
@@ -219,7 +219,7 @@ async fn assert_is_whole(storage: &StorageNetwork) {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_trimmed_journal_serves_old_and_new_machines_holders_and_indexers() {
     let mut storage = StorageNetwork::start(Network::start().await.unwrap(), 4, HOUR).await.unwrap();
-    storage.create_vault().await.unwrap();
+    storage.create_vault_with(FREES_AT_ONCE).await.unwrap();
     put(&storage, "kept", 1_000).await;
     put(&storage, "removed", 1_000).await;
     let caches = storage.owner.home().join("storage");
@@ -284,7 +284,7 @@ mod smoke {
     #[tokio::test(flavor = "multi_thread")]
     async fn an_overwrite_that_waits_eight_days_in_a_dead_indexer_loses_nothing() {
         let mut storage = StorageNetwork::start(Network::start().await.unwrap(), 3, HOUR).await.unwrap();
-        storage.create_vault().await.unwrap();
+        storage.create_vault_with(FREES_AT_ONCE).await.unwrap();
         put(&storage, "db.sql", 600).await;
         // The end of this piece shows that a holder has deleted what it may.
         put(&storage, "removed", 100).await;

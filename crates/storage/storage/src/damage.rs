@@ -1,0 +1,86 @@
+//! Notices that much of a vault was removed or overwritten, while that can still be undone.
+//!
+//! The cache of objects cannot tell, since it begins at the latest snapshot, and a large change causes one. So this
+//! follows every commit that the holders keep, in a file of its own. Only this machine can dismiss what it has found,
+//! because whatever is stored in the vault can be changed by a thief.
+
+mod store;
+mod watch;
+
+use iono_client::{ErrorContext as _, ErrorKind, Result};
+use iono_storage_api::{Code, Refusal};
+use iono_vault::{UndoTime, VaultKeys};
+
+use self::store::{Progress, Store};
+pub use self::watch::Damage;
+pub(crate) use self::watch::Watch;
+use crate::holders::Answer;
+use crate::past::{commits, longest_journals_first, no_journal};
+use crate::stage::now;
+use crate::vault::Vault;
+
+/// Reads the commits that are new to this machine, and returns what it knows then.
+pub(crate) async fn follow(vault: &Vault, undo_time: UndoTime) -> Result<Watch> {
+    let store = open(vault).await?;
+    let checked_at = now();
+    let mut failure = Code::Unavailable.because("no holder answers");
+    for answer in longest_journals_first(vault).await? {
+        match follow_holder(&store, &answer, &vault.index().keys).await {
+            Ok(()) => return Ok(store.change(|watch| watch.note_check(undo_time, checked_at)).await?),
+            Err(refusal) => failure = answer.blame(&refusal),
+        }
+    }
+    Err(no_journal(&failure).hint("check this machine's network, and try again"))
+}
+
+/// Has this machine report none of the changes so far any more. Returns those that it has reported.
+pub(crate) async fn dismiss(vault: &Vault, undo_time: UndoTime) -> Result<Vec<Damage>> {
+    let reported = follow(vault, undo_time).await?.damages();
+    open(vault).await?.change(Watch::dismiss).await?;
+    Ok(reported)
+}
+
+async fn open(vault: &Vault) -> Result<Store> {
+    let path = vault.cache_folder.join(store::FILE_NAME);
+    Store::open(&path).await.or_hint(
+        ErrorKind::Setup,
+        format_args!("cannot open {}", path.display()),
+        "delete that file; it is only a cache",
+    )
+}
+
+async fn follow_holder(store: &Store, source: &Answer, keys: &VaultKeys) -> Result<(), Refusal> {
+    let base = commits::origin(&source.holder, keys).await?.map(|origin| origin.base).unwrap_or_default();
+    let last_commit = source.state.head.number;
+    let mut has_begun_anew = false;
+    loop {
+        let reached = store.head().await?;
+        let progress = if reached == source.state.head {
+            Progress::Finished
+        } else if (base.number..last_commit).contains(&reached.number) {
+            let page = commits::page(&source.holder, reached.number, last_commit).await?;
+            store.apply(&page, keys).await?
+        } else if reached.number > last_commit && is_behind(source, store).await? {
+            Progress::Finished
+        } else {
+            Progress::OtherJournal
+        };
+        match progress {
+            Progress::Advanced => {}
+            Progress::Finished => return Ok(()),
+            Progress::OtherJournal if has_begun_anew => {
+                return Err(Code::Invalid.because("its commits do not follow each other"));
+            }
+            // The commits that this machine lacks are trimmed, or the owner has accepted a rollback.
+            Progress::OtherJournal => {
+                store.begin_at(base).await?;
+                has_begun_anew = true;
+            }
+        }
+    }
+}
+
+/// Whether the holder's answer is merely older than what another command of this machine has read since.
+async fn is_behind(source: &Answer, store: &Store) -> Result<bool, Refusal> {
+    Ok(source.holder.state().await?.head.number >= store.head().await?.number)
+}

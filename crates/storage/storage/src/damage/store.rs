@@ -1,0 +1,218 @@
+//! The file in which a machine counts what each commit removes and overwrites.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use iono_database::sqlite::{self, begin_write};
+use iono_database::{OpenError, Schema, integer};
+use iono_storage_api::{Code, Refusal};
+use iono_vault::{Change, Commit, Head, Object, Signed, VaultKeys};
+use sqlx::{Row as _, SqliteConnection, SqliteExecutor, SqlitePool};
+
+use super::watch::{Effect, Watch};
+use crate::commit::clock;
+use crate::database::{self, Cell, end_of, with_rows};
+use crate::runs::Run;
+use crate::stage::now;
+
+pub(super) const FILE_NAME: &str = "changes.db";
+const SCHEMA: Schema = Schema { first_version: 1, create: &[include_str!("schema.sql")], migrations: &[] };
+
+/// What has come of a page of commits.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Progress {
+    Advanced,
+    /// No further commit can be read.
+    Finished,
+    /// The commits do not continue those that were counted.
+    OtherJournal,
+}
+
+/// What is kept of an object.
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct Content {
+    size: i64,
+    /// It follows from the ETag, so it stays the same if a file is only sent again.
+    fingerprint: i64,
+}
+
+impl Content {
+    fn of(object: &Object) -> Self {
+        let mut first_bytes = [0; 8];
+        blake3::Hasher::new().update(object.etag.as_bytes()).finalize_xof().fill(&mut first_bytes);
+        let size = object.parts.iter().fold(0, |sum: u64, part| sum.saturating_add(part.size));
+        Self { size: integer(size), fingerprint: i64::from_le_bytes(first_bytes) }
+    }
+}
+
+/// The content that each name gets. `None` removes its object.
+type Edits = BTreeMap<String, Option<Content>>;
+
+pub(super) struct Store {
+    pool: SqlitePool,
+}
+
+impl Store {
+    pub(super) async fn open(path: &Path) -> Result<Self, OpenError> {
+        Ok(Self { pool: sqlite::open(path, database::OPTIONS, SCHEMA).await? })
+    }
+
+    pub(super) async fn head(&self) -> Result<Head, Refusal> {
+        Ok(read(&self.pool).await?.head)
+    }
+
+    /// Saves a change of the watch, and returns the result.
+    pub(super) async fn change(&self, change: impl FnOnce(&mut Watch)) -> Result<Watch, Refusal> {
+        let mut writing = begin_write(&self.pool).await?;
+        let mut watch = read(&mut *writing).await?;
+        change(&mut watch);
+        save(&mut writing, &watch).await?;
+        writing.commit().await?;
+        Ok(watch)
+    }
+
+    /// Forgets all objects, and expects the commit after `base` next.
+    pub(super) async fn begin_at(&self, base: Head) -> Result<(), Refusal> {
+        let mut writing = begin_write(&self.pool).await?;
+        let watch = read(&mut *writing).await?.restarted_at(base);
+        sqlx::query("DELETE FROM objects").execute(&mut *writing).await?;
+        save(&mut writing, &watch).await?;
+        Ok(writing.commit().await?)
+    }
+
+    /// Counts those of the commits that are new. Another command may have counted some meanwhile.
+    pub(super) async fn apply(&self, page: &[Signed<Commit>], keys: &VaultKeys) -> Result<Progress, Refusal> {
+        let mut writing = begin_write(&self.pool).await?;
+        let mut watch = read(&mut *writing).await?;
+        let mut progress = Progress::OtherJournal;
+        for signed in page {
+            let (commit, head) = signed.check(&keys.signing.public())?;
+            if head == watch.head {
+                progress = Progress::Advanced;
+            }
+            if commit.previous != watch.head {
+                continue;
+            }
+            let Ok(changes) = commit.changes(keys) else {
+                watch.note_unreadable(now());
+                progress = Progress::Finished;
+                break;
+            };
+            count(&mut writing, &mut watch, head, &changes).await?;
+            progress = Progress::Advanced;
+        }
+        save(&mut writing, &watch).await?;
+        writing.commit().await?;
+        Ok(progress)
+    }
+}
+
+async fn count(
+    writing: &mut SqliteConnection,
+    watch: &mut Watch,
+    head: Head,
+    changes: &[Change],
+) -> Result<(), Refusal> {
+    watch.begin_commit(clock::time_of(changes), Run::of_commit(changes).is_some(), now());
+    let mut counter =
+        Counter { writing, commit: head.number, baseline: watch.baseline(), effect: Effect::default() };
+    let mut edits = Edits::new();
+    for change in changes {
+        match change {
+            Change::Put(name, object) if !name.bucket().is_empty() => {
+                edits.insert(name.to_string(), Some(Content::of(object)));
+            }
+            Change::Delete(name) if !name.bucket().is_empty() => {
+                edits.insert(name.to_string(), None);
+            }
+            Change::DeletePrefix(prefix) => {
+                counter.edit(std::mem::take(&mut edits)).await?;
+                counter.remove_below(&prefix.to_string()).await?;
+            }
+            Change::Put(..) | Change::Delete(_) | Change::Move(_) => {}
+        }
+    }
+    counter.edit(edits).await?;
+    watch.end_commit(head, counter.effect);
+    Ok(())
+}
+
+/// Makes the changes of one commit, and adds up their effect.
+struct Counter<'a> {
+    writing: &'a mut SqliteConnection,
+    commit: u64,
+    /// Only objects from this commit or an earlier one count as lost, so that one busy name counts once.
+    baseline: u64,
+    effect: Effect,
+}
+
+impl Counter<'_> {
+    async fn edit(&mut self, mut edits: Edits) -> Result<(), Refusal> {
+        let names = edits.keys().map(|name| [Cell::blob(name)]).collect();
+        let select = "SELECT name, size, content, written_by FROM objects WHERE name IN (ROWS)";
+        let mut removed = Vec::new();
+        for row in with_rows(self.writing, select, names).await? {
+            let name = database::text(row.try_get(0)?)?;
+            let old = Content { size: row.try_get(1)?, fingerprint: row.try_get(2)? };
+            let is_of_baseline = row.try_get::<u64, _>(3)? <= self.baseline;
+            match edits.get(&name).copied().flatten() {
+                // A snapshot states each object again.
+                Some(new) if new == old => {
+                    edits.remove(&name);
+                    continue;
+                }
+                Some(_) => self.effect.overwritten += u64::from(is_of_baseline),
+                None => {
+                    self.effect.removed += u64::from(is_of_baseline);
+                    removed.push([Cell::blob(&name)]);
+                }
+            }
+            self.effect.gone.add(1, old.size.unsigned_abs());
+        }
+        let mut written = Vec::new();
+        for (name, content) in edits {
+            let Some(Content { size, fingerprint }) = content else { continue };
+            self.effect.new.add(1, size.unsigned_abs());
+            let commit = Cell::Integer(integer(self.commit));
+            written.push([Cell::blob(name), Cell::Integer(size), Cell::Integer(fingerprint), commit]);
+        }
+        with_rows(self.writing, "DELETE FROM objects WHERE name IN (ROWS)", removed).await?;
+        with_rows(self.writing, "INSERT OR REPLACE INTO objects ROWS", written).await?;
+        Ok(())
+    }
+
+    async fn remove_below(&mut self, prefix: &str) -> Result<(), Refusal> {
+        let (objects, bytes, of_baseline): (u64, f64, u64) = sqlx::query_as(
+            "SELECT COUNT(*), TOTAL(size), COUNT(NULLIF(written_by <= ?, 0)) FROM objects WHERE name >= ? AND name < ?",
+        )
+        .bind(integer(self.baseline))
+        .bind(prefix.as_bytes())
+        .bind(end_of(prefix))
+        .fetch_one(&mut *self.writing)
+        .await?;
+        self.effect.gone.add(objects, bytes as u64);
+        self.effect.removed += of_baseline;
+        sqlx::query("DELETE FROM objects WHERE name >= ? AND name < ?")
+            .bind(prefix.as_bytes())
+            .bind(end_of(prefix))
+            .execute(&mut *self.writing)
+            .await?;
+        Ok(())
+    }
+}
+
+async fn read(database: impl SqliteExecutor<'_>) -> Result<Watch, Refusal> {
+    let json: Option<String> = sqlx::query_scalar("SELECT json FROM watch").fetch_optional(database).await?;
+    let Some(json) = json else { return Ok(Watch::default()) };
+    serde_json::from_str(&json)
+        .map_err(|_| Code::Unavailable.because(format_args!("{FILE_NAME} in the cache is damaged")))
+}
+
+async fn save(writing: &mut SqliteConnection, watch: &Watch) -> Result<(), Refusal> {
+    let json = serde_json::to_string(watch).expect("a watch has only numbers and text");
+    sqlx::query("INSERT OR REPLACE INTO watch VALUES (1, ?)").bind(json).execute(writing).await?;
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests;

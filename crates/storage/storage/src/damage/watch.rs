@@ -1,0 +1,207 @@
+//! Decides which changes of a vault are large enough to tell its owner. No I/O.
+//!
+//! Commits that remove or overwrite objects are taken together as a **burst** while they follow each other closely. A
+//! burst is compared with the state before it, which is its **baseline**.
+
+use iono_storage_rules::undo::earliest_time;
+use iono_time::{DAY, HOUR};
+use iono_vault::{Head, MAX_CLOCK_SKEW, UndoTime};
+use serde::{Deserialize, Serialize};
+
+/// A burst ends after this time without a removal or an overwrite.
+const MAX_PAUSE_SECONDS: u64 = HOUR;
+/// The steady change of a busy vault must not add up for good.
+const MAX_BURST_SECONDS: u64 = DAY;
+/// A few dumps that are replaced each night are no damage.
+const MIN_LOST_OBJECTS: u64 = 20;
+/// Ransomware that renames files doubles the objects before it removes the old ones, so a half would be too much.
+const LOST_PART_OF_OBJECTS: u64 = 3;
+/// A vault has shrunk if less than this part of its bytes is left. Replacing one dump by the next leaves a half.
+const LEFT_PART_OF_BYTES: u64 = 4;
+const MIN_SHRUNK_BYTES: u64 = 100 << 20;
+
+/// A number of objects, and their size together.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Totals {
+    objects: u64,
+    bytes: u64,
+}
+
+impl Totals {
+    pub(super) fn add(&mut self, objects: u64, bytes: u64) {
+        self.objects += objects;
+        self.bytes = self.bytes.saturating_add(bytes);
+    }
+}
+
+/// What one commit has done to the objects of buckets.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Effect {
+    /// The contents that it has written.
+    pub(super) new: Totals,
+    /// The contents that it has removed or overwritten.
+    pub(super) gone: Totals,
+    /// The number of the baseline's objects that it has removed.
+    pub(super) removed: u64,
+    /// The number of the baseline's objects that it has given another content.
+    pub(super) overwritten: u64,
+}
+
+/// A change that has removed or overwritten much of a vault.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Damage {
+    /// The last commit before it.
+    pub last_good_commit: u64,
+    /// The Unix time at which it began.
+    pub began_at: u64,
+    /// The Unix time until which it can be undone, unless the vault is locked by then.
+    pub undo_until: u64,
+    /// The number of objects that the vault had before it.
+    pub objects_before: u64,
+    /// The number of those objects that it has removed.
+    pub removed: u64,
+    /// The number of those objects that it has given another content.
+    pub overwritten: u64,
+    /// It is a commit that cannot be decrypted, after which the vault is of no use.
+    pub is_unreadable: bool,
+}
+
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+struct Burst {
+    damage: Damage,
+    bytes_before: u64,
+    /// The Unix time of its last removal or overwrite.
+    continued_at: u64,
+}
+
+impl Burst {
+    fn is_large(&self, left: Totals) -> bool {
+        let lost_objects = self.damage.removed + self.damage.overwritten;
+        let is_emptied = left.objects == 0;
+        let has_lost_many = lost_objects >= MIN_LOST_OBJECTS
+            && lost_objects * LOST_PART_OF_OBJECTS >= self.damage.objects_before;
+        let has_shrunk =
+            self.bytes_before >= MIN_SHRUNK_BYTES && left.bytes < self.bytes_before / LEFT_PART_OF_BYTES;
+        is_emptied || has_lost_many || has_shrunk
+    }
+
+    fn is_over(&self, totals: Totals, time: u64) -> bool {
+        // The baseline would otherwise lack most of what there is to lose.
+        let has_doubled = totals.objects > 2 * self.damage.objects_before;
+        has_doubled
+            || time > self.continued_at + MAX_PAUSE_SECONDS
+            || time > self.damage.began_at + MAX_BURST_SECONDS
+    }
+}
+
+/// What a machine has learnt from the commits so far.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub(crate) struct Watch {
+    pub(super) head: Head,
+    /// The Unix time of the last commit that has changed an object of a bucket, or belongs to a run.
+    pub(crate) written_at: Option<u64>,
+    totals: Totals,
+    /// No further commit can have been made before this Unix time, whatever it claims.
+    time: u64,
+    burst: Option<Burst>,
+    /// The large bursts that can still be undone, oldest first.
+    damages: Vec<Damage>,
+    /// The owner has accepted the changes up to this commit.
+    dismissed_commit: u64,
+}
+
+impl Watch {
+    /// The large changes that the owner has not dismissed, oldest first.
+    pub(crate) fn damages(&self) -> Vec<Damage> {
+        let is_open = |damage: &&Damage| damage.last_good_commit >= self.dismissed_commit;
+        self.damages.iter().filter(is_open).copied().collect()
+    }
+
+    /// The number of the last commit that can be read.
+    pub(crate) fn last_commit(&self) -> u64 {
+        self.head.number
+    }
+
+    pub(super) fn restarted_at(self, base: Head) -> Self {
+        Self { head: base, dismissed_commit: self.dismissed_commit, ..Self::default() }
+    }
+
+    /// Takes the time that the next commit claims. `is_of_run` says that it records the start or end of a run.
+    pub(super) fn begin_commit(&mut self, claimed_time: Option<u64>, is_of_run: bool, now: u64) {
+        let believable_time = claimed_time.filter(|time| *time <= now + MAX_CLOCK_SKEW);
+        self.time = self.time.max(believable_time.unwrap_or(0));
+        if is_of_run {
+            self.written_at = Some(self.time);
+        }
+        self.burst.take_if(|burst| is_of_run || burst.is_over(self.totals, self.time));
+    }
+
+    /// The last commit before the present burst, or before the one that the next commit may begin.
+    pub(super) fn baseline(&self) -> u64 {
+        self.burst.map_or(self.head.number, |burst| burst.damage.last_good_commit)
+    }
+
+    pub(super) fn end_commit(&mut self, head: Head, effect: Effect) {
+        let bytes_before = self.totals.bytes;
+        let beginning = self.damage_from_here();
+        self.head = head;
+        self.totals.add(effect.new.objects, effect.new.bytes);
+        self.totals.objects = self.totals.objects.saturating_sub(effect.gone.objects);
+        self.totals.bytes = self.totals.bytes.saturating_sub(effect.gone.bytes);
+        if effect.new.objects + effect.gone.objects > 0 {
+            self.written_at = Some(self.time);
+        }
+        if effect.gone.objects == 0 {
+            return;
+        }
+        let burst = self.burst.get_or_insert(Burst { damage: beginning, bytes_before, continued_at: 0 });
+        burst.continued_at = self.time;
+        burst.damage.removed += effect.removed;
+        burst.damage.overwritten += effect.overwritten;
+        if burst.is_large(self.totals) {
+            let damage = burst.damage;
+            self.record(damage);
+        }
+    }
+
+    /// Notes that the next commit cannot be read. It tells no time, so it counts from its discovery.
+    pub(super) fn note_unreadable(&mut self, now: u64) {
+        if !self.damages.last().is_some_and(|damage| damage.is_unreadable) {
+            self.record(Damage { began_at: now, is_unreadable: true, ..self.damage_from_here() });
+        }
+    }
+
+    /// Notes that all commits up to the Unix time `now` are counted, and forgets what can no longer be undone.
+    pub(super) fn note_check(&mut self, undo_time: UndoTime, now: u64) {
+        self.time = self.time.max(now);
+        let reach = UndoTime { kept_since: 0, ..undo_time };
+        self.damages.retain(|damage| damage.began_at >= earliest_time(reach, now));
+        for damage in &mut self.damages {
+            // What was removed before the undo time was raised has only the holders' week for certain.
+            let is_before_raise = damage.began_at < undo_time.kept_since;
+            let kept = if is_before_raise { UndoTime::default() } else { undo_time };
+            damage.undo_until = damage.began_at + kept.seconds();
+        }
+    }
+
+    pub(super) fn dismiss(&mut self) {
+        self.dismissed_commit = self.head.number;
+        self.burst = None;
+    }
+
+    fn damage_from_here(&self) -> Damage {
+        Damage {
+            last_good_commit: self.head.number,
+            began_at: self.time,
+            objects_before: self.totals.objects,
+            ..Damage::default()
+        }
+    }
+
+    /// Adds a damage, or brings the figures of the last one up to date.
+    fn record(&mut self, damage: Damage) {
+        self.damages.pop_if(|last| last.last_good_commit == damage.last_good_commit);
+        self.damages.push(damage);
+    }
+}

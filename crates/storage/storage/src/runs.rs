@@ -1,0 +1,96 @@
+//! Records when the backup of a folder begins and ends. One **run** takes many commits, and only the state after its last
+//! one is a whole backup.
+
+pub(crate) mod record;
+
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::TryStreamExt as _;
+use iono_client::{Error, ErrorKind, Result};
+use iono_vault::{Change, ObjectName};
+
+pub use self::record::{Overdue, Run, RunEnd};
+use crate::files::{self, UploadOptions, Uploaded};
+use crate::listing;
+use crate::progress::Progress;
+use crate::stage::now;
+use crate::vault::Vault;
+use crate::writer::Writer;
+
+pub(crate) async fn back_up(
+    vault: &Arc<Vault>,
+    from: &Path,
+    to: &ObjectName,
+    options: &UploadOptions,
+    interval: Option<Duration>,
+    progress: Progress<'_>,
+) -> Result<Uploaded> {
+    if options.is_dry_run || !from.is_dir() {
+        return files::upload(vault, from, to, options, progress).await;
+    }
+    // This fails at once if no write could succeed, where a commit would be tried for most of a minute.
+    Writer::new(Arc::clone(vault)).await?;
+    let folder = record::folder_of(to);
+    let previous = vault.object(&record::name_of(&folder)).await?;
+    let previous = previous.and_then(|object| Run::read(&folder, &object));
+    let last_commit = vault.index().head().await?.number;
+    let run = Run::begin(folder, previous.as_ref(), interval, last_commit, now());
+    write(vault, &run).await?;
+
+    let uploaded = files::upload(vault, from, to, options, progress).await?;
+    if uploaded.is_interrupted {
+        return Ok(uploaded);
+    }
+    let end = RunEnd {
+        time: now(),
+        chain_time: chain_time(vault).await,
+        after_commit: vault.index().head().await?.number,
+        objects: uploaded.stored.objects as u64,
+        bytes: uploaded.stored.bytes,
+        failed: uploaded.failed.len() as u64,
+    };
+    write(vault, &run.finish(end)).await?;
+    Ok(uploaded)
+}
+
+async fn write(vault: &Vault, run: &Run) -> Result<()> {
+    vault.commit(&[], &[Change::Put(record::name_of(&run.folder), run.to_object(now()))]).await
+}
+
+/// Removes the record of a folder's runs, and with it the schedule.
+pub(crate) async fn end_schedule(vault: &Vault, name: &ObjectName) -> Result<()> {
+    let folder = record::folder_of(name);
+    let record_name = record::name_of(&folder);
+    if vault.object(&record_name).await?.is_none() {
+        let why = format!("no backup has run into {folder}");
+        return Err(
+            Error::new(ErrorKind::NotFound, why).hint("`iono storage status` names the overdue folders")
+        );
+    }
+    vault.commit(&[], &[Change::Delete(record_name)]).await
+}
+
+/// The latest run of each folder.
+pub(crate) async fn all(vault: &Vault) -> Result<Vec<Run>> {
+    let mut runs = Vec::new();
+    let mut entries = listing::entries(vault.index(), record::name_of("").to_string());
+    while let Some(entry) = entries.try_next().await? {
+        let object = vault.object(&entry.name).await?;
+        runs.extend(object.and_then(|object| Run::of_record(&entry.name, &object)));
+    }
+    Ok(runs)
+}
+
+/// The folders whose backup is late.
+pub(crate) async fn overdue(vault: &Vault) -> Result<Vec<Overdue>> {
+    let chain_time = chain_time(vault).await;
+    Ok(all(vault).await?.iter().filter_map(|run| run.overdue(chain_time)).collect())
+}
+
+/// Ages are measured by the chain, since a server whose clock is ahead would otherwise seem fresh for that long.
+async fn chain_time(vault: &Vault) -> u64 {
+    vault.terms.reload_if_stale().await;
+    vault.terms.get().fund.now
+}

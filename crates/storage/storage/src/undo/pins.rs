@@ -1,0 +1,60 @@
+//! Finds the parties of a locked vault that go on deleting, because they are too old to [pin](iono_storage_rules::pins).
+
+use futures::future::join_all;
+use iono_storage_api::{Pinning, Refusal};
+use iono_vault::RETENTION;
+use serde::Serialize;
+
+use crate::damage;
+use crate::stage::now;
+use crate::vault::Vault;
+
+/// What a lock does not protect against. All lists are empty if nothing is deleted any more.
+#[derive(Debug, Clone, Serialize)]
+#[non_exhaustive]
+pub struct LockGaps {
+    /// The providers whose holders are of an older release, and delete freed data in spite of the lock.
+    pub older_providers: Vec<u32>,
+    /// The providers that have not confirmed the lock. They learn of it from the indexer.
+    pub unconfirmed_providers: Vec<u32>,
+    /// Whether the indexer is of an older release, and neither repairs nor pays for the data that the lock keeps.
+    pub has_older_indexer: bool,
+    /// The Unix time from which older holders delete the state before a large removal, or else any freed data.
+    pub deletes_from: u64,
+    /// The Unix time by which older holders have deleted all that was freed before the lock.
+    pub deletes_until: u64,
+}
+
+pub(crate) async fn gaps(vault: &Vault) -> LockGaps {
+    let providers = vault.journal.holders.present_providers();
+    let indexer = vault.indexer();
+    let asking_holders = join_all(providers.iter().map(|provider| ask(vault, *provider)));
+    let (answers, indexers_answer) = tokio::join!(asking_holders, indexer.pinning());
+    let locked_at = now();
+    let mut gaps = LockGaps {
+        older_providers: Vec::new(),
+        unconfirmed_providers: Vec::new(),
+        has_older_indexer: matches!(indexers_answer, Ok(None)),
+        deletes_from: locked_at,
+        deletes_until: locked_at + RETENTION,
+    };
+    for (provider, answer) in providers.into_iter().zip(answers) {
+        match answer {
+            Some(Ok(Some(Pinning { is_active: true }))) => {}
+            Some(Ok(None)) => gaps.older_providers.push(provider),
+            _ => gaps.unconfirmed_providers.push(provider),
+        }
+    }
+    // If the journal cannot be read, the earlier date stands.
+    if !gaps.older_providers.is_empty()
+        && let Ok(watch) = Box::pin(damage::follow(vault, super::time(vault).await)).await
+        && let Some(first) = watch.damages().first()
+    {
+        gaps.deletes_from = first.undo_until.clamp(locked_at, gaps.deletes_until);
+    }
+    gaps
+}
+
+async fn ask(vault: &Vault, provider: u32) -> Option<Result<Option<Pinning>, Refusal>> {
+    Some(vault.journal.holders.present(provider)?.pinning().await)
+}
