@@ -1,18 +1,25 @@
 //! Lets concurrent writes share a commit.
 
+mod gathering;
+
 use std::collections::VecDeque;
 use std::sync::Arc;
 
 use iono_client::{ErrorContext as _, ErrorKind};
 use parking_lot::Mutex;
-use tokio::sync::oneshot;
+use tokio::sync::{Notify, oneshot};
+use tokio::time::{Instant, timeout_at};
 
+use self::gathering::{EndedCommit, Gathering};
 use crate::commit::Committer;
 use crate::write::{Outcome, Write, WriteSize};
 
 /// Collects the writes that arrive while a commit is made, for the next commit.
 pub(crate) struct WriteQueue {
     waiting: Mutex<VecDeque<Waiting>>,
+    has_new_write: Notify,
+    /// It is `None` before the first commit.
+    gathering: Mutex<Option<Gathering>>,
     /// The lock is held while a commit is made.
     committer: tokio::sync::Mutex<Committer>,
 }
@@ -25,7 +32,12 @@ struct Waiting {
 
 impl WriteQueue {
     pub(crate) fn new(committer: Committer) -> Self {
-        Self { waiting: Mutex::default(), committer: tokio::sync::Mutex::new(committer) }
+        Self {
+            waiting: Mutex::default(),
+            has_new_write: Notify::new(),
+            gathering: Mutex::default(),
+            committer: tokio::sync::Mutex::new(committer),
+        }
     }
 
     /// Commits the write together with others that are waiting.
@@ -33,6 +45,7 @@ impl WriteQueue {
         let size = write.checked_size()?;
         let (answer, outcome) = oneshot::channel();
         self.waiting.lock().push_back(Waiting { write, size, answer });
+        self.has_new_write.notify_one();
         self.spawn_commit();
         outcome.await.or_fail(ErrorKind::Failed, "the commit was interrupted")?
     }
@@ -53,19 +66,43 @@ impl WriteQueue {
     /// No write is left behind: each spawns a task, and each task takes at least one write if any waits.
     fn spawn_commit(self: &Arc<Self>) {
         let queue = Arc::clone(self);
-        tokio::spawn(async move {
-            let committer = queue.committer.lock().await;
-            let batch = queue.take_batch();
-            if batch.is_empty() {
-                return;
-            }
-            let (writes, answers): (Vec<_>, Vec<_>) =
-                batch.into_iter().map(|waiting| (waiting.write, waiting.answer)).unzip();
-            let outcomes = committer.commit(writes).await;
-            for (answer, outcome) in answers.into_iter().zip(outcomes) {
-                let _ = answer.send(outcome);
-            }
-        });
+        tokio::spawn(async move { queue.commit_waiting().await });
+    }
+
+    async fn commit_waiting(&self) {
+        let committer = self.committer.lock().await;
+        self.gather().await;
+        let batch = self.take_batch();
+        if batch.is_empty() {
+            return;
+        }
+        let (writes, answers): (Vec<_>, Vec<_>) =
+            batch.into_iter().map(|waiting| (waiting.write, waiting.answer)).unzip();
+        let small_writes = writes.iter().filter(|write| write.added.is_empty()).count();
+        let start = Instant::now();
+        let outcomes = committer.commit(writes).await;
+        let ended =
+            EndedCommit { took: start.elapsed(), small_writes, waiting_writes: self.waiting_writes() };
+        *self.gathering.lock() = Some(Gathering::after(&ended, Instant::now()));
+        for (answer, outcome) in answers.into_iter().zip(outcomes) {
+            let _ = answer.send(outcome);
+        }
+    }
+
+    /// Waits a moment for the writes that are likely to follow those of the last commit.
+    async fn gather(&self) {
+        // An earlier task has taken the write for which this one was spawned.
+        if self.waiting_writes() == 0 {
+            return;
+        }
+        let Some(gathering) = *self.gathering.lock() else { return };
+        while !gathering.is_over(self.waiting_writes(), Instant::now()) {
+            let _ = timeout_at(gathering.deadline, self.has_new_write.notified()).await;
+        }
+    }
+
+    fn waiting_writes(&self) -> usize {
+        self.waiting.lock().len()
     }
 
     /// Takes the oldest writes that fit one commit, and drops those whose callers have left.
