@@ -2,6 +2,7 @@
 
 mod ahead;
 mod fetch;
+mod surplus;
 
 use std::collections::VecDeque;
 use std::ops::Range;
@@ -18,6 +19,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use self::ahead::{Demand, MEMORY_BYTES};
 use self::fetch::Fetch;
+use self::surplus::Surplus;
 use crate::index::Index;
 use crate::journal::Journal;
 use crate::slices::SliceStore;
@@ -34,6 +36,7 @@ pub(crate) struct Reader {
     /// The index of an earlier time, if objects are read as they were then. The journal's own may lack their slices.
     past: Option<Index>,
     slices: Arc<SliceStore>,
+    surplus: Surplus,
     /// Each permit is a byte.
     memory: Arc<Semaphore>,
 }
@@ -58,7 +61,8 @@ impl AsRef<[u8]> for Counted {
 
 impl Reader {
     pub(crate) fn new(journal: Arc<Journal>, past: Option<Index>, slices: Arc<SliceStore>) -> Self {
-        Self { journal, past, slices, memory: Arc::new(Semaphore::new(MEMORY_BYTES)) }
+        let memory = Arc::new(Semaphore::new(MEMORY_BYTES));
+        Self { journal, past, slices, surplus: Surplus::default(), memory }
     }
 
     pub(crate) fn is_past(&self) -> bool {
@@ -95,7 +99,8 @@ impl Reader {
         let mut sealed = Vec::new();
         for extent in part.extents_of(&blocks) {
             let slice = self.index().slice(extent.root).await?;
-            let bytes = self.slices.read(&slice, extent.range).await?;
+            let fetch = |range| self.slices.read(&slice, range);
+            let bytes = self.surplus.read(&slice, extent.range, fetch).await?;
             // Most windows lie in one extent, whose buffer is then taken over without a copy.
             if sealed.is_empty() {
                 sealed = bytes.into();
