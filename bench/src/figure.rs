@@ -5,6 +5,8 @@ use std::borrow::Cow;
 use comfy_table::{Cell, CellAlignment, Color, Table, presets};
 use serde::{Deserialize, Serialize};
 
+use crate::stats::Interval;
+
 /// The bound that a figure must meet.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -46,6 +48,9 @@ pub(crate) struct Figure {
     /// Values of the single runs, if there were several.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) runs: Vec<f64>,
+    /// Where the median of very many runs would be, with a confidence of 95%.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) interval: Option<Interval>,
     /// Whether the printed table leaves it out, since another row has its value.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_detail: bool,
@@ -67,6 +72,7 @@ impl Figure {
             unit: unit.into(),
             bound: None,
             runs: Vec::new(),
+            interval: None,
             is_detail: false,
         }
     }
@@ -86,6 +92,11 @@ impl Figure {
         self
     }
 
+    pub(crate) fn within(mut self, interval: Option<Interval>) -> Self {
+        self.interval = interval;
+        self
+    }
+
     pub(crate) fn detail(mut self) -> Self {
         self.is_detail = true;
         self
@@ -94,6 +105,12 @@ impl Figure {
     /// Whether the value meets the bound; `None` without a bound.
     pub(crate) fn holds(&self) -> Option<bool> {
         self.bound.map(|bound| bound.holds(self.value))
+    }
+
+    /// Whether the bound lies within the interval, so that another measurement may well end on its other side.
+    fn is_undecided(&self) -> bool {
+        let (Some(bound), Some(interval)) = (self.bound, self.interval) else { return false };
+        bound.holds(interval.low) != bound.holds(interval.high)
     }
 }
 
@@ -117,9 +134,12 @@ impl Report {
 
     pub(crate) fn table(&self) -> Table {
         let mut table = Table::new();
-        table.load_preset(presets::UTF8_BORDERS_ONLY).set_header(["what", "measured", "unit", "bound", ""]);
+        table.load_preset(presets::UTF8_BORDERS_ONLY);
+        table.set_header(["what", "measured", "interval", "unit", "bound", ""]);
         for figure in self.0.iter().filter(|figure| !figure.is_detail) {
             let (mark, color) = match figure.holds() {
+                Some(true) if figure.is_undecided() => ("holds, within the noise", Color::Yellow),
+                Some(false) if figure.is_undecided() => ("MISSED, within the noise", Color::Red),
                 Some(true) => ("holds", Color::Green),
                 Some(false) => ("MISSED", Color::Red),
                 None => ("", Color::Reset),
@@ -127,6 +147,7 @@ impl Report {
             table.add_row([
                 Cell::new(&figure.what),
                 Cell::new(format_number(figure.value)).set_alignment(CellAlignment::Right),
+                Cell::new(figure.interval.map(format_interval).unwrap_or_default()),
                 Cell::new(&figure.unit),
                 Cell::new(figure.bound.map(Bound::describe).unwrap_or_default()),
                 Cell::new(mark).fg(color),
@@ -134,6 +155,10 @@ impl Report {
         }
         table
     }
+}
+
+pub(crate) fn format_interval(interval: Interval) -> String {
+    format!("{} to {}", format_number(interval.low), format_number(interval.high))
 }
 
 /// Separates thousands, and shows about three digits of a number below 100.
@@ -179,6 +204,14 @@ mod tests {
         ];
         for (value, text) in cases {
             assert_eq!(format_number(value), text);
+        }
+    }
+
+    #[test]
+    fn a_bound_within_the_interval_is_undecided() {
+        for (low, high, is_undecided) in [(0.9, 1.2, true), (1.0, 1.2, false), (0.7, 0.9, false)] {
+            let figure = Figure::new("ratio", "", low, "times").at_least(1.0);
+            assert_eq!(figure.within(Some(Interval { low, high })).is_undecided(), is_undecided);
         }
     }
 

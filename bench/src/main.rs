@@ -143,8 +143,10 @@ enum Part {
     TunnelOutages,
     /// Memory and CPU time of idle light nodes, with the tunnel and with rathole.
     TunnelIdle,
-    /// A vault by rclone against SeaweedFS and Garage, plain and encrypted, and with distant holders.
+    /// A vault by rclone against SeaweedFS and Garage, plain and encrypted.
     Storage,
+    /// A vault by rclone, with distant holders.
+    StorageDistant,
     /// Peak memory of the programs of storage, for an object of 5 GiB.
     StorageMemory,
     /// Pages of listings in a vault of a million objects.
@@ -199,7 +201,8 @@ impl Part {
             Self::Tunnel => tunnel::lines().await,
             Self::TunnelOutages => tunnel::outages().await,
             Self::TunnelIdle => tunnel::idle().await,
-            Self::Storage => storage::measure(shrink).await,
+            Self::Storage => storage::loopback::measure(shrink).await,
+            Self::StorageDistant => storage::distant::measure(shrink).await,
             Self::StorageMemory => storage::memory::measure(shrink).await,
             Self::StorageListing => storage::listing::measure(shrink).await,
             Self::SmallObjects => small_objects::measure(shrink).await,

@@ -3,6 +3,21 @@
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
+use nix::sys::resource::{UsageWho, getrusage};
+use nix::sys::time::TimeValLike as _;
+use nix::time::clock_getcpuclockid;
+use nix::unistd::Pid;
+use serde::{Deserialize, Serialize};
+
+/// The least probability with which an [`Interval`] has the true median.
+const CONFIDENCE: f64 = 0.95;
+
+/// A confidence interval of a median.
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Interval {
+    pub(crate) low: f64,
+    pub(crate) high: f64,
+}
 
 /// The median; the mean of the middle two values when their number is even.
 ///
@@ -13,6 +28,41 @@ pub(crate) fn median(values: &[f64]) -> f64 {
     sorted.sort_by(f64::total_cmp);
     let middle = sorted.len() / 2;
     if sorted.len() % 2 == 1 { sorted[middle] } else { (sorted[middle - 1] + sorted[middle]) / 2.0 }
+}
+
+/// The interval of the sign test, which assumes nothing about the distribution of the values. Fewer than six have none.
+pub(crate) fn median_interval(values: &[f64]) -> Option<Interval> {
+    let mut sorted = values.to_vec();
+    sorted.sort_by(f64::total_cmp);
+    let left_out = values_outside_interval(sorted.len())?;
+    Some(Interval { low: sorted[left_out], high: sorted[sorted.len() - 1 - left_out] })
+}
+
+/// How many of `count` values may lie beyond each end of the interval. A value is below the true median as often as a
+/// coin shows heads, so the number of such values has a binomial distribution.
+fn values_outside_interval(count: usize) -> Option<usize> {
+    let allowed_risk = (1.0 - CONFIDENCE) / 2.0;
+    let mut chance_of_exactly = 0.5_f64.powf(count as f64);
+    let mut chance_of_at_most = 0.0;
+    for below in 0..count {
+        chance_of_at_most += chance_of_exactly;
+        if chance_of_at_most > allowed_risk {
+            return below.checked_sub(1);
+        }
+        chance_of_exactly *= (count - below) as f64 / (below + 1) as f64;
+    }
+    None
+}
+
+/// The order in which several sides take their turns in a round. Each order is followed by its reverse, so that neither
+/// a machine that slows down nor the side before favours any of them.
+pub(crate) fn turns(round: usize, sides: usize) -> Vec<usize> {
+    let mut order: Vec<usize> = (0..sides).collect();
+    order.rotate_left(round / 2 % sides);
+    if round % 2 == 1 {
+        order.reverse();
+    }
+    order
 }
 
 /// Seconds of each run of `a` and of `b`. The runs alternate, and so does the one that starts.
@@ -46,15 +96,17 @@ pub(crate) fn thread_cpu_time() -> Result<Duration> {
     Ok(Duration::from_nanos(first.parse()?))
 }
 
-/// CPU time of all threads of a process that still run.
+/// CPU time of all threads of a process, also of those that have ended.
 pub(crate) fn process_cpu_time(process: u32) -> Result<Duration> {
-    let mut total = Duration::ZERO;
-    for thread in std::fs::read_dir(format!("/proc/{process}/task"))? {
-        let text = std::fs::read_to_string(thread?.path().join("schedstat"))?;
-        let first = text.split_whitespace().next().context("an empty schedstat")?;
-        total += Duration::from_nanos(first.parse()?);
-    }
-    Ok(total)
+    let clock = clock_getcpuclockid(Pid::from_raw(process.try_into()?))?;
+    Ok(clock.now()?.into())
+}
+
+/// CPU time of all programs that this one has started, and whose end it has waited for.
+pub(crate) fn ended_children_cpu_time() -> Result<Duration> {
+    let usage = getrusage(UsageWho::RUSAGE_CHILDREN)?;
+    let micros = (usage.user_time() + usage.system_time()).num_microseconds();
+    Ok(Duration::from_micros(micros.try_into()?))
 }
 
 /// Highest resident memory of a process so far; 0 if it has ended.
@@ -72,6 +124,23 @@ mod tests {
     fn medians_ignore_the_order_and_outliers() {
         assert_eq!(median(&[3.0, 1_000.0, 1.0]), 3.0);
         assert_eq!(median(&[4.0, 1.0, 2.0, 3.0]), 2.5);
+    }
+
+    #[test]
+    fn intervals_have_the_ranks_of_the_sign_test() {
+        let cases =
+            [(5, None), (6, Some((1, 6))), (10, Some((2, 9))), (20, Some((6, 15))), (100, Some((40, 61)))];
+        for (count, ranks) in cases {
+            let values: Vec<f64> = (1..=count).rev().map(f64::from).collect();
+            let expected = ranks.map(|(low, high)| Interval { low: f64::from(low), high: f64::from(high) });
+            assert_eq!(median_interval(&values), expected, "{count} values");
+        }
+    }
+
+    #[test]
+    fn each_side_has_each_turn_equally_often() {
+        let orders: Vec<_> = (0..6).map(|round| turns(round, 3)).collect();
+        assert_eq!(orders, [[0, 1, 2], [2, 1, 0], [1, 2, 0], [0, 2, 1], [2, 0, 1], [1, 0, 2]]);
     }
 
     #[tokio::test]

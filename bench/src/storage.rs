@@ -1,12 +1,14 @@
 //! A vault through `iono storage serve`: its speed beside SeaweedFS and Garage, and over a long line.
 
 mod bucket;
-mod distant;
+pub(crate) mod distant;
 pub(crate) mod listing;
-mod loopback;
+mod load;
+pub(crate) mod loopback;
 pub(crate) mod memory;
 mod peers;
 mod programs;
+mod rows;
 mod sample;
 
 use anyhow::Result;
@@ -15,22 +17,16 @@ use iono_e2e::storage::StorageNetwork;
 use iono_e2e::{Iono, Network};
 
 use self::bucket::Bucket;
-use crate::figure::Figure;
 
+const HOLDERS: u32 = 5;
 /// Seconds after which a holder is replaced; the default.
 const SILENCE: u64 = 3_600;
 const LARGE_OBJECT_BYTES: u64 = 256 << 20;
 
-/// `shrink` divides all sizes and numbers of objects.
-pub(crate) async fn measure(shrink: u64) -> Result<Vec<Figure>> {
-    let mut figures = loopback::measure(shrink).await?;
-    figures.extend(tokio::task::spawn_blocking(move || distant::measure(shrink)).await??);
-    Ok(figures)
-}
-
-/// Five holders and an indexer, with an empty vault.
+/// Five holders and an indexer, with an empty vault. No provider's daemon runs, since it would only take processor time.
 async fn start_network() -> Result<StorageNetwork> {
-    let storage = StorageNetwork::with_usual_prices(Network::start().await?, SILENCE).await?;
+    let storage = StorageNetwork::start(Network::start().await?, HOLDERS, SILENCE).await?;
+    let storage = storage.at_usual_prices().await?;
     storage.create_vault().await?;
     Ok(storage)
 }

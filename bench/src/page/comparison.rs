@@ -35,6 +35,8 @@ pub(super) enum Baseline {
     TimeRatio { peer: &'static str, figure: &'static str },
 }
 
+const FASTER_S3_SERVER: &str = "SeaweedFS, Garage";
+
 const TASKS: [Task; 11] = [
     Task {
         title: "HTTP, answers of 1 KB",
@@ -72,34 +74,22 @@ const TASKS: [Task; 11] = [
     Task {
         title: "Vault, write 256 MiB",
         figure: "storage_large_put",
-        baseline: Baseline::FastestOf(&[
-            ("SeaweedFS", "storage_large_put_seaweedfs"),
-            ("Garage", "storage_large_put_garage"),
-        ]),
+        baseline: Baseline::SpeedRatio { peer: FASTER_S3_SERVER, figure: "storage_large_put_ratio" },
     },
     Task {
         title: "Vault, read 256 MiB",
         figure: "storage_large_get",
-        baseline: Baseline::FastestOf(&[
-            ("SeaweedFS", "storage_large_get_seaweedfs"),
-            ("Garage", "storage_large_get_garage"),
-        ]),
+        baseline: Baseline::SpeedRatio { peer: FASTER_S3_SERVER, figure: "storage_large_get_ratio" },
     },
     Task {
         title: "Vault, write objects of 4 KiB",
         figure: "storage_small_put",
-        baseline: Baseline::FastestOf(&[
-            ("SeaweedFS", "storage_small_put_seaweedfs"),
-            ("Garage", "storage_small_put_garage"),
-        ]),
+        baseline: Baseline::SpeedRatio { peer: FASTER_S3_SERVER, figure: "storage_small_put_ratio" },
     },
     Task {
         title: "Vault, read objects of 4 KiB",
         figure: "storage_small_get",
-        baseline: Baseline::FastestOf(&[
-            ("SeaweedFS", "storage_small_get_seaweedfs"),
-            ("Garage", "storage_small_get_garage"),
-        ]),
+        baseline: Baseline::SpeedRatio { peer: FASTER_S3_SERVER, figure: "storage_small_get_ratio" },
     },
     Task {
         title: "VPN, download by WireGuard",

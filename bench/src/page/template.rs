@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `{{gas_close}}` | the value of that figure |
 //! | `{{bound backfill_ratio}}` | its bound |
+//! | `{{interval storage_large_put_ratio}}` | its confidence interval |
 //! | `{{comparisons}}` | the table of comparisons with other programs |
 //! | `{{machines}}` | the hardware on which the results were measured |
 //! | `{{missed}}` | the figures that miss their bounds |
@@ -13,7 +14,7 @@ use std::collections::BTreeMap;
 use anyhow::{Context as _, Result};
 
 use super::comparison::Comparison;
-use crate::figure::{Figure, format_number};
+use crate::figure::{Figure, format_interval, format_number};
 use crate::results::{Machine, Results};
 
 pub(super) fn fill(template: &str, results: &Results, comparisons: &[Comparison]) -> Result<String> {
@@ -32,6 +33,10 @@ fn expand(placeholder: &str, results: &Results, comparisons: &[Comparison]) -> R
     if let Some(name) = placeholder.strip_prefix("bound ") {
         let bound = results.figure(name)?.bound.with_context(|| format!("`{name}` has no bound"))?;
         return Ok(bound.describe());
+    }
+    if let Some(name) = placeholder.strip_prefix("interval ") {
+        let interval = results.figure(name)?.interval.with_context(|| format!("`{name}` has no interval"))?;
+        return Ok(format_interval(interval));
     }
     Ok(match placeholder {
         "comparisons" => comparison_table(comparisons),

@@ -27,8 +27,13 @@ const RUNS: usize = 3;
 /// Without this, rclone asks for four ranges at once, which would hide a server that does not read ahead.
 const ONE_STREAM: &str = "--multi-thread-streams=0";
 
+/// `shrink` divides the size of the object.
+pub(crate) async fn measure(shrink: u64) -> Result<Vec<Figure>> {
+    tokio::task::spawn_blocking(move || measure_in_lab(shrink)).await?
+}
+
 /// It blocks.
-pub(super) fn measure(shrink: u64) -> Result<Vec<Figure>> {
+fn measure_in_lab(shrink: u64) -> Result<Vec<Figure>> {
     let lab = Lab::new(Link { round_trip: Duration::from_millis(ROUND_TRIP_MILLIS), loss: 0.0, seed: 1 })?;
     let near = lab.client();
     let far = lab.gateway();
@@ -58,12 +63,12 @@ async fn transfer(near: &Namespace, owner: &Iono, dir: &Path, bytes: u64) -> Res
 
     let megabits = bytes as f64 * 8.0 / 1e6;
     let sample = Sample::create(dir, "distant".to_owned(), 1, bytes)?;
-    let put = megabits / sample.put(&bucket).await?;
+    let put = megabits / sample.put(&bucket).await?.elapsed.as_secs_f64();
     let mut gets = Vec::new();
     let mut gets_in_one_stream = Vec::new();
     for _ in 0..RUNS {
-        gets_in_one_stream.push(megabits / sample.get(&bucket, &[ONE_STREAM]).await?);
-        gets.push(megabits / sample.get(&bucket, &[]).await?);
+        gets_in_one_stream.push(megabits / sample.get(&bucket, &[ONE_STREAM]).await?.elapsed.as_secs_f64());
+        gets.push(megabits / sample.get(&bucket, &[]).await?.elapsed.as_secs_f64());
     }
     let bound = MIN_SHARE * f64::from(LINE_MEGABITS);
     Ok(vec![

@@ -1,150 +1,132 @@
 //! Puts and gets on one machine: a vault against the peers as they are, and against them with TLS and `rclone crypt`.
 
 use std::path::Path;
+use std::time::Duration;
 
 use anyhow::Result;
+use iono_e2e::s3::S3Server;
+use iono_e2e::storage::StorageNetwork;
 
 use super::bucket::Bucket;
-use super::sample::Sample;
-use super::{LARGE_OBJECT_BYTES, peers, serve, start_network};
+use super::load::Load;
+use super::rows::{self, CONTENDERS, Cost, Rounds, VAULT};
+use super::sample::{Sample, Timing};
+use super::{peers, serve, start_network};
 use crate::figure::Figure;
-use crate::stats::median;
+use crate::stats::{process_cpu_time, turns};
 
-const SMALL_OBJECTS: u64 = 1_000;
-/// A vault is at least as fast as a peer that gives the same privacy.
-const MIN_ENCRYPTED_RATIO: f64 = 1.0;
-const MIN_PLAIN_PUT_RATIO: f64 = 0.7;
+/// With so many rounds, each contender has each turn twice.
+const ROUNDS: usize = 2 * CONTENDERS.len();
+/// No server frees the room of removed objects at once, and a round takes 4 GiB. So all begin anew with empty folders.
+const ROUNDS_PER_START: usize = 2;
+/// A server's first requests open connections and create files. So it first gets a run with this fraction of each load.
+const WARM_UP_SHRINK: u64 = 10;
 /// rclone computes the MD5 of each download, except through `crypt`. A further download shows what that costs; it is in
 /// no ratio.
 const WITHOUT_MD5: &str = "--ignore-checksum";
 
-/// What is copied.
-struct Load {
-    name: &'static str,
-    object_size: &'static str,
-    objects: u64,
-    object_bytes: u64,
-    runs: usize,
-    /// What one run copies, in the unit of its speed.
-    amount: f64,
-    unit: &'static str,
-    min_plain_get_ratio: f64,
-}
-
-impl Load {
-    fn large(shrink: u64) -> Self {
-        let object_bytes = LARGE_OBJECT_BYTES / shrink;
-        Self {
-            name: "large",
-            object_size: "256 MiB",
-            objects: 1,
-            object_bytes,
-            runs: 5,
-            amount: object_bytes as f64 / f64::from(1 << 20),
-            unit: "MiB/s",
-            min_plain_get_ratio: 0.7,
-        }
-    }
-
-    fn small(shrink: u64) -> Self {
-        let objects = SMALL_OBJECTS.div_ceil(shrink);
-        Self {
-            name: "small",
-            object_size: "4 KiB",
-            objects,
-            object_bytes: 4 << 10,
-            runs: 3,
-            amount: objects as f64,
-            unit: "objects/s",
-            min_plain_get_ratio: 0.8,
-        }
-    }
-}
-
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Side {
-    Vault,
-    Plain,
-    Encrypted,
-}
-
-/// A server, and the way in which rclone uses it.
-struct Contender<'a> {
-    side: Side,
-    title: &'static str,
-    /// The end of its figures' names.
-    suffix: &'static str,
+/// The bucket of a contender, and the processes that serve it.
+struct Target<'a> {
     bucket: &'a Bucket,
+    process_ids: Vec<u32>,
 }
 
-pub(super) async fn measure(shrink: u64) -> Result<Vec<Figure>> {
-    let storage = start_network().await?;
-    let (_server, ours) = serve(&storage.owner).await?;
-    let dir = storage.network.dir();
-    let seaweed = peers::seaweed(&dir.join("seaweed")).await?;
-    let garage = peers::garage(&dir.join("garage")).await?;
-    let contenders = [
-        (Side::Vault, "Ionosphere", "", &ours),
-        (Side::Plain, "SeaweedFS", "_seaweedfs", &seaweed.plain),
-        (Side::Plain, "Garage", "_garage", &garage.plain),
-        (Side::Encrypted, "SeaweedFS, encrypted", "_seaweedfs_crypt", &seaweed.encrypted),
-        (Side::Encrypted, "Garage, encrypted", "_garage_crypt", &garage.encrypted),
-    ];
-    let contenders =
-        contenders.map(|(side, title, suffix, bucket)| Contender { side, title, suffix, bucket });
-    let mut figures = transfer(&contenders, &Load::large(shrink), dir).await?;
-    figures.extend(transfer(&contenders, &Load::small(shrink), dir).await?);
-    Ok(figures)
+/// One for each of the [`CONTENDERS`], in their order.
+type Targets<'a> = [Target<'a>; CONTENDERS.len()];
+
+impl Target<'_> {
+    async fn put(&self, sample: &Sample) -> Result<Cost> {
+        self.cost_of(sample.put(self.bucket)).await
+    }
+
+    async fn get(&self, sample: &Sample, options: &[&str]) -> Result<Cost> {
+        self.cost_of(sample.get(self.bucket, options)).await
+    }
+
+    async fn cost_of(&self, copy: impl Future<Output = Result<Timing>>) -> Result<Cost> {
+        let cpu_before = self.cpu_time()?;
+        let Timing { elapsed, rclone_cpu } = copy.await?;
+        Ok(Cost { elapsed, rclone_cpu, servers_cpu: self.cpu_time()? - cpu_before })
+    }
+
+    fn cpu_time(&self) -> Result<Duration> {
+        self.process_ids.iter().map(|id| process_cpu_time(*id)).sum()
+    }
 }
 
-async fn transfer(contenders: &[Contender<'_>], load: &Load, dir: &Path) -> Result<Vec<Figure>> {
-    let mut put_speeds = vec![Vec::new(); contenders.len()];
-    let mut get_speeds = put_speeds.clone();
-    let mut speeds_without_md5 = Vec::new();
-    for run in 0..load.runs {
-        let sample = Sample::create(dir, format!("{}-{run}", load.name), load.objects, load.object_bytes)?;
-        // Another contender begins each run.
-        for (number, contender) in contenders.iter().enumerate().cycle().skip(run).take(contenders.len()) {
-            put_speeds[number].push(load.amount / sample.put(contender.bucket).await?);
-            get_speeds[number].push(load.amount / sample.get(contender.bucket, &[]).await?);
-            if contender.side == Side::Vault {
-                speeds_without_md5.push(load.amount / sample.get(contender.bucket, &[WITHOUT_MD5]).await?);
+/// All that was measured with one load.
+struct Series {
+    load: Load,
+    puts: Rounds,
+    gets: Rounds,
+    gets_without_md5: Vec<Cost>,
+}
+
+impl Series {
+    fn new(load: Load) -> Self {
+        Self { load, puts: Rounds::default(), gets: Rounds::default(), gets_without_md5: Vec::new() }
+    }
+
+    /// All contenders write the same files, and then all read them. So the copies that are compared are close in time.
+    async fn add_round(&mut self, targets: &Targets<'_>, dir: &Path, round: usize) -> Result<()> {
+        let sample = self.load.sample(dir, round)?;
+        let order = turns(round, targets.len());
+        for &contender in &order {
+            self.puts.add(contender, targets[contender].put(&sample).await?);
+        }
+        for &contender in &order {
+            self.gets.add(contender, targets[contender].get(&sample, &[]).await?);
+        }
+        self.gets_without_md5.push(targets[VAULT].get(&sample, &[WITHOUT_MD5]).await?);
+        Ok(())
+    }
+
+    fn figures(&self) -> Vec<Figure> {
+        let mut figures = self.puts.figures(&self.load, "put");
+        figures.extend(self.gets.figures(&self.load, "get"));
+        let name = format!("storage_{}_get_without_md5", self.load.name);
+        let what = format!("  Ionosphere, with rclone's {WITHOUT_MD5}");
+        figures.push(rows::speed(name, what, &self.gets_without_md5, &self.load));
+        figures
+    }
+}
+
+/// `shrink` divides all sizes and numbers of objects.
+pub(crate) async fn measure(shrink: u64) -> Result<Vec<Figure>> {
+    let mut all_series = series_of_both_loads(shrink);
+    for first_round in (0..ROUNDS).step_by(ROUNDS_PER_START) {
+        let storage = start_network().await?;
+        let (server, ours) = serve(&storage.owner).await?;
+        let dir = storage.network.dir();
+        let (seaweed_dir, garage_dir) = (dir.join("seaweed"), dir.join("garage"));
+        let (seaweed, garage) = tokio::try_join!(peers::seaweed(&seaweed_dir), peers::garage(&garage_dir))?;
+        let targets = [
+            Target { bucket: &ours, process_ids: process_ids(&storage, &server) },
+            Target { bucket: &seaweed.plain, process_ids: seaweed.process_ids() },
+            Target { bucket: &garage.plain, process_ids: garage.process_ids() },
+            Target { bucket: &seaweed.encrypted, process_ids: seaweed.process_ids() },
+            Target { bucket: &garage.encrypted, process_ids: garage.process_ids() },
+        ];
+        for mut warm_up in series_of_both_loads(shrink * WARM_UP_SHRINK) {
+            // No measured round has this number, so none of them replaces objects.
+            warm_up.add_round(&targets, dir, ROUNDS).await?;
+        }
+        for round in first_round..first_round + ROUNDS_PER_START {
+            for series in &mut all_series {
+                series.add_round(&targets, dir, round).await?;
             }
         }
     }
-    let mut figures = compare(contenders, &put_speeds, load, "put", MIN_PLAIN_PUT_RATIO);
-    figures.extend(compare(contenders, &get_speeds, load, "get", load.min_plain_get_ratio));
-    let name = format!("storage_{}_get_without_md5", load.name);
-    let what = format!("  Ionosphere, with rclone's {WITHOUT_MD5}");
-    figures.push(Figure::new(name, what, median(&speeds_without_md5), load.unit).runs(&speeds_without_md5));
-    Ok(figures)
+    Ok(all_series.iter().flat_map(Series::figures).collect())
 }
 
-/// `speeds` has the runs of each contender.
-fn compare(
-    contenders: &[Contender<'_>],
-    speeds: &[Vec<f64>],
-    load: &Load,
-    verb: &str,
-    min_plain_ratio: f64,
-) -> Vec<Figure> {
-    let name = format!("storage_{}_{verb}", load.name);
-    let fastest = |side: Side| {
-        let of_side = contenders.iter().zip(speeds).filter(|(contender, _)| contender.side == side);
-        of_side.map(|(_, runs)| median(runs)).fold(0.0, f64::max)
-    };
-    let ratio = |side: Side, suffix: &str, peer: &str| {
-        let what = format!("{verb} objects of {}, ÷ the faster {peer}", load.object_size);
-        Figure::new(format!("{name}{suffix}"), what, fastest(Side::Vault) / fastest(side), "times")
-    };
-    let mut figures = vec![
-        ratio(Side::Plain, "_ratio", "plain peer").at_least(min_plain_ratio),
-        ratio(Side::Encrypted, "_crypt_ratio", "peer with TLS and rclone crypt")
-            .at_least(MIN_ENCRYPTED_RATIO),
-    ];
-    for (Contender { title, suffix, .. }, runs) in contenders.iter().zip(speeds) {
-        let speed = Figure::new(format!("{name}{suffix}"), format!("  {title}"), median(runs), load.unit);
-        figures.push(speed.runs(runs));
-    }
-    figures
+fn series_of_both_loads(shrink: u64) -> [Series; 2] {
+    [Load::large(shrink), Load::small(shrink)].map(Series::new)
+}
+
+/// The S3 server, the holders and the indexer.
+fn process_ids(storage: &StorageNetwork, server: &S3Server) -> Vec<u32> {
+    let services = storage.holders.iter().chain([&storage.indexer]);
+    let of_services = services.filter_map(|service| service.daemon.as_ref()?.pid());
+    server.pid().into_iter().chain(of_services).collect()
 }

@@ -20,7 +20,13 @@ const CERTIFICATE: &str = "certificate.pem";
 pub(super) struct Peer {
     pub(super) plain: Bucket,
     pub(super) encrypted: Bucket,
-    _daemons: Vec<Daemon>,
+    daemons: Vec<Daemon>,
+}
+
+impl Peer {
+    pub(super) fn process_ids(&self) -> Vec<u32> {
+        self.daemons.iter().filter_map(Daemon::pid).collect()
+    }
 }
 
 /// A master, three volume servers, a filer and an S3 server.
@@ -57,7 +63,7 @@ pub(super) async fn seaweed(dir: &Path) -> Result<Peer> {
     start("s3", [s3, free_port()?], &options).await?;
     let plain = Bucket::create(&format!("http://127.0.0.1:{s3}"), &access_key, &secret_key).await?;
     let encrypted = plain.encrypted(tls_port, &certificate).await?;
-    Ok(Peer { plain, encrypted, _daemons: daemons })
+    Ok(Peer { plain, encrypted, daemons })
 }
 
 /// Three nodes; the first gets the requests.
@@ -99,7 +105,7 @@ pub(super) async fn garage(dir: &Path) -> Result<Peer> {
     let tls_port = free_port()?;
     daemons.push(start_tls_proxy(dir, tls_port, ports[0]).await?);
     let encrypted = plain.encrypted(tls_port, &certificate).await?;
-    Ok(Peer { plain, encrypted, _daemons: daemons })
+    Ok(Peer { plain, encrypted, daemons })
 }
 
 /// Garage's S3 port has no TLS. HAProxy adds it, and passes the bytes on without parsing them.

@@ -3,14 +3,20 @@
 use std::fs::{self, File};
 use std::io::{self, Read as _};
 use std::path::Path;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use anyhow::Result;
 use iono_e2e::workload::local;
 use tempfile::TempDir;
 
 use super::bucket::Bucket;
-use crate::stats::seconds;
+use crate::stats::ended_children_cpu_time;
+
+/// What one call of rclone took.
+pub(super) struct Timing {
+    pub(super) elapsed: Duration,
+    pub(super) rclone_cpu: Duration,
+}
 
 /// The files of one run. Each run needs new ones, since Garage stores equal blocks once.
 pub(super) struct Sample {
@@ -32,25 +38,26 @@ impl Sample {
         Ok(Self { dir, name })
     }
 
-    /// Returns the seconds of an upload.
-    pub(super) async fn put(&self, bucket: &Bucket) -> Result<f64> {
+    /// Times an upload.
+    pub(super) async fn put(&self, bucket: &Bucket) -> Result<Timing> {
         self.copy(bucket, &["sent", &bucket.path(&self.name)]).await
     }
 
-    /// Returns the seconds of a download with these options of rclone, and fails if it differs from the upload.
-    pub(super) async fn get(&self, bucket: &Bucket, options: &[&str]) -> Result<f64> {
+    /// Times a download with these options of rclone, and fails if it differs from the upload.
+    pub(super) async fn get(&self, bucket: &Bucket, options: &[&str]) -> Result<Timing> {
         let remote = bucket.path(&self.name);
-        let seconds = self.copy(bucket, &[options, &[&remote, "back"]].concat()).await?;
+        let timing = self.copy(bucket, &[options, &[&remote, "back"]].concat()).await?;
         local(self.dir.path(), "diff -rq sent back && rm -r back").await?;
-        Ok(seconds)
+        Ok(timing)
     }
 
-    async fn copy(&self, bucket: &Bucket, args: &[&str]) -> Result<f64> {
+    async fn copy(&self, bucket: &Bucket, args: &[&str]) -> Result<Timing> {
         let args = [&["copy", "--no-check-dest", "--transfers", "16"], args].concat();
         // What an earlier copy has left to write must not slow this one.
         local(self.dir.path(), "sync").await?;
+        let cpu_before = ended_children_cpu_time()?;
         let start = Instant::now();
         bucket.rclone(self.dir.path(), &args).await?;
-        Ok(seconds(start))
+        Ok(Timing { elapsed: start.elapsed(), rclone_cpu: ended_children_cpu_time()? - cpu_before })
     }
 }
