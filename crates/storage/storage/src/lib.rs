@@ -52,6 +52,7 @@ mod journal;
 mod limit;
 mod listing;
 mod lock;
+mod lock_gaps;
 mod naming;
 mod operations;
 mod past;
@@ -94,6 +95,7 @@ pub use self::filter::Filter;
 pub use self::hashes::Hashes;
 pub use self::health::VaultHealth;
 pub use self::listing::{Entry, Listing, Page};
+pub use self::lock_gaps::LockGaps;
 pub use self::past::{LogEntry, Moment, PastVault};
 pub use self::pay::Debt;
 pub use self::progress::Progress;
@@ -109,7 +111,6 @@ pub use self::snapshot::SnapshotInfo;
 pub use self::stage::{Staged, now};
 pub use self::status::{HolderStatus, Status};
 pub use self::undo::UndoStatus;
-pub use self::undo::pins::LockGaps;
 pub use self::vault::Vault;
 pub use self::versions::{
     Effect, Expected, Version, VersionId, VersionPage, VersionPlace, Versioning, written_at,

@@ -19,6 +19,7 @@ use crate::files::{self, Transferred, UploadOptions, Uploaded};
 use crate::filter::Filter;
 use crate::limit::{fit_daily_limit, fit_daily_limit_to};
 use crate::listing::Listing;
+use crate::lock_gaps::{self, LockGaps};
 use crate::pay::{self, Debt};
 use crate::progress::Progress;
 use crate::query::{self, Matches};
@@ -29,7 +30,6 @@ use crate::sharing::{
 };
 use crate::snapshot::{self, SnapshotInfo};
 use crate::status::{self, Status};
-use crate::undo::pins::LockGaps;
 use crate::undo::{self, UndoStatus};
 use crate::vault::Vault;
 use crate::versions::{self, Effect, Version, VersionId, VersionPage};
@@ -92,7 +92,7 @@ impl Vault {
 
     /// The parties that go on deleting although the vault has just been locked.
     pub async fn lock_gaps(&self) -> LockGaps {
-        Box::pin(undo::pins::gaps(self)).await
+        Box::pin(lock_gaps::gaps(self)).await
     }
 
     /// Locks a vault, creates another with its settings, and copies the objects of its last good state there. The same

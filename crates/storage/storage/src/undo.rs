@@ -1,7 +1,6 @@
 //! Sets and shows for how long a vault keeps removed data. [`iono_storage_rules::undo`] says how that works.
 
 pub(crate) mod notices;
-pub(crate) mod pins;
 
 use futures::future::join_all;
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};

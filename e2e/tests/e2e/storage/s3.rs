@@ -7,7 +7,7 @@ use std::sync::Arc;
 use iono_client::Client;
 use iono_e2e::Network;
 use iono_e2e::s3::S3Server;
-use iono_e2e::storage::StorageNetwork;
+use iono_e2e::storage::{FREES_AT_ONCE, StorageNetwork};
 use iono_storage::{Access, Vault};
 use iono_testkit::guide::Guide;
 use iono_testkit::{binary, cache_dir, free_port, repo_root};
@@ -104,7 +104,7 @@ async fn the_guide_works_as_written() {
 #[tokio::test(flavor = "multi_thread")]
 async fn stock_clients_work_through_two_servers_and_a_restart() {
     let mut storage = StorageNetwork::start(Network::start().await.unwrap(), 3, 3_600).await.unwrap();
-    storage.create_vault().await.unwrap();
+    storage.create_vault_with(FREES_AT_ONCE).await.unwrap();
     let other = iono_e2e::Iono::new(storage.network.dir().join("other")).unwrap();
     let copied =
         std::process::Command::new("cp").arg("-aT").args([storage.owner.home(), other.home()]).status();

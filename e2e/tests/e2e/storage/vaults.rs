@@ -53,6 +53,9 @@ async fn rent_follows_the_bytes_and_a_closed_vault_is_kept_for_a_while() {
         daemon.json("check").await.unwrap();
     }
 
+    // From here on, removed data has only the holders' week.
+    storage.storage(&["init", "--undo-days", "7", "--forget-older"]).await.unwrap();
+
     // A key is text, and no path.
     let file = write(dir, "file", 1_000_000);
     storage.storage(&["put", &file, "keys/../escaped"]).await.unwrap();

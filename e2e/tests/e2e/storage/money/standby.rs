@@ -3,7 +3,7 @@
 use alloy::primitives::{B256, U256};
 use iono_bindings::IUsageBook;
 use iono_e2e::ServiceDaemon;
-use iono_e2e::storage::StorageNetwork;
+use iono_e2e::storage::{FREES_AT_ONCE, StorageNetwork};
 
 use crate::storage::accounts::*;
 
@@ -88,7 +88,7 @@ async fn a_standby_pays_for_removed_data_that_expired_before_it_took_over() {
     let mut storage = network(3, 3_600, &[]).await;
     let mut standby = storage.standby().await.unwrap();
     // The first indexer's channels keep 42 dollars until their notice ends.
-    create_vault(&storage, "100", &["--standby", &standby.endpoint]).await;
+    create_vault(&storage, "100", &[FREES_AT_ONCE, &["--standby", &standby.endpoint]].concat()).await;
     put(&storage, "kept", MEGABYTE).await;
     put(&storage, "removed", 4 * MEGABYTE).await;
     remove(&storage, "removed").await;

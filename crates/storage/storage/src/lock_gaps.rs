@@ -5,9 +5,9 @@ use iono_storage_api::{Pinning, Refusal};
 use iono_vault::RETENTION;
 use serde::Serialize;
 
-use crate::damage;
 use crate::stage::now;
 use crate::vault::Vault;
+use crate::{damage, undo};
 
 /// What a lock does not protect against. All lists are empty if nothing is deleted any more.
 #[derive(Debug, Clone, Serialize)]
@@ -47,7 +47,7 @@ pub(crate) async fn gaps(vault: &Vault) -> LockGaps {
     }
     // If the journal cannot be read, the earlier date stands.
     if !gaps.older_providers.is_empty()
-        && let Ok(watch) = Box::pin(damage::follow(vault, super::time(vault).await)).await
+        && let Ok(watch) = Box::pin(damage::follow(vault, undo::time(vault).await)).await
         && let Some(first) = watch.damages().first()
     {
         gaps.deletes_from = first.undo_until.clamp(locked_at, gaps.deletes_until);
