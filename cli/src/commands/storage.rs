@@ -202,7 +202,11 @@ async fn perform(
         }
         Command::Lock => Ok(with_name(rescue::lock(output, &vault, access.wallet()?).await?)),
         Command::Unlock => rescue::unlock(&vault, access.wallet()?).await,
-        Command::Dismiss { folder: Some(folder) } => rescue::end_schedule(&vault, &folder).await,
+        Command::Dismiss { folder: Some(folder) } => {
+            // The machine that is backed up has no business ending its own alarm.
+            access.wallet()?;
+            rescue::end_schedule(&vault, &folder).await
+        }
         Command::Dismiss { folder: None } => Ok(rescue::dismissed(&vault.dismiss_damages().await?)),
         Command::Snapshot { trim } => Ok(view::snapshot(&vault.snapshot(trim).await?)),
         Command::Pay { amount } => Ok(view::debts(&vault.pay(access.wallet()?, amount.as_deref()).await?)),

@@ -2,10 +2,12 @@
 
 use iono_client::ErrorKind;
 use iono_client::size::format_bytes;
+use iono_client::time::format_span;
 use iono_health::Kind;
-use iono_storage::{Checkup, HolderStatus, Obstacle, Status, UndoStatus, VaultHealth};
+use iono_storage::{Checkup, HolderStatus, Obstacle, Run, Status, UndoStatus, VaultHealth};
 use iono_time::unix_now;
 
+use super::view::printable_name;
 use crate::commands::text::{date, or_dash, short_id};
 use crate::output::{Report, format_pairs, table};
 
@@ -57,6 +59,7 @@ pub(super) fn report(checkup: &Checkup, health: &VaultHealth) -> Report {
     ];
     let mut pairs = Vec::from(usual);
     pairs.extend(occasional.into_iter().filter_map(|(label, value)| Some((label, value?))));
+    pairs.extend(checkup.scheduled.iter().filter_map(schedule).map(|text| ("backup", text)));
     pairs.extend(health.backup_findings(unix_now()).iter().map(|finding| ("warning", finding.explanation())));
 
     let head = ["PROVIDER", "HEALTH", "BILLED", "PER TB", "A MONTH", "EARNED", "BY TRAFFIC"];
@@ -78,6 +81,10 @@ fn copies(checkup: &Checkup) -> Option<String> {
     let shards = status.min_shards.map(|fewest| format!("{fewest} of 10 shards"));
     let reported: Vec<String> = replicas.into_iter().chain(shards).collect();
     (!reported.is_empty()).then(|| format!("{}, by the indexer's word", reported.join(" and ")))
+}
+
+fn schedule(run: &Run) -> Option<String> {
+    Some(format!("{} is expected every {}", printable_name(&run.folder), format_span(run.interval_seconds?)))
 }
 
 fn ability(obstacle: Option<Obstacle>) -> String {

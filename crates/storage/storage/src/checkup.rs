@@ -16,7 +16,7 @@ use crate::census::{Copies, Effort};
 use crate::damage::{self, Damage, Watch};
 use crate::holders::Answer;
 use crate::pay;
-use crate::runs::{self, Overdue};
+use crate::runs::{self, Overdue, Run};
 use crate::status::{self, Status};
 use crate::undo::{self, UndoStatus};
 use crate::vault::Vault;
@@ -45,6 +45,8 @@ pub struct Checkup {
     pub written_at: Option<u64>,
     /// The large removals and overwrites that can still be undone, oldest first.
     pub damages: Vec<Damage>,
+    /// The latest run of each folder that has a schedule.
+    pub scheduled: Vec<Run>,
     /// The backups that have not run in time.
     pub overdue: Vec<Overdue>,
 }
@@ -99,6 +101,7 @@ pub(crate) async fn check(vault: &Vault, effort: Effort) -> Result<Checkup> {
         top_up: (wants_money && !top_up.amount.is_zero()).then(|| fund.token.amount(top_up.amount)),
         written_at: watch.written_at,
         damages: watch.damages(),
+        scheduled: runs::scheduled(vault).await?,
         overdue: runs::overdue(vault).await?,
     })
 }

@@ -26,8 +26,7 @@ pub struct VaultHealth {
     /// What else is wrong with it.
     pub problem: Option<String>,
     is_locked: bool,
-    /// The oldest large change that can still be undone. The state before it is the one to rescue.
-    damage: Option<Damage>,
+    damages: Vec<Damage>,
     overdue: Vec<Overdue>,
 }
 
@@ -43,7 +42,7 @@ impl VaultHealth {
             alarm: None,
             problem: None,
             is_locked: false,
-            damage: None,
+            damages: Vec::new(),
             overdue: Vec::new(),
         }
     }
@@ -71,19 +70,14 @@ impl VaultHealth {
         let is_locked = checkup.undo.is_locked;
         // No backup can run while the vault is locked, and the lock has a finding already.
         let overdue = if is_locked { Vec::new() } else { checkup.overdue.clone() };
-        Self {
-            is_locked,
-            damage: checkup.damages.first().copied(),
-            overdue,
-            ..self.with_status(&checkup.status)
-        }
+        Self { is_locked, damages: checkup.damages.clone(), overdue, ..self.with_status(&checkup.status) }
     }
 
-    /// The findings about what was written, or was not: a large removal or overwrite, and overdue backups.
+    /// The findings about what was written, or was not: large removals and overwrites, and overdue backups.
     #[must_use]
     pub fn backup_findings(&self, now: u64) -> Vec<Finding> {
-        let damaged = self.damage.map(|damage| self.damaged(damage, now));
-        damaged.into_iter().chain(self.overdue.iter().map(|overdue| self.late(overdue))).collect()
+        let damaged = self.damages.iter().map(|damage| self.damaged(*damage, now));
+        damaged.chain(self.overdue.iter().map(|overdue| self.late(overdue))).collect()
     }
 
     /// What needs its owner. `now` is in unix seconds.
@@ -118,7 +112,7 @@ impl VaultHealth {
         let matter = format!("damaged:{}", damage.last_good_commit);
         if self.is_locked {
             let text = format!("{what}; the lock keeps the state before");
-            let remedy = format!("{rescue} copies that state into a new vault");
+            let remedy = format!("{rescue} copies the last good state into a new vault");
             return self.about().finding(Kind::Vault, &matter, text, remedy).with_start(damage.began_at);
         }
         let text = format!("{what}; that can be undone until {}", date(damage.undo_until));

@@ -5,7 +5,7 @@ use iono_storage_api::{Indexer, KnownUndoTime};
 use iono_vault::UndoTime;
 
 /// What to do about a request that has failed because the vault is locked.
-pub(crate) const LOCKED_HINT: &str = "only the owner's key reads a locked vault, with `iono storage get --at now`; \
+pub(crate) const LOCKED_HINT: &str = "only the owner's key reads a locked vault, with `get --at` and a commit of `iono storage log`; \
     `iono storage rescue NEW_NAME --deposit AMOUNT` copies it into a new vault, for which a stolen credential is useless";
 
 /// Fails while the owner has locked the vault.

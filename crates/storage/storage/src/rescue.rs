@@ -13,7 +13,7 @@ use serde::Serialize;
 use crate::access::Access;
 use crate::past::{Moment, PastVault};
 use crate::progress::Progress;
-use crate::runs::Run;
+use crate::runs::{self, Run};
 use crate::setup::{self, InitOptions};
 use crate::stage::now;
 use crate::vault::Vault;
@@ -91,7 +91,16 @@ pub(crate) async fn rescue(
         return Err(Error::new(ErrorKind::Usage, why).hint("give another state a vault of its own"));
     }
 
+    if past.read_only().index().totals().await?.objects == 0 {
+        let why =
+            format!("the vault had no objects after commit {}, so there is nothing to copy", past.commit());
+        return Err(
+            Error::new(ErrorKind::NotFound, why).hint("`iono storage log` shows the commits that --at takes")
+        );
+    }
+
     note(&format!("copying the state after commit {} into the vault `{}`", past.commit(), options.name));
+    note("use that vault only once this has finished; the same command continues after an interruption");
     let new = Box::pin(create(&old, &new_access, options, undo_time, note)).await?;
     if begun_commit.is_none() {
         record_origin(&new, &old, past.commit()).await?;
@@ -103,9 +112,11 @@ pub(crate) async fn rescue(
     }
     past.close().await;
     new.close().await;
+    let copied = copied?;
+    runs::copy_schedules(past.read_only(), &new).await?;
     let mut unfinished_runs = past.runs("").await?;
     unfinished_runs.retain(|run| !run.is_finished);
-    Ok(Rescued { commit: past.commit(), unfinished_runs, ..copied? })
+    Ok(Rescued { commit: past.commit(), unfinished_runs, ..copied })
 }
 
 /// The commit whose state an earlier rescue has begun to copy. It refuses a vault that has anything else.

@@ -83,6 +83,28 @@ pub(crate) async fn all(vault: &Vault) -> Result<Vec<Run>> {
     Ok(runs)
 }
 
+pub(crate) async fn scheduled(vault: &Vault) -> Result<Vec<Run>> {
+    let mut runs = all(vault).await?;
+    runs.retain(|run| run.interval_seconds.is_some());
+    Ok(runs)
+}
+
+/// Has a copy of a vault expect the same backups, as if each had just run.
+pub(crate) async fn copy_schedules(old: &Vault, new: &Vault) -> Result<()> {
+    for run in scheduled(old).await? {
+        let Some(old_end) = run.last_end else { continue };
+        if new.object(&record::name_of(&run.folder)).await?.is_some() {
+            continue;
+        }
+        let after_commit = new.index().head().await?.number;
+        let end = RunEnd { time: now(), chain_time: chain_time(new).await, after_commit, ..old_end };
+        let interval = run.interval_seconds.map(Duration::from_secs);
+        let copy = Run::begin(run.folder, None, interval, after_commit, now());
+        write(new, &copy.finish(end)).await?;
+    }
+    Ok(())
+}
+
 /// The folders whose backup is late.
 pub(crate) async fn overdue(vault: &Vault) -> Result<Vec<Overdue>> {
     let chain_time = chain_time(vault).await;

@@ -9,7 +9,7 @@ use iono_storage_api::{Code, Refusal};
 use iono_vault::{Change, Commit, Head, Object, Signed, VaultKeys};
 use sqlx::{Row as _, SqliteConnection, SqliteExecutor, SqlitePool};
 
-use super::watch::{Effect, Watch};
+use super::watch::{CountsByFolder, Effect, Watch};
 use crate::commit::clock;
 use crate::database::{self, Cell, end_of, with_rows};
 use crate::runs::Run;
@@ -113,9 +113,14 @@ async fn count(
     head: Head,
     changes: &[Change],
 ) -> Result<(), Refusal> {
-    watch.begin_commit(clock::time_of(changes), Run::of_commit(changes).is_some(), now());
-    let mut counter =
-        Counter { writing, commit: head.number, baseline: watch.baseline(), effect: Effect::default() };
+    watch.begin_commit(clock::time_of(changes), Run::of_commit(changes).as_ref(), now());
+    let mut counter = Counter {
+        writing,
+        commit: head.number,
+        baseline: watch.baseline(),
+        backups: &watch.backups,
+        effect: Effect::default(),
+    };
     let mut edits = Edits::new();
     for change in changes {
         match change {
@@ -133,7 +138,8 @@ async fn count(
         }
     }
     counter.edit(edits).await?;
-    watch.end_commit(head, counter.effect);
+    let effect = counter.effect;
+    watch.end_commit(head, effect);
     Ok(())
 }
 
@@ -143,6 +149,7 @@ struct Counter<'a> {
     commit: u64,
     /// Only objects from this commit or an earlier one count as lost, so that one busy name counts once.
     baseline: u64,
+    backups: &'a CountsByFolder,
     effect: Effect,
 }
 
@@ -168,6 +175,7 @@ impl Counter<'_> {
                 }
             }
             self.effect.gone.add(1, old.size.unsigned_abs());
+            self.count_in_backups(&name, u64::from(is_of_baseline));
         }
         let mut written = Vec::new();
         for (name, content) in edits {
@@ -181,6 +189,14 @@ impl Counter<'_> {
         Ok(())
     }
 
+    /// Counts lost objects for each regular backup in which this name lies.
+    fn count_in_backups(&mut self, name: &str, lost: u64) {
+        let folders = name.match_indices('/').map(|(end, _)| &name[..=end]);
+        for folder in folders.filter(|folder| self.backups.contains_key(*folder)) {
+            *self.effect.lost_by_folder.entry(folder.to_owned()).or_default() += lost;
+        }
+    }
+
     async fn remove_below(&mut self, prefix: &str) -> Result<(), Refusal> {
         let (objects, bytes, of_baseline): (u64, f64, u64) = sqlx::query_as(
             "SELECT COUNT(*), TOTAL(size), COUNT(NULLIF(written_by <= ?, 0)) FROM objects WHERE name >= ? AND name < ?",
@@ -192,6 +208,8 @@ impl Counter<'_> {
         .await?;
         self.effect.gone.add(objects, bytes as u64);
         self.effect.removed += of_baseline;
+        self.count_in_backups(prefix, of_baseline);
+        self.effect.has_removed_backup |= self.backups.keys().any(|folder| folder.starts_with(prefix));
         sqlx::query("DELETE FROM objects WHERE name >= ? AND name < ?")
             .bind(prefix.as_bytes())
             .bind(end_of(prefix))

@@ -3,10 +3,14 @@
 //! Commits that remove or overwrite objects are taken together as a **burst** while they follow each other closely. A
 //! burst is compared with the state before it, which is its **baseline**.
 
+use std::collections::BTreeMap;
+
 use iono_storage_rules::undo::earliest_time;
 use iono_time::{DAY, HOUR};
 use iono_vault::{Head, MAX_CLOCK_SKEW, UndoTime};
 use serde::{Deserialize, Serialize};
+
+use crate::runs::Run;
 
 /// A burst ends after this time without a removal or an overwrite.
 const MAX_PAUSE_SECONDS: u64 = HOUR;
@@ -35,7 +39,7 @@ impl Totals {
 }
 
 /// What one commit has done to the objects of buckets.
-#[derive(Debug, Clone, Copy, Default)]
+#[derive(Debug, Default)]
 pub(super) struct Effect {
     /// The contents that it has written.
     pub(super) new: Totals,
@@ -45,7 +49,14 @@ pub(super) struct Effect {
     pub(super) removed: u64,
     /// The number of the baseline's objects that it has given another content.
     pub(super) overwritten: u64,
+    /// The number of the baseline's objects that it has removed or overwritten in each folder with regular backups.
+    pub(super) lost_by_folder: CountsByFolder,
+    /// Whether it has removed all of such a folder at once.
+    pub(super) has_removed_backup: bool,
 }
+
+/// A number of objects for each folder, which is written `BUCKET/FOLDER/`.
+pub(super) type CountsByFolder = BTreeMap<String, u64>;
 
 /// A change that has removed or overwritten much of a vault.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -67,20 +78,26 @@ pub struct Damage {
     pub is_unreadable: bool,
 }
 
-#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
 struct Burst {
     damage: Damage,
+    lost_by_folder: CountsByFolder,
+    has_removed_backup: bool,
     bytes_before: u64,
     /// The Unix time of its last removal or overwrite.
     continued_at: u64,
 }
 
 impl Burst {
-    fn is_large(&self, left: Totals) -> bool {
-        let lost_objects = self.damage.removed + self.damage.overwritten;
-        let is_emptied = left.objects == 0;
-        let has_lost_many = lost_objects >= MIN_LOST_OBJECTS
-            && lost_objects * LOST_PART_OF_OBJECTS >= self.damage.objects_before;
+    /// A backup counts by itself too, or a large neighbour would hide its loss.
+    fn is_large(&self, left: Totals, backups: &CountsByFolder) -> bool {
+        let is_emptied = left.objects == 0 || self.has_removed_backup;
+        let is_many_of_folder = |(folder, lost): (&String, &u64)| {
+            backups.get(folder).is_some_and(|objects| is_many(*lost, *objects))
+        };
+        let has_lost_many =
+            is_many(self.damage.removed + self.damage.overwritten, self.damage.objects_before)
+                || self.lost_by_folder.iter().any(is_many_of_folder);
         let has_shrunk =
             self.bytes_before >= MIN_SHRUNK_BYTES && left.bytes < self.bytes_before / LEFT_PART_OF_BYTES;
         is_emptied || has_lost_many || has_shrunk
@@ -95,6 +112,10 @@ impl Burst {
     }
 }
 
+fn is_many(lost_objects: u64, all_objects: u64) -> bool {
+    lost_objects >= MIN_LOST_OBJECTS && lost_objects * LOST_PART_OF_OBJECTS >= all_objects
+}
+
 /// What a machine has learnt from the commits so far.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct Watch {
@@ -102,6 +123,8 @@ pub(crate) struct Watch {
     /// The Unix time of the last commit that has changed an object of a bucket, or belongs to a run.
     pub(crate) written_at: Option<u64>,
     totals: Totals,
+    /// The folders that have a schedule or were backed up more than once, with their objects after the last run.
+    pub(super) backups: CountsByFolder,
     /// No further commit can have been made before this Unix time, whatever it claims.
     time: u64,
     burst: Option<Burst>,
@@ -127,19 +150,20 @@ impl Watch {
         Self { head: base, dismissed_commit: self.dismissed_commit, ..Self::default() }
     }
 
-    /// Takes the time that the next commit claims. `is_of_run` says that it records the start or end of a run.
-    pub(super) fn begin_commit(&mut self, claimed_time: Option<u64>, is_of_run: bool, now: u64) {
+    /// Takes the time that the next commit claims. `run` is the one whose start or end it records.
+    pub(super) fn begin_commit(&mut self, claimed_time: Option<u64>, run: Option<&Run>, now: u64) {
         let believable_time = claimed_time.filter(|time| *time <= now + MAX_CLOCK_SKEW);
         self.time = self.time.max(believable_time.unwrap_or(0));
-        if is_of_run {
+        if let Some(run) = run {
             self.written_at = Some(self.time);
+            self.note_run(run);
         }
-        self.burst.take_if(|burst| is_of_run || burst.is_over(self.totals, self.time));
+        self.burst.take_if(|burst| run.is_some() || burst.is_over(self.totals, self.time));
     }
 
     /// The last commit before the present burst, or before the one that the next commit may begin.
     pub(super) fn baseline(&self) -> u64 {
-        self.burst.map_or(self.head.number, |burst| burst.damage.last_good_commit)
+        self.burst.as_ref().map_or(self.head.number, |burst| burst.damage.last_good_commit)
     }
 
     pub(super) fn end_commit(&mut self, head: Head, effect: Effect) {
@@ -155,11 +179,15 @@ impl Watch {
         if effect.gone.objects == 0 {
             return;
         }
-        let burst = self.burst.get_or_insert(Burst { damage: beginning, bytes_before, continued_at: 0 });
+        let burst = self.burst.get_or_insert(Burst { damage: beginning, bytes_before, ..Burst::default() });
         burst.continued_at = self.time;
         burst.damage.removed += effect.removed;
         burst.damage.overwritten += effect.overwritten;
-        if burst.is_large(self.totals) {
+        burst.has_removed_backup |= effect.has_removed_backup;
+        for (folder, lost) in effect.lost_by_folder {
+            *burst.lost_by_folder.entry(folder).or_default() += lost;
+        }
+        if burst.is_large(self.totals, &self.backups) {
             let damage = burst.damage;
             self.record(damage);
         }
@@ -188,6 +216,15 @@ impl Watch {
     pub(super) fn dismiss(&mut self) {
         self.dismissed_commit = self.head.number;
         self.burst = None;
+    }
+
+    /// A folder that is written only once, such as one for each day, is meant to be removed some time.
+    fn note_run(&mut self, run: &Run) {
+        let Some(last_end) = run.last_end else { return };
+        let is_repeated = !run.is_finished || self.backups.contains_key(&run.folder);
+        if is_repeated || run.interval_seconds.is_some() {
+            self.backups.insert(run.folder.clone(), last_end.objects);
+        }
     }
 
     fn damage_from_here(&self) -> Damage {

@@ -51,6 +51,7 @@ async fn a_vault_that_a_thief_has_emptied_comes_back_whole_after_25_days() {
 
     scene.run("rescue default --deposit 20", 2).await;
     scene.run("rescue fresh", 2).await;
+    scene.run("rescue fresh --deposit 20 --at 1", 7).await;
     for _repeated in 0..2 {
         let rescued = scene.run("rescue fresh --deposit 20", 0).await;
         assert_eq!([&rescued["commit"], &rescued["objects"]], [&good_commit, &Value::from(42)]);
@@ -60,7 +61,8 @@ async fn a_vault_that_a_thief_has_emptied_comes_back_whole_after_25_days() {
     let get = ["storage", "--vault", "fresh", "get", "--archive", "backup/tree", restored.to_str().unwrap()];
     machine.json(&get).await.unwrap();
     assert_eq!(scene.shell(&format!("cd restored; {DESCRIBE}")).await, expected);
-    assert_eq!(scene.run("--vault fresh status --check", 0).await["undo"]["days"], 30);
+    let fresh = scene.run("--vault fresh status --check", 0).await;
+    assert_eq!([&fresh["undo"]["days"], &fresh["scheduled"][0]["interval_seconds"]], [30, DAY]);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -8,6 +8,7 @@ use tempfile::TempDir;
 
 use super::*;
 use crate::damage::Damage;
+use crate::runs::record::tests::{begun, change_of, finished};
 
 /// A journal whose commits are counted as they are made.
 struct Journal {
@@ -105,6 +106,25 @@ async fn an_emptied_vault_is_reported_until_its_undo_time_ends_or_for_as_long_as
     journal.time += 60 * DAY;
     assert_eq!(journal.check(locked).await.len(), 1);
     assert_eq!(journal.check(month).await, []);
+}
+
+#[tokio::test]
+async fn a_large_neighbour_does_not_hide_the_loss_of_a_regular_backup() {
+    let journal = Journal::new().await;
+    let in_shop = |content: &str| {
+        let object = Object { etag: content.to_owned(), ..Object::empty(journal.time) };
+        let put = |number| Change::Put(format!("backup/shop/{number}").parse().unwrap(), object.clone());
+        (0..20).map(put).collect()
+    };
+    let first = finished(begun("backup/shop/", None, 0, 1), 2);
+    let second = begun("backup/shop/", Some(&first), 2, 2);
+    journal.put(0..200, "neighbour", 1).await;
+    journal.commit(in_shop("first")).await;
+    journal.commit(vec![change_of(&second)]).await;
+    journal.commit(in_shop("encrypted")).await;
+    journal.commit(vec![change_of(&finished(second, 4))]).await;
+    journal.commit(vec![Change::DeletePrefix("backup/shop/".parse().unwrap())]).await;
+    assert_eq!(journal.found().await, [(3, 0, 20), (5, 20, 0)]);
 }
 
 #[tokio::test]
