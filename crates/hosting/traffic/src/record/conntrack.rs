@@ -6,10 +6,7 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 use std::os::fd::{AsRawFd as _, OwnedFd};
 
 use nix::errno::Errno;
-use nix::sys::socket::{
-    AddressFamily, MsgFlags, NetlinkAddr, SockFlag, SockProtocol, SockType, bind, recv, send, setsockopt,
-    socket, sockopt,
-};
+use nix::sys::socket::{MsgFlags, recv, send, setsockopt, sockopt};
 use nix::sys::time::TimeVal;
 
 use super::entry::Flow;
@@ -78,9 +75,7 @@ pub(super) struct Subscription {
 impl Subscription {
     pub(super) fn open() -> io::Result<Self> {
         let socket = connect(NF_NETLINK_CONNTRACK_NEW)?;
-        // Only root of the whole machine may exceed `net.core.rmem_max`.
-        setsockopt(&socket, sockopt::RcvBufForce, &QUEUE_BYTES)
-            .or_else(|_| setsockopt(&socket, sockopt::RcvBuf, &QUEUE_BYTES))?;
+        force_queue_size(&socket).or_else(|_| setsockopt(&socket, sockopt::RcvBuf, &QUEUE_BYTES))?;
         Ok(Self { socket, datagram: vec![0; DATAGRAM_BYTES] })
     }
 
@@ -124,6 +119,15 @@ pub(super) fn list() -> io::Result<Vec<Tracked>> {
 }
 
 fn connect(groups: u32) -> io::Result<OwnedFd> {
+    let socket = open_netlink(groups)?;
+    setsockopt(&socket, sockopt::ReceiveTimeout, &READ_TIMEOUT)?;
+    Ok(socket)
+}
+
+#[cfg(target_os = "linux")]
+fn open_netlink(groups: u32) -> nix::Result<OwnedFd> {
+    use nix::sys::socket::{AddressFamily, NetlinkAddr, SockFlag, SockProtocol, SockType, bind, socket};
+
     let socket = socket(
         AddressFamily::Netlink,
         SockType::Raw,
@@ -131,8 +135,24 @@ fn connect(groups: u32) -> io::Result<OwnedFd> {
         SockProtocol::NetlinkNetFilter,
     )?;
     bind(socket.as_raw_fd(), &NetlinkAddr::new(0, groups))?;
-    setsockopt(&socket, sockopt::ReceiveTimeout, &READ_TIMEOUT)?;
     Ok(socket)
+}
+
+/// Only root of the whole machine may exceed `net.core.rmem_max`.
+#[cfg(target_os = "linux")]
+fn force_queue_size(socket: &OwnedFd) -> nix::Result<()> {
+    setsockopt(socket, sockopt::RcvBufForce, &QUEUE_BYTES)
+}
+
+/// Other systems have no netlink. They compile this crate because `iono` uses its types.
+#[cfg(not(target_os = "linux"))]
+fn open_netlink(_groups: u32) -> nix::Result<OwnedFd> {
+    Err(Errno::EAFNOSUPPORT)
+}
+
+#[cfg(not(target_os = "linux"))]
+fn force_queue_size(_socket: &OwnedFd) -> nix::Result<()> {
+    Err(Errno::ENOPROTOOPT)
 }
 
 fn dump_request() -> Vec<u8> {
