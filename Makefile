@@ -38,8 +38,8 @@ bench: ## Write bench/results.json; PARTS=copy chooses a part
 site: ## The manual as a searchable site, in target/site
 	@tools/setup site && tools/site
 
-package: ## Debian packages, a tarball of all programs and the wheel for Python, in target/packages
-	@tools/setup && tools/package
+package: ## Debian packages, a tarball of all programs and the wheel for Python, in target/packages; ALSO="macos-arm64 linux-arm64" adds iono for these
+	@tools/setup && tools/package $(if $(ALSO),&& tools/package-iono $(ALSO))
 
 image: ## The container images: provider with node agent, fizz, storage-node and indexer
 	@tools/setup && for daemon in provider fizz storage-node indexer; do tools/image $$daemon || exit; done

@@ -1,10 +1,13 @@
 #!/usr/bin/env bash
 # One check of tools/test-installed, which starts this script in a mount namespace and in an empty home.
-#   installed-check.sh devnet|launch FOLDER_TO_HIDE…
+#   installed-check.sh devnet|launch|join|wheel [FOLDER_TO_HIDE…]
+# The release workflow runs `launch` on macOS too, without hiding anything. So that check has to work with Bash 3.2.
 set -euo pipefail
 
 LAUNCH_LIMIT_SECONDS=120
 START_LIMIT_SECONDS=60
+DEVNET_RPC=http://127.0.0.1:8545
+DEVNET_IMAGE=ionosphere/devnet:local
 
 die() { printf 'error: %s\n' "$*" >&2; exit 1; }
 
@@ -19,12 +22,9 @@ hide() { # FOLDER…
   done
 }
 
-check_devnet() {
+# The URL in deployed.txt has to answer as the devnet's image does.
+require_answer() {
   local url answer
-  trap 'iono devnet stop --delete' EXIT
-  iono devnet
-  iono devnet manifest >hello.yaml
-  iono deploy hello.yaml | tee deployed.txt
   url=$(awk '$1 == "url" { print $2; exit }' deployed.txt)
   [ -n "$url" ] || die "\`iono deploy\` printed no URL"
   answer=$(curl --fail --silent --show-error --max-time 60 "$url")
@@ -32,18 +32,51 @@ check_devnet() {
   echo "$answer"
 }
 
-# Prints the URL of the Anvil that writes to anvil.log, once it listens.
-anvil_url() {
+check_devnet() {
+  trap 'iono devnet stop --delete' EXIT
+  iono devnet
+  iono devnet manifest >hello.yaml
+  iono deploy hello.yaml | tee deployed.txt
+  require_answer
+}
+
+# Runs a command as a user who has nothing but the programs.
+as_tenant() { HOME=$PWD/tenant PATH=$TENANT_PROGRAMS:$PATH "$@"; }
+
+check_join() {
+  local server
+  mkdir site tenant
+  touch site.log
+  python3 -u -m http.server --bind 127.0.0.1 --directory site 0 >site.log 2>&1 &
+  server_process=$!
+  trap 'kill "$server_process"; iono devnet stop --delete' EXIT
+  server=$(listening_url site.log)
+  iono devnet
+  iono admin publish "$DEVNET_RPC" --starter-image "$DEVNET_IMAGE" --out site/network.json
+
+  as_tenant iono init "$server/network.json"
+  as_tenant iono faucet
+  as_tenant iono deploy tenant/.config/iono/hello.yaml | tee deployed.txt
+  require_answer
+}
+
+check_wheel() {
+  check_join
+  as_tenant python "$(dirname "$0")/rent_with_wheel.py" "$DEVNET_IMAGE"
+}
+
+# Prints the URL of the server that writes to this log, once it listens.
+listening_url() { # LOG
   local address deadline=$((SECONDS + START_LIMIT_SECONDS))
   while [ "$SECONDS" -lt "$deadline" ]; do
-    address=$(sed -n 's/^Listening on //p' anvil.log)
+    address=$(sed -nE 's/^(Listening|Serving HTTP) on .*(127\.0\.0\.1:[0-9]+).*/\2/p' "$1")
     if [ -n "$address" ]; then
       echo "http://$address"
       return
     fi
     sleep 0.2
   done
-  die "Anvil did not start: $(cat anvil.log)"
+  die "the server did not start: $(cat "$1")"
 }
 
 check_launch() {
@@ -52,7 +85,7 @@ check_launch() {
   anvil --port 0 --block-time 1 --config-out anvil.json >anvil.log 2>&1 &
   anvil_process=$!
   trap 'kill "$anvil_process"' EXIT
-  rpc=$(anvil_url)
+  rpc=$(listening_url anvil.log)
   (umask 077 && jq --raw-output '.private_keys[0]' anvil.json >deployer.key)
   iono admin plan --rpc "$rpc" >network.toml
 
@@ -63,9 +96,14 @@ check_launch() {
   iono admin check --rpc "$rpc" --address-book addresses.json
   echo "the launch took $took seconds"
   [ "$took" -le "$LAUNCH_LIMIT_SECONDS" ] || die "a launch may take $LAUNCH_LIMIT_SECONDS seconds"
+
+  iono admin publish "$rpc" --address-book addresses.json --out network.json
+  iono init network.json
+  iono faucet
+  iono deposit 10
 }
 
 check=$1
 shift
-hide "$@"
+[ $# = 0 ] || hide "$@"
 "check_$check"
