@@ -33,6 +33,7 @@ mod move_funds;
 mod network;
 mod operator;
 mod port_forward;
+mod priced;
 mod provider;
 mod ps;
 mod quote;

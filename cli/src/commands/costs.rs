@@ -1,7 +1,7 @@
 //! `iono costs`: what the key has paid, by day, service and name.
 
 use iono_client::costs::{CostReport, CostRow, Grouping, Since};
-use iono_client::{Amount, Error, ErrorKind, Result};
+use iono_client::{Error, ErrorKind, Result};
 
 use super::text::or_dash;
 use crate::args::money::{self, CostColumn};
@@ -70,11 +70,25 @@ fn format_report(report: &CostReport, grouping: Grouping) -> String {
     head.extend(grouping.by_day.then_some("DAY"));
     head.extend(grouping.by_service.then_some("SERVICE"));
     head.extend(grouping.by_name.then_some("NAME"));
-    head.extend(["USAGE", "FEES", "TOTAL", "GAS IN ETHER"]);
+    head.extend(["USAGE", "FEES", "GAS", "TOTAL"]);
     let rows = table(&head, report.rows.iter().map(|row| cells(row, grouping)));
-    let mut sums: Vec<String> = report.totals.iter().map(|total| total.total.to_string()).collect();
-    sums.push(format!("{} for gas", report.gas));
-    format!("{rows}\n\n{period}: {}", sums.join(" and "))
+    let mut parts: Vec<String> =
+        report.totals.iter().map(|total| format!("{} with fees", total.total)).collect();
+    parts.push(format!("{} for gas", report.dollars.gas));
+    let total = format!("{period}: {} ({})", report.dollars.total, parts.join(", "));
+    format!("{rows}\n\n{total}{}", describe_gas(report))
+}
+
+/// A line that says in what the gas was paid; empty if there was none.
+fn describe_gas(report: &CostReport) -> String {
+    let mut kinds = Vec::new();
+    if !report.gas.units.is_zero() {
+        kinds.push(format!("{} at {}", report.gas, report.ether_price));
+    }
+    if let Some(in_token) = report.gas_in_token.as_ref().filter(|amount| !amount.units.is_zero()) {
+        kinds.push(format!("{in_token} for the paymaster"));
+    }
+    if kinds.is_empty() { String::new() } else { format!("\nthe gas is {}", kinds.join(", and ")) }
 }
 
 fn cells(row: &CostRow, grouping: Grouping) -> Vec<String> {
@@ -82,9 +96,9 @@ fn cells(row: &CostRow, grouping: Grouping) -> Vec<String> {
     cells.extend(grouping.by_day.then(|| or_dash(row.day.as_ref())));
     cells.extend(row.service.map(|service| service.to_string()));
     cells.extend(grouping.by_name.then(|| or_dash(row.name.as_ref())));
-    cells.push(or_dash(row.usage.as_ref().map(Amount::plain)));
-    cells.push(or_dash(row.fees.as_ref().map(Amount::plain)));
-    cells.push(or_dash(row.total.as_ref()));
-    cells.push(row.gas.plain());
+    cells.push(or_dash(row.usage.as_ref()));
+    cells.push(or_dash(row.fees.as_ref()));
+    cells.push(row.gas_dollars.to_string());
+    cells.push(row.total_dollars.to_string());
     cells
 }

@@ -5,10 +5,12 @@ use std::time::Duration;
 use iono_client::keeper::{LeaseKeeper, Workload};
 use iono_client::order::{Deployed, ProviderFilter};
 use iono_client::spending_keys::RenewalStatus;
+use iono_client::whole_price::WholePrice;
 use iono_client::{Client, Error, ErrorKind, Manifest, OrderOptions, Result, time};
 use serde::Serialize;
 
 use super::interrupt::{INTERRUPTED_STATUS, wait_for_signal};
+use super::priced::{Priced, describe_cost};
 use super::{lease_name, status};
 use crate::args::lease::Deploy;
 use crate::context::Context;
@@ -29,7 +31,7 @@ struct Interrupted {
 #[derive(Serialize)]
 struct Running {
     #[serde(flatten)]
-    deployed: Deployed,
+    deployed: Priced<Deployed>,
     #[serde(skip_serializing_if = "Option::is_none")]
     renewal: Option<RenewalStatus>,
 }
@@ -38,7 +40,12 @@ impl Running {
     /// The lease is paid, so a failure to read its renewal must not make the user deploy again.
     async fn read(client: &Client, deployed: Deployed) -> Self {
         let renewal = client.lease(deployed.lease).renewal().await.ok().flatten();
-        Self { deployed, renewal }
+        Self { renewal, ..Self::without_renewal(client, deployed).await }
+    }
+
+    async fn without_renewal(client: &Client, deployed: Deployed) -> Self {
+        let whole_price = whole_price(client, &deployed).await;
+        Self { deployed: Priced { result: deployed, whole_price }, renewal: None }
     }
 }
 
@@ -99,27 +106,33 @@ async fn deploy(context: &Context, client: &Client, args: &Deploy) -> Result<Rep
     let plan = args.renewal.plan();
     let client = plan.map_or_else(|| client.clone(), |plan| client.renewing(plan));
     let workload = Workload::new(manifest, options).preferring_ready_images();
-    let deployed = LeaseKeeper::new(&client).rent(workload).await?;
+    let deployed = LeaseKeeper::new(&client.refusing_repeated_orders()).rent(workload).await?;
     let running = if args.renewal.renew {
         Running::read(&client, deployed).await
     } else {
-        Running { deployed, renewal: None }
+        Running::without_renewal(&client, deployed).await
     };
     Ok(Report::new(&running, describe(&running)))
 }
 
-pub(super) fn terms(deployed: &Deployed) -> Vec<(&'static str, String)> {
+/// What the paid time costs, with the gas that the order has taken.
+pub(super) async fn whole_price(client: &Client, deployed: &Deployed) -> Option<WholePrice> {
+    client.paid_price(deployed.cost_at_end.clone(), &deployed.transactions).await
+}
+
+pub(super) fn terms(deployed: &Deployed, whole_price: Option<&WholePrice>) -> Vec<(&'static str, String)> {
     vec![
         ("lease", deployed.lease.to_string()),
         ("provider", format!("{} ({}, {})", deployed.provider, deployed.endpoint, deployed.region)),
         ("price", deployed.rate_per_hour.to_string()),
         ("paid for", time::format_span(deployed.duration_seconds.into())),
-        ("cost", format!("{} for that time, with fees", deployed.cost_at_end)),
+        ("cost", format!("{} for that time", describe_cost(whole_price, &deployed.cost_at_end))),
     ]
 }
 
 fn describe(Running { deployed, renewal }: &Running) -> String {
-    let mut pairs = terms(deployed);
+    let Priced { result: deployed, whole_price } = deployed;
+    let mut pairs = terms(deployed, whole_price.as_ref());
     pairs.extend(renewal.as_ref().map(|renewal| ("renews", status::renewal::describe(renewal))));
     pairs.extend(deployed.urls.iter().map(|url| ("url", url.clone())));
     pairs.extend(deployed.ports.iter().map(|port| ("port", port.to_string())));

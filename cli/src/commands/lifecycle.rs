@@ -1,17 +1,24 @@
 //! `iono resolve` and `cancel` for orders; `extend`, `close`, `rate`, `mark` and `restart` for leases.
 
+use std::time::Duration;
+
 use iono_client::false_ends::format_cents;
 use iono_client::lease::{Closed, Ending};
 use iono_client::spending_keys::{RenewalPlan, RenewalStatus};
-use iono_client::{Lease, Result, time};
+use iono_client::whole_price::WholePrice;
+use iono_client::{Client, Lease, Result, time};
 use serde::Serialize;
 
 use super::lease_name;
+use super::priced::{Priced, describe_cost};
 use super::status::renewal;
 use super::text::of_which_match_fee;
 use crate::args::lease::{Cancel, Close, Extend, Mark, Rate, Resolve, Restart};
 use crate::context::Context;
 use crate::output::Report;
+
+/// A closed lease waits no longer for its gas, which `iono costs` has too.
+const GAS_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A lease whose renewal was turned on or off.
 #[derive(Serialize)]
@@ -61,13 +68,15 @@ pub(crate) async fn extend(context: &Context, args: &Extend) -> Result<Report> {
         Some(max_rate) => lease.extend_at_most(seconds, max_rate).await?,
         None => lease.extend(seconds).await?,
     };
+    let whole_price =
+        context.client().await?.paid_price(extended.locked.clone(), &extended.transactions).await;
     let text = format!(
-        "lease {} runs for {} more; the added time costs {} with fees",
+        "lease {} runs for {} more; the added time costs {}",
         args.lease,
         time::format_span(extended.seconds_left),
-        extended.locked
+        describe_cost(whole_price.as_ref(), &extended.locked)
     );
-    Ok(Report::new(&extended, text))
+    Ok(Report::new(&Priced { result: extended, whole_price }, text))
 }
 
 async fn start_renewal(lease: &Lease, plan: &RenewalPlan, period_seconds: Option<u32>) -> Result<Report> {
@@ -88,7 +97,21 @@ pub(crate) async fn close(context: &Context, args: &Close) -> Result<Report> {
     context.home.jobs().check_close(name)?;
     let closed = lease_name::find(context, name).await?.close().await?;
     note_unspent_renewals(context, &[closed.wallet]).await;
-    Ok(Report::new(&closed, describe_closed(&closed)))
+    let whole_price = Box::pin(whole_price_of(context.client().await?, &closed)).await;
+    let mut text = describe_closed(&closed);
+    if let Some(price) = &whole_price {
+        text += &format!("\nin all, it cost {price}");
+    }
+    Ok(Report::new(&Priced { result: closed, whole_price }, text))
+}
+
+/// The lease's cost with all gas that the key and its signers have paid for it.
+async fn whole_price_of(client: &Client, closed: &Closed) -> Option<WholePrice> {
+    let cost = closed.cost.clone()?;
+    let leases = [closed.lease];
+    let read = async { tokio::try_join!(client.dollar_rates(), client.gas_of_leases(&leases)) };
+    let (rates, gas) = tokio::time::timeout(GAS_TIMEOUT, read).await.ok()?.ok()?;
+    Some(rates.whole_price(cost, gas))
 }
 
 /// The money of a renewal is in an escrow account that its owner has never chosen, and that other orders do not use.

@@ -34,13 +34,14 @@ fn describe(with_gas: &QuoteWithGas, verbose: bool) -> String {
     if with_gas.provider_gas_dollars > 0.0 {
         pairs.push(("gas", describe_gas(with_gas.provider_gas_dollars, quote.max_dollars_per_hour * hours)));
     }
-    pairs.push(("at most", format!("{}; {} in all, with fees", quote.max_rate_per_hour, quote.reserve)));
+    pairs.push(("at most", format!("{}; {} in all", quote.max_rate_per_hour, with_gas.whole_price)));
     if verbose {
         let needs =
             format!("{} (bracket {}, minimum {})", quote.wallet_needs, quote.bracket, quote.min_deposit);
         pairs.extend([
             ("before fees", quote.max_cost.to_string()),
             ("fees", format!("{} payer's fee, {} match fee", quote.payer_fee, quote.match_fee)),
+            ("your gas", format!("counts at {}", with_gas.whole_price.ether_price)),
             ("escrow needs", needs),
         ]);
     }

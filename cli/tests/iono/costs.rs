@@ -12,6 +12,7 @@ use iono_client::costs::Day;
 use iono_client::store::{DeploymentRecord, DirectoryStore, Store as _};
 use iono_primitives::money::parse_decimal;
 use iono_primitives::{LeaseId, Rate};
+use iono_testkit::paymaster::Kind;
 use iono_testkit::{Devnet, Fault, ProviderSetup, PublicRpc, TENANT_DEPOSIT, events};
 use iono_time::{DAY, HOUR};
 use iono_usage::{ChannelKey, FundSettings, VoucherDomain, fund_id};
@@ -317,6 +318,29 @@ async fn gas_is_found_without_old_state_or_is_named_as_missing() {
 
     let elsewhere = Person::with_key(&devnet, &key).json(&["costs", "--rpc", &rpc]);
     assert_eq!(elsewhere["gaps"], json!([{"part": "gas", "transactions": sent}]));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_paymasters_charges_add_up_to_the_unit_with_and_without_notes() {
+    let mut devnet = quick_market().await;
+    let _bundler = devnet.add_paymaster(Kind::Token).await.unwrap();
+    let key = devnet.key_without_ether(TENANT_DEPOSIT).await.unwrap();
+    let ann = Person::with_key(&devnet, &key);
+    ann.json(&["deposit", "5"]);
+    ann.json(&["withdraw", "all"]);
+    let gone = U256::from(TENANT_DEPOSIT) - holdings(&ann);
+    assert!(!gone.is_zero());
+
+    // The nonce that the delegation has used is not missed where old state is pruned.
+    let noted = ann.json(&["costs", "--rpc", &without_old_nonces(&devnet).await]);
+    let searched = Person::with_key(&devnet, &key).json(&["costs"]);
+    for costs in [noted, searched] {
+        assert_eq!(costs["gaps"], json!([]));
+        assert_eq!(costs["gas"], "0");
+        assert_eq!(dollars(&costs["gas_in_token"]), gone);
+        assert_eq!(dollars(&costs["dollars"]["total"]), gone);
+        assert_eq!(costs["ether_price"]["source"], "paymaster");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -13,3 +13,4 @@ mod scenario;
 mod starters;
 mod triggers;
 mod tutorial_contract;
+mod whole_price;

@@ -35,6 +35,7 @@ pub(super) async fn of_project(context: &Context, project: &Project, args: &Cost
         ("rent", format!("{rent} for {} nodes", cost.nodes)),
         ("new leases", format!("${:.2} once, as a part of the first rent", estimate.provider_gas_dollars)),
         ("each version", cost.joining.to_string()),
+        ("first month", format!("at most {}, without calls", estimate.whole_price)),
         ("call over HTTP", cost.call.to_string()),
         ("call on chain", format!("that, {} for the report's gas, and the callback's gas", cost.gas)),
         ("its reserve", cost.reserve.to_string()),

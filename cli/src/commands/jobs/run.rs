@@ -13,6 +13,7 @@ use iono_jobs::{
 use super::follow::follow;
 use super::progress::JobProgress;
 use crate::args::job::{JobId, Jobs, JobsCommand, Run};
+use crate::commands::priced::Priced;
 use crate::commands::{deploy, lease_name, shell};
 use crate::context::Context;
 use crate::output::{Report, format_pairs};
@@ -129,7 +130,8 @@ async fn run_service(context: &Context, mut service: Service, args: &Run) -> Res
         if let Some(warning) = warning_of_secret(started.url.as_deref(), started.secret.is_some()) {
             context.output.warn(warning);
         }
-        let mut pairs = deploy::terms(&started.deployed);
+        let whole_price = deploy::whole_price(client, &started.deployed).await;
+        let mut pairs = deploy::terms(&started.deployed, whole_price.as_ref());
         let access = [("url", &started.url), ("secret", &started.secret), ("connect", &started.connect)];
         for (name, value) in access {
             if let Some(value) = value {
@@ -141,7 +143,7 @@ async fn run_service(context: &Context, mut service: Service, args: &Run) -> Res
             pairs.push(("files", format!("deleted within a day of the end, unless you run `{save}`")));
         }
         pairs.push(("end", format!("iono close {}", started.deployed.lease)));
-        Ok(Report::new(&started, format_pairs(&pairs)))
+        Ok(Report::new(&Priced { result: started, whole_price }, format_pairs(&pairs)))
     };
     deploy::unless_interrupted(context, client, started).await
 }

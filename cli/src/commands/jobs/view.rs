@@ -2,6 +2,7 @@
 
 use iono_jobs::{JobState, JobStatus};
 
+use crate::commands::priced::describe_cost;
 use crate::commands::text::{date, or_dash};
 use crate::output::{Report, format_pairs, table};
 
@@ -26,7 +27,9 @@ pub(super) fn list(jobs: &[JobStatus]) -> Report {
             if is_array_elsewhere(status) { "?".to_owned() } else { job.done.to_string() },
             job.tasks
         ));
-        row.extend([cost(status), date(job.created), job.image.clone()]);
+        let total = status.whole_price.as_ref().map(|price| price.total_dollars.to_string());
+        row.push(cost(status, total.unwrap_or_else(|| job.cost.to_string())));
+        row.extend([date(job.created), job.image.clone()]);
         row.extend(has_deadlines.then(|| or_dash(deadline(status))));
         row
     });
@@ -39,11 +42,11 @@ fn is_array_elsewhere(status: &JobStatus) -> bool {
 }
 
 /// While a lease is billed, all that is paid ahead counts.
-fn cost(status: &JobStatus) -> String {
+fn cost(status: &JobStatus, sum: String) -> String {
     let job = &status.summary;
     let have_leases_ended = status.ended.is_some() && status.paid_until.is_none();
     let is_billed = !have_leases_ended && job.leases.iter().any(|lease| lease.is_open);
-    if is_billed || status.is_cost_estimated { format!("at most {}", job.cost) } else { job.cost.to_string() }
+    if is_billed || status.is_cost_estimated { format!("at most {sum}") } else { sum }
 }
 
 fn state(status: &JobStatus) -> String {
@@ -131,7 +134,7 @@ fn pairs(status: &JobStatus) -> Vec<(&'static str, String)> {
         pairs.push(("lease", lease.to_string()));
     }
     pairs.extend(deadline(status).map(|deadline| ("time", deadline)));
-    pairs.push(("cost", format!("{} with fees", cost(status))));
+    pairs.push(("cost", cost(status, describe_cost(status.whole_price.as_ref(), &job.cost))));
     pairs.extend(next_command(status).map(|command| ("next", format!("iono jobs {command} {}", job.job))));
     pairs
 }

@@ -1,4 +1,4 @@
-//! What an account has paid for leases, jobs, storage, the VPN, functions and gas, read from the chain.
+//! What an account has paid for leases, jobs, services, storage, the VPN, functions and gas, read from the chain.
 //!
 //! A cost is money that has gone to somebody else, or that a lease owes for time that has passed. Deposits, reserves and
 //! budgets are still the account's.
@@ -9,7 +9,9 @@ mod day;
 mod forfeits;
 mod funds;
 mod gas;
+mod keys;
 mod ledger;
+mod own_logs;
 mod rent;
 mod report;
 mod window;
@@ -19,11 +21,12 @@ use alloy::primitives::B256;
 pub use self::day::Day;
 pub use self::ledger::{Gap, Service};
 use self::ledger::{Ledger, Subject};
+use self::own_logs::Payer;
 pub use self::rent::LeaseBill;
-pub use self::report::{CostReport, CostRow, CostTotal, Grouping};
+pub use self::report::{CostDollars, CostReport, CostRow, CostTotal, Grouping};
 use crate::client::Client;
+use crate::dollar_rates::DollarRates;
 use crate::error::{Error, ErrorKind, Result};
-use crate::token::Tokens;
 
 /// Where a period begins.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -41,13 +44,13 @@ pub enum Since {
 #[derive(Debug, Clone)]
 pub struct Costs {
     ledger: Ledger,
-    tokens: Tokens,
+    rates: DollarRates,
 }
 
 impl Client {
     /// The account's costs up to and including a day, or until now.
     pub async fn costs(&self, since: Since, until: Option<Day>) -> Result<Costs> {
-        let account = self.address().await?;
+        let payer = Payer::new(self, self.address().await?);
         // All state is read before any logs, since nodes keep that of the head only for 128 blocks.
         let (rentals, mut window) = rent::Rentals::read(self).await?;
         let until = until.unwrap_or(Day::of(window.now));
@@ -60,16 +63,19 @@ impl Client {
             let message = format!("the period begins on {since}, after its end on {until}");
             return Err(Error::new(ErrorKind::Usage, message).hint("name an earlier day with --since"));
         }
-        let funds = funds::of(self.chain(), account).await?;
+        let funds = funds::of(self.chain(), payer.account).await?;
+        let keys = self.usable_spending_keys().await?;
         window.narrow(since, until).await?;
-        let sent = self.key_folder(account).map(|folder| folder.sent()).unwrap_or_default();
         let mut ledger = Ledger::new(since, until);
         let paid_by_funds = funds::paid_in_period(&funds, &window).await;
-        rent::add(self, rentals, &window, &mut ledger).await?;
+        rent::add(self, rentals, &keys, &window, &mut ledger).await?;
+        keys::label(&keys, &mut ledger).await?;
         funds::add(&funds, paid_by_funds, &window, &mut ledger).await?;
-        calls::add(account, &sent, &window, &mut ledger).await?;
-        gas::add(account, &sent, &funds, &window, &mut ledger).await?;
-        Ok(Costs { ledger, tokens: self.tokens().await? })
+        calls::add(&payer, &window, &mut ledger).await?;
+        let signers = Box::pin(keys::signers(&payer, &keys, &window)).await?;
+        let purposes = gas::Purposes { window: &window, funds: &funds, keys: &keys, signers: &signers };
+        Box::pin(gas::add(self, &payer, &purposes, &mut ledger)).await?;
+        Ok(Costs { ledger, rates: self.dollar_rates().await? })
     }
 }
 
@@ -91,6 +97,6 @@ impl Costs {
 
     /// Adds them up in rows.
     pub fn report(&self, grouping: Grouping) -> Result<CostReport> {
-        CostReport::new(&self.ledger, &self.tokens, grouping)
+        CostReport::new(&self.ledger, &self.rates, grouping)
     }
 }

@@ -19,6 +19,7 @@ pub(crate) use self::details::{describe_problem, format_finding};
 use crate::amount::{Amount, HourlyRate};
 use crate::error::Error;
 use crate::spon::Spon;
+use crate::whole_price::WholePrice;
 
 /// What happens while an operation runs. It is displayed as a sentence with all details; [`Event::brief`] leaves them
 /// out.
@@ -90,6 +91,8 @@ pub enum Event {
     AskingStatus,
     /// The highest cost of the order that is about to be sent.
     OrderPriced { cost: Box<OrderCost>, rate: HourlyRate, seconds: u32 },
+    /// The most that is about to be spent, with gas. `scope` says for what, such as `2h at 0.5 DUSD/h`.
+    CostAnnounced { price: Box<WholePrice>, scope: String },
     /// The order comes with a deposit; without `wallet` into a new one.
     Depositing { amount: Amount, wallet: Option<u64>, reason: String },
     /// A deposit that an operation makes by itself is worth a dollar or more. It follows [`Event::Depositing`] or
@@ -163,6 +166,10 @@ pub enum Event {
     ToppingUp { wallet: u64, amount: Amount },
     /// The faucet has paid for gas.
     EtherGiven { account: Address },
+    /// A key without ether is about to give its account the code with which a paymaster can pay its gas.
+    Delegating { account: Address },
+    /// A key that pays gas in a token has only enough for a few more operations.
+    GasRunsLow { account: Address, held: Amount },
     /// The program of a check is copied into a service.
     CopyingRunner,
     /// The service solves the puzzle of a check.
@@ -263,6 +270,7 @@ impl Event {
             | Self::ImageRefused { .. }
             | Self::ImageNotUploaded { .. }
             | Self::NoEligibleProvider
+            | Self::GasRunsLow { .. }
             | Self::WaitingForRoom { .. }
             | Self::GpuChecksUnreadable { .. }
             | Self::ServiceBlocked { .. }

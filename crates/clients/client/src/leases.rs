@@ -110,10 +110,17 @@ pub struct Cost {
 }
 
 impl Cost {
+    /// Whether a closed lease seems to hold money for time that it has not run. A node that is adding the block with the
+    /// close can answer one request from before that block, and another from after it.
+    pub fn mixes_two_blocks(&self) -> bool {
+        self.whole > self.spent + self.spent / U256::from(100) + MAX_ROUNDING
+    }
+
     /// All that the tenant owes or has paid until now: the time, and the match fee.
     pub(crate) fn with_match_fee(&self, order: &OrderWords, lease: &LeaseWords) -> U256 {
         // What a closed lease still holds is the provider's, to the last unit.
-        let rent = if lease.lease_state() == Some(LeaseState::Closed) { self.whole } else { self.spent };
+        let is_final = lease.lease_state() == Some(LeaseState::Closed) && !self.mixes_two_blocks();
+        let rent = if is_final { self.whole } else { self.spent };
         rent + order.paid_match_fee()
     }
 }
@@ -182,4 +189,20 @@ async fn price_of_paid_seconds(chain: &Chain, lease: u64, words: &LeaseWords) ->
 /// The warning for a lease whose paid time runs out soon.
 pub fn money_warning(lease: u64, words: &LeaseWords, now: u64) -> Option<MoneyWarning> {
     MoneyWarning::in_proportion(LeaseId(lease), seconds_left(words, now)?, words.duration)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_closed_lease_that_still_locks_its_whole_hour_is_not_believed() {
+        let order = OrderWords::read([U256::ZERO; 2]);
+        let closed = LeaseWords { state: LeaseState::Closed.code(), ..LeaseWords::read([U256::ZERO; 2]) };
+        for (spent, whole, billed) in [(5_000_u64, 750_000_u64, 5_000_u64), (5_000, 5_002, 5_002), (0, 1, 1)]
+        {
+            let cost = Cost { spent: U256::from(spent), whole: U256::from(whole) };
+            assert_eq!(cost.with_match_fee(&order, &closed), U256::from(billed));
+        }
+    }
 }

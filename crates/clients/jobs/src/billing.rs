@@ -1,14 +1,10 @@
 //! Reads what a lease costs, and how much of its paid time is left.
 
 use iono_client::chain::CallContext as _;
-use iono_client::leases::Cost;
 use iono_client::{Client, Result, U256, leases};
 use iono_primitives::{LeaseState, OrderState};
 
 use crate::journal::NO_PROVIDER;
-
-/// Each payment rounds by one of the token's smallest units, and a lease has few that are not settled.
-const ROUNDING_UNITS: U256 = U256::from_limbs([100, 0, 0, 0]);
 
 /// What an order costs its tenant.
 pub(crate) struct Bill {
@@ -41,12 +37,6 @@ pub(crate) async fn bill(client: &Client, lease: u64) -> Result<Bill> {
     if bill.is_final && bill.is_estimated { Box::pin(read_bill(client, lease)).await } else { Ok(bill) }
 }
 
-/// Whether a closed lease seems to hold money for time that it has not run. A node that is adding the block with the
-/// close can answer one request from before that block, and another from after it.
-fn mixes_two_blocks(cost: &Cost) -> bool {
-    cost.whole > cost.spent + cost.spent / U256::from(100) + ROUNDING_UNITS
-}
-
 async fn read_bill(client: &Client, lease: u64) -> Result<Bill> {
     let chain = &client.chain().snapshot().await?;
     let (order, words, head) =
@@ -61,23 +51,11 @@ async fn read_bill(client: &Client, lease: u64) -> Result<Bill> {
     let locked = locked.or_call("cannot read the lease's lock")?;
     let known = leases::cost(chain, lease, &order, &words, locked, head).await?;
     let is_final = words.lease_state() == Some(LeaseState::Closed);
-    let is_estimated = known.as_ref().is_none_or(|cost| is_final && mixes_two_blocks(cost));
+    let is_estimated = known.as_ref().is_none_or(|cost| is_final && cost.mixes_two_blocks());
     let rent = match known {
         Some(cost) => cost.whole,
         // Neither the logs nor the state tell, so the whole duration counts.
         None => words.rate().extension_cost(0, words.duration.into(), words.decimals, words.payer_fee),
     };
     Ok(Bill { provider: words.provider, cost: rent + order.paid_match_fee(), is_final, is_estimated })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_closed_lease_that_still_locks_its_whole_hour_is_not_believed() {
-        let cost = |spent: u64, whole: u64| Cost { spent: U256::from(spent), whole: U256::from(whole) };
-        assert!(mixes_two_blocks(&cost(5_000, 750_000)));
-        assert!(!mixes_two_blocks(&cost(5_000, 5_002)) && !mixes_two_blocks(&cost(0, 1)));
-    }
 }

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 
 use iono_client::size::format_bytes;
 use iono_client::time::{format_span, format_timestamp};
+use iono_client::whole_price::WholePrice;
 use iono_client::{Amount, Error, HourlyRate, Level};
 
 use crate::journal::TaskResult;
@@ -48,6 +49,7 @@ impl Stream {
 #[expect(missing_docs, reason = "each variant's text covers its fields")]
 pub enum JobEvent {
     Quoted { job: String, max_rate: HourlyRate, budget: Option<Amount> },
+    LeasePriced { seconds: u32, price: Box<WholePrice> },
     LeaseReady { lease: u64, provider: u32, rate: HourlyRate },
     Forwarding { local_port: u16, remote_port: u16 },
     NotForwarded { remote_port: u16, error: Error },
@@ -97,7 +99,10 @@ impl JobEvent {
         match self {
             Self::Progress { .. } => Level::Waiting,
             Self::LeaseReady { .. } => Level::Done,
-            Self::Quoted { .. } | Self::Forwarding { .. } | Self::Reconnecting { .. } => Level::Note,
+            Self::Quoted { .. }
+            | Self::LeasePriced { .. }
+            | Self::Forwarding { .. }
+            | Self::Reconnecting { .. } => Level::Note,
             Self::PaidUntil { .. } | Self::Renewing { .. } | Self::OutputsKept { .. } => Level::Note,
             Self::Inputs { .. } | Self::InputsNotSent { .. } | Self::InputsArrived { .. } => Level::Note,
             Self::CheckpointRestored { .. } | Self::CheckpointSaved { .. } => Level::Note,
@@ -133,6 +138,9 @@ impl fmt::Display for JobEvent {
             Self::Quoted { job, max_rate, budget } => {
                 write!(f, "job {job}: a lease costs at most {max_rate} and fees")?;
                 budget.as_ref().map_or(Ok(()), |budget| write!(f, "; the budget is {budget}"))
+            }
+            Self::LeasePriced { seconds, price } => {
+                write!(f, "its first {} costs at most {price}", format_span((*seconds).into()))
             }
             Self::LeaseReady { lease, provider, rate } => {
                 write!(f, "lease {lease} runs at provider {provider} for {rate}")

@@ -5,16 +5,17 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
+use iono_client::whole_price::Valuation;
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use parking_lot::{MappedMutexGuard, Mutex, MutexGuard};
 
 use crate::description::Description;
 use crate::journal::{Entry, Journal, Rental, State};
-use crate::last_error;
 use crate::settings::JobSettings;
 use crate::spec::JobSpec;
 use crate::status::JobStatus;
 use crate::summary::Summary;
+use crate::{gas_note, last_error};
 
 /// The folder in a job's folder that has the logs of its tasks.
 pub(crate) const LOGS: &str = "logs";
@@ -85,6 +86,12 @@ impl Job {
     pub(crate) fn set_last_error(&self, error: Option<Error>) {
         drop(last_error::write(&self.0.folder, error.as_ref()));
         self.state().last_error = error;
+    }
+
+    /// Notes the job's gas, or that it is not known. A full disk must not fail a job that has ended.
+    pub(crate) fn set_gas_note(&self, note: Option<Valuation>) {
+        drop(gas_note::write(&self.0.folder, note.as_ref()));
+        self.state().gas_note = note;
     }
 
     /// Deletes the job's description, journal and logs, but not its outputs.

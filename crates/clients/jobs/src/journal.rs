@@ -7,6 +7,7 @@ use std::io;
 use std::os::unix::fs::{FileExt as _, OpenOptionsExt as _};
 use std::path::Path;
 
+use iono_client::whole_price::Valuation;
 use iono_client::{Error, U256};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -125,6 +126,8 @@ pub(crate) struct State {
     pub(crate) next_run: u64,
     /// Why the latest run has ended early. It is not from the entries: see [`crate::last_error`].
     pub(crate) last_error: Option<Error>,
+    /// The gas of all leases. It is not from the entries either: see [`crate::gas_note`].
+    pub(crate) gas_note: Option<Valuation>,
 }
 
 impl State {

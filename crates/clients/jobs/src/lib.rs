@@ -14,6 +14,7 @@
 mod cost_names;
 mod description;
 mod event;
+mod gas_note;
 mod image;
 mod image_options;
 mod job;

@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
-use iono_client::market::{MarketQuery, QuoteOptions};
+use iono_client::market::{MarketQuery, QuoteOptions, QuoteWithGas};
 use iono_client::order::{ListedPrice, Needs, Price};
 use iono_client::token::Token;
+use iono_client::whole_price::WholePrice;
 use iono_client::{Client, Error, ErrorKind, HourlyRate, Manifest, OrderOptions, Result};
 use iono_primitives::GpuModel;
 use iono_time::Backoff;
@@ -28,6 +29,8 @@ pub(crate) struct Offer {
     /// `None` if the tenant has named a highest price.
     usual_rate: Option<UsualRate>,
     max_rate: HourlyRate,
+    /// The most that a lease costs for the time that is paid ahead, with gas.
+    whole_price: WholePrice,
     pub(crate) price: OrderPrice,
 }
 
@@ -46,6 +49,8 @@ impl Offer {
             max_rate: offer.max_rate.clone(),
             budget: context.budget.limit.map(|limit| context.token.amount(limit)),
         });
+        let price = Box::new(offer.whole_price.clone());
+        context.emit(JobEvent::LeasePriced { seconds: offer.price.full_seconds, price });
         Ok(offer)
     }
 
@@ -79,11 +84,12 @@ impl Offer {
             options.price.max_rate = Some(usual.exact_hourly(full_seconds));
         }
         let quote_options = QuoteOptions { price: options.price.clone(), blocks: 0, timeout: None };
-        let quote = context.client.quote(manifest, &quote_options).await?;
+        let QuoteWithGas { quote, whole_price, .. } =
+            context.client.quote_with_gas(manifest, &quote_options).await?;
         let full_rent = quote.max_cost.units + quote.payer_fee.units;
         let price = OrderPrice { fixed: quote.match_fee.units, full_seconds, full_rent };
         let price = usual_rate.map_or(price, |usual| price.with_fixed_gas(usual));
-        Ok(Self { options, usual_rate, max_rate: quote.max_rate_per_hour, price })
+        Ok(Self { options, usual_rate, max_rate: quote.max_rate_per_hour, whole_price, price })
     }
 
     /// The options of one order.

@@ -90,6 +90,7 @@ impl JobStatus {
             listed.cost.units = cost;
         }
         self.summary.cost.units = self.summary.leases.iter().map(|lease| lease.cost.units).sum();
+        self.whole_price = self.gas_note.map(|note| note.whole_price(self.summary.cost.clone()));
     }
 
     fn open_leases(&self) -> Vec<u64> {

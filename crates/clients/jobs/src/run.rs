@@ -15,6 +15,8 @@ use crate::summary::JobState;
 use crate::{buckets, checkpoint_transfer, rental, takeover};
 
 const CANCEL_INTERVAL: Duration = Duration::from_millis(500);
+/// The end of a job waits no longer for its gas, and then its summary has no total.
+const GAS_TIMEOUT: Duration = Duration::from_secs(20);
 
 impl Job {
     /// Runs the job until it ends or `stop` does, and closes its leases. Failed tasks are no error: they are in the
@@ -31,10 +33,25 @@ impl Job {
             return Box::pin(self.run_and_close(client, options, stop)).await;
         }
         self.set_last_error(None);
+        self.set_gas_note(None);
         let ran = Box::pin(self.run_and_close(client, options, stop)).await;
         // The end of a dry run is no failure.
         self.set_last_error(ran.clone().err().filter(|error| error.plan.is_none()));
+        Box::pin(self.note_gas(client)).await;
         ran
+    }
+
+    /// Reads the gas from the chain once all leases are closed. So it includes that of runs which were killed.
+    async fn note_gas(&self, client: &Client) {
+        let summary = self.summary();
+        let leases: Vec<u64> = summary.leases.iter().filter_map(|rented| rented.lease).collect();
+        if leases.is_empty() || self.state().has_open_rentals() {
+            return;
+        }
+        let read = async { tokio::try_join!(client.dollar_rates(), client.gas_of_leases(&leases)) };
+        if let Ok(Ok((rates, gas))) = tokio::time::timeout(GAS_TIMEOUT, read).await {
+            self.set_gas_note(Some(rates.valuation(&summary.cost, gas)));
+        }
     }
 
     async fn run_and_close(
@@ -105,6 +122,7 @@ impl Job {
     pub async fn cancel(&self, client: &Client) -> Result<()> {
         self.description().check_client(client).await?;
         self.close_leases(client, &[]).await?;
+        Box::pin(self.note_gas(client)).await;
         checkpoint_transfer::deliver(self).await.map(drop)
     }
 

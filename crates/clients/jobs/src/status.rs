@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use iono_client::Error;
+use iono_client::whole_price::{Valuation, WholePrice};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -39,6 +40,11 @@ pub struct JobStatus {
     /// The leases for which that holds.
     #[serde(skip)]
     pub(crate) estimated_leases: Vec<u64>,
+    /// The cost with the gas of its leases, at the prices of the job's end. `None` while a lease is open, and if the chain
+    /// has not told the gas.
+    pub whole_price: Option<WholePrice>,
+    #[serde(skip)]
+    pub(crate) gas_note: Option<Valuation>,
     #[serde(skip)]
     pub(crate) owner: Owner,
     /// The number of nodes in each lease.
@@ -85,8 +91,12 @@ impl JobStatus {
             .filter_map(|rental| rental.order.zip(state.running.get(&rental.index).copied()));
         let estimated = state.rentals.values().filter(|rental| rental.is_closed && rental.is_estimated);
         let estimated_leases: Vec<u64> = estimated.filter_map(|rental| rental.order).collect();
+        let summary = Summary::new(job, state, is_running);
+        let gas_note = state.gas_note.filter(|_| !state.has_open_rentals());
         Self {
-            summary: Summary::new(job, state, is_running),
+            whole_price: gas_note.map(|note| note.whole_price(summary.cost.clone())),
+            gas_note,
+            summary,
             name: job.settings.name.clone(),
             resolved_image: job.spec.image.clone(),
             is_from_elsewhere: job.is_from_elsewhere,

@@ -17,7 +17,7 @@ use crate::settings::JobSettings;
 use crate::spec::JobSpec;
 use crate::status::JobStatus;
 use crate::summary::Summary;
-use crate::{deadlines, inputs, job_name, last_error, manifest, outputs, renewal};
+use crate::{deadlines, gas_note, inputs, job_name, last_error, manifest, outputs, renewal};
 
 /// The version of a job that its [`JobSpec`] describes in full.
 const PLAIN_VERSION: u32 = 1;
@@ -195,6 +195,7 @@ impl JobStore {
         let mut journal =
             Journal::open(&path).or_fail(ErrorKind::Setup, format_args!("cannot read {}", path.display()))?;
         journal.state.last_error = last_error::read(&folder);
+        journal.state.gas_note = gas_note::read(&folder);
         Ok(Job::new(folder, description, journal, lock))
     }
 
@@ -285,7 +286,7 @@ fn read_state(folder: &Path) -> Result<State> {
     let path = folder.join(JOURNAL);
     let (state, _) =
         State::read(&path).or_fail(ErrorKind::Setup, format_args!("cannot read {}", path.display()))?;
-    Ok(State { last_error: last_error::read(folder), ..state })
+    Ok(State { last_error: last_error::read(folder), gas_note: gas_note::read(folder), ..state })
 }
 
 /// Locks a job's folder until the returned file is dropped. `None` while another process has the lock.

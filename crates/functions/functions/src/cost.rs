@@ -3,11 +3,13 @@
 use alloy::primitives::{B256, U256};
 use iono_client::market::QuoteOptions;
 use iono_client::order::Price;
+use iono_client::whole_price::WholePrice;
 use iono_client::{Amount, Result};
 use iono_rounds::Kind;
 use serde::Serialize;
 
 use crate::contract::{WEI_PER_NATIVE_TOKEN, add_owner_fee};
+use crate::deploy::Spending;
 use crate::function::Functions;
 use crate::manifest;
 use crate::project::Project;
@@ -51,6 +53,8 @@ pub struct CostWithGas {
     pub cost: Cost,
     /// What the providers of all nodes ask once, for the gas of new leases.
     pub provider_gas_dollars: f64,
+    /// The most that a first deployment for a month costs, with the owner's gas and without calls.
+    pub whole_price: WholePrice,
 }
 
 impl Functions {
@@ -93,6 +97,9 @@ impl Functions {
         let quoted =
             self.client.quote_with_gas(&manifest, &QuoteOptions { price, ..QuoteOptions::default() }).await?;
         let gas_dollars = quoted.provider_gas_dollars;
+        let deployment = Spending { orders: nodes, joining_nodes: nodes, ..Spending::default() };
+        let max_cost = deployment.max_cost(quoted.quote.reserve.units, U256::from(terms.joinFee));
+        let whole_price = self.client.highest_price(token.amount(max_cost), deployment.gas(false)).await?;
         let lists = quoted.current_price_lists.or(quoted.quote.price_lists);
         let listed = lists.and_then(|lists| lists.dollars_per_hour).map(|range| range.median);
         let bid = quoted.quote.recent_bids.map(|bids| bids.dollars_per_hour.median);
@@ -115,7 +122,7 @@ impl Functions {
             gas: token.amount(report_wei * forecast.rate / U256::from(WEI_PER_NATIVE_TOKEN)),
             reserve: token.amount(price_of_call(terms.maxBill.to()) + forecast.reserve),
         };
-        Ok(CostWithGas { cost, provider_gas_dollars: gas_dollars * nodes as f64 })
+        Ok(CostWithGas { cost, provider_gas_dollars: gas_dollars * nodes as f64, whole_price })
     }
 }
 

@@ -1,13 +1,17 @@
 //! Brings a function to a plan: rents what it lacks, publishes a version, and waits for its nodes. Every step reads
 //! its state from the chain, so an interrupted deployment goes on when it is repeated.
 
+mod announcement;
 mod format;
 mod funding;
+mod published;
 mod renewal;
 mod renting;
 mod rollout;
 mod secrets;
 mod start;
+
+use std::sync::atomic::AtomicUsize;
 
 use alloy::primitives::{B256, U256};
 use iono_bindings::IFunctionBook;
@@ -17,6 +21,7 @@ use iono_client::{Error, ErrorKind, Event, PrivateKeySigner, Result};
 use iono_primitives::Rate;
 use serde::Serialize;
 
+pub(crate) use self::announcement::Spending;
 use self::renewal::Payer;
 use crate::function::{Function, Functions, Version, id_of, name_word};
 use crate::gas::GasPrice;
@@ -71,6 +76,14 @@ struct Rollout<'a> {
     plan: &'a Plan,
     options: &'a DeployOptions<'a>,
     payer: &'a Payer,
+    /// The orders that were announced, and are not placed yet.
+    announced_orders: AtomicUsize,
+}
+
+impl<'a> Rollout<'a> {
+    fn new(function: &'a Function, plan: &'a Plan, options: &'a DeployOptions<'a>, payer: &'a Payer) -> Self {
+        Self { function, plan, options, payer, announced_orders: AtomicUsize::new(0) }
+    }
 }
 
 impl Functions {
@@ -110,17 +123,11 @@ impl Functions {
         }
         let payer = &Box::pin(Payer::prepare(&function)).await?;
         if let Some(in_first_format) = project.in_first_format()
-            && Box::pin(format::needs_first_format(&Rollout {
-                function: &function,
-                plan: &plan,
-                options,
-                payer,
-            }))
-            .await?
+            && Box::pin(format::needs_first_format(&Rollout::new(&function, &plan, options, payer))).await?
         {
             plan = in_first_format.plan(token, gas, split).await?;
         }
-        Rollout { function: &function, plan: &plan, options, payer }.run(sent).await
+        Rollout::new(&function, &plan, options, payer).run(sent).await
     }
 }
 
@@ -137,7 +144,7 @@ impl Function {
         let payer = &Box::pin(Payer::prepare(self)).await?;
         let latest = self.version(self.info.latest).await?;
         let plan = plan_of_repair(self, latest).await?;
-        Rollout { function: self, plan: &plan, options, payer }.run(Vec::new()).await
+        Rollout::new(self, &plan, options, payer).run(Vec::new()).await
     }
 }
 

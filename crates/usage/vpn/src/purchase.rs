@@ -9,9 +9,10 @@ use std::time::Instant;
 use alloy::primitives::U256;
 use alloy::primitives::aliases::U96;
 use alloy::signers::local::PrivateKeySigner;
+use iono_client::chain::GasUse;
 use iono_client::token::Token;
 use iono_client::tx::StepReceipt;
-use iono_client::{Client, Error, ErrorContext as _, ErrorKind, Result};
+use iono_client::{Client, Error, ErrorContext as _, ErrorKind, Event, Result};
 use iono_metered::{Code, Market, Refusal, cents};
 use iono_primitives::money::parse_decimal;
 use iono_records::SigningKey;
@@ -25,6 +26,9 @@ use crate::pass::{POLL_PAUSE, Pass, RPC_LAG};
 use crate::status::PassStatus;
 use crate::terms::{DollarPrice, Mode, Terms};
 use crate::wire::{Offer, State, Usage};
+
+/// What it takes to approve the token, to open a fund with its channel, and to close that, rounded up.
+const PASS_GAS: GasUse = GasUse { transactions: 3, gas: 400_000, new_slots: 16 };
 
 /// The passes of a folder, in the client's market.
 #[derive(Clone)]
@@ -95,6 +99,8 @@ impl Vpn {
         let limit = token.parse(purchase.limit)?;
         let exit = Exit::of(&self.client, purchase.provider).await?;
         check_offer(&exit.offer, purchase, token, limit)?;
+        let price = Box::new(self.client.highest_price(token.amount(limit), PASS_GAS).await?);
+        self.client.emit(Event::CostAnnounced { price, scope: "the pass".to_owned() });
         let (pass, transactions) = self.reserve(&exit, token, limit, purchase.mode).await?;
         let usage = pass.announce(limit).await.map_err(|refusal| pass.paid_but_not_taken(&refusal))?;
         let channel = Channel { limit, ..Channel::default() };

@@ -1,5 +1,6 @@
 //! Finds an account's transactions with their gas. No RPC lists them, and those that reverted have no logs. But nonces
-//! count them, so it is known which are missing, and the account's nonce at earlier blocks leads to each.
+//! count them, so it is known which are missing, and the account's nonce at earlier blocks leads to each. User
+//! operations are found in the same way, by their nonces at the EntryPoint.
 
 #[cfg(test)]
 mod tests;
@@ -8,18 +9,20 @@ use std::collections::BTreeMap;
 use std::ops::{Range, RangeInclusive};
 use std::path::PathBuf;
 
+use alloy::primitives::aliases::U192;
 use alloy::primitives::{Address, B256, U64, U256};
 use alloy::providers::Provider as _;
-use alloy::rpc::types::Log;
+use alloy::rpc::types::{Log, TransactionRequest};
+use alloy::sol_types::SolCall as _;
 use futures::future::{join_all, try_join_all};
+use iono_bindings::account_abstraction::ENTRY_POINT;
+use iono_bindings::account_abstraction::IEntryPoint::{UserOperationEvent, getNonceCall};
 use serde::{Deserialize, Serialize};
 
 use super::cache::{Anchor, Cache, Interval};
-use super::{CONCURRENT_READS, Chain, Progress};
+use super::receipts::PaidTransaction;
+use super::{CONCURRENT_READS, Chain, LogQuery, Progress, filter};
 use crate::error::{Error, ErrorContext as _, ErrorKind, Result};
-
-/// Largest number of logs of a transaction that are looked at to tell its purpose.
-const MAX_MENTIONS: usize = 12;
 
 /// A transaction that an account has sent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -28,38 +31,30 @@ pub(crate) struct SentHash {
     pub(crate) hash: B256,
 }
 
-/// The first indexed value of a log, which is the lease, fund or function that it is about.
-#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
-pub(crate) struct Mention {
-    pub(crate) contract: Address,
-    pub(crate) id: B256,
+/// What this machine has noted of an account. Those transactions are found also where old state is pruned.
+#[derive(Debug, Default)]
+pub(crate) struct SentNotes {
+    pub(crate) transactions: Vec<SentHash>,
+    /// Each has its nonce at the EntryPoint, and the hash of its bundle.
+    pub(crate) operations: Vec<SentHash>,
 }
 
-/// A transaction in a block, whether it has succeeded or not.
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub(crate) struct PaidTransaction {
-    pub(crate) block: u64,
-    pub(crate) gas_wei: U256,
-    pub(crate) mentions: Vec<Mention>,
-}
-
-/// An account's transactions in some blocks.
+/// An account's transactions and user operations in some blocks.
 pub(crate) struct Transactions {
+    /// The oldest is first.
     pub(crate) found: Vec<PaidTransaction>,
     /// The number of others that may be in these blocks, and that the RPC could not find.
     pub(crate) missing: u64,
+    /// The number of those that may have cost something, which the operations of a sponsor have not.
+    pub(crate) missing_with_gas: u64,
 }
 
-/// Only these fields are read, since rollups have types of transactions that Ethereum's decoder refuses.
-#[derive(Debug, Deserialize)]
-#[serde(rename_all = "camelCase")]
-struct AnyReceipt {
-    block_number: U64,
-    gas_used: U256,
-    effective_gas_price: U256,
-    /// What a rollup of the OP stack has taken for publishing the transaction.
-    l1_fee: Option<U256>,
-    logs: Vec<Log>,
+/// The two sequences of nonces that an account has.
+#[derive(Debug, Clone, Copy)]
+enum Sequence {
+    Transactions,
+    /// The EntryPoint counts these. It has further sequences, which this client does not use.
+    Operations,
 }
 
 #[derive(Debug, Deserialize)]
@@ -126,6 +121,7 @@ enum Narrowed {
 struct Search<'a> {
     chain: &'a Chain,
     account: Address,
+    sequence: Sequence,
     first_block: u64,
     known: ByNonce,
     file: Option<PathBuf>,
@@ -133,45 +129,85 @@ struct Search<'a> {
 }
 
 impl Chain {
-    /// The transactions of an account in some blocks. Those of `sent` are found also where old state is pruned.
+    /// The transactions and user operations of an account in some blocks.
     pub(crate) async fn transactions_of(
         &self,
         account: Address,
         blocks: RangeInclusive<u64>,
-        sent: &[SentHash],
+        notes: &SentNotes,
     ) -> Result<Transactions> {
         let head = self.block_number().await?;
-        let mut search = Search {
-            chain: self,
-            account,
-            first_block: *blocks.start(),
-            known: ByNonce::new(),
-            file: None,
-            anchor: None,
+        let first_block = *blocks.start();
+        let mut operations = Search::new(self, account, Sequence::Operations, first_block);
+        let missing_operations = match self.book.paymaster {
+            Some(_) => operations.run(&notes.operations, head, &ByNonce::new()).await?,
+            None => 0,
         };
-        let count = search.nonces_used(head).await?;
-        if let Some(cache) = &self.cache {
-            let file = cache.file(&("transactions", account));
-            search.anchor = cache.anchor().await;
-            search.known = cache.load(&file).await.unwrap_or_default();
-            search.file = Some(file);
-        }
-        search.add_sent(sent).await?;
-        let unknown = Unknown::beside(&search.known, count, head);
-        let missing = search.add_unknown(unknown).await;
-        search.save();
-        let found = search.known.into_values().filter(|transaction| blocks.contains(&transaction.block));
-        Ok(Transactions { found: found.collect(), missing })
+        let mut transactions = Search::new(self, account, Sequence::Transactions, first_block);
+        let missing_transactions = transactions.run(&notes.transactions, head, &operations.known).await?;
+
+        let all = transactions.known.into_values().chain(operations.known.into_values());
+        let mut found: Vec<_> = all.filter(|transaction| blocks.contains(&transaction.block)).collect();
+        found.sort_by_key(|transaction| transaction.block);
+        let missing = missing_transactions + missing_operations;
+        let missing_with_gas = if self.gas_token().is_some() { missing } else { missing_transactions };
+        Ok(Transactions { found, missing, missing_with_gas })
     }
 }
 
-impl Search<'_> {
+/// The nonces that need no search: those of known transactions, and those that authorisations have used.
+fn accounted_for(transactions: &ByNonce, operations: &ByNonce) -> ByNonce {
+    let mut nonces = transactions.clone();
+    for carrier in transactions.values().chain(operations.values()) {
+        for nonce in &carrier.authorised_nonces {
+            nonces.entry(*nonce).or_insert_with(|| carrier.clone());
+        }
+    }
+    nonces
+}
+
+impl<'a> Search<'a> {
+    fn new(chain: &'a Chain, account: Address, sequence: Sequence, first_block: u64) -> Self {
+        Self { chain, account, sequence, first_block, known: ByNonce::new(), file: None, anchor: None }
+    }
+
+    /// Finds what it can up to block `head`, and returns the number of nonces that are left. A search for transactions
+    /// gets the account's `operations`, since their bundles have its authorisations.
+    async fn run(&mut self, sent: &[SentHash], head: u64, operations: &ByNonce) -> Result<u64> {
+        let count = self.nonces_used(head).await?;
+        if count == 0 {
+            return Ok(0);
+        }
+        if let Some(cache) = &self.chain.cache {
+            let name = match self.sequence {
+                Sequence::Transactions => "transactions",
+                Sequence::Operations => "operations",
+            };
+            let file = cache.file(&(name, self.account));
+            self.anchor = cache.anchor().await;
+            self.known = cache.load(&file).await.unwrap_or_default();
+            self.file = Some(file);
+        }
+        self.add_sent(sent).await?;
+        let unknown = match self.sequence {
+            Sequence::Transactions => Unknown::beside(&accounted_for(&self.known, operations), count, head),
+            Sequence::Operations => {
+                // The first one has the authorisation that delegates the account, however old it is.
+                self.add_sent(sent.get(..1).unwrap_or_default()).await?;
+                Unknown::beside(&self.known, count, head)
+            }
+        };
+        let missing = self.add_unknown(unknown).await;
+        self.save();
+        Ok(missing)
+    }
+
     /// Reads receipts, the newest first, until one is older than the wanted blocks.
     async fn add_sent(&mut self, sent: &[SentHash]) -> Result<()> {
         let mut interval = Interval::start();
         for batch in sent.rchunks(CONCURRENT_READS) {
             let new: Vec<_> = batch.iter().filter(|one| !self.known.contains_key(&one.nonce)).collect();
-            let receipts = try_join_all(new.iter().map(|one| self.receipt(one.hash))).await?;
+            let receipts = try_join_all(new.iter().map(|one| self.read(**one))).await?;
             for (one, receipt) in new.into_iter().zip(receipts) {
                 if let Some(transaction) = receipt {
                     self.known.insert(one.nonce, transaction);
@@ -213,38 +249,73 @@ impl Search<'_> {
     }
 
     async fn narrow(&self, run: &Unknown) -> Result<Narrowed> {
-        match run.middle(self.first_block) {
-            Some(block) => Ok(Narrowed::Parts(run.split(block, self.nonces_used(block).await?))),
-            None => self.in_block(*run.blocks.start()).await.map(Narrowed::Found),
+        if let Some(block) = run.middle(self.first_block) {
+            return Ok(Narrowed::Parts(run.split(block, self.nonces_used(block).await?)));
         }
+        let block = *run.blocks.start();
+        let in_block = match self.sequence {
+            Sequence::Transactions => self.transactions_in(block).await?,
+            Sequence::Operations => self.operations_in(block).await?,
+        };
+        let mut found = ByNonce::new();
+        for sent in in_block {
+            found.insert(sent.nonce, self.read(sent).await?.ok_or_else(|| pruned(block))?);
+        }
+        Ok(Narrowed::Found(found))
     }
 
     /// There may be none: a contract uses nonces without a transaction, and so does an authorisation of EIP-7702.
-    async fn in_block(&self, number: u64) -> Result<ByNonce> {
-        let pruned = || Error::new(ErrorKind::Rpc, format!("the RPC has no transactions of block {number}"));
+    async fn transactions_in(&self, number: u64) -> Result<Vec<SentHash>> {
         let answer =
             self.chain.rpc.raw_request("eth_getBlockByNumber".into(), (U64::from(number), true)).await;
         let block: Option<AnyBlock> = answer.or_fail(ErrorKind::Rpc, "cannot read a block")?;
-        let mut found = ByNonce::new();
-        for transaction in block.ok_or_else(pruned)?.transactions {
-            if transaction.from == Some(self.account)
-                && let Some(nonce) = transaction.nonce
-            {
-                found.insert(nonce.to(), self.receipt(transaction.hash).await?.ok_or_else(pruned)?);
-            }
-        }
-        Ok(found)
+        let all = block.ok_or_else(|| pruned(number))?.transactions.into_iter();
+        let own = all.filter(|transaction| transaction.from == Some(self.account));
+        Ok(own.filter_map(|one| Some(SentHash { nonce: one.nonce?.to(), hash: one.hash })).collect())
+    }
+
+    async fn operations_in(&self, block: u64) -> Result<Vec<SentHash>> {
+        let own = filter::<UserOperationEvent>(ENTRY_POINT, [None, Some(self.account.into_word()), None]);
+        let query = LogQuery { is_in_each_block: true, ..LogQuery::new(own, block..=block) };
+        let events = self.chain.history(&query).await?.events::<UserOperationEvent>()?;
+        // The nonces of the EntryPoint's other sequences have more than 64 bits.
+        let sent = |(event, log): (UserOperationEvent, Log)| {
+            Some(SentHash { nonce: event.nonce.try_into().ok()?, hash: log.transaction_hash? })
+        };
+        Ok(events.into_iter().filter_map(sent).collect())
     }
 
     async fn nonces_used(&self, block: u64) -> Result<u64> {
-        let count = self.chain.rpc.get_transaction_count(self.account).block_id(block.into()).await;
-        count.or_fail(ErrorKind::Rpc, "cannot read the key's nonce")
+        const CANNOT_READ: &str = "cannot read the key's nonce";
+        let rpc = &self.chain.rpc;
+        match self.sequence {
+            Sequence::Transactions => {
+                let count = rpc.get_transaction_count(self.account).block_id(block.into()).await;
+                count.or_fail(ErrorKind::Rpc, CANNOT_READ)
+            }
+            Sequence::Operations => {
+                let call = getNonceCall { sender: self.account, key: U192::ZERO };
+                let request = TransactionRequest::default().to(ENTRY_POINT).input(call.abi_encode().into());
+                let answer =
+                    rpc.call(request).block(block.into()).await.or_fail(ErrorKind::Rpc, CANNOT_READ)?;
+                // The answer is empty in a block from before the EntryPoint's deployment.
+                Ok(getNonceCall::abi_decode_returns(&answer).map_or(0, |count| count.saturating_to()))
+            }
+        }
     }
 
-    async fn receipt(&self, hash: B256) -> Result<Option<PaidTransaction>> {
-        let answer = self.chain.rpc.raw_request("eth_getTransactionReceipt".into(), [hash]).await;
-        let receipt: Option<AnyReceipt> = answer.or_fail(ErrorKind::Rpc, "cannot read a receipt")?;
-        Ok(receipt.map(PaidTransaction::from))
+    /// `None` if the RPC has no receipt.
+    async fn read(&self, sent: SentHash) -> Result<Option<PaidTransaction>> {
+        let Some(receipt) = self.chain.receipt(sent.hash).await? else { return Ok(None) };
+        let paid = match self.sequence {
+            Sequence::Transactions => Some(receipt.transaction(self.account)),
+            Sequence::Operations => {
+                let mut operations = receipt.operations(self.account, self.chain.gas_token()).into_iter();
+                operations.find(|(nonce, _)| *nonce == U256::from(sent.nonce)).map(|(_, operation)| operation)
+            }
+        };
+        let authorised_nonces = self.chain.authorised_nonces(self.account, sent.hash, &receipt).await?;
+        Ok(paid.map(|paid| PaidTransaction { authorised_nonces, ..paid }))
     }
 
     fn save_and_report(&self) {
@@ -261,14 +332,6 @@ impl Search<'_> {
     }
 }
 
-impl From<AnyReceipt> for PaidTransaction {
-    fn from(receipt: AnyReceipt) -> Self {
-        let execution_wei = receipt.gas_used.saturating_mul(receipt.effective_gas_price);
-        let mention = |log: &Log| Some(Mention { contract: log.address(), id: *log.topics().get(1)? });
-        Self {
-            block: receipt.block_number.to(),
-            gas_wei: execution_wei.saturating_add(receipt.l1_fee.unwrap_or_default()),
-            mentions: receipt.logs.iter().filter_map(mention).take(MAX_MENTIONS).collect(),
-        }
-    }
+fn pruned(block: u64) -> Error {
+    Error::new(ErrorKind::Rpc, format!("the RPC has no transactions of block {block}"))
 }

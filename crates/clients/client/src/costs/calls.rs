@@ -5,7 +5,7 @@ use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
 use alloy::primitives::{Address, B256, U256, keccak256};
-use alloy::providers::{DynProvider, Provider as _};
+use alloy::providers::DynProvider;
 use alloy::rpc::types::{Filter, Log};
 use alloy::sol_types::{SolEvent as _, SolValue as _};
 use iono_bindings::IFunctionBook::{
@@ -15,15 +15,12 @@ use iono_bindings::enums::call_kind;
 use iono_bindings::{BudgetKey, FunctionInfo, FunctionVersion};
 
 use super::ledger::{Gap, Label, Ledger, Payment, Service, Subject, Sums};
+use super::own_logs::{MAX_RANGES, Payer};
 use super::window::Window;
-use crate::chain::{BlockRanges, CallContext as _, History, Limit, LogQuery, SentHash, filter};
-use crate::error::{ErrorContext as _, ErrorKind, Result};
+use crate::chain::{BlockRanges, CallContext as _, History, Limit, LogQuery, filter};
+use crate::error::Result;
 
 const BASIS_POINTS: u64 = 10_000;
-/// Only logs have the costs of calls, so their read may be long: a year of two-second blocks in ranges of 1,000.
-const MAX_RANGES: u64 = 20_000;
-/// Up to this number of ranges, budgets are looked for in all blocks.
-const QUICK_RANGES: u64 = 50;
 const CANNOT_READ: &str = "cannot read the functions";
 
 type Book = IFunctionBook::IFunctionBookInstance<DynProvider>;
@@ -46,12 +43,8 @@ struct Function<'a> {
     versions: BTreeMap<B256, FunctionVersion>,
 }
 
-pub(super) async fn add(
-    account: Address,
-    sent: &[SentHash],
-    window: &Window<'_>,
-    ledger: &mut Ledger,
-) -> Result<()> {
+pub(super) async fn add(payer: &Payer, window: &Window<'_>, ledger: &mut Ledger) -> Result<()> {
+    let account = payer.account;
     let Some(address) = window.chain.book.function_book else { return Ok(()) };
     let book = IFunctionBook::new(address, window.chain.rpc.clone());
     // The contract opens its escrow account with the market's first function.
@@ -59,7 +52,7 @@ pub(super) async fn add(
         return Ok(());
     }
     let mut payments = Vec::new();
-    for (id, budgets) in budgets_by_function(&book, account, sent, window, ledger).await? {
+    for (id, budgets) in budgets_by_function(&book, payer, window, ledger).await? {
         let info = book.functionOf(id).call().await.or_call(CANNOT_READ)?;
         let mut function =
             Function { window, book: &book, account, id, info, budgets, versions: BTreeMap::new() };
@@ -75,54 +68,27 @@ pub(super) async fn add(
 /// The contract has no list of a payer's budgets, so its events name them.
 async fn budgets_by_function(
     book: &Book,
-    payer: Address,
-    sent: &[SentHash],
+    payer: &Payer,
     window: &Window<'_>,
     ledger: &mut Ledger,
 ) -> Result<BTreeMap<B256, Budgets>> {
     let mut functions = BTreeMap::<B256, Budgets>::new();
-    for name in book.namesOf(payer).call().await.or_call(CANNOT_READ)? {
-        functions.entry(keccak256((payer, name).abi_encode())).or_default();
+    let account = payer.account;
+    for name in book.namesOf(account).call().await.or_call(CANNOT_READ)? {
+        functions.entry(keccak256((account, name).abi_encode())).or_default();
     }
-    let wanted = filter::<BudgetChanged>(*book.address(), [None, Some(payer.into_word()), None]);
-    let all_blocks = window.chain.book.start_block..=window.head;
-    let quick =
-        LogQuery { limit: Limit::IfWithin(QUICK_RANGES), ..LogQuery::new(wanted.clone(), all_blocks) };
-    let mut changes = window.chain.history(&quick).await?;
+    let wanted = filter::<BudgetChanged>(*book.address(), [None, Some(account.into_word()), None]);
+    let changes = payer.own_logs(wanted, window).await?;
     if !changes.is_complete {
-        let blocks = blocks_with_deposits(*book.address(), payer, sent, window).await?;
-        changes = read_logs(window, wanted, blocks, ledger).await?;
+        ledger.gaps.insert(Gap::Calls);
     }
     for (change, _) in changes.events::<BudgetChanged>()? {
-        let key = BudgetKey { id: change.id, payer, caller: change.caller, kind: change.kind };
+        let key = BudgetKey { id: change.id, payer: account, caller: change.caller, kind: change.kind };
         let budgets = functions.entry(change.id).or_default();
         budgets.ids.insert(keccak256(key.abi_encode()));
         budgets.pays_requests |= change.kind == call_kind::REQUEST;
     }
     Ok(functions)
-}
-
-/// The blocks in which an account can have paid into a budget: those of its transactions with the book, if all its
-/// transactions are known. So an account that has never used a function reads no logs for them.
-async fn blocks_with_deposits(
-    book: Address,
-    account: Address,
-    sent: &[SentHash],
-    window: &Window<'_>,
-) -> Result<BlockRanges> {
-    let chain = window.chain;
-    let all_blocks = chain.book.start_block..=window.head;
-    // An account with code also acts in the transactions of others.
-    let code = chain.rpc.get_code_at(account).await.or_fail(ErrorKind::Rpc, "cannot read the account")?;
-    if !code.is_empty() {
-        return Ok(all_blocks.into());
-    }
-    let mut transactions = chain.transactions_of(account, all_blocks.clone(), sent).await?;
-    if transactions.missing > 0 {
-        return Ok(all_blocks.into());
-    }
-    transactions.found.retain(|one| one.mentions.iter().any(|mention| mention.contract == book));
-    Ok(transactions.found.iter().map(|one| one.block).collect())
 }
 
 async fn read_logs(

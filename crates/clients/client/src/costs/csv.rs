@@ -4,7 +4,7 @@
 use super::report::{CostReport, CostRow};
 use crate::amount::Amount;
 
-const HEADER: &str = "day,service,name,token,usage,fees,total,gas\n";
+const HEADER: &str = "day,service,name,token,usage,fees,total,gas,gas_in_token,gas_dollars,total_dollars\n";
 const MONTHS: [&str; 12] = [
     "january",
     "february",
@@ -39,6 +39,9 @@ fn line(row: &CostRow) -> String {
         row.fees.as_ref().map(Amount::plain),
         row.total.as_ref().map(Amount::plain),
         Some(row.gas.plain()),
+        row.gas_in_token.as_ref().map(Amount::plain),
+        Some(row.gas_dollars.plain()),
+        Some(row.total_dollars.plain()),
     ];
     cells.map(Option::unwrap_or_default).join(",") + "\n"
 }

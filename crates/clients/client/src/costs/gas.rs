@@ -1,48 +1,201 @@
-//! The gas of an account's transactions. Each counts for the first of the account's subjects that its logs mention.
+//! The gas of an account and of the signers of its spending keys. A transaction counts for the first of the account's
+//! subjects that its logs mention.
 
-use alloy::primitives::{Address, U256};
-use iono_bindings::AddressBook;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeSet;
+
+use alloy::primitives::{Address, B256, U256};
+use iono_bindings::IERC20;
 
 use super::funds::Funds;
+use super::keys::{self, Signers};
 use super::ledger::{Gap, Label, Ledger, Payment, Service, Subject, Sums};
+use super::own_logs::Payer;
 use super::window::Window;
-use crate::chain::{Mention, SentHash};
-use crate::error::Result;
+use crate::chain::{CallContext as _, Chain, Mention, PaidTransaction, creation_blocks};
+use crate::client::Client;
+use crate::error::{Error, ErrorKind, Result};
+use crate::leases::many_order_words;
+use crate::spending_keys::SpendingKey;
+use crate::token::ether;
+use crate::whole_price::Gas;
 
+/// A signer that sends its gas money back keeps the margin of that transfer, which is below this multiple of its cost.
+const MAX_REST_MULTIPLE: u64 = 20;
+
+/// What the account's transactions can be about.
+pub(super) struct Purposes<'a> {
+    pub(super) window: &'a Window<'a>,
+    pub(super) funds: &'a Funds,
+    pub(super) keys: &'a [SpendingKey],
+    pub(super) signers: &'a Signers,
+}
+
+/// Adds the gas of the owner and of its signers.
 pub(super) async fn add(
-    account: Address,
-    sent: &[SentHash],
-    funds: &Funds,
-    window: &Window<'_>,
+    client: &Client,
+    owner: &Payer,
+    purposes: &Purposes<'_>,
     ledger: &mut Ledger,
 ) -> Result<()> {
-    let transactions = window.chain.transactions_of(account, window.blocks(), sent).await?;
-    if transactions.missing > 0 {
-        ledger.gaps.insert(Gap::Gas { transactions: transactions.missing });
-    }
+    let window = purposes.window;
+    let chain = window.chain;
     ledger.open(Subject::Account, Label { service: Service::Account, name: None, token: None });
+    let own = chain.transactions_of(owner.account, window.blocks(), &owner.notes).await?;
+    let mut missing = own.missing_with_gas;
     let mut payments = Vec::new();
-    for transaction in transactions.found {
-        let mut subjects =
-            transaction.mentions.iter().filter_map(|mention| subject_of(mention, &window.chain.book, funds));
-        let subject = subjects.find(|subject| ledger.is_open(*subject)).unwrap_or(Subject::Account);
-        let sums = Sums { gas_wei: transaction.gas_wei, ..Sums::default() };
+    for transaction in &own.found {
+        let subject = purposes.subject_of(transaction, ledger).unwrap_or(Subject::Account);
+        let sums = Sums { gas: transaction.gas(), ..Sums::default() };
         payments.push(Payment { block: transaction.block, subject, sums });
+    }
+
+    for (&account, signer) in &purposes.signers.by_account {
+        let blocks = window.first_block.max(signer.first_block)..=window.last_block;
+        let sent = chain.transactions_of(account, blocks, &Payer::new(client, account).notes).await?;
+        missing += sent.missing_with_gas;
+        let key = Subject::Key(signer.key);
+        for transaction in &sent.found {
+            let unnamed = || is_errand_for(owner.account, transaction).then_some(key);
+            if let Some(subject) = purposes.subject_of(transaction, ledger).or_else(unnamed) {
+                payments.push(Payment {
+                    block: transaction.block,
+                    subject,
+                    sums: of_signer(transaction.gas()),
+                });
+            }
+        }
+        if let Some(last) = sent.found.last().filter(|last| last.recipient == Some(owner.account)) {
+            let rest = stranded_rest(balances(chain, account).await?, last.gas());
+            payments.push(Payment { block: last.block, subject: key, sums: of_signer(rest) });
+        }
+    }
+    if missing > 0 {
+        ledger.gaps.insert(Gap::Gas { transactions: missing });
+    }
+    if !purposes.signers.is_complete {
+        ledger.gaps.insert(Gap::Signers);
     }
     window.book(payments, ledger).await
 }
 
-fn subject_of(mention: &Mention, book: &AddressBook, funds: &Funds) -> Option<Subject> {
-    let Mention { contract, id } = *mention;
-    if contract == book.order_book || contract == book.lease_book {
-        Some(Subject::Lease(U256::from_be_bytes(id.0).saturating_to()))
-    } else if Some(contract) == book.function_book {
-        Some(Subject::Function(id))
-    } else if Some(contract) == book.usage_book {
-        Some(Subject::Fund(id))
-    } else if contract == book.escrow {
-        funds.get(&id).map(|fund| Subject::Fund(fund.id))
-    } else {
-        None
+fn of_signer(gas: Gas) -> Sums {
+    Sums { gas, signers_wei: gas.wei, ..Sums::default() }
+}
+
+/// Whether a signer's transaction is the owner's cost although it mentions nothing of the owner's: it has returned the
+/// gas money, or has had no effect. A signer may be a person's own key, whose other transactions are not the owner's.
+fn is_errand_for(owner: Address, transaction: &PaidTransaction) -> bool {
+    match transaction.recipient {
+        Some(recipient) => recipient == owner,
+        None => transaction.mentions.is_empty(),
+    }
+}
+
+/// What a signer has kept after it sent its gas money back, if that is not worth another transfer. The owner has lost it.
+fn stranded_rest(held: Gas, transfer_cost: Gas) -> Gas {
+    let if_small = |held: U256, cost: U256| {
+        if held <= cost.saturating_mul(U256::from(MAX_REST_MULTIPLE)) { held } else { U256::ZERO }
+    };
+    Gas {
+        wei: if_small(held.wei, transfer_cost.wei),
+        token_units: if_small(held.token_units, transfer_cost.token_units),
+    }
+}
+
+/// What an account holds for gas.
+async fn balances(chain: &Chain, account: Address) -> Result<Gas> {
+    let token_units = match chain.gas_token() {
+        Some(token) => {
+            let balance = IERC20::new(token, &chain.rpc).balanceOf(account).call().await;
+            balance.or_call("cannot read a signer's balance")?
+        }
+        None => U256::ZERO,
+    };
+    Ok(Gas { wei: ether(chain, account).await?, token_units })
+}
+
+impl Purposes<'_> {
+    fn subject_of(&self, transaction: &PaidTransaction, ledger: &Ledger) -> Option<Subject> {
+        let mentioned = transaction.mentions.iter().filter_map(|mention| self.subject_in(mention));
+        let funded = transaction.recipient.and_then(|recipient| self.signers.by_account.get(&recipient));
+        let subjects = mentioned.chain(funded.map(|signer| Subject::Key(signer.key)));
+        // A call that goes through a key is about the lease.
+        subjects
+            .filter(|subject| ledger.is_open(*subject))
+            .min_by_key(|subject| matches!(subject, Subject::Key(_)))
+    }
+
+    fn subject_in(&self, mention: &Mention) -> Option<Subject> {
+        let Mention { contract, id } = *mention;
+        let chain = self.window.chain;
+        if let Some(lease) = lease_in(mention, chain) {
+            Some(Subject::Lease(lease))
+        } else if Some(contract) == chain.book.function_book {
+            Some(Subject::Function(id))
+        } else if Some(contract) == chain.book.usage_book {
+            Some(Subject::Fund(id))
+        } else if contract == chain.book.escrow {
+            self.holder_of_wallet(id)
+        } else {
+            self.keys.iter().any(|key| key.contract() == contract).then_some(Subject::Key(contract))
+        }
+    }
+
+    fn holder_of_wallet(&self, wallet: B256) -> Option<Subject> {
+        let key = self.keys.iter().find(|key| B256::from(U256::from(key.wallet())) == wallet);
+        let fund = self.funds.get(&wallet).map(|fund| Subject::Fund(fund.id));
+        fund.or(key.map(|key| Subject::Key(key.contract())))
+    }
+}
+
+fn lease_in(mention: &Mention, chain: &Chain) -> Option<u64> {
+    let is_of_lease = [chain.book.order_book, chain.book.lease_book].contains(&mention.contract);
+    is_of_lease.then(|| U256::from_be_bytes(mention.id.0).saturating_to())
+}
+
+impl Client {
+    /// The gas that the account and its signers have paid for some orders and their leases, as [`Client::costs`] counts
+    /// it. It is an error if some of their transactions since the first order cannot be found.
+    pub async fn gas_of_leases(&self, leases: &[u64]) -> Result<Gas> {
+        let chain = self.chain();
+        let orders = many_order_words(chain, leases.to_vec()).await?;
+        let first_block = orders.iter().map(|(_, words)| *creation_blocks(words).start()).min();
+        let Some(first_block) = first_block else { return Ok(Gas::default()) };
+        let wallets = orders.iter().map(|(_, words)| words.wallet).collect();
+        let leases: BTreeSet<u64> = leases.iter().copied().collect();
+
+        let mut gas = Gas::default();
+        for payer in Box::pin(self.payers_for(wallets)).await? {
+            let sent = chain.transactions_of(payer.account, first_block..=u64::MAX, &payer.notes).await?;
+            if sent.missing_with_gas > 0 {
+                return Err(Error::new(ErrorKind::Rpc, Gap::Gas { transactions: sent.missing_with_gas }));
+            }
+            for transaction in sent.found {
+                let mut mentioned =
+                    transaction.mentions.iter().filter_map(|mention| lease_in(mention, chain));
+                if mentioned.any(|lease| leases.contains(&lease)) {
+                    gas += transaction.gas();
+                }
+            }
+        }
+        Ok(gas)
+    }
+
+    /// The account, and the signers of those of its spending keys that own these escrow accounts.
+    async fn payers_for(&self, wallets: BTreeSet<u64>) -> Result<Vec<Payer>> {
+        let owner = Payer::new(self, self.address().await?);
+        let mut paying_keys = Vec::new();
+        for wallet in wallets {
+            paying_keys.extend(self.spending_key_of(wallet).await?);
+        }
+        let signers = keys::signers(&owner, &paying_keys, &Window::whole(self.chain()).await?).await?;
+        if !signers.is_complete {
+            return Err(Error::new(ErrorKind::Rpc, Gap::Signers));
+        }
+        let signers = signers.by_account.into_keys().map(|account| Payer::new(self, account));
+        Ok(std::iter::once(owner).chain(signers).collect())
     }
 }

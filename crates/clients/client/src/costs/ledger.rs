@@ -4,11 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::ops::AddAssign;
 
-use alloy::primitives::{B256, U256};
+use alloy::primitives::{Address, B256, U256};
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::day::Day;
+use crate::whole_price::Gas;
 
 /// The kind of thing that was paid for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
@@ -16,7 +17,7 @@ use super::day::Day;
 #[non_exhaustive]
 #[schemars(rename = "CostKind")]
 pub enum Service {
-    /// A lease that belongs to no job or function.
+    /// A lease that belongs to no job, service or function.
     Lease,
     /// The leases of a job.
     Job,
@@ -28,6 +29,10 @@ pub enum Service {
     Function,
     /// The gas of all other transactions, such as deposits, approvals and those that reverted.
     Account,
+    /// The leases of a service, and the gas of its controller.
+    Service,
+    /// The gas for keeping a spending key, which belongs to none of its leases.
+    SpendingKey,
 }
 
 impl fmt::Display for Service {
@@ -39,6 +44,8 @@ impl fmt::Display for Service {
             Self::Vpn => "vpn",
             Self::Function => "function",
             Self::Account => "account",
+            Self::Service => "service",
+            Self::SpendingKey => "spending_key",
         })
     }
 }
@@ -62,6 +69,8 @@ pub enum Gap {
         /// Their number at most.
         transactions: u64,
     },
+    /// The gas of former signers of spending keys is missing.
+    Signers,
 }
 
 impl fmt::Display for Gap {
@@ -77,9 +86,12 @@ impl fmt::Display for Gap {
             Self::Calls => write!(f, "payments for calls of functions may be missing or wrong, {NO_LOGS}"),
             Self::Gas { transactions } => write!(
                 f,
-                "the gas of up to {transactions} of the key's transactions is missing, since this computer has no \
+                "the gas of up to {transactions} transactions of your keys is missing, since this computer has no \
                  note of them: name an archive node with --rpc"
             ),
+            Self::Signers => {
+                write!(f, "the gas of former signers of spending keys may be missing, {NO_LOGS}")
+            }
         }
     }
 }
@@ -90,6 +102,8 @@ pub(super) enum Subject {
     Lease(u64),
     Fund(B256),
     Function(B256),
+    /// A spending key, by its contract.
+    Key(Address),
     Account,
 }
 
@@ -109,7 +123,9 @@ pub(super) struct Sums {
     pub(super) fees: U256,
     /// The part of usage and fees that leases still hold.
     pub(super) unsettled: U256,
-    pub(super) gas_wei: U256,
+    pub(super) gas: Gas,
+    /// The part of the gas in ether that signers have paid.
+    pub(super) signers_wei: U256,
 }
 
 impl AddAssign for Sums {
@@ -117,7 +133,8 @@ impl AddAssign for Sums {
         self.usage += other.usage;
         self.fees += other.fees;
         self.unsettled += other.unsettled;
-        self.gas_wei += other.gas_wei;
+        self.gas += other.gas;
+        self.signers_wei += other.signers_wei;
     }
 }
 

@@ -22,6 +22,7 @@ use crate::funds::holdings::{lock_of, orders_of};
 use crate::leases::{
     MAX_ROUNDING, MAX_SETTLEMENT_RANGES, billed_until, earliest_lease_block, many_order_words, unsettled_rent,
 };
+use crate::spending_keys::SpendingKey;
 
 const BASIS_POINTS: u64 = 10_000;
 /// Smallest units that one settlement can round away: one of the price, and one of the fee.
@@ -175,6 +176,7 @@ impl Rentals {
 pub(super) async fn add(
     client: &Client,
     rentals: Rentals,
+    keys: &[SpendingKey],
     window: &Window<'_>,
     ledger: &mut Ledger,
 ) -> Result<()> {
@@ -190,7 +192,10 @@ pub(super) async fn add(
     let records = client.records().await?.into_iter();
     let mut names: BTreeMap<_, _> = records.filter_map(|record| record.order.zip(record.name)).collect();
     for (order, words) in &orders {
-        let name = names.remove(order).unwrap_or_else(|| format!("lease {order}"));
+        // Only the signer's machine has the names of its leases, and the owner has named the key.
+        let key = keys.iter().find(|key| key.wallet() == words.wallet && !key.is_renewal_key());
+        let name = names.remove(order).or_else(|| key.map(|key| key.name().to_owned()));
+        let name = name.unwrap_or_else(|| format!("lease {order}"));
         let label = Label { service: Service::Lease, name: Some(name), token: Some(words.token) };
         ledger.open(Subject::Lease(*order), label);
     }

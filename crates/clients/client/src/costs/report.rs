@@ -9,8 +9,10 @@ use serde::Serialize;
 use super::day::Day;
 use super::ledger::{Gap, Ledger, Service, Sums};
 use crate::amount::Amount;
+use crate::dollar_rates::DollarRates;
 use crate::error::Result;
-use crate::token::Tokens;
+use crate::token::{Token, Tokens};
+use crate::whole_price::{Dollars, EtherPrice, Gas};
 
 const ETHER_DECIMALS: u8 = 18;
 
@@ -37,10 +39,34 @@ pub struct CostReport {
     pub rows: Vec<CostRow>,
     /// The sum of the rows for each token.
     pub totals: Vec<CostTotal>,
-    /// The gas of all rows, in ether.
+    /// The gas of all rows, as far as it was paid in ether.
     pub gas: Amount,
+    /// The part of that gas which the signers of spending keys and services have paid.
+    pub signers_gas: Amount,
+    /// The symbol of the token that the market's paymaster takes for gas, if it has one.
+    pub gas_token: Option<String>,
+    /// The gas of all rows, as far as it was paid in that token. It is no part of `totals`.
+    pub gas_in_token: Option<Amount>,
+    /// Everything together, at the present prices.
+    pub dollars: CostDollars,
+    /// The price at which gas in ether has counted.
+    pub ether_price: EtherPrice,
     /// What the RPC could not give exactly.
     pub gaps: Vec<Gap>,
+}
+
+/// All costs in dollars.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+#[non_exhaustive]
+pub struct CostDollars {
+    /// Usage, fees and gas.
+    pub total: Dollars,
+    /// The usage in all tokens.
+    pub usage: Dollars,
+    /// The fees in all tokens.
+    pub fees: Dollars,
+    /// The gas of all keys, whether it was paid in ether or to the paymaster.
+    pub gas: Dollars,
 }
 
 /// Some costs in one token. Day, service and name are `None` unless the rows are grouped by them.
@@ -61,8 +87,14 @@ pub struct CostRow {
     pub fees: Option<Amount>,
     /// Usage and fees.
     pub total: Option<Amount>,
-    /// The gas, in ether.
+    /// The gas that was paid in ether.
     pub gas: Amount,
+    /// The gas that was paid in the report's `gas_token`.
+    pub gas_in_token: Option<Amount>,
+    /// Both kinds of gas, in dollars.
+    pub gas_dollars: Dollars,
+    /// Usage, fees and gas, in dollars.
+    pub total_dollars: Dollars,
 }
 
 /// All costs in one token.
@@ -90,9 +122,11 @@ struct RowKey<'a> {
 }
 
 impl CostReport {
-    pub(super) fn new(ledger: &Ledger, tokens: &Tokens, grouping: Grouping) -> Result<Self> {
+    pub(super) fn new(ledger: &Ledger, rates: &DollarRates, grouping: Grouping) -> Result<Self> {
         let mut rows = BTreeMap::<RowKey<'_>, Sums>::new();
-        let mut totals = BTreeMap::<u16, Sums>::new();
+        let mut by_token = BTreeMap::<u16, Sums>::new();
+        let mut gas = Gas::default();
+        let mut signers_wei = U256::ZERO;
         for entry in ledger.entries() {
             let key = RowKey {
                 day: entry.day.filter(|_| grouping.by_day),
@@ -102,23 +136,36 @@ impl CostReport {
             };
             *rows.entry(key).or_default() += entry.sums;
             if let Some(token) = entry.label.token {
-                *totals.entry(token).or_default() += entry.sums;
+                *by_token.entry(token).or_default() += entry.sums;
             }
+            gas += entry.sums.gas;
+            signers_wei += entry.sums.signers_wei;
         }
+        let tokens = &rates.tokens;
         Ok(Self {
             since: ledger.since,
             until: ledger.until,
-            rows: rows.iter().map(|(key, sums)| row(key, sums, tokens)).collect::<Result<_>>()?,
-            totals: totals.iter().map(|(token, sums)| total(*token, sums, tokens)).collect::<Result<_>>()?,
-            gas: ether(rows.values().map(|sums| sums.gas_wei).sum()),
+            rows: rows.iter().map(|(key, sums)| row(key, sums, rates)).collect::<Result<_>>()?,
+            totals: by_token
+                .iter()
+                .map(|(token, sums)| total(*token, sums, tokens))
+                .collect::<Result<_>>()?,
+            gas: ether(gas.wei),
+            signers_gas: ether(signers_wei),
+            gas_token: rates.gas_token.as_ref().map(|token| token.symbol.clone()),
+            gas_in_token: gas_in_token(gas, rates),
+            dollars: in_dollars(&by_token, gas, rates)?,
+            ether_price: rates.ether_price,
             gaps: ledger.gaps.iter().copied().collect(),
         })
     }
 }
 
-fn row(key: &RowKey<'_>, sums: &Sums, tokens: &Tokens) -> Result<CostRow> {
-    let token = key.token.map(|id| tokens.by_id(id)).transpose()?;
+fn row(key: &RowKey<'_>, sums: &Sums, rates: &DollarRates) -> Result<CostRow> {
+    let token = key.token.map(|id| rates.tokens.by_id(id)).transpose()?;
     let amount = |units| token.map(|token| token.amount(units));
+    let total_units = sums.usage + sums.fees;
+    let gas_dollars = rates.of_gas(sums.gas);
     Ok(CostRow {
         day: key.day,
         service: key.service,
@@ -126,8 +173,11 @@ fn row(key: &RowKey<'_>, sums: &Sums, tokens: &Tokens) -> Result<CostRow> {
         token: token.map(|token| token.symbol.clone()),
         usage: amount(sums.usage),
         fees: amount(sums.fees),
-        total: amount(sums.usage + sums.fees),
-        gas: ether(sums.gas_wei),
+        total: amount(total_units),
+        gas: ether(sums.gas.wei),
+        gas_in_token: gas_in_token(sums.gas, rates),
+        gas_dollars,
+        total_dollars: token.map(|token| worth(token, total_units)).unwrap_or_default() + gas_dollars,
     })
 }
 
@@ -140,6 +190,26 @@ fn total(token: u16, sums: &Sums, tokens: &Tokens) -> Result<CostTotal> {
         total: token.amount(sums.usage + sums.fees),
         unsettled: token.amount(sums.unsettled),
     })
+}
+
+fn in_dollars(by_token: &BTreeMap<u16, Sums>, gas: Gas, rates: &DollarRates) -> Result<CostDollars> {
+    let mut usage = Dollars::default();
+    let mut fees = Dollars::default();
+    for (id, sums) in by_token {
+        let token = rates.tokens.by_id(*id)?;
+        usage = usage + worth(token, sums.usage);
+        fees = fees + worth(token, sums.fees);
+    }
+    let gas = rates.of_gas(gas);
+    Ok(CostDollars { total: usage + fees + gas, usage, fees, gas })
+}
+
+fn worth(token: &Token, units: U256) -> Dollars {
+    Dollars::of(&token.amount(units), token.price)
+}
+
+fn gas_in_token(gas: Gas, rates: &DollarRates) -> Option<Amount> {
+    rates.gas_token.as_ref().map(|token| token.amount(gas.token_units))
 }
 
 fn ether(wei: U256) -> Amount {

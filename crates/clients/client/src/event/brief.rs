@@ -4,7 +4,6 @@
 mod tests;
 
 use super::Event;
-use crate::time::format_span;
 
 impl Event {
     /// The sentence without blocks, hashes, single fees and small deposits; `None` if the event tells nothing else.
@@ -16,10 +15,8 @@ impl Event {
             Self::ImageNotInspected { .. } => None,
             // A price in dollars that is paid in a dollar token stays the same number.
             Self::PriceConverted { from, to } if from.rate == to.rate => None,
-            Self::OrderPriced { cost, rate, seconds } => {
-                let span = format_span((*seconds).into());
-                Some(format!("costs at most {} with fees ({rate} for {span})", cost.reserve))
-            }
+            // `CostAnnounced` has the total.
+            Self::OrderPriced { .. } => None,
             Self::Ordered { order, .. } => Some(format!("order {order} is placed")),
             Self::Bidding { bids, .. } => Some(format!("waiting for bids ({bids} so far)")),
             Self::Matching { .. } | Self::Resolving => Some("choosing the provider".to_owned()),

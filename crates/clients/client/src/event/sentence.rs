@@ -142,13 +142,14 @@ impl fmt::Display for Event {
             Self::AskingStatus => write!(f, "asking the providers"),
             Self::OrderPriced { cost, rate, seconds } => write!(
                 f,
-                "costs at most {} ({rate} for {}), {} payer's fee and {} match fee: {} are reserved",
+                "{} for rent ({rate} for {}), {} payer's fee and {} match fee: {} are reserved",
                 cost.max_cost,
                 time::format_span((*seconds).into()),
                 cost.payer_fee,
                 cost.match_fee,
                 cost.reserve
             ),
+            Self::CostAnnounced { price, scope } => write!(f, "costs at most {price} for {scope}"),
             Self::Depositing { amount, wallet, reason } => write!(
                 f,
                 "deposits {amount} into {}: {reason}",
@@ -237,6 +238,16 @@ impl fmt::Display for Event {
                 write!(f, "escrow account {wallet} lacks {amount}: deposited first")
             }
             Self::EtherGiven { account } => write!(f, "gave {account} one ether for gas"),
+            Self::Delegating { account } => write!(
+                f,
+                "{account} has no ether, so a paymaster pays its gas. For that the account is delegated to the standard \
+                 code at {}, which obeys only your key; `iono wallet revoke-delegation` undoes that",
+                iono_bindings::account_abstraction::ACCOUNT_CODE
+            ),
+            Self::GasRunsLow { account, held } => write!(
+                f,
+                "{account} has only {held} left for gas, which escrow never pays: withdraw or send some to it while it can"
+            ),
             Self::RewardsRemain { provider } => {
                 write!(f, "provider {provider} has more eras than one claim covers: claim again")
             }

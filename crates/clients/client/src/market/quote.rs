@@ -21,6 +21,8 @@ use crate::offers::{self, Offers, ProviderOffer};
 use crate::prices::{BidPrices, PriceRange, dollars, per_hour};
 use crate::providers::Provider;
 use crate::screening::Screening;
+use crate::spending_keys::LEASE_GAS;
+use crate::whole_price::WholePrice;
 
 /// What a quote sets beside its manifest.
 #[derive(Debug, Clone)]
@@ -89,6 +91,8 @@ pub struct QuoteWithGas {
     /// What providers publish, also if there are recent bids; `None` if they add no gas. Gas had another price at the
     /// time of each bid, so the bids alone say little about a rent of cents.
     pub current_price_lists: Option<PriceLists>,
+    /// The reserve with the tenant's own gas for ordering and closing.
+    pub whole_price: WholePrice,
 }
 
 /// Prices by recent bids.
@@ -136,6 +140,15 @@ impl Client {
         manifest.warn(self, &deployment.warnings);
         manifest.warn(self, &deployment.unavailable);
         self.estimate(manifest, &deployment, options).await
+    }
+
+    /// What an order of a manifest would reserve, and so the most that it can cost with fees. It asks no provider.
+    pub async fn order_reserve(&self, manifest: &Manifest, price: &Price) -> Result<Amount> {
+        let deployment = manifest.ordered_for(price.duration).parse()?;
+        let tokens = self.tokens_at_feed_prices().await?;
+        let draft =
+            OrderDraft::new(&deployment, &tokens, self.default_token(), price, None, ProviderFilter::Anyone)?;
+        Ok(draft.token.amount(draft.cost(self.chain()).await?.reserve))
     }
 
     pub(crate) async fn estimate(
@@ -200,7 +213,8 @@ impl Client {
             providers,
             unavailable: deployment.unavailable.clone(),
         };
-        Ok(QuoteWithGas { quote, provider_gas_dollars: gas_dollars, current_price_lists })
+        let whole_price = self.highest_price(quote.reserve.clone(), LEASE_GAS).await?;
+        Ok(QuoteWithGas { quote, provider_gas_dollars: gas_dollars, current_price_lists, whole_price })
     }
 }
 

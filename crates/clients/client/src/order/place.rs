@@ -16,7 +16,9 @@ use super::direct::DirectPolicy;
 use super::features::{self, Needs, Wanted};
 use super::funding::{Funds, Payer, explain_needed};
 use super::pending::{PendingOrder, Placement};
+use crate::account::Nonce;
 use crate::allowance;
+use crate::chain::GasUse;
 use crate::client::Client;
 use crate::draft::{Cost, OrderDraft, Price, ProviderFilter};
 use crate::error::{Error, ErrorContext, ErrorKind, Result};
@@ -28,12 +30,18 @@ use crate::key_facts::GroupClaim;
 use crate::manifest::Manifest;
 use crate::permit::SignedPermit;
 use crate::screening::Screening;
-use crate::spending_keys::{SpendingKey, route};
+use crate::spending_keys::{LEASE_GAS, SpendingKey, route};
+use crate::step::ORDERING;
 use crate::store::DeploymentRecord;
+use crate::time::format_span;
 use crate::tx::{Sender, Step, StepReceipt};
+use crate::whole_price::WholePrice;
 
 /// Attempts when another operation of the same key moves funds in the meantime.
 const MAX_ATTEMPTS: u32 = 5;
+
+/// What a renewing lease needs, rounded up: that of any lease, its spending key, two deposits and its mark.
+const RENEWING_LEASE_GAS: GasUse = GasUse { transactions: 7, gas: 900_000, new_slots: 25 };
 
 /// How long to wait for pending transactions of other operations.
 const PENDING_TIMEOUT: Duration = Duration::from_secs(60);
@@ -176,8 +184,8 @@ impl Client {
 struct Progress {
     /// Whether the order was given to the account. An RPC can refuse a transaction and still forward it.
     is_offered: bool,
-    /// The nonce of the last transaction that the RPC accepted.
-    nonce: Option<u64>,
+    /// The nonce with which it was last sent.
+    nonce: Option<Nonce>,
 }
 
 impl PendingOrder {
@@ -218,11 +226,13 @@ impl PendingOrder {
         payer: &Payer,
         progress: &mut Progress,
     ) -> Result<(u64, u64)> {
+        let gas = if self.renewal_plan.is_some() { RENEWING_LEASE_GAS } else { LEASE_GAS };
+        let price = self.client.highest_price(draft.token.amount(cost.reserve), gas).await?;
         let (mut funds, start) =
             tokio::try_join!(payer.funds(&self.client, &draft.token), Checkpoint::read(self.client.chain()))?;
         let mut attempts = 1;
         loop {
-            let failure = match self.send_order(draft, cost, payer, funds, progress).await {
+            let failure = match self.send_order(draft, cost, &price, payer, funds, progress).await {
                 Ok(sent) => {
                     let created = sent
                         .event::<IOrderBook::OrderCreated>()
@@ -283,6 +293,7 @@ impl PendingOrder {
         &mut self,
         draft: &OrderDraft,
         cost: &Cost,
+        price: &WholePrice,
         payer: &Payer,
         funds: Funds,
         progress: &mut Progress,
@@ -298,6 +309,8 @@ impl PendingOrder {
         };
         self.cost = Some(amounts.clone());
         let (rate, seconds) = (token.hourly(draft.rate), draft.duration);
+        let scope = format!("{} at {rate}", format_span(seconds.into()));
+        self.client.emit(Event::CostAnnounced { price: Box::new(price.clone()), scope });
         self.client.emit(Event::OrderPriced { cost: Box::new(amounts), rate, seconds });
         if !missing.is_zero() {
             let (amount, wallet) = (token.amount(missing), (funds.wallet != 0).then_some(funds.wallet));
@@ -319,9 +332,7 @@ impl PendingOrder {
         }
         self.client.store().save_deployment(&self.record).await?;
         progress.is_offered = true;
-        let sent = sender.submit(&step).await?;
-        progress.nonce = Some(sent.nonce);
-        sender.wait_for_receipt(&step, sent).await
+        sender.execute(&step, &mut progress.nonce).await
     }
 
     /// A key takes no deposit with an order, so what is missing goes in first.
@@ -341,10 +352,10 @@ impl PendingOrder {
         let spec = draft.spec(self.record.hash);
         let Some(GroupClaim { group, controller, .. }) = self.client.group_claim else {
             let call = IOrderBook::createOrderCall { terms, spec };
-            return Ok(route(Some(key), Step::new("create_order", "order", chain.book.order_book, &call)));
+            return Ok(route(Some(key), Step::new("create_order", ORDERING, chain.book.order_book, &call)));
         };
         let call = ISpendingKey::createOrderInCall { group, controller, terms, spec };
-        Ok(Step::new("create_order", "order", key.contract(), &call))
+        Ok(Step::new("create_order", ORDERING, key.contract(), &call))
     }
 
     async fn step_of_account(
@@ -359,7 +370,7 @@ impl PendingOrder {
         let spec = draft.spec(self.record.hash);
         Ok(if missing.is_zero() {
             let call = IOrderBook::createOrderCall { terms, spec };
-            Step::new("create_order", "order", chain.book.order_book, &call)
+            Step::new("create_order", ORDERING, chain.book.order_book, &call)
         } else {
             let (escrow, sent) = (chain.book.escrow, &mut self.receipts);
             let permit =
@@ -376,7 +387,7 @@ impl PendingOrder {
                 r: permit.r,
                 s: permit.s,
             };
-            Step::new("permit_and_create", "order", chain.book.order_book, &call)
+            Step::new("permit_and_create", ORDERING, chain.book.order_book, &call)
         })
     }
 }

@@ -25,16 +25,15 @@ pub(super) async fn needs_first_format(rollout: &Rollout<'_>) -> Result<bool> {
     }
     let mut plan = rollout.plan.clone();
     plan.definition.base.format = FORMAT;
-    let Some(providers) = providers_for(&Rollout { plan: &plan, ..*rollout }).await? else {
-        return Ok(false);
-    };
+    let in_first_format = Rollout::new(function, &plan, rollout.options, rollout.payer);
+    let Some(providers) = providers_for(&in_first_format).await? else { return Ok(false) };
     // A provider that has only missed the first question is no reason for a choice that lasts.
     has_outdated_provider(function, &providers).await
 }
 
 /// Providers that could take all nodes; `None` if there are too few.
 async fn providers_for(rollout: &Rollout<'_>) -> Result<Option<Vec<u32>>> {
-    let Rollout { function, plan, options, payer } = rollout;
+    let Rollout { function, plan, options, payer, .. } = rollout;
     let nodes = plan.secrets.len();
     match draw_providers(function, plan, nodes, &options.replace, &options.providers, payer.renews).await {
         Ok(bidders) => Ok(Some(bidders.concat())),

@@ -6,12 +6,13 @@ use futures::future::join_all;
 use iono_bindings::LeaseWords;
 use iono_client::keeper::{LeaseKeeper, Workload};
 use iono_client::leases::lease_words;
-use iono_client::order::{Price, ProviderFilter};
+use iono_client::order::ProviderFilter;
 use iono_client::providers::Provider;
 use iono_client::store::DeploymentRecord;
 use iono_client::{Client, Error, ErrorKind, Event, OrderOptions, Result};
 use iono_primitives::LeaseState;
 
+use super::announcement::{Extension, Spending};
 use super::secrets::{Place, own_secrets, place_of, stays_with};
 use super::{Rollout, start};
 use crate::backing::{Pledge, risks_stake};
@@ -38,6 +39,8 @@ struct Rented {
 struct Fitting {
     /// The lease that each node keeps.
     nodes: Vec<Option<Rented>>,
+    /// What pays the kept leases for the wanted time.
+    extensions: Vec<Extension>,
     /// Those that are to be replaced only because their provider has withdrawn its pledge.
     unpledged: Vec<OpenLease>,
 }
@@ -45,7 +48,14 @@ struct Fitting {
 /// The leases of the plan's nodes, in their order. If a node gets none, the leases that no version needs are closed.
 pub(super) async fn rent_nodes(rollout: &Rollout<'_>) -> Result<Vec<u64>> {
     Box::pin(resume_fitting_orders(rollout)).await?;
-    let Fitting { mut nodes, unpledged } = keep_fitting_leases(rollout).await?;
+    let Fitting { mut nodes, extensions, unpledged } = find_fitting_leases(rollout).await?;
+    let kept: Vec<u64> = nodes.iter().flatten().map(|rented| rented.lease).collect();
+    let orders = nodes.len() - kept.len();
+    let has_started = orders == 0 && Box::pin(rollout.has_started(&kept)).await?;
+    let joining_nodes = if has_started { 0 } else { nodes.len() };
+    Box::pin(rollout.announce(&Spending { extensions: &extensions, orders, joining_nodes })).await?;
+    extend_all(rollout.function.client(), &extensions).await?;
+
     let has_files = can_get_files(rollout, &nodes).await?;
     let failure = match Box::pin(order_at_holders(rollout, &mut nodes, has_files)).await {
         Ok(()) => order_missing_leases(rollout, &mut nodes, has_files).await,
@@ -84,20 +94,25 @@ async fn resume_fitting_orders(rollout: &Rollout<'_>) -> Result<()> {
 async fn extend_serving_leases(rollout: &Rollout<'_>, leases: &[OpenLease]) -> Result<Vec<u32>> {
     let function = rollout.function;
     let current = function.record(function.info.current).await?;
+    let (_, now) = function.client().chain().head().await?;
     let mut providers = Vec::new();
+    let mut extensions = Vec::new();
     for lease in leases {
         if current.nodes.iter().any(|node| node.lease == lease.id) {
-            extend(function.client(), lease, rollout.options.duration).await?;
+            extensions.extend(Extension::of(lease, rollout.options.duration, now));
             providers.push(lease.words.provider);
         }
     }
+    Box::pin(rollout.announce(&Spending { extensions: &extensions, ..Spending::default() })).await?;
+    extend_all(function.client(), &extensions).await?;
     Ok(providers)
 }
 
-/// Gives each node an open lease with its code and its secrets, if there is one, and extends that.
-async fn keep_fitting_leases(rollout: &Rollout<'_>) -> Result<Fitting> {
+/// Gives each node an open lease with its code and its secrets, if there is one.
+async fn find_fitting_leases(rollout: &Rollout<'_>) -> Result<Fitting> {
     let Rollout { function, plan, options, .. } = rollout;
     let mut nodes: Vec<Option<Rented>> = vec![None; plan.secrets.len()];
+    let mut extensions = Vec::new();
     let mut unpledged = Vec::new();
     let (_, now) = function.client().chain().head().await?;
     for lease in function.node_leases().open().await? {
@@ -123,10 +138,10 @@ async fn keep_fitting_leases(rollout: &Rollout<'_>) -> Result<Fitting> {
         let fits = |node: &usize| nodes[*node].is_none() && plan.secrets[*node] == secrets;
         if let Some(node) = (0..nodes.len()).find(fits) {
             nodes[node] = Some(Rented { lease: lease.id, provider });
-            extend(function.client(), &lease, options.duration).await?;
+            extensions.extend(Extension::of(&lease, options.duration, now));
         }
     }
-    Ok(Fitting { nodes, unpledged })
+    Ok(Fitting { nodes, extensions, unpledged })
 }
 
 /// Whether new nodes would get the function's files: from this machine, or from a node that is kept.
@@ -319,14 +334,10 @@ async fn order_missing_leases(
 
 /// Orders one node's lease from one of these providers, and waits until it runs.
 async fn order(rollout: &Rollout<'_>, node: usize, bidders: Vec<u32>) -> Result<Rented> {
-    let Rollout { function, plan, options, .. } = rollout;
-    let price = Price {
-        token: Some(function.token.id.to_string()),
-        max_rate: Some(plan.max_hourly_rent.clone()),
-        duration: Some(options.duration),
-    };
+    let Rollout { function, plan, .. } = rollout;
+    Box::pin(rollout.announce_order()).await?;
     let order_options = OrderOptions {
-        price,
+        price: rollout.order_price(),
         providers: ProviderFilter::Allowed(bidders),
         wallet: rollout.payer.wallet(),
         ..OrderOptions::default()
@@ -336,7 +347,7 @@ async fn order(rollout: &Rollout<'_>, node: usize, bidders: Vec<u32>) -> Result<
     // Only an auction then keeps a provider from asking all of it.
     let workload = Workload::new(manifest, order_options);
     // The lists of the nodes have no provider in common, so their orders need not know of each other.
-    let mut rental = LeaseKeeper::new(function.client()).rental(workload);
+    let mut rental = LeaseKeeper::new(&without_announcements(function.client())).rental(workload);
     let error = match Box::pin(rental.run(|_| Ok(()))).await {
         Ok(deployed) => return Ok(Rented { lease: deployed.lease, provider: deployed.provider }),
         Err(error) => error,
@@ -348,6 +359,16 @@ async fn order(rollout: &Rollout<'_>, node: usize, bidders: Vec<u32>) -> Result<
         allow_move(rollout, node, provider, &error.message)?;
     }
     Err(error)
+}
+
+/// The price of one order would pass for that of the whole rollout.
+fn without_announcements(client: &Client) -> Client {
+    let reporter = client.clone();
+    client.reporting_to(move |event| {
+        if !matches!(event, Event::CostAnnounced { .. }) {
+            reporter.emit(event);
+        }
+    })
 }
 
 /// Stores the record of a failed order if it had a lease, and returns its provider. The client drops such a record, but
@@ -363,14 +384,9 @@ async fn keep_if_matched(client: &Client, record: &DeploymentRecord) -> Result<O
     Ok(Some(provider))
 }
 
-/// Pays a lease for this many seconds from now. A hundredth of that is not worth a transaction.
-async fn extend(client: &Client, lease: &OpenLease, duration: u32) -> Result<()> {
-    let (_, now) = client.chain().head().await?;
-    let wanted_end = now + u64::from(duration);
-    if let Ok(missing_seconds) = u32::try_from(wanted_end.saturating_sub(lease.words.end))
-        && missing_seconds > duration / 100
-    {
-        client.lease(lease.id).extend(missing_seconds).await?;
+async fn extend_all(client: &Client, extensions: &[Extension]) -> Result<()> {
+    for extension in extensions {
+        client.lease(extension.lease).extend(extension.seconds).await?;
     }
     Ok(())
 }

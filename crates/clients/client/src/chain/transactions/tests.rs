@@ -2,7 +2,6 @@
 
 use rand::rngs::StdRng;
 use rand::{Rng as _, SeedableRng as _};
-use serde_json::json;
 
 use super::*;
 
@@ -42,8 +41,10 @@ fn each_transaction_of_a_year_is_found_in_25_requests() {
 }
 
 #[test]
-fn gas_includes_the_fee_of_a_rollup() {
-    let receipt = json!({"blockNumber": "0x1", "gasUsed": "0xa", "effectiveGasPrice": "0x3", "l1Fee": "0x7", "logs": []});
-    let receipt: AnyReceipt = serde_json::from_value(receipt).unwrap();
-    assert_eq!(PaidTransaction::from(receipt).gas_wei, U256::from(37));
+fn the_nonce_of_an_authorisation_is_not_missing() {
+    let bundle = PaidTransaction { block: 7, authorised_nonces: vec![0], ..PaidTransaction::default() };
+    let operations = ByNonce::from([(0, bundle)]);
+    let accounted = accounted_for(&ByNonce::new(), &operations);
+    assert_eq!(Unknown::beside(&accounted, 1, 20), []);
+    assert_eq!(Unknown::beside(&accounted, 2, 20), [Unknown { nonces: 1..2, blocks: 7..=20 }]);
 }

@@ -22,10 +22,7 @@ fn details_are_left_out() {
         deposit: cents(1_500),
     };
     let cases = [
-        (
-            Event::OrderPriced { cost: Box::new(cost), rate: hourly("0.5", "DUSD"), seconds: 7_200 },
-            Some("costs at most 1.07 DUSD with fees (0.5 DUSD/h for 2h)"),
-        ),
+        (Event::OrderPriced { cost: Box::new(cost), rate: hourly("0.5", "DUSD"), seconds: 7_200 }, None),
         (Event::Ordered { order: 3, block: 90, reserve: cents(107) }, Some("order 3 is placed")),
         (Event::Bidding { bids: 2, close_block: 92, head: 91 }, Some("waiting for bids (2 so far)")),
         (Event::Matching { bids: 2, ready_block: 94, head: 93 }, Some("choosing the provider")),

@@ -1,0 +1,166 @@
+//! Tells the owner the most that a whole rollout costs, before it pays for any node.
+
+use std::sync::atomic::Ordering::Relaxed;
+
+use alloy::primitives::U256;
+use iono_client::chain::GasUse;
+use iono_client::order::Price;
+use iono_client::spending_keys::LEASE_GAS;
+use iono_client::time::format_span;
+use iono_client::{Event, Result};
+
+use super::Rollout;
+use crate::leases::OpenLease;
+use crate::manifest;
+
+/// By rounding, an extension may cost this many of the token's smallest units more than its seconds.
+const ROUNDING_UNITS: U256 = U256::from_limbs([3, 0, 0, 0]);
+/// An extension with a deposit, and the update that drops the provider's gas from the rate. All gas is rounded up.
+const EXTENSION_GAS: GasUse = GasUse { transactions: 3, gas: 300_000, new_slots: 2 };
+/// Creating the function, publishing a version, and filling the owner's budgets.
+const VERSION_GAS: GasUse = GasUse { transactions: 6, gas: 700_000, new_slots: 40 };
+/// Creating the function's spending key, lending its escrow account, and filling that.
+const RENT_KEY_GAS: GasUse = GasUse { transactions: 4, gas: 500_000, new_slots: 15 };
+/// Marking one lease as renewing.
+const RENEWAL_GAS: GasUse = GasUse { transactions: 1, gas: 100_000, new_slots: 2 };
+
+/// More time for a lease.
+pub(crate) struct Extension {
+    pub(super) lease: u64,
+    pub(super) seconds: u32,
+    /// With fees, in the token's smallest unit.
+    max_cost: U256,
+}
+
+impl Extension {
+    /// What pays a lease for `duration` seconds from the unix time `now`. A hundredth of that is not worth a transaction.
+    pub(super) fn of(lease: &OpenLease, duration: u32, now: u64) -> Option<Self> {
+        let words = &lease.words;
+        let wanted_end = now + u64::from(duration);
+        let seconds = u32::try_from(wanted_end.saturating_sub(words.end)).ok()?;
+        let rent = words.rate().extension_cost(0, seconds.into(), words.decimals, words.payer_fee);
+        (seconds > duration / 100).then_some(Self {
+            lease: lease.id,
+            seconds,
+            max_cost: rent + ROUNDING_UNITS,
+        })
+    }
+}
+
+/// What a rollout is about to pay for.
+#[derive(Default)]
+pub(crate) struct Spending<'a> {
+    pub(crate) extensions: &'a [Extension],
+    pub(crate) orders: usize,
+    /// The nodes that may be paid for joining a version.
+    pub(crate) joining_nodes: usize,
+}
+
+impl Spending<'_> {
+    /// The most that it costs with fees. Both prices are for one node, in the token's smallest unit.
+    pub(crate) fn max_cost(&self, order_reserve: U256, join_fee: U256) -> U256 {
+        let extending: U256 = self.extensions.iter().map(|extension| extension.max_cost).sum();
+        extending + order_reserve * U256::from(self.orders) + join_fee * U256::from(self.joining_nodes)
+    }
+
+    pub(crate) fn gas(&self, renews: bool) -> GasUse {
+        let versions = usize::from(self.joining_nodes > 0);
+        let renewing = usize::from(renews);
+        let parts = [
+            (EXTENSION_GAS, self.extensions.len()),
+            (LEASE_GAS, self.orders),
+            (VERSION_GAS, versions),
+            (RENT_KEY_GAS, renewing * versions),
+            (RENEWAL_GAS, renewing * self.orders),
+        ];
+        let mut sum = GasUse { transactions: 0, gas: 0, new_slots: 0 };
+        for (part, count) in parts {
+            sum.transactions += part.transactions * count as u64;
+            sum.gas += part.gas * count as u64;
+            sum.new_slots += part.new_slots * count as u64;
+        }
+        sum
+    }
+
+    /// Such as `7d of 1 new and 3 kept nodes, and a new version`.
+    fn describe(&self, duration: u32) -> String {
+        let kinds = [(self.orders, "new"), (self.extensions.len(), "kept")];
+        let counts =
+            kinds.iter().filter(|(count, _)| *count > 0).map(|(count, kind)| format!("{count} {kind}"));
+        let counts = counts.collect::<Vec<_>>().join(" and ");
+        let noun = if self.orders + self.extensions.len() == 1 { "node" } else { "nodes" };
+        let rent = format!("{} of {counts} {noun}", format_span(duration.into()));
+        match (counts.is_empty(), self.joining_nodes > 0) {
+            (true, _) => "a new version".to_owned(),
+            (false, true) => format!("{rent}, and a new version"),
+            (false, false) => rent,
+        }
+    }
+}
+
+impl Rollout<'_> {
+    /// The terms of each node's order.
+    pub(super) fn order_price(&self) -> Price {
+        Price {
+            token: Some(self.function.token.id.to_string()),
+            max_rate: Some(self.plan.max_hourly_rent.clone()),
+            duration: Some(self.options.duration),
+        }
+    }
+
+    /// Announces some spending, unless there is none.
+    pub(super) async fn announce(&self, spending: &Spending<'_>) -> Result<()> {
+        if spending.extensions.is_empty() && spending.orders == 0 && spending.joining_nodes == 0 {
+            return Ok(());
+        }
+        self.announced_orders.fetch_add(spending.orders, Relaxed);
+        self.emit_price(spending, spending.describe(self.options.duration)).await
+    }
+
+    /// Comes before each order. One that replaces a failed order is announced by itself, since that may have cost a fee.
+    pub(super) async fn announce_order(&self) -> Result<()> {
+        if self.announced_orders.fetch_update(Relaxed, Relaxed, |left| left.checked_sub(1)).is_ok() {
+            return Ok(());
+        }
+        let spending = Spending { orders: 1, ..Spending::default() };
+        self.emit_price(&spending, "one more order, in place of one that has failed".to_owned()).await
+    }
+
+    async fn emit_price(&self, spending: &Spending<'_>, scope: String) -> Result<()> {
+        let Self { function, plan, .. } = self;
+        let client = function.client();
+        let order_reserve = match plan.secrets.first().filter(|_| spending.orders > 0) {
+            Some(secrets) => {
+                let manifest = manifest::for_order(function.id, &plan.definition, secrets);
+                client.order_reserve(&manifest, &self.order_price()).await?.units
+            }
+            None => U256::ZERO,
+        };
+        let amount = function.token.amount(spending.max_cost(order_reserve, U256::from(plan.terms.joinFee)));
+        let price = client.highest_price(amount, spending.gas(self.payer.renews)).await?;
+        client.emit(Event::CostAnnounced { price: Box::new(price), scope });
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const WEEK: u32 = 7 * 24 * 3_600;
+
+    #[test]
+    fn every_node_and_the_joining_are_in_the_announced_sum() {
+        let kept = [1, 2, 3].map(|lease| Extension { lease, seconds: WEEK, max_cost: U256::from(800) });
+        for (extensions, orders, joining_nodes, cents, scope) in [
+            (&kept[..], 1, 4, 3_266_u64, "7d of 1 new and 3 kept nodes, and a new version"),
+            (&[], 4, 4, 3_452, "7d of 4 new nodes, and a new version"),
+            (&kept[..1], 0, 0, 800, "7d of 1 kept node"),
+            (&[], 0, 4, 4, "a new version"),
+        ] {
+            let spending = Spending { extensions, orders, joining_nodes };
+            assert_eq!(spending.max_cost(U256::from(862), U256::ONE), U256::from(cents), "{scope}");
+            assert_eq!(spending.describe(WEEK), scope);
+        }
+    }
+}
