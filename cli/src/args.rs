@@ -77,8 +77,8 @@ Start here, with a network on this machine:
   iono devnet
 
 Or join a network:
-  iono init --rpc https://rpc.example.org --address-book addresses.json
-  iono wallet new
+  iono init https://example.org/network.json
+  iono faucet
   iono deploy deploy.yaml
 
 stdout is the result, stderr the prose; --json makes the result one JSON document.

@@ -186,7 +186,12 @@ impl Home {
         self.root.join("cache")
     }
 
-    /// An address book that `iono init` has found by an address or a URL.
+    /// The first manifest, which `iono init NETWORK` writes.
+    pub(crate) fn starter_manifest(&self) -> PathBuf {
+        self.root.join("hello.yaml")
+    }
+
+    /// An address book that `iono init` has found by an address, a URL or a network file.
     pub(crate) fn address_book(&self, book: &AddressBook) -> PathBuf {
         self.root.join(format!("markets/{}-{:#x}.json", book.chain_id, book.escrow))
     }

@@ -3,6 +3,7 @@
 mod deploy;
 mod foundation;
 mod judges;
+mod paymaster;
 mod policies;
 mod stages;
 mod successor;
@@ -14,9 +15,10 @@ use clap::Subcommand;
 use iono_client::governance::ROLES;
 use iono_primitives::parse_address;
 
-pub(crate) use self::deploy::{Deploy, Verify};
+pub(crate) use self::deploy::{Deploy, Publish, Verify};
 pub(crate) use self::foundation::Foundation;
 pub(crate) use self::judges::Judge;
+pub(crate) use self::paymaster::{Paymaster, Sponsor};
 pub(crate) use self::policies::{Policy, Weights};
 pub(crate) use self::stages::{Stage, StageCode};
 pub(crate) use self::successor::Successor;
@@ -43,6 +45,9 @@ pub(crate) enum Admin {
     /// Exits with 3 if something cannot work.
     #[command(after_help = "Examples:\n  iono admin check\n  iono admin check --json")]
     Check,
+    #[command(subcommand)]
+    Paymaster(Paymaster),
+    Publish(Publish),
     Verify(Verify),
     #[command(subcommand)]
     Stage(Stage),

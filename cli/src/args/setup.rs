@@ -7,17 +7,23 @@ use clap_complete::Shell;
 
 /// Write the configuration: which chain, which contracts
 ///
-/// Checks that the RPC answers and that the contracts of the address book are there. The chain itself is named by
-/// the global options --rpc (may be repeated: the first that answers is used) and --address-book. Here that may also be
-/// the address that deployed the market, or a URL; the book is then kept in IONO_HOME. The network of `iono devnet`
-/// needs no configuration.
+/// With NETWORK it checks the contracts and shows what you trust there: endpoints, administrators, tokens and
+/// paymaster. It also makes a key if you have none, and a first manifest. With --dry-run it writes nothing, and --rpc
+/// replaces the network's endpoints.
+///
+/// Without NETWORK, the chain is named by the global options --rpc (may be repeated: the first that answers is used)
+/// and --address-book. Here that may also be the address that deployed the market, or a URL; the book is then kept in
+/// IONO_HOME. The network of `iono devnet` needs no configuration.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
+  iono init https://example.org/network.json
   iono init --rpc https://rpc.example.org --address-book addresses.json
   iono init --rpc https://rpc.example.org --address-book 0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266
   iono init --rpc https://rpc.example.org --rpc https://spare.example.org --address-book book.json --token DUSD")]
 pub(crate) struct Init {
+    /// URL or path of the file that the network publishes; no name is built in yet
+    pub(crate) network: Option<String>,
     /// Payment token used when a command names none: symbol, number or address
     #[arg(long)]
     pub(crate) token: Option<String>,
@@ -60,6 +66,14 @@ Examples:
         /// Name of the key; the default key if left out
         name: Option<String>,
     },
+    /// Make the key a plain account again, after a paymaster has paid its gas
+    ///
+    /// A key without ether delegates its account to standard code, by EIP-7702. This removes that code and the
+    /// paymaster's allowance. It needs the ether for one transaction.
+    #[command(
+        after_help = "Examples:\n  iono wallet revoke-delegation\n  iono wallet revoke-delegation --key old"
+    )]
+    RevokeDelegation,
 }
 
 /// The source and name of an imported key.

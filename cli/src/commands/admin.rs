@@ -10,8 +10,10 @@ mod foundation;
 mod judges;
 mod licenses;
 mod limits;
+mod paymaster;
 mod policies;
 mod providers;
+mod publish;
 mod roles;
 mod rules;
 mod stages;
@@ -33,6 +35,8 @@ pub(crate) async fn run(context: &Context, args: Admin) -> Result<Report> {
         Admin::Plan => deploy::print_plan(context).await,
         Admin::Deploy(args) => deploy::run(context, &args).await,
         Admin::Check => check::check(context).await,
+        Admin::Paymaster(args) => paymaster::run(context, args).await,
+        Admin::Publish(args) => publish::run(context, &args).await,
         Admin::Verify(args) => check::verify(context, &args).await,
         Admin::Stage(args) => stages::run(context, args).await,
         Admin::Mint { amount, to } => limits::mint(context, &amount, to).await,

@@ -1,6 +1,9 @@
 //! `iono init`: writes the configuration, after checking that the chain and its contracts exist.
 
-use std::path::Path;
+mod network;
+mod trust;
+
+use std::path::{Path, PathBuf};
 
 use iono_client::chain::{Chain, load_book};
 use iono_client::token::Tokens;
@@ -23,10 +26,17 @@ struct Configured<'a> {
 }
 
 pub(crate) async fn run(context: &Context, args: &Init) -> Result<Report> {
+    match &args.network {
+        Some(name) => network::run(context, args, name).await,
+        None => with_address_book(context, args).await,
+    }
+}
+
+async fn with_address_book(context: &Context, args: &Init) -> Result<Report> {
     let rpc = context.rpc();
     let Some(book) = context.address_book().filter(|_| !rpc.is_empty()) else {
-        return Err(Error::new(ErrorKind::Usage, "--rpc and --address-book are needed")
-            .hint("a network's operator publishes both; `iono devnet` starts one on this machine, and needs neither"));
+        return Err(Error::new(ErrorKind::Usage, "a network is needed, or --rpc and --address-book")
+            .hint("a network's operator publishes its URL; `iono devnet` starts one on this machine, and needs none"));
     };
     let found = iono_launch::find_book(rpc, &book.to_string_lossy()).await?;
     let file = args.out.clone().or_else(|| found.as_ref().map(|found| context.home.address_book(found)));
@@ -47,21 +57,8 @@ pub(crate) async fn run(context: &Context, args: &Init) -> Result<Report> {
     } else if is_corrected {
         context.keep_start_block(&book, chain.book.start_block);
     }
-    let config = Config {
-        rpc: rpc.to_vec(),
-        address_book: Some(book.clone()),
-        keystore: context.config.keystore.clone(),
-        wallet,
-        token: args.token.clone().or_else(|| context.config.token.clone()),
-    };
-    context.home.save(&config)?;
-    let path = context.home.config_file();
-    context.output.note(&format!("wrote {}", path.display()));
-    if let Some(former) = context.config.wallet.filter(|_| wallet.is_none()) {
-        context.output.note(&format!(
-            "escrow account {former} is no longer the default: it was set for another market"
-        ));
-    }
+    let token = args.token.clone().or_else(|| context.config.token.clone());
+    let path = save_config(context, &book, wallet, token)?;
     if context.key().is_err() {
         context.output.note("next: `iono wallet new` makes a key");
     }
@@ -81,4 +78,29 @@ pub(crate) async fn run(context: &Context, args: &Init) -> Result<Report> {
         ("config", path.display().to_string()),
     ]);
     Ok(Report::new(&result, text))
+}
+
+/// Writes the configuration with the context's RPCs, and returns its file.
+fn save_config(
+    context: &Context,
+    book: &Path,
+    wallet: Option<u64>,
+    token: Option<String>,
+) -> Result<PathBuf> {
+    let config = Config {
+        rpc: context.rpc().to_vec(),
+        address_book: Some(book.to_owned()),
+        keystore: context.config.keystore.clone(),
+        wallet,
+        token,
+    };
+    context.home.save(&config)?;
+    let path = context.home.config_file();
+    context.output.note(&format!("wrote {}", path.display()));
+    if let Some(former) = context.config.wallet.filter(|_| wallet.is_none()) {
+        context.output.note(&format!(
+            "escrow account {former} is no longer the default: it was set for another market"
+        ));
+    }
+    Ok(path)
 }

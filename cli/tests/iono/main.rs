@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, missing_docs)]
 
 mod admin_deploy;
+mod admin_paymaster;
 mod admin_stages;
 mod admin_successor;
 mod bills;
@@ -24,6 +25,7 @@ mod gov;
 mod habits;
 mod help;
 mod https_rpc;
+mod init;
 mod jobs;
 mod judges;
 mod large_market;

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use url::Url;
 
 /// Deploy all contracts to a chain and write its address book
 ///
@@ -32,6 +33,27 @@ pub(crate) struct Deploy {
     /// Hex key file of the deployer, instead of one in the keystore
     #[arg(long, value_name = "FILE")]
     pub(crate) private_key_file: Option<PathBuf>,
+}
+
+/// Write the file with which users join: endpoints, address book and paymaster
+///
+/// Checks the market through these endpoints, as `iono init` will. The file is public, so they must contain no key.
+/// Run it again when the endpoints or the paymaster have changed.
+#[derive(Debug, Args)]
+#[command(after_help = "\
+Examples:
+  iono admin publish https://rpc.example.org --out network.json
+  iono admin publish https://rpc.example.org https://spare.example.org --address-book addresses.json --out network.json")]
+pub(crate) struct Publish {
+    /// RPC endpoints for users, in the order in which they are tried
+    #[arg(value_name = "URL", required = true)]
+    pub(crate) endpoints: Vec<Url>,
+    /// Where the network file is written
+    #[arg(long, value_name = "FILE")]
+    pub(crate) out: PathBuf,
+    /// Image of a user's first manifest, a web server on port 8080 [default: nginxinc/nginx-unprivileged:alpine]
+    #[arg(long, value_name = "IMAGE")]
+    pub(crate) starter_image: Option<String>,
 }
 
 /// Write the contracts' sources as standard JSON for Sourcify and Etherscan

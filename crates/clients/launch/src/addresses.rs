@@ -15,6 +15,7 @@ use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use serde_json::{Map, Value, json};
 use url::Url;
 
+use crate::download::{download, without_byte_order_mark};
 use crate::plan::Plan;
 use crate::preflight;
 
@@ -36,7 +37,6 @@ pub(crate) const STAGES: &str = "Stages";
 /// Contracts of later stages without whose addresses programs cannot read a book.
 const ALWAYS_IN_BOOK: [&str; 5] =
     ["Ratings", "BlsVerifier", "OperatorRegistry", "OperatorStaking", "MatchTaskManager"];
-const MAX_BOOK_BYTES: usize = 64 << 10;
 const TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Names of the contracts that an address book can have.
@@ -88,7 +88,8 @@ pub async fn book_for_launch(rpc: &[Url], key: Address, plan: Option<&Plan>) -> 
 pub async fn present_book(chain: &Chain) -> Result<AddressBook> {
     let Some(deployer) = chain.book.deployer else { return Ok(chain.book.clone()) };
     let book = contracts_on_chain(chain, deployer, chain.book.launcher).await?;
-    Ok(AddressBook { start_block: chain.book.start_block, tokens: chain.book.tokens.clone(), ..book })
+    let AddressBook { start_block, tokens, paymaster, .. } = chain.book.clone();
+    Ok(AddressBook { start_block, tokens, paymaster, ..book })
 }
 
 /// The id of the chain of the first RPC that answers.
@@ -200,24 +201,15 @@ async fn contracts_on_chain(
 
 async fn download_book(url: Url) -> Result<AddressBook> {
     let doing = format!("cannot get an address book from {}", redacted(&url));
-    let download = async {
-        let client =
-            iono_http::client_builder().timeout(TIMEOUT).https_only(url.scheme() == "https").build()?;
-        let response = client.get(url).send().await?.error_for_status()?;
-        iono_chain::read_body(response, MAX_BOOK_BYTES).await
-    };
-    let body = download.await.map_err(reqwest::Error::without_url).or_fail(ErrorKind::Setup, &doing)?;
-    let body =
-        body.ok_or_else(|| Error::new(ErrorKind::Setup, format!("{doing}: the answer is too long for one")))?;
-    let json = body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&body);
-    serde_json::from_slice(json).or_hint(
+    let body = download(iono_http::client_builder(), &url, &doing).await?;
+    serde_json::from_slice(without_byte_order_mark(&body)).or_hint(
         ErrorKind::Setup,
         doing,
         "the URL has to be that of the raw JSON file",
     )
 }
 
-fn book_with(
+pub(crate) fn book_with(
     chain_id: u64,
     deployer: Address,
     names: impl Iterator<Item = &'static str>,

@@ -7,11 +7,18 @@ use iono_client::{ErrorContext as _, ErrorKind, Result, files};
 use serde::Serialize;
 use serde_json::Value;
 
+use crate::network_file::NetworkFile;
+
 const READABLE: u32 = 0o644;
 
 /// Replaces an address book in one step.
 pub fn write_book(path: &Path, book: &AddressBook) -> Result<()> {
     write_json(path, book)
+}
+
+/// Replaces a network file in one step.
+pub fn write_network(path: &Path, network: &NetworkFile) -> Result<()> {
+    write_json(path, network)
 }
 
 /// Replaces a start block of 0 or a higher one, and keeps keys of later releases. Returns whether it did.

@@ -192,18 +192,21 @@ impl<'a> Deployment<'a> {
                 return Err(failure.hint(hint));
             }
         }
-        let book = self.book_with_start_block().await;
+        let book = self.completed_book().await;
         write_book(&self.out, &book)?;
         unfinished.remove();
         Ok(book)
     }
 
-    async fn book_with_start_block(&self) -> AddressBook {
+    /// Adds what the script does not know: the start block, and the paymaster that an earlier book names.
+    async fn completed_book(&self) -> AddressBook {
         let chain = self.client.chain();
         let mut book = self.book().clone();
         let in_logs = iono_slots::find_start_block(&chain.rpc, &chain.logs, &book).await.ok().flatten();
         let earlier_book = AddressBook::load(&self.out).ok().filter(|other| other.is_same_market(&book));
-        book.start_block = start_block(in_logs, book.start_block, earlier_book.map(|book| book.start_block));
+        let in_earlier_book = earlier_book.as_ref().map(|earlier| earlier.start_block);
+        book.start_block = start_block(in_logs, book.start_block, in_earlier_book);
+        book.paymaster = earlier_book.and_then(|earlier| earlier.paymaster);
         book
     }
 

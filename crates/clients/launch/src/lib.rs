@@ -1,5 +1,5 @@
 //! Launches a market from a plan, says what one lacks, prepares the verification of its sources, and finds its address book
-//! (docs/operating/deploy.md). The Foundry script `Deploy.s.sol` decides which transactions are missing; they are sent from
+//! or its network file (docs/operating/deploy.md). The Foundry script `Deploy.s.sol` decides which transactions are missing; they are sent from
 //! here, with the gas that the chain's node estimates. The compiled script is built in, so forge runs it without a compiler.
 //!
 //! The client signs as the deployer, and has the address book of [`book_for_launch`]:
@@ -32,9 +32,14 @@ mod built_in;
 mod check;
 mod contracts;
 mod deployment;
+mod download;
 mod first_state;
 mod forge;
+mod inspection;
+mod network_file;
+mod network_source;
 mod parameters;
+pub mod paymaster;
 mod plan;
 mod predecessor;
 mod preflight;
@@ -49,10 +54,13 @@ mod value;
 mod verify;
 
 pub use addresses::{book_before_deployment, book_for_launch, chain_id, find_book, present_book, read_book};
-pub use book_file::{set_start_block, write_book};
+pub use book_file::{set_start_block, write_book, write_network};
 pub use check::{Finding, MarketCheck, State, check};
 pub use contracts::Contracts;
 pub use deployment::{Cost, Deployment, Options};
+pub use inspection::{CodeComparison, Inspection, inspect};
+pub use network_file::NetworkFile;
+pub use network_source::find_network;
 pub use plan::Plan;
 pub use roles::{Holder, Role};
 pub use value::{Origin, PlannedValue};
