@@ -15,9 +15,15 @@ pub(crate) async fn run(global: Global, program: Program, from: Address, output:
         Program::Command(command) if is_for_owners(&command) => command,
         _ => {
             return Err(Error::new(ErrorKind::Usage, "this command does not take --unsigned-for")
-                .hint("provider, stake, rewards, operator, slark, fizz and subnet do"));
+                .hint("spending-key, provider, stake, rewards, operator, slark, fizz and subnet do"));
         }
     };
+    if global.dry_run && matches!(command, Command::SpendingKey(_)) {
+        let why =
+            "with --unsigned-for, this command writes secrets and lets a former signer send back its gas";
+        return Err(Error::new(ErrorKind::Usage, why)
+            .hint("leave out --dry-run; nothing of the owner is sent anyway"));
+    }
     let global = Global { dry_run: true, ..global };
     let context = Context::for_account(global, Arc::new(AbsentKey(from)), output.clone())?;
     let result = Box::pin(commands::run(&context, command)).await;
@@ -31,11 +37,12 @@ pub(crate) async fn run(global: Global, program: Program, from: Address, output:
 }
 
 /// A tenant's commands go on after their transactions. A lease that was ordered from a file would never get its
-/// manifest.
+/// manifest. So such a tenant makes a spending key, whose signer rents.
 fn is_for_owners(command: &Command) -> bool {
     matches!(
         command,
-        Command::Provider(_)
+        Command::SpendingKey(_)
+            | Command::Provider(_)
             | Command::Stake(_)
             | Command::Rewards(_)
             | Command::Operator(_)

@@ -34,7 +34,7 @@ pub(crate) enum Service {
     Ack(Named),
     Logs(Logs),
     Scale(Scale),
-    /// Close all of a service's leases, revoke its spending key, and take back its tokens and ether
+    /// Close all of a service's leases, revoke its spending key, and take back its money
     ///
     /// It needs only your key and the chain, and can be repeated after an interruption. A spending key that was not made
     /// for this service keeps its signer and its money.
@@ -157,6 +157,9 @@ pub(crate) struct Run {
     /// It runs in the lease of `up --hosted`, which delivers the folder after the start
     #[arg(long, hide = true)]
     pub(crate) in_lease: bool,
+    /// The cache of the owner, whose `up` has started it
+    #[arg(long, hide = true, value_name = "DIR")]
+    pub(crate) cache: Option<PathBuf>,
 }
 
 #[derive(Debug, Subcommand)]

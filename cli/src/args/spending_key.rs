@@ -37,7 +37,8 @@ pub(crate) enum SpendingKey {
 
 /// Create a key, and give it money and gas
 ///
-/// The secret of its new signer is written to a file that only you can read.
+/// The secret of its new signer is written to a file that only you can read. Unless you name a sum, the signer gets the
+/// gas for about 25 leases, in what you pay gas with. For a Safe, add --unsigned-for.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
@@ -58,12 +59,22 @@ pub(crate) struct Add {
     /// Whole tokens for its escrow account [default: the daily limit, and the least balance of any order]
     #[arg(long, value_name = "AMOUNT")]
     pub(crate) deposit: Option<String>,
-    /// Ether for its signer's gas [default: what the signer lacks for about 25 leases]
-    #[arg(long, value_name = "AMOUNT", value_parser = wei)]
-    pub(crate) ether: Option<U256>,
+    #[command(flatten)]
+    pub(crate) gas: Gas,
     /// Symbol, number or address of the only token that it pays in; the default token if left out
     #[arg(long)]
     pub(crate) token: Option<String>,
+}
+
+/// What a signer gets for gas.
+#[derive(Debug, Args)]
+pub(crate) struct Gas {
+    /// Ether for its signer's gas
+    #[arg(long, value_name = "AMOUNT", value_parser = wei)]
+    pub(crate) ether: Option<U256>,
+    /// Whole tokens for its signer's gas, of the token that the market's paymaster takes
+    #[arg(long, value_name = "AMOUNT", conflicts_with = "ether")]
+    pub(crate) gas_tokens: Option<String>,
 }
 
 /// The limits that a key need not have.
@@ -113,20 +124,21 @@ pub(crate) struct Set {
     pub(crate) new_signer: bool,
 }
 
-/// Add tokens to a key's escrow account, or ether to its signer
+/// Add tokens to a key's escrow account, or money for gas to its signer
 #[derive(Debug, Args)]
-#[command(
-    after_help = "Examples:\n  iono spending-key deposit ci 100\n  iono spending-key deposit ci --ether 0.01"
-)]
+#[command(after_help = "\
+Examples:
+  iono spending-key deposit ci 100
+  iono spending-key deposit ci --ether 0.01
+  iono spending-key deposit ci --gas-tokens 2")]
 pub(crate) struct Deposit {
     /// The key
     pub(crate) name: String,
     /// Whole tokens, such as 12.5
-    #[arg(required_unless_present = "ether")]
+    #[arg(required_unless_present_any = ["ether", "gas_tokens"])]
     pub(crate) amount: Option<String>,
-    /// Ether for its signer's gas
-    #[arg(long, value_name = "AMOUNT", value_parser = wei)]
-    pub(crate) ether: Option<U256>,
+    #[command(flatten)]
+    pub(crate) gas: Gas,
 }
 
 /// End a key's rights and renewals, and take its money back

@@ -145,6 +145,7 @@ async fn run_controller(context: &Context, args: Run) -> Result<Report> {
     }
     let options = RunOptions {
         secret_file: args.secret_file,
+        cache: args.cache,
         listen: args.listen,
         metrics: args.metrics,
         serve_only: args.serve_only,

@@ -1,18 +1,18 @@
 //! `iono spending-key`: keys with which others rent within a daily limit.
 
+mod request;
 mod revoke;
 mod signer;
+mod unsigned;
 mod view;
 
-use alloy::primitives::U256;
-use iono_client::spending_keys::{Limits, SpendingKey, check_key_name};
+use iono_client::spending_keys::{SpendingKey, check_key_name};
 use iono_client::spon::Spon;
-use iono_client::token::Token;
 use iono_client::{Client, Error, ErrorKind, Result};
 use serde::Serialize;
 
-use self::signer::NewSigner;
-use crate::args::spending_key::{self as args, Add, Bounds, Deposit, Set};
+use self::request::{Change, NewKey, Payment};
+use crate::args::spending_key::{self as args, Add, Deposit, Set};
 use crate::context::Context;
 use crate::output::Report;
 
@@ -23,7 +23,12 @@ struct Collected {
 }
 
 pub(super) async fn run(context: &Context, command: args::SpendingKey) -> Result<Report> {
+    let is_unsigned = context.global.unsigned_for.is_some();
     match command {
+        args::SpendingKey::Add(args) if is_unsigned => unsigned::add(context, &args).await,
+        args::SpendingKey::Set(args) if is_unsigned => unsigned::set(context, &args).await,
+        args::SpendingKey::Deposit(args) if is_unsigned => unsigned::deposit(context, &args).await,
+        args::SpendingKey::Revoke(args) if is_unsigned => unsigned::revoke(context, &args).await,
         args::SpendingKey::Add(args) => add(context, &args).await,
         args::SpendingKey::Ls => view::list(context).await,
         args::SpendingKey::Show { name } => show(context, name.as_deref()).await,
@@ -38,34 +43,11 @@ async fn add(context: &Context, args: &Add) -> Result<Report> {
     let name = &args.name;
     check_key_name(name)?;
     let client = context.client().await?;
-    client.require_spending_keys().await?;
-    if let Some(existing) = client.spending_key_named(name).await? {
-        let is_revoked = existing.info().await?.signer.is_none();
-        let kind = if is_revoked { "a revoked spending key" } else { "a spending key" };
-        return Err(Error::new(ErrorKind::Usage, format!("you have {kind} named {name} already"))
-            .hint(format!("choose another name, or give it a new secret with `iono spending-key set {name} --new-signer`")));
-    }
-    let tokens = client.tokens().await?;
-    let token = client.pick_token(&tokens, args.token.as_deref())?;
-    let daily = parse_limit(token, &args.daily_limit)?;
-    let limits = with_bounds(client, Limits { daily, ..Limits::NONE }, &args.bounds).await?;
-    let deposit = match &args.deposit {
-        Some(text) => token.parse(text)?,
-        None => daily.saturating_add(client.minimum_balance(token).await?),
-    };
-    token.require_balance(client.chain(), client.address().await?, deposit).await.map_err(|error| {
-        if error.kind == ErrorKind::Funds {
-            error.hint("nothing was sent; --deposit names a smaller amount")
-        } else {
-            error
-        }
-    })?;
-    let signer = NewSigner::choose(args.address)?;
-    let wei = signer.gas_to_send(client, args.ether).await?;
+    let NewKey { token, limits, deposit, signer, gas } = NewKey::of(client, args).await?;
 
-    let key = client.create_spending_key(name, token, signer.address(), limits).await?;
+    let key = client.create_spending_key(name, &token, signer.address(), limits).await?;
     let file = signer.save(context, &key)?;
-    let funded = fund(client, &key, deposit, wei).await;
+    let funded = pay(client, &key, &Payment { deposit, signer: signer.address(), gas }).await;
     funded.map_err(|error| error.hint(format!("the key exists; `iono spending-key show {name}` shows what it has, and `iono spending-key deposit` adds the rest")))?;
     signer::explain_use(context, &key, file.as_deref());
     view::report(context, &key, file).await
@@ -85,30 +67,11 @@ async fn show(context: &Context, name: Option<&str>) -> Result<Report> {
 async fn set(context: &Context, args: &Set) -> Result<Report> {
     let client = context.client().await?;
     let key = find(context, &args.name).await?;
-    let former = key.info().await?.limits;
-    let mut limits = with_bounds(client, former, &args.bounds).await?;
-    if let Some(text) = &args.daily_limit {
-        limits.daily = parse_limit(key.token(), text)?;
-    }
-    if args.no_max_rate {
-        limits.max_rate = None;
-    }
-    if args.no_expiry {
-        limits.expires_at = None;
-    }
-    let has_new_signer = args.new_signer || args.address.is_some();
-    let signer = has_new_signer.then(|| NewSigner::choose(args.address)).transpose()?;
-    if signer.is_some() && key.is_renewal_key() {
-        return Err(Error::new(
-            ErrorKind::Usage,
-            format!("{} pays for your own renewing leases, and has no other signer", key.name()),
-        )
-        .hint("`iono spending-key add` makes a key for somebody else"));
-    }
-    if limits != former {
+    let change = Change::of(client, &key, args).await?;
+    if let Some(limits) = change.limits {
         key.set_limits(limits).await?;
     }
-    let file = match signer {
+    let file = match change.signer {
         Some(signer) => signer.replace_former(context, &key).await?,
         None => None,
     };
@@ -117,12 +80,8 @@ async fn set(context: &Context, args: &Set) -> Result<Report> {
 
 async fn deposit(context: &Context, args: &Deposit) -> Result<Report> {
     let key = find(context, &args.name).await?;
-    let units = args.amount.as_deref().map(|text| key.token().parse(text)).transpose()?.unwrap_or_default();
-    let wei = args.ether.unwrap_or_default();
-    if units.is_zero() && wei.is_zero() {
-        return Err(Error::new(ErrorKind::Usage, "the amount is zero"));
-    }
-    fund(context.client().await?, &key, units, wei).await?;
+    let client = context.client().await?;
+    pay(client, &key, &Payment::of(client, &key, args).await?).await?;
     view::report(context, &key, None).await
 }
 
@@ -146,37 +105,9 @@ async fn find(context: &Context, name: &str) -> Result<SpendingKey> {
         .hint("`iono spending-key ls` lists yours"))
 }
 
-/// Deposits tokens in their smallest unit, and sends the signer ether in wei. Either amount may be zero.
-async fn fund(client: &Client, key: &SpendingKey, units: U256, wei: U256) -> Result<()> {
-    let signer = key.info().await?.signer.ok_or_else(|| {
-        let name = key.name();
-        Error::new(ErrorKind::Refused, format!("spending key {name} was revoked"))
-            .hint(format!("nothing was sent; `iono spending-key set {name} --new-signer` revives it"))
-    })?;
-    if !units.is_zero() {
-        key.deposit(units).await?;
+async fn pay(client: &Client, key: &SpendingKey, payment: &Payment) -> Result<()> {
+    if !payment.deposit.is_zero() {
+        key.deposit(payment.deposit).await?;
     }
-    if !wei.is_zero() {
-        client.send_ether(signer, wei).await?;
-    }
-    Ok(())
-}
-
-fn parse_limit(token: &Token, text: &str) -> Result<U256> {
-    let daily = token.parse(text)?;
-    if daily.is_zero() || daily > Limits::NONE.daily {
-        return Err(Error::new(ErrorKind::Usage, format!("{text} cannot be a daily limit"))
-            .hint("name whole tokens, such as 20; `iono spending-key revoke` stops a key"));
-    }
-    Ok(daily)
-}
-
-/// The limits with those that the user has named.
-async fn with_bounds(client: &Client, mut limits: Limits, bounds: &Bounds) -> Result<Limits> {
-    limits.max_rate = bounds.max_rate.or(limits.max_rate);
-    if let Some(seconds) = bounds.expires_in {
-        let (_, now) = client.chain().head().await?;
-        limits.expires_at = Some(now + u64::from(seconds));
-    }
-    Ok(limits)
+    client.send_gas_money(payment.signer, &payment.gas).await
 }

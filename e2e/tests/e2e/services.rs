@@ -1,5 +1,6 @@
 //! Services, and what keeps them running: spending keys, renewals, snapshots and warnings.
 
+mod dollars_alone;
 mod faults;
 mod gas;
 mod health;

@@ -5,7 +5,7 @@ import { account } from "../api";
 import { Chart } from "../chart";
 import { Download } from "../download";
 import { type Option, SelectField } from "../fields";
-import { amount, rounded } from "../format";
+import { amount, dollars, rounded } from "../format";
 import { useLoaded } from "../load";
 import { Empty, NeedsWallet, Pending } from "../states";
 import type { CostGap, CostKind, CostReport, CostTotal } from "../types";
@@ -18,6 +18,8 @@ const PERIODS: Option[] = [7, USUAL_DAYS, 90, 365].map((days) => [String(days), 
 const KINDS: Record<CostKind, string> = {
   lease: "Leases",
   job: "Jobs",
+  service: "Services",
+  spending_key: "Spending keys",
   storage: "Storage",
   function: "Functions",
   vpn: "VPN",
@@ -29,6 +31,7 @@ const GAPS: Record<CostGap["part"], string> = {
   fund_days: "the days of payments for vaults and passes",
   calls: "the calls of functions",
   gas: "the gas of some transactions",
+  signers: "the gas of former signers",
 };
 
 /** A time in milliseconds as its day in UTC, such as `2026-01-31`. */
@@ -135,12 +138,17 @@ function Period({ query }: { query: string }) {
       <Problem failure={failure} />
       <Gaps gaps={report.gaps} />
       <div class="figures">
+        <Figure title="Total" value={dollars(Number(report.dollars.total))}>
+          with all fees and gas
+        </Figure>
         {report.totals.map(({ token, total, fees }) => (
           <Figure key={token} title={`Total in ${token}`} value={amount(total)}>
             of which {amount(fees)} are fees
           </Figure>
         ))}
-        <Figure title="Gas in ether" value={Number(report.gas).toFixed(6)} />
+        <Figure title="Gas" value={dollars(Number(report.dollars.gas))}>
+          of your key and of its signers
+        </Figure>
       </div>
       {daily.totals.map((total) => (
         <CostChart key={total.token} report={daily} total={total} />
@@ -152,20 +160,22 @@ function Period({ query }: { query: string }) {
 }
 
 function CostTable({ report }: { report: CostReport }) {
-  const { shown, more } = useFirst(report.rows.toSorted((a, b) => Number(b.total) - Number(a.total)));
+  const { shown, more } = useFirst(
+    report.rows.toSorted((a, b) => Number(b.total_dollars) - Number(a.total_dollars)),
+  );
   return (
     <>
-      <Table label="Costs" head={["Name", "Total", "Kind", "Usage", "Fees", "Gas in ether"]}>
-        {shown.map(({ name, service, token, total, usage, fees, gas }) => (
+      <Table label="Costs" head={["Name", "Total", "Kind", "Usage", "Fees", "Gas"]}>
+        {shown.map(({ name, service, token, total_dollars, usage, fees, gas_dollars }) => (
           <tr key={`${service} ${name} ${token}`}>
             <th scope="row" class="name">
               {name ?? "–"}
             </th>
-            <td>{total === null ? "–" : `${amount(total)} ${token}`}</td>
+            <td>{dollars(Number(total_dollars))}</td>
             <td>{service && KINDS[service]}</td>
-            <td>{amount(usage ?? "–")}</td>
+            <td>{usage === null ? "–" : `${amount(usage)} ${token}`}</td>
             <td>{amount(fees ?? "–")}</td>
-            <td>{Number(gas).toFixed(6)}</td>
+            <td>{dollars(Number(gas_dollars))}</td>
           </tr>
         ))}
       </Table>

@@ -30,7 +30,9 @@ export function Money({ info }: { info: Info }) {
       </p>
       <Table label="Account" head={["Token", "Amount"]}>
         <tr>
-          <th scope="row">Ether, for gas</th>
+          <th scope="row">
+            {usesKey.value && info.has_paymaster ? "Ether, which you do not need" : "Ether, for gas"}
+          </th>
           <td>{Number(data.account.ether).toFixed(4)}</td>
         </tr>
         {data.account.tokens.map((token) => (

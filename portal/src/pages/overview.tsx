@@ -72,12 +72,13 @@ function NextStep({ info, funds }: { info: Info; funds: Funds }) {
       </>
     );
   }
+  const needsEther = !(usesKey.value && info.has_paymaster);
   return (
     <Empty Icon={Coins} title="Your account has no money yet">
       <p>
         {info.is_devnet
           ? "This network gives you test money."
-          : `Send ${info.tokens.join(" or ")} to your account, and some ether for gas.`}
+          : `Send ${info.tokens.join(" or ")} to your account${needsEther ? ", and some ether for gas" : ""}.`}
       </p>
       <a class="btn" href="#/money">
         Get money

@@ -6,7 +6,7 @@ import { Badge } from "../badge";
 import { Download } from "../download";
 import { TextField } from "../fields";
 import { Findings } from "../findings";
-import { amount, bytes, date } from "../format";
+import { amount, bytes, date, dollars } from "../format";
 import { start } from "../jobs";
 import { keepReading, useLoaded } from "../load";
 import { mayRefresh } from "../pacing";
@@ -52,7 +52,7 @@ function Sections({ details, run }: { details: JobDetails; run: Run }) {
   return (
     <>
       <Findings findings={news.findings} />
-      <Overview news={news} />
+      <Overview news={news} price={details.whole_price} />
       {usesKey.value && <Buttons news={news} run={run} />}
       <Outputs details={details} />
       <Tasks details={details} />
@@ -68,7 +68,7 @@ function explainState({ summary, ended }: JobNews): [meaning: string, commands: 
   return [`fetch its outputs ${deadline}`, ["fetch"]];
 }
 
-function Overview({ news }: { news: JobNews }) {
+function Overview({ news, price }: { news: JobNews; price: JobDetails["whole_price"] }) {
   const job = news.summary;
   const [meaning, allowed] = explainState(news);
   const commands = usesKey.value ? [] : allowed;
@@ -92,7 +92,11 @@ function Overview({ news }: { news: JobNews }) {
         <code>{job.command.join(" ") || "–"}</code>
       </dd>
       <dt>Cost</dt>
-      <dd>{costOf(news)} with fees</dd>
+      <dd>
+        {price
+          ? `${dollars(Number(price.total_dollars))} (${costOf(news)} with fees, ${dollars(Number(price.gas_dollars))} for gas)`
+          : `${costOf(news)} with fees`}
+      </dd>
       {news.paid_until !== null && (
         <>
           <dt>Paid until</dt>

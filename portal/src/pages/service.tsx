@@ -5,7 +5,7 @@ import { Badge } from "../badge";
 import { loginOf } from "../deployments";
 import { TextField } from "../fields";
 import { Findings, needsAttention } from "../findings";
-import { amount, date, rounded, roundedDown, span } from "../format";
+import { amount, date, dollars, rounded, roundedDown, span } from "../format";
 import { start } from "../jobs";
 import { useLoaded } from "../load";
 import { NeedsKey, PendingPage } from "../states";
@@ -75,21 +75,32 @@ export function ServicePage({ name, info }: { name: string; info: Info }) {
   );
 }
 
+function describeGas({ ether, gas_tokens, is_gas_sponsored }: NonNullable<Service["funds"]>): string {
+  if (is_gas_sponsored) return "a sponsor pays the gas";
+  const parts = [];
+  if (Number(ether) > 0 || !gas_tokens) parts.push(`${ether} ether`);
+  if (gas_tokens && (Number(gas_tokens.amount) > 0 || parts.length === 0)) {
+    parts.push(`${roundedDown(Number(gas_tokens.amount))} ${gas_tokens.token}`);
+  }
+  return `and ${parts.join(" and ")} for gas`;
+}
+
 function Figures({ service }: { service: Service }) {
-  const { serving, wanted, replicas, funds } = service;
-  const hourly = replicas.reduce((sum, replica) => sum + Number(replica.rate_per_hour), 0);
+  const { serving, wanted, funds, daily_cost } = service;
   return (
     <div class="figures">
       <Figure title="Serving" value={wanted === null ? String(serving) : `${serving} of ${wanted}`}>
         replicas
       </Figure>
+      {daily_cost && (
+        <Figure title="Cost of a day" value={dollars(Number(daily_cost.total_dollars))}>
+          with fees, and {dollars(Number(daily_cost.gas_dollars))} for gas
+        </Figure>
+      )}
       {funds && (
         <>
-          <Figure title="Price of an hour" value={`${rounded(hourly)} ${funds.token}`}>
-            before fees
-          </Figure>
           <Figure title="Money left" value={`${roundedDown(Number(funds.free))} ${funds.token}`}>
-            and {Number(funds.ether).toFixed(4)} ether for gas
+            {describeGas(funds)}
           </Figure>
           <Figure title="Daily limit" value={`${amount(funds.daily_limit)} ${funds.token}`}>
             of which {rounded(Number(funds.used))} are used

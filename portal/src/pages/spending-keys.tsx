@@ -106,8 +106,8 @@ function NewKey({ token, run }: { token: string; run: Run }) {
         />
       </div>
       <p class="quiet">
-        The deposit leaves your account now. The signer pays gas with ether of its own, and names the key's
-        escrow account as <code>wallet</code> in its configuration.
+        The deposit leaves your account now. The signer pays its own gas, and names the key's escrow account
+        as <code>wallet</code> in its configuration.
       </p>
       <ActionButton
         label="Add the key"

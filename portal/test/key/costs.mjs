@@ -30,8 +30,9 @@ export async function compareCosts({ portal, page }) {
   await portal.open("Costs");
   assert.equal(await figure(page, "Total in DUSD"), Number(report.totals[0].total));
   const cells = await page.getByRole("region", { name: "Costs" }).locator("td:nth-child(2)").allInnerTexts();
-  const descending = (amounts) => amounts.map((text) => Number.parseFloat(text) || 0).sort((a, b) => b - a);
-  assert.deepEqual(descending(cells), descending(report.rows.map((row) => row.total)));
+  const descending = (amounts) => amounts.map((text) => Number(text.replace("$", ""))).sort((a, b) => b - a);
+  const shown = (total) => Number(total).toFixed(Number(total) < 1 ? 4 : 2);
+  assert.deepEqual(descending(cells), descending(report.rows.map((row) => shown(row.total_dollars))));
   await portal.inspect("costs");
   const [download] = await Promise.all([page.waitForEvent("download"), portal.click("Download as CSV")]);
   assert.equal(readFileSync(await download.path(), "utf8"), await printed("costs", "--csv"));

@@ -15,6 +15,9 @@ pub(crate) struct Host {
     /// An RPC with a public address for that controller; may be repeated [default: those of this machine]
     #[arg(long, value_name = "URL", requires = "hosted")]
     pub(crate) host_rpc: Vec<Url>,
+    /// The same for a bundler, which a controller without ether needs [default: the public ones of the address book]
+    #[arg(long, value_name = "URL", requires = "hosted")]
+    pub(crate) host_bundler: Vec<Url>,
     /// A published image with `iono` and a shell [default: this program is uploaded]
     #[arg(long, value_name = "IMAGE", requires = "hosted")]
     pub(crate) host_image: Option<String>,

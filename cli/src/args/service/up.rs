@@ -18,7 +18,7 @@ use crate::args::vaults::Consistency;
 
 /// Start a service, or update it one replica after the other
 ///
-/// The first time, it gives the service a spending key of its own, with a deposit and with ether for gas. A controller
+/// The first time, it gives the service a spending key of its own, with a deposit and with money for gas. A controller
 /// then runs in the background on this machine. It holds only that key, replaces replicas that fail, and serves them at
 /// one address. Ctrl-C ends only the waiting.
 ///
@@ -168,6 +168,9 @@ pub(crate) struct Money {
     /// Fill the controller's account to this much ether, unless it has half of it [default: gas for about 25 leases]
     #[arg(long, value_name = "ETHER")]
     pub(crate) gas: Option<String>,
+    /// The same in whole tokens of the market's paymaster, for an owner without ether
+    #[arg(long, value_name = "AMOUNT", conflicts_with = "gas")]
+    pub(crate) gas_tokens: Option<String>,
     /// Most you pay for a replica, in whole tokens an hour [default: the manifest's price, or one by size]
     #[arg(long, value_name = "PER_HOUR")]
     pub(crate) max_rate: Option<String>,

@@ -5,8 +5,8 @@ use std::path::Path;
 
 use iono_client::{ErrorContext as _, ErrorKind, Manifest, Result};
 use iono_controller::setup::{
-    EntranceOptions, MoneyOptions, ProviderOptions, ReplicaOptions, Request, SnapshotOptions, Source,
-    TargetOptions, TemplateOptions, WorkloadOptions,
+    EntranceOptions, GasChoice, MoneyOptions, ProviderOptions, ReplicaOptions, Request, SnapshotOptions,
+    Source, TargetOptions, TemplateOptions, WorkloadOptions,
 };
 use iono_controller::{CertificateFiles, Network};
 use iono_primitives::GpuModel;
@@ -99,8 +99,16 @@ fn money(args: &Money, is_mere_signer: bool) -> MoneyOptions {
         daily_limit: args.daily_limit.clone(),
         inherits_daily_limit: false,
         deposit: args.deposit.clone(),
-        gas: args.gas.clone(),
+        gas: gas(args),
         max_rate: args.max_rate.clone(),
+    }
+}
+
+fn gas(args: &Money) -> GasChoice {
+    match (&args.gas, &args.gas_tokens) {
+        (Some(ether), _) => GasChoice::Ether(ether.clone()),
+        (None, Some(tokens)) => GasChoice::Tokens(tokens.clone()),
+        (None, None) => GasChoice::Usual,
     }
 }
 

@@ -1,8 +1,11 @@
 //! Services as text.
 
+use iono_client::spending_keys::describe_gas;
 use iono_client::time::format_span;
 use iono_controller::health::Outage;
-use iono_controller::{ControllerStatus, Ended, FundsStatus, ReplicaStatus, SnapshotStatus, Status};
+use iono_controller::{
+    ControllerStatus, DailyCost, Ended, FundsStatus, ReplicaStatus, SnapshotStatus, Status,
+};
 use iono_time::unix_now;
 
 use crate::commands::text::date;
@@ -25,6 +28,7 @@ pub(super) fn status(status: &Status, further: Vec<(&str, String)>) -> String {
         status.controller.as_ref().map(|running| ("controller", controller(running, status.host_lease))),
     );
     pairs.extend(status.funds.as_ref().map(|funds| ("funds", money(funds))));
+    pairs.extend(status.daily_cost.map(|cost| ("cost", daily_cost(cost))));
     pairs.extend(status.snapshots.as_ref().map(|all| ("snapshots", snapshots(all))));
     pairs.extend(outages(&status.outages).map(|text| ("outages", text)));
     pairs.extend(further);
@@ -58,8 +62,18 @@ fn controller(controller: &ControllerStatus, host_lease: Option<u64>) -> String 
 }
 
 fn money(funds: &FundsStatus) -> String {
-    let FundsStatus { token, daily_limit, used, free, ether, .. } = funds;
-    format!("{used} of {daily_limit} {token} a day used, {free} {token} free, {ether} ether for gas")
+    let FundsStatus { token, daily_limit, used, free, .. } = funds;
+    let gas = if funds.is_gas_sponsored {
+        "a sponsor pays the gas".to_owned()
+    } else {
+        format!("{} for gas", describe_gas(&funds.ether, funds.gas_tokens.as_ref()))
+    };
+    format!("{used} of {daily_limit} {token} a day used, {free} {token} free, {gas}")
+}
+
+fn daily_cost(cost: DailyCost) -> String {
+    let DailyCost { total_dollars, rent_dollars, gas_dollars } = cost;
+    format!("{total_dollars} a day at present ({rent_dollars} of rent with fees, {gas_dollars} for gas)")
 }
 
 fn snapshots(status: &SnapshotStatus) -> String {
@@ -112,6 +126,18 @@ pub(super) fn list(services: &[Status]) -> String {
     table(&["NAME", "STATE", "REPLICAS", "USED IN A DAY", "URL"], services.iter().map(row))
 }
 
+fn returns(ended: &Ended) -> String {
+    let mut parts = format!("{} {}", ended.returned, ended.token);
+    if ended.ether_returned != "0" || ended.gas_tokens_returned.is_some() {
+        let gas = describe_gas(&ended.ether_returned, ended.gas_tokens_returned.as_ref());
+        parts += &format!(" and the controller's {gas}");
+    }
+    match ended.returned_dollars {
+        Some(total) => format!("{total} ({parts})"),
+        None => parts,
+    }
+}
+
 pub(super) fn ended(ended: &Ended) -> String {
     let closed: Vec<String> = ended.closed.iter().map(u64::to_string).collect();
     let mut pairs = vec![
@@ -126,10 +152,7 @@ pub(super) fn ended(ended: &Ended) -> String {
         ),
     ];
     if ended.key_revoked {
-        pairs.push((
-            "returned",
-            format!("{} {} and {} ether", ended.returned, ended.token, ended.ether_returned),
-        ));
+        pairs.push(("returned", returns(ended)));
     } else {
         pairs.push(("funds", "stay with the spending key".to_owned()));
     }

@@ -43,6 +43,7 @@ fn options(args: &Up) -> UpOptions<'static> {
         host: HostOptions {
             image: host.host_image.clone(),
             rpc: host.host_rpc.clone(),
+            bundlers: host.host_bundler.clone(),
             period_seconds: host.host_period,
             max_rate: host.host_max_rate.clone(),
         },

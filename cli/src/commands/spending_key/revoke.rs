@@ -2,6 +2,7 @@
 
 use alloy::primitives::U256;
 use iono_client::lease::Ending;
+use iono_client::spending_keys::{GasMoney, GasTokens};
 use iono_client::spon::Spon;
 use iono_client::{Amount, Result};
 use serde::Serialize;
@@ -24,6 +25,8 @@ struct Revoked {
     token: String,
     collected_spon: Spon,
     returned_ether: String,
+    /// The tokens for gas that the signer has sent back.
+    returned_gas_tokens: Option<GasTokens>,
 }
 
 pub(super) async fn run(context: &Context, args: &Revoke) -> Result<Report> {
@@ -40,7 +43,7 @@ pub(super) async fn run(context: &Context, args: &Revoke) -> Result<Report> {
         key.withdraw(free).await?;
     }
     let compensation = key.collect_compensation().await?;
-    let wei = signer::retire(context, &key).await;
+    let gas = signer::retire(context, &key).await;
     let open = key.open_orders().await?;
     if !open.is_empty() && !args.close {
         let numbers: Vec<String> = open.iter().map(u64::to_string).collect();
@@ -56,7 +59,7 @@ pub(super) async fn run(context: &Context, args: &Revoke) -> Result<Report> {
         endings.iter().map(|ending| describe_ending(ending, context.global.dry_run)).collect();
     lines.push(format!(
         "spending key {name} is revoked; you got back {}",
-        describe_returns(&withdrawn, compensation, wei)
+        describe_returns(&withdrawn, compensation, &gas)
     ));
     let status = endings.iter().find_map(|ending| ending.error.as_ref()).map_or(0, |error| error.kind as u8);
     let revoked = Revoked {
@@ -66,18 +69,19 @@ pub(super) async fn run(context: &Context, args: &Revoke) -> Result<Report> {
         withdrawn,
         token: key.token().symbol.clone(),
         collected_spon: compensation.into(),
-        returned_ether: plain_ether(wei),
+        returned_ether: plain_ether(gas.wei),
+        returned_gas_tokens: gas.gas_tokens(),
     };
     Ok(Report { status, ..Report::new(&revoked, lines.join("\n")) })
 }
 
-fn describe_returns(withdrawn: &Amount, compensation: U256, wei: U256) -> String {
+fn describe_returns(withdrawn: &Amount, compensation: U256, gas: &GasMoney) -> String {
     let mut returns = vec![withdrawn.to_string()];
     if !compensation.is_zero() {
         returns.push(format!("{} SPON of compensation", Spon::from(compensation)));
     }
-    if !wei.is_zero() {
-        returns.push(format!("{} ether", plain_ether(wei)));
+    if !gas.is_zero() {
+        returns.push(format!("the signer's {gas}"));
     }
     returns.join(" and ")
 }

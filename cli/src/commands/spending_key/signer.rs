@@ -1,11 +1,10 @@
-//! The signer of a spending key: its secret on this machine, and its ether.
+//! The signer of a spending key: its secret on this machine, and its money for gas.
 
 use std::path::{Path, PathBuf};
 
-use alloy::primitives::{Address, U256};
+use alloy::primitives::Address;
 use alloy::signers::local::PrivateKeySigner;
-use iono_client::spending_keys::SpendingKey;
-use iono_client::token::ether;
+use iono_client::spending_keys::{GasBalance, GasFunder, GasMoney, SpendingKey};
 use iono_client::{Client, Error, ErrorKind, Result};
 
 use crate::context::Context;
@@ -35,18 +34,10 @@ impl NewSigner {
         }
     }
 
-    /// The ether that it is to get, in wei: what was asked for, or else what it lacks of the usual allowance.
-    pub(super) async fn gas_to_send(&self, client: &Client, asked: Option<U256>) -> Result<U256> {
-        let Some(wei) = asked else {
-            let held = ether(client.chain(), self.address()).await?;
-            return Ok(client.default_gas_allowance().await?.saturating_sub(held));
-        };
-        let owner = client.address().await?;
-        if wei > ether(client.chain(), owner).await? {
-            return Err(Error::new(ErrorKind::Funds, format!("{owner} has less ether than --ether names"))
-                .hint("nothing was sent; `iono account` shows how much it has"));
-        }
-        Ok(wei)
+    /// What it lacks of the usual sum for gas.
+    pub(super) async fn usual_gas(&self, client: &Client, funder: &GasFunder) -> Result<GasMoney> {
+        let held = GasBalance::read(client.chain(), self.address()).await?.money;
+        Ok(funder.usual().lacking_in(&held))
     }
 
     /// Writes the secret of a new signer, and returns its file.
@@ -62,10 +53,6 @@ impl NewSigner {
         key: &SpendingKey,
     ) -> Result<Option<PathBuf>> {
         let client = context.client().await?;
-        // Naming the signer again would only end the renewals.
-        if key.info().await?.signer == Some(self.address()) {
-            return Ok(None);
-        }
         let renewing = client.renewals(&key.open_orders().await?).await?;
         key.set_signer(self.address()).await?;
         for lease in renewing.keys() {
@@ -74,38 +61,45 @@ impl NewSigner {
             ));
         }
         retire(context, key).await;
-        if context.home.spending_key_file(key).exists() {
-            let aside = keys::set_credential_aside(&context.home, key)?;
-            context.output.warn(&format!("the secret of the former signer is kept in {}", aside.display()));
-        }
+        set_former_secret_aside(context, key)?;
         let file = self.save(context, key)?;
-        let wei = self.gas_to_send(client, None).await?;
-        if !wei.is_zero() {
-            client.send_ether(self.address(), wei).await?;
-        }
+        let gas = self.usual_gas(client, &client.gas_funder().await?).await?;
+        client.send_gas_money(self.address(), &gas).await?;
         explain_use(context, key, file.as_deref());
         Ok(file)
     }
 }
 
-/// Takes back the ether of a former signer whose secret is on this machine, and then deletes that secret. Returns the
-/// amount in wei. A failure is only a warning, since the signer has lost its rights all the same.
-pub(super) async fn retire(context: &Context, key: &SpendingKey) -> U256 {
-    take_ether_back(context, key).await.unwrap_or_else(|error| {
-        context.output.warn(&format!("the former signer keeps its ether: {error}"));
-        U256::ZERO
+/// Makes room for the secret of a new signer. The former one may still have money, or rights.
+pub(super) fn set_former_secret_aside(context: &Context, key: &SpendingKey) -> Result<()> {
+    if context.home.spending_key_file(key).exists() {
+        let aside = keys::set_credential_aside(&context.home, key)?;
+        context.output.warn(&format!("the secret of the former signer is kept in {}", aside.display()));
+    }
+    Ok(())
+}
+
+/// Takes back the money for gas of a former signer whose secret is on this machine, and then deletes that secret. A
+/// failure is only a warning, since the signer has lost its rights all the same.
+pub(super) async fn retire(context: &Context, key: &SpendingKey) -> GasMoney {
+    take_gas_back(context, key).await.unwrap_or_else(|error| {
+        context.output.warn(&format!("the former signer keeps its money for gas: {error}"));
+        GasMoney::default()
     })
 }
 
-async fn take_ether_back(context: &Context, key: &SpendingKey) -> Result<U256> {
-    if context.global.dry_run {
-        return Ok(U256::ZERO);
+async fn take_gas_back(context: &Context, key: &SpendingKey) -> Result<GasMoney> {
+    // `--unsigned-for` is a dry run only of the owner. The signer's secret is here, so it sends by itself.
+    if context.global.dry_run && context.global.unsigned_for.is_none() {
+        return Ok(GasMoney::default());
     }
-    let Some(credential) = keys::saved_credential(&context.home, key)? else { return Ok(U256::ZERO) };
-    let signers_client = context.builder()?.credential(&credential)?.connect().await?;
-    let wei = signers_client.send_spare_ether(key.owner()).await?;
+    let Some(credential) = keys::saved_credential(&context.home, key)? else {
+        return Ok(GasMoney::default());
+    };
+    let signers_client = context.builder()?.dry_run(false).credential(&credential)?.connect().await?;
+    let returned = signers_client.send_spare_gas_money(key.owner()).await?;
     keys::delete_credential(&context.home, key)?;
-    Ok(wei)
+    Ok(returned)
 }
 
 /// Tells the owner what to hand over.

@@ -4,9 +4,8 @@ use std::path::PathBuf;
 
 use alloy::consensus::constants::GWEI_TO_WEI;
 use alloy::primitives::{Address, U256};
-use iono_client::spending_keys::{Limits, SpendingKey};
+use iono_client::spending_keys::{GasBalance, GasTokens, LOW_GAS_LEASES, Limits, SpendingKey};
 use iono_client::spon::Spon;
-use iono_client::token::ether;
 use iono_client::{Amount, Client, HourlyRate, Result};
 use iono_primitives::money::format_decimal;
 use serde::Serialize;
@@ -15,9 +14,6 @@ use crate::args::spending_key::ETHER_DECIMALS;
 use crate::commands::text::{date, or_none};
 use crate::context::Context;
 use crate::output::{Report, format_pairs, table};
-
-/// A signer is low on gas with less than this part of the usual allowance, which is two or three leases.
-const LOW_GAS_SHARE: u64 = 10;
 
 /// A key in a list.
 #[derive(Serialize)]
@@ -44,6 +40,10 @@ struct Details {
     #[serde(flatten)]
     summary: Summary,
     signer_ether: Option<String>,
+    /// What the signer has of the token that the market's paymaster takes for gas.
+    signer_gas_tokens: Option<GasTokens>,
+    /// Whether a sponsor pays the signer's gas.
+    is_gas_sponsored: bool,
     compensation_spon: Spon,
     /// Its open orders, and its leases that are not closed.
     leases: Vec<u64>,
@@ -121,24 +121,26 @@ pub(super) async fn report(
     let client = context.client().await?;
     let (_, now) = client.chain().head().await?;
     let summary = Summary::read(key, now).await?;
-    let signer_wei = match summary.signer {
-        Some(signer) => Some(ether(client.chain(), signer).await?),
+    let gas = match summary.signer {
+        Some(signer) => Some(GasBalance::read(client.chain(), signer).await?),
         None => None,
     };
     let compensation = key.compensation().await?;
-    if summary.state == "active" && !key.is_renewal_key() {
-        for warning in shortages(client, key, &summary, signer_wei.unwrap_or_default()).await? {
+    if let Some(gas) = gas.as_ref().filter(|_| summary.state == "active" && !key.is_renewal_key()) {
+        for warning in shortages(client, key, &summary, gas).await? {
             context.output.warn(&warning);
         }
     }
     let details = Details {
         summary,
-        signer_ether: signer_wei.map(plain_ether),
+        signer_ether: gas.as_ref().map(|gas| plain_ether(gas.money.wei)),
+        signer_gas_tokens: gas.as_ref().and_then(|gas| gas.money.gas_tokens()),
+        is_gas_sponsored: gas.as_ref().is_some_and(GasBalance::is_sponsored),
         compensation_spon: compensation.into(),
         leases: key.open_orders().await?,
         secret_file,
     };
-    Ok(Report::new(&details, describe(&details, !compensation.is_zero())))
+    Ok(Report::new(&details, describe(&details, gas.as_ref(), !compensation.is_zero())))
 }
 
 /// What keeps the signer from ordering, or soon will.
@@ -146,7 +148,7 @@ async fn shortages(
     client: &Client,
     key: &SpendingKey,
     summary: &Summary,
-    signer_wei: U256,
+    gas: &GasBalance,
 ) -> Result<Vec<String>> {
     let name = key.name();
     let mut warnings = Vec::new();
@@ -158,21 +160,28 @@ async fn shortages(
             key.token().plain(minimum - summary.free.units)
         ));
     }
-    let allowance = client.gas_allowance().await?;
-    if signer_wei < allowance / U256::from(LOW_GAS_SHARE) {
-        warnings.push(format!(
-            "the signer has little ether for gas; `iono spending-key deposit {name} --ether {}` sends more",
-            plain_ether(allowance)
-        ));
+    if gas.leases_left(client.chain().gas_costs().await?) < LOW_GAS_LEASES {
+        let allowance = client.gas_funder().await?.allowance();
+        let command = match &allowance.tokens {
+            Some(tokens) => format!("`iono spending-key deposit {name} --gas-tokens {}`", tokens.plain()),
+            None => format!("`iono spending-key deposit {name} --ether {}`", plain_ether(allowance.wei)),
+        };
+        warnings.push(format!("the signer has only {} for gas; {command} sends more", gas.money));
     }
     Ok(warnings)
 }
 
-fn describe(details: &Details, has_compensation: bool) -> String {
+fn describe_signer(signer: Address, gas: &GasBalance) -> String {
+    if gas.is_sponsored() {
+        return format!("{signer}, whose gas a sponsor pays");
+    }
+    format!("{signer}, with {} for gas", gas.money)
+}
+
+fn describe(details: &Details, gas: Option<&GasBalance>, has_compensation: bool) -> String {
     let key = &details.summary;
     let mut pairs = vec![("spending key", key.name.clone()), ("state", key.state.to_owned())];
-    let signer = key.signer.zip(details.signer_ether.as_ref());
-    pairs.extend(signer.map(|(signer, ether)| ("signer", format!("{signer}, with {ether} ether for gas"))));
+    pairs.extend(key.signer.zip(gas).map(|(signer, gas)| ("signer", describe_signer(signer, gas))));
     pairs.push(("daily limit", key.daily_limit()));
     pairs.push(("used", format!("{} in the last 24 hours", key.used)));
     pairs.extend(key.max_rate_per_hour.as_ref().map(|rate| ("highest price", rate.to_string())));

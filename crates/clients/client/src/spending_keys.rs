@@ -3,9 +3,13 @@
 //! A client whose wallet belongs to a spending key sends the tenant's calls to that contract, so orders and leases work
 //! as with any other wallet. `docs/guides/spending-keys.md` is the manual.
 
+mod batch;
 mod credential;
 mod directory;
 mod gas;
+mod gas_balance;
+mod gas_funder;
+mod gas_money;
 mod groups;
 pub(crate) mod limits;
 mod marks;
@@ -15,13 +19,18 @@ mod renewal;
 mod routing;
 
 use alloy::primitives::{Address, U256};
+use iono_bindings::ILeaseAccess::{DelegateSet, walletDelegatesCall};
 use iono_bindings::{ISpendingKey, KeyInfo};
 use iono_primitives::Rate;
 
+pub use self::batch::KeyBatch;
 pub use self::credential::Credential;
 pub use self::directory::check_key_name;
 pub(crate) use self::directory::{contract_of, wallets_open_to};
 pub use self::gas::LEASE_GAS;
+pub use self::gas_balance::{GasBalance, LOW_GAS_LEASES};
+pub use self::gas_funder::GasFunder;
+pub use self::gas_money::{GasMoney, GasTokens, describe_gas};
 pub use self::groups::{Group, group_id, group_name};
 pub use self::limits::{KeyState, Limits};
 pub use self::money::{KeptFunds, WithdrawnAll};
@@ -87,16 +96,26 @@ impl SpendingKey {
 
     /// Replaces its limits. What was spent in the last day still counts.
     pub async fn set_limits(&self, limits: Limits) -> Result<StepReceipt> {
-        let call = ISpendingKey::setLimitsCall { limits: limits.for_contract() };
-        let doing = format!("change the limits of spending key {}", self.name());
-        self.client.send(Step::new("set_limits", doing, self.contract(), &call)).await
+        self.client.send(self.limits_step(limits)).await
     }
 
     /// Replaces its signer. The former one loses all rights, and all renewals of its leases end.
     pub async fn set_signer(&self, signer: Address) -> Result<StepReceipt> {
-        let call = ISpendingKey::setSignerCall { signer };
-        let doing = format!("change the signer of spending key {}", self.name());
-        self.client.send(Step::new("set_signer", doing, self.contract(), &call)).await
+        self.client.send(self.signer_step(signer)).await
+    }
+
+    /// All accounts that have ever had rights to its leases: its owner, and each signer that it has had.
+    pub async fn past_delegates(&self) -> Result<Vec<Address>> {
+        let chain = self.client.chain();
+        let wallet = U256::from(self.wallet());
+        let page = |from| walletDelegatesCall { wallet, from: U256::from(from) };
+        if let Some(accounts) = chain.list(chain.book.lease_access, page).await? {
+            return Ok(accounts);
+        }
+        // Markets of early releases have no such list.
+        let topics = [Some(wallet.into()), None, None];
+        let named = chain.all_events::<DelegateSet>(chain.book.lease_access, topics).await?;
+        Ok(named.iter().map(|(event, _)| event.delegate).collect())
     }
 
     /// Leaves it without a signer. Its leases run until their paid time ends, and its money stays in its wallet.
@@ -107,6 +126,18 @@ impl SpendingKey {
     /// Makes any call in the name of its contract. Only the owner may.
     pub async fn execute(&self, step: Step) -> Result<StepReceipt> {
         self.client.send(routing::through_execute(self.contract(), step)).await
+    }
+
+    fn limits_step(&self, limits: Limits) -> Step {
+        let call = ISpendingKey::setLimitsCall { limits: limits.for_contract() };
+        let doing = format!("change the limits of spending key {}", self.name());
+        Step::new("set_limits", doing, self.contract(), &call)
+    }
+
+    fn signer_step(&self, signer: Address) -> Step {
+        let call = ISpendingKey::setSignerCall { signer };
+        let doing = format!("change the signer of spending key {}", self.name());
+        Step::new("set_signer", doing, self.contract(), &call)
     }
 
     /// Fails unless the client's account may lock `amount` for a lease at this rate. The contract would refuse too, but

@@ -83,6 +83,16 @@ impl Batch {
         }
     }
 
+    /// Appends a call.
+    pub(crate) fn add_step(&mut self, step: Step) {
+        self.transactions.push(Transaction {
+            step: step.name,
+            to: step.to,
+            wei: U256::ZERO,
+            data: step.input,
+        });
+    }
+
     /// Appends a transfer of ether.
     pub fn add_transfer(&mut self, to: Address, wei: U256) {
         self.transactions.push(Transaction { step: "send_ether", to, wei, data: Bytes::new() });
@@ -101,9 +111,13 @@ impl Batch {
         Ok(format!("have {} send the transactions in {}: {}", self.from, file.display(), self.steps()))
     }
 
+    /// The names of its steps, such as `approve`.
+    pub fn step_names(&self) -> Vec<&'static str> {
+        self.transactions.iter().map(|transaction| transaction.step).collect()
+    }
+
     fn steps(&self) -> String {
-        let steps: Vec<&str> = self.transactions.iter().map(|transaction| transaction.step).collect();
-        steps.join(", ")
+        self.step_names().join(", ")
     }
 
     fn document(&self, created_at_millis: u64) -> Value {

@@ -12,7 +12,6 @@ use iono_client::{Error, ErrorKind, Result, U256};
 use iono_controller::{
     Control, Description, Ended, ReplicaLine, ServiceKey, State, Status, until_settled, usual_timeout,
 };
-use iono_primitives::money::format_decimal;
 use iono_service_commands::{self as commands, Commitment, Ending, Named, Started};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -25,8 +24,6 @@ use crate::field_names::with_field_names;
 use crate::leases::{LogOptions, MAX_ITEMS, first_items};
 use crate::limit::Subject;
 use crate::operations::Operations;
-
-const ETHER_DECIMALS: u8 = 18;
 
 /// Another number of replicas.
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -123,12 +120,7 @@ impl Operations {
             Ok(())
         };
         let options = request.options(self, &approve)?;
-        let mut setup = request.setup(self, name)?;
-        if !self.local_access.is_everything() && !self.is_mere_signer {
-            // The provider of a host can take its ether, of which the default may be a quarter of the tenant's.
-            setup.money.gas =
-                Some(format_decimal(self.client.default_gas_allowance().await?, ETHER_DECIMALS));
-        }
+        let setup = request.setup(self, name)?;
         let installed = match self.unless_stopped(commands::up(&tenant, setup, &options)).await {
             Ok(installed) => installed,
             Err(failure) => {

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use async_trait::async_trait;
 use iono_client::{Client, Error, ErrorKind, PrivateKeySigner, Result};
 use iono_controller::setup::{
-    EntranceOptions, MoneyOptions, ReplicaOptions, Request, SnapshotOptions, Start,
+    EntranceOptions, GasChoice, MoneyOptions, ReplicaOptions, Request, SnapshotOptions, Start,
 };
 use iono_controller::{
     Control as _, Description, Ended, Entrance, Folder, Network, Relocation, Replicas, ServiceKey,
@@ -214,7 +214,7 @@ impl Staging<'_> {
             daily_limit: Some(token.plain(former.key.info().await?.limits.daily)),
             inherits_daily_limit: true,
             deposit: options.deposit.clone(),
-            gas: None,
+            gas: GasChoice::Usual,
             max_rate: None,
         };
         Ok(Request {

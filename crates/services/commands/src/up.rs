@@ -1,6 +1,6 @@
 //! Starts or updates a service, with its controller on this machine or in a lease.
 
-use alloy::primitives::utils::format_ether;
+use iono_client::spending_keys::GasBalance;
 use iono_client::token::Token;
 use iono_client::{Error, ErrorKind, Result, U256};
 use iono_controller::setup::{Draft, Funded, Funding, HostNeeds, Payer, Request, Start, hand_over, install};
@@ -148,7 +148,8 @@ impl Setup<'_> {
         client.sender().await?.finish()?;
         draft.description.wallet = service.wallet;
         let is_changed = draft.count_attempt(previous.as_ref(), self.folder.status().await?.as_ref());
-        install(&self.folder, &draft.description, &secret, self.options.start).await?;
+        install(&self.folder, &draft.description, &secret, self.options.start, client.signers_cache())
+            .await?;
 
         self.tenant.note(&who_runs_the_controller(self.options.start, &request.name, &self.folder));
         Ok(Installed {
@@ -186,24 +187,19 @@ impl Setup<'_> {
             &progress,
         );
         let plan = Box::pin(plan).await?;
-        let gas = GasNeed::of(client, &draft.description.replicas).await?;
-        if request.money.gas.is_none() {
-            request.money.gas = Some(format_ether(gas.usual_wei(client).await?));
-        }
         let funding = Funding::plan(payer, &draft, &request.money, plan.needs()).await?;
+        plan.require_way_to_send(&draft.description, funding.gas())?;
         let changes = draft.changes(previous.as_ref());
         self.announce(&draft, &changes, &funding).await?;
-        if let Some(days) = gas.days(funding.gas_wei()).filter(|_| reported.is_none()) {
-            tenant.note(&format!(
-                "at today's price of gas, the ether lasts about {days} days; `up` fills it again"
-            ));
+        if reported.is_none() {
+            self.tell_how_long_gas_lasts(&draft.description, &funding).await?;
         }
 
         vault::provide(*tenant, &options.vault, &mut draft.description).await?;
         let service = Box::pin(funding.carry_out()).await?;
         draft.description.wallet = service.wallet;
         let is_changed = draft.count_attempt(previous.as_ref(), reported.as_ref());
-        let owner = Owner { service: &service, account: &account, gas_wei: funding.gas_wei() };
+        let owner = Owner { service: &service, account: &account, gas: funding.gas() };
         let owned = Box::pin(plan.carry_out(&owner, &mut draft.description, &progress)).await?;
         hand_over(folder).await?;
         Ok(Installed {
@@ -214,6 +210,17 @@ impl Setup<'_> {
             api_key: draft.api_key,
             funded: funding.payments(),
         })
+    }
+
+    async fn tell_how_long_gas_lasts(&self, description: &Description, funding: &Funding) -> Result<()> {
+        let chain = self.tenant.client().await?.chain();
+        let signer = GasBalance::holding(chain, funding.gas().clone()).await?;
+        if let Some(days) = GasNeed::of(&description.replicas).days(&signer, chain.gas_costs().await?) {
+            let note =
+                format!("at today's price, the money for gas lasts about {days} days; `up` fills it again");
+            self.tenant.note(&note);
+        }
+        Ok(())
     }
 
     async fn draft(&self, request: &Request, payer: &Payer, previous: Option<&Description>) -> Result<Draft> {

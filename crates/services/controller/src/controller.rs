@@ -23,6 +23,7 @@ mod updates;
 mod view;
 mod workload_failure;
 
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -109,6 +110,8 @@ struct Causes {
 
 struct Controller {
     folder: Folder,
+    /// The cache of its client, which notes the signer's transactions.
+    cache: PathBuf,
     secret: SignerSecret,
     description: Description,
     gateway: Arc<Gateway>,
@@ -143,6 +146,7 @@ struct Controller {
 impl Controller {
     fn new(
         folder: Folder,
+        cache: PathBuf,
         secret: SignerSecret,
         description: Description,
         gateway: Arc<Gateway>,
@@ -157,6 +161,7 @@ impl Controller {
             former_replicas: FormerReplicas::default(),
             load: gateway.take_load(),
             folder,
+            cache,
             secret,
             description,
             gateway,
@@ -204,7 +209,14 @@ impl Controller {
         let former_replicas = FormerReplicas::new(self.replicas.for_gateway(&self.draining()));
         self.gateway.rename_replicas(former_id);
         let gateway = Arc::clone(&self.gateway);
-        *self = Self::new(self.folder.clone(), secret, description, gateway, Claim::new(false));
+        *self = Self::new(
+            self.folder.clone(),
+            self.cache.clone(),
+            secret,
+            description,
+            gateway,
+            Claim::new(false),
+        );
         self.former_replicas = former_replicas;
     }
 

@@ -1,6 +1,8 @@
 //! Ends a service. Each step reads the chain first, so an interrupted end can be repeated.
 
 use alloy::primitives::U256;
+use iono_client::spending_keys::GasTokens;
+use iono_client::whole_price::{Dollars, Gas};
 use iono_client::{Error, ErrorKind, PrivateKeySigner, Result};
 
 use schemars::JsonSchema;
@@ -10,8 +12,7 @@ use crate::description::Description;
 use crate::folder::Folder;
 use crate::groups;
 use crate::service_key::{Orders, ServiceKey};
-use crate::signers::{ReturnedEther, Signers};
-use crate::status::format_ether;
+use crate::signers::{ReturnedGas, Signers};
 
 /// A service that has ended.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
@@ -27,9 +28,13 @@ pub struct Ended {
     pub token: String,
     /// The ether that went back to the owner's account.
     pub ether_returned: String,
+    /// The tokens for gas that went back to the owner's account, beside `returned`.
+    pub gas_tokens_returned: Option<GasTokens>,
+    /// All that went back, in dollars. It is missing if the prices cannot be read.
+    pub returned_dollars: Option<Dollars>,
     /// Whether the spending key was the service's own. Any other one keeps its signer and its money.
     pub key_revoked: bool,
-    /// Why some of the ether has not come back.
+    /// Why some of the money for gas has not come back.
     pub warnings: Vec<String>,
 }
 
@@ -65,25 +70,31 @@ impl ServiceKey {
             closed.extend(self.end_orders(Orders::OfKey).await?);
             tokens = self.withdraw_all().await?;
         }
-        // A dry run that had no transaction to show must not go on to the folder and the ether.
+        // A dry run that had no transaction to show must not go on to the folder and the signers.
         self.client.sender().await?.finish()?;
         // The folder may be that of a service of the same name with another key.
         let described = folder.read_description().ok().flatten();
         if described.is_none_or(|description| self.is_described_by(&description)) {
             folder.remove().await?;
         }
-        let ether = match &signers {
-            Some(signers) => signers.return_ether().await?,
-            None => ReturnedEther::default(),
+        let gas = match &signers {
+            Some(signers) => signers.return_gas().await?,
+            None => ReturnedGas::default(),
         };
+        // The service has ended, so a failure is no reason to repeat anything.
+        let rates = self.client.dollar_rates().await.ok();
+        let returned =
+            rates.map(|rates| rates.whole_price(self.key.token().amount(tokens), Gas::from(&gas.money)));
         Ok(Ended {
             name: self.name.clone(),
             closed,
             returned: self.key.token().plain(tokens),
             token: self.key.token().symbol.clone(),
-            ether_returned: format_ether(ether.wei),
+            ether_returned: gas.money.short_ether(),
+            gas_tokens_returned: gas.money.gas_tokens(),
+            returned_dollars: returned.map(|returned| returned.total_dollars),
             key_revoked: signers.is_some(),
-            warnings: ether.failures,
+            warnings: gas.failures,
         })
     }
 

@@ -9,6 +9,7 @@
 mod changes;
 mod control;
 mod controller;
+mod daily_cost;
 mod description;
 mod elsewhere;
 mod ending;
@@ -34,6 +35,7 @@ pub use iono_service_rules::{State as RuleState, health};
 pub use self::changes::ReplicaRange;
 pub use self::control::{Control, until_followed, until_settled, usual_timeout};
 pub use self::controller::{RunOptions, run};
+pub use self::daily_cost::{DailyCost, EXTENSION_GAS, daily_rent, extension_gas};
 pub use self::description::{
     ApiKey, CertificateFiles, Description, Entrance, HttpsSettings, Network, RateOrigin, Replicas, Snapshots,
     Terms,

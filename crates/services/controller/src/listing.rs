@@ -2,9 +2,8 @@
 
 use std::path::Path;
 
-use alloy::primitives::U256;
+use iono_client::spending_keys::GasBalance;
 use iono_client::time::format_span;
-use iono_client::token::ether;
 use iono_client::{Client, Result};
 use iono_service_rules::State as RuleState;
 use iono_service_rules::health::{self, DATA_LOST};
@@ -92,11 +91,11 @@ impl ServiceKey {
                 remedy,
             ));
         }
-        let wei = match key.signer {
-            Some(signer) => ether(chain, signer).await?,
-            None => U256::ZERO,
+        let gas = match key.signer {
+            Some(signer) => Some(GasBalance::read(chain, signer).await?),
+            None => None,
         };
-        status.funds = Some(FundsStatus::new(self.key.token(), &key, wei));
+        status.funds = Some(FundsStatus::new(self.key.token(), &key, gas.as_ref()));
         status.host_lease = self.host_lease().await?;
         Ok(status)
     }

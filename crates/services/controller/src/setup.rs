@@ -21,7 +21,7 @@ pub use self::funding::{Funded, Funding};
 pub use self::limit::HostNeeds;
 pub use self::payer::Payer;
 pub use self::request::{
-    EntranceOptions, MoneyOptions, ProviderOptions, ReplicaOptions, Request, SnapshotOptions, Source,
-    TemplateOptions, WorkloadOptions,
+    EntranceOptions, GasChoice, MoneyOptions, ProviderOptions, ReplicaOptions, Request, SnapshotOptions,
+    Source, TemplateOptions, WorkloadOptions,
 };
 pub use crate::workload::TargetOptions;

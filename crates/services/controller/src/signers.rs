@@ -1,15 +1,14 @@
 //! The accounts with which a service's controllers sign.
 //!
 //! They are derived from the owner's key and a counter. So the owner finds the present one on any computer, and can take
-//! back the ether of all of them. A signer that has had ether is never named again, since its secret may be known.
+//! back what all of them have for gas. A signer is never named twice, since its secret may be known.
 
 use std::fmt;
 use std::path::Path;
 
-use alloy::primitives::{Address, B256, Keccak256, U256};
-use alloy::providers::Provider as _;
-use iono_client::token::ether;
-use iono_client::{Client, Error, ErrorContext as _, ErrorKind, PrivateKeySigner, Result, files};
+use alloy::primitives::{Address, B256, Keccak256};
+use iono_client::spending_keys::GasMoney;
+use iono_client::{Client, Error, ErrorKind, PrivateKeySigner, Result, files};
 use zeroize::Zeroizing;
 
 use crate::service_key::ServiceKey;
@@ -61,8 +60,8 @@ impl fmt::Debug for SignerSecret {
 
 /// What signers have sent back to the owner.
 #[derive(Debug, Default)]
-pub(crate) struct ReturnedEther {
-    pub(crate) wei: U256,
+pub(crate) struct ReturnedGas {
+    pub(crate) money: GasMoney,
     pub(crate) failures: Vec<String>,
 }
 
@@ -90,57 +89,49 @@ impl Signers {
         Ok(self.all().find(|secret| secret.address() == signer))
     }
 
-    /// Names a signer that nobody knows yet, and gives it ether. The former ones lose their rights and their ether.
-    pub async fn replace(&self, client: &Client, gas_wei: U256) -> Result<SignerSecret> {
+    /// Names a signer that nobody knows yet, and gives it money for gas. The former ones lose their rights and their money.
+    pub async fn replace(&self, client: &Client, gas: &GasMoney) -> Result<SignerSecret> {
         let used = self.used().await?;
         let fresh = self.all().nth(used.len()).ok_or_else(|| {
             Error::new(ErrorKind::Failed, format!("the service has had {MAX_SIGNERS} signers"))
                 .hint("end it, and start it under another name")
         })?;
-        if self.service.key.info().await?.signer != Some(fresh.address()) {
-            self.service.key.set_signer(fresh.address()).await?;
-        }
-        client.send_ether(fresh.address(), gas_wei).await?;
+        self.service.key.set_signer(fresh.address()).await?;
+        client.send_gas_money(fresh.address(), gas).await?;
         // `down` tries again, and reports what fails then.
-        self.take_back_ether(&used).await;
+        self.take_back_gas(&used).await;
         Ok(fresh)
     }
 
-    /// Sends the ether of all signers to the owner.
-    pub(crate) async fn return_ether(&self) -> Result<ReturnedEther> {
-        Ok(self.take_back_ether(&self.used().await?).await)
+    /// Sends what all signers have for gas to the owner.
+    pub(crate) async fn return_gas(&self) -> Result<ReturnedGas> {
+        Ok(self.take_back_gas(&self.used().await?).await)
     }
 
     /// Whoever knows a former signer's secret can make its transfer fail, so a failure stops nothing else.
-    async fn take_back_ether(&self, secrets: &[SignerSecret]) -> ReturnedEther {
-        let chain = self.service.client.chain();
-        let mut returned = ReturnedEther::default();
+    async fn take_back_gas(&self, secrets: &[SignerSecret]) -> ReturnedGas {
+        let mut returned = ReturnedGas::default();
         for secret in secrets {
-            let builder = Client::builder([chain.url.clone()], chain.book.clone()).signer(secret.signer());
-            let transfer = async { builder.connect().await?.send_spare_ether(self.owner.address()).await };
+            let builder = self.service.client.builder_for_signer(secret.signer());
+            let transfer =
+                async { builder.connect().await?.send_spare_gas_money(self.owner.address()).await };
             match transfer.await {
-                Ok(wei) => returned.wei += wei,
-                Err(error) => returned
-                    .failures
-                    .push(format!("the ether of {} is still there: {error}", secret.address())),
+                Ok(money) => returned.money += money,
+                Err(error) => {
+                    returned
+                        .failures
+                        .push(format!("{} still has its money for gas: {error}", secret.address()));
+                }
             }
         }
         returned
     }
 
-    /// The signers that have ever had ether. They are the first ones.
+    /// The signers that the key has ever named. They are the first ones. Their balances and nonces would not tell, since
+    /// a signer with a sponsor holds nothing, and one with tokens can give them away by a permit.
     async fn used(&self) -> Result<Vec<SignerSecret>> {
-        let chain = self.service.client.chain();
-        let mut used = Vec::new();
-        for secret in self.all() {
-            let sent = chain.rpc.get_transaction_count(secret.address()).await;
-            let sent = sent.or_fail(ErrorKind::Rpc, "cannot read a signer's nonce")?;
-            if sent == 0 && ether(chain, secret.address()).await?.is_zero() {
-                break;
-            }
-            used.push(secret);
-        }
-        Ok(used)
+        let named = self.service.key.past_delegates().await?;
+        Ok(self.all().take_while(|secret| named.contains(&secret.address())).collect())
     }
 }
 

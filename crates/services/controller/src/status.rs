@@ -2,12 +2,11 @@
 
 use std::fmt;
 
-use alloy::primitives::{Address, U256};
+use alloy::primitives::Address;
 use iono_client::Result;
-use iono_client::spending_keys::KeyState;
+use iono_client::spending_keys::{GasBalance, GasTokens, KeyState};
 use iono_client::token::Token;
 use iono_health::{Finding, Kind, Severity};
-use iono_primitives::money::format_decimal;
 use iono_service_rules::health::{self, NOTHING_SERVES, Outage, WARNINGS};
 use iono_service_rules::{ReplicaState, State as RuleState};
 use iono_time::{MINUTE, unix_now};
@@ -15,11 +14,10 @@ use schemars::JsonSchema;
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 
+use crate::daily_cost::DailyCost;
 use crate::orders::{Order, Stage};
 use crate::stored;
 
-pub(crate) const ETHER_DECIMALS: u8 = 18;
-const SHOWN_ETHER_DIGITS: usize = 4;
 /// The state of a replica that no controller probes.
 const UNKNOWN_STATE: &str = "unknown";
 
@@ -69,6 +67,9 @@ pub struct Status {
     pub replicas: Vec<ReplicaStatus>,
     /// What the spending key can spend.
     pub funds: Option<FundsStatus>,
+    /// What a day costs at present.
+    #[serde(default)]
+    pub daily_cost: Option<DailyCost>,
     /// The snapshots of a service with persistent volumes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub snapshots: Option<SnapshotStatus>,
@@ -167,6 +168,12 @@ pub struct FundsStatus {
     pub signer: Option<Address>,
     /// The ether that it has for gas.
     pub ether: String,
+    /// The tokens that it has for gas, on a market whose paymaster takes a token.
+    #[serde(default)]
+    pub gas_tokens: Option<GasTokens>,
+    /// Whether it has no ether, and a sponsor pays its gas.
+    #[serde(default)]
+    pub is_gas_sponsored: bool,
 }
 
 impl Status {
@@ -192,6 +199,7 @@ impl Status {
             host_lease: None,
             replicas: Vec::new(),
             funds: None,
+            daily_cost: None,
             snapshots: None,
             findings: Vec::new(),
             warnings: Vec::new(),
@@ -314,13 +322,6 @@ impl fmt::Display for State {
     }
 }
 
-/// An amount of ether for people, cut off after a few digits.
-pub(crate) fn format_ether(wei: U256) -> String {
-    let hidden_digits = wei.to_string().len().saturating_sub(SHOWN_ETHER_DIGITS).min(ETHER_DECIMALS.into());
-    let step = U256::from(10).pow(U256::from(hidden_digits));
-    format_decimal(wei / step * step, ETHER_DECIMALS)
-}
-
 /// What a state means, its cause if one is known, and what to do about it.
 pub(crate) fn explain(state: RuleState, service: &str, cause: Option<&str>) -> String {
     let meaning = health::with_cause(state.sentence(), cause);
@@ -351,14 +352,18 @@ impl ReplicaStatus {
 }
 
 impl FundsStatus {
-    pub(crate) fn new(token: &Token, key: &KeyState, wei: U256) -> Self {
+    /// `gas` is that of the key's signer, if it has one.
+    pub(crate) fn new(token: &Token, key: &KeyState, gas: Option<&GasBalance>) -> Self {
+        let money = gas.map(|gas| gas.money.clone()).unwrap_or_default();
         Self {
             token: token.symbol.clone(),
             daily_limit: token.plain(key.limits.daily),
             used: token.plain(key.used),
             free: token.plain(key.free),
             signer: key.signer,
-            ether: format_ether(wei),
+            ether: money.short_ether(),
+            gas_tokens: money.gas_tokens(),
+            is_gas_sponsored: gas.is_some_and(GasBalance::is_sponsored),
         }
     }
 }
@@ -366,13 +371,6 @@ impl FundsStatus {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn ether_is_shown_with_four_digits() {
-        let shown =
-            [0, 35_155_445_999_155_446, 24_000_000_012_000_000].map(|wei: u64| format_ether(U256::from(wei)));
-        assert_eq!(shown, ["0", "0.03515", "0.024"]);
-    }
 
     #[test]
     fn the_status_of_a_released_controller_gets_findings() {

@@ -1,48 +1,39 @@
-//! How long a hosted controller's ether lasts. Nobody is beside it to add more, and without ether its replicas end.
+//! How long a hosted controller's money for gas lasts. Nobody is beside it to add more, and without it the replicas end.
 
-use iono_client::chain::GasUse;
-use iono_client::token::ether;
-use iono_client::{Client, Result, U256};
-use iono_controller::Replicas;
+use iono_client::chain::{GasCosts, GasUse};
+use iono_client::spending_keys::GasBalance;
+use iono_controller::{EXTENSION_GAS, Replicas, extension_gas};
 use iono_time::DAY;
 
-/// An extension through a spending key.
-const EXTENSION_GAS: GasUse = GasUse { transactions: 1, gas: 110_000, new_slots: 1 };
-/// The host's provider can take the ether, so it gets no more than for this many days.
+/// The host's provider can take the money, so it gets no more than for this many days.
 const USUAL_DAYS: u64 = 30;
-/// Unasked, a service takes at most one in so many parts of its owner's ether.
-const OWNERS_PARTS: u64 = 4;
 
-/// The ether that extending the least number of replicas takes, at the present price of gas.
+/// The gas that extending the least number of replicas takes.
 #[derive(Debug, Clone, Copy)]
 pub struct GasNeed {
-    wei_per_day: U256,
+    replica_count: u64,
+    lease_seconds: u64,
 }
 
 impl GasNeed {
-    /// Reads the price of gas.
-    pub async fn of(client: &Client, replicas: &Replicas) -> Result<Self> {
-        let wei_per_extension = client.chain().gas_costs().await?.expected_wei(EXTENSION_GAS);
-        Ok(Self::at(wei_per_extension, replicas.min, replicas.times.lease_secs))
+    /// The need of a service with these replicas.
+    pub fn of(replicas: &Replicas) -> Self {
+        Self { replica_count: replicas.min.max(1).into(), lease_seconds: replicas.times.lease_secs.max(1) }
     }
 
-    fn at(wei_per_extension: U256, replica_count: u32, lease_seconds: u64) -> Self {
-        let leased_seconds_per_day = U256::from(u64::from(replica_count.max(1)) * DAY);
-        let wei_per_day =
-            wei_per_extension.saturating_mul(leased_seconds_per_day) / U256::from(lease_seconds.max(1));
-        Self { wei_per_day }
+    /// The transactions that a signer is given the money for, unless its owner names a sum.
+    pub(crate) fn usual(self) -> GasUse {
+        extension_gas(self.replica_count, self.lease_seconds, USUAL_DAYS)
     }
 
-    /// The wei for a signer whose owner names no amount.
-    pub async fn usual_wei(self, client: &Client) -> Result<U256> {
-        let owners_wei = ether(client.chain(), client.address().await?).await?;
-        let for_days = (self.wei_per_day * U256::from(USUAL_DAYS)).min(owners_wei / U256::from(OWNERS_PARTS));
-        Ok(for_days.max(client.default_gas_allowance().await?))
+    /// The whole days for which a signer's money lasts. It is `None` where gas is free or sponsored.
+    pub fn days(self, signer: &GasBalance, costs: GasCosts) -> Option<u64> {
+        self.days_of(signer.pays_for(costs, EXTENSION_GAS))
     }
 
-    /// The whole days for which some wei last. It is `None` where gas is free.
-    pub fn days(self, wei: U256) -> Option<u64> {
-        wei.checked_div(self.wei_per_day).map(|days| days.saturating_to())
+    fn days_of(self, extensions: u64) -> Option<u64> {
+        let is_limited = extensions < u64::MAX;
+        is_limited.then(|| extensions.saturating_mul(self.lease_seconds) / (self.replica_count * DAY))
     }
 }
 
@@ -53,18 +44,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn more_replicas_shorter_leases_and_dearer_gas_use_the_ether_sooner() {
-        let gwei = 1_000_000_000_u64;
-        let wei = U256::from(24_000_000 * gwei);
-        for (wei_per_gas, replicas, lease_hours, days) in [
-            (gwei, 0, 6, Some(46)),
-            (gwei, 3, 6, Some(15)),
-            (gwei, 3, 24, Some(61)),
-            (5 * gwei, 3, 6, Some(3)),
-            (0, 3, 6, None),
-        ] {
-            let wei_per_extension = U256::from(130_000 * wei_per_gas);
-            assert_eq!(GasNeed::at(wei_per_extension, replicas, lease_hours * HOUR).days(wei), days);
+    fn more_replicas_and_shorter_leases_use_the_money_sooner() {
+        for (extensions, replica_count, lease_hours, days) in
+            [(184, 1, 6, Some(46)), (184, 3, 6, Some(15)), (184, 3, 24, Some(61)), (u64::MAX, 3, 6, None)]
+        {
+            let need = GasNeed { replica_count, lease_seconds: lease_hours * HOUR };
+            assert_eq!(need.days_of(extensions), days);
+            assert_eq!(need.days_of(need.usual().transactions), Some(USUAL_DAYS));
         }
     }
 }

@@ -7,8 +7,8 @@ use std::fs::File;
 use std::time::{Duration, SystemTime};
 
 use iono_client::leases::existing_lease;
-use iono_client::token::ether;
-use iono_client::{Client, Error, ErrorContext as _, ErrorKind, PrivateKeySigner, Result, U256};
+use iono_client::spending_keys::{GasBalance, GasMoney};
+use iono_client::{Error, ErrorContext as _, ErrorKind, PrivateKeySigner, Result};
 use iono_controller::folder::{IMAGES_FOLDER, SIGNER_FILE};
 use iono_controller::{
     Description, HOST_RENEWAL_SECS, ServiceKey, SignerSecret, Signers, groups, renew_host_for,
@@ -33,8 +33,8 @@ pub struct Owner<'a> {
     pub service: &'a ServiceKey,
     /// The owner's key. The signers and the seal are derived from it.
     pub account: &'a PrivateKeySigner,
-    /// The wei that a signer should have for gas.
-    pub gas_wei: U256,
+    /// What a signer should have for gas.
+    pub gas: &'a GasMoney,
 }
 
 impl Owner<'_> {
@@ -81,7 +81,7 @@ impl Plan {
         // An earlier controller has worked until here. Now it loses its rights, and with them its way to the replicas.
         progress("giving the host a signer of its own");
         let installed = async {
-            let secret = owner.signers().replace(&self.client, owner.gas_wei).await?;
+            let secret = owner.signers().replace(&self.client, owner.gas).await?;
             end_other_hosts(host, progress).await?;
             host.volume.write(SIGNER_FILE, secret.to_hex().as_bytes()).await?;
             let period_seconds = period_seconds(host).await?;
@@ -132,7 +132,7 @@ impl Plan {
             Error::new(ErrorKind::Refused, "the host has lost its signer meanwhile")
                 .hint("repeat the command")
         })?;
-        self.refill_gas(&secret, owner.gas_wei).await?;
+        self.refill_gas(&secret, owner.gas).await?;
         if running.manifest != self.wanted {
             progress("restarting the host with another program, domain or disk");
             Box::pin(self.update_lease(host, &secret)).await?;
@@ -161,10 +161,10 @@ impl Plan {
     /// The signer sends this, so that the new price counts against the daily limit. The owner has no limit, and the
     /// host's provider has a say in both the price and the time that is left.
     async fn update_lease(&self, host: &Host, secret: &SignerSecret) -> Result<()> {
-        let chain = self.client.chain();
         let owners_client = self.client.clone();
-        let builder = Client::builder([chain.url.clone()], chain.book.clone())
-            .signer(secret.signer())
+        let builder = self
+            .client
+            .builder_for_signer(secret.signer())
             .wallet(host.service.wallet)
             .on_event(move |event| owners_client.emit(event));
         let mut client = builder.connect().await?;
@@ -187,13 +187,9 @@ impl Plan {
         Ok(())
     }
 
-    /// Nothing is added while half is left, so that the same command pays only once.
-    async fn refill_gas(&self, secret: &SignerSecret, full_wei: U256) -> Result<()> {
-        let wei = ether(self.client.chain(), secret.address()).await?;
-        if wei < full_wei / U256::from(2) {
-            self.client.send_ether(secret.address(), full_wei - wei).await?;
-        }
-        Ok(())
+    async fn refill_gas(&self, secret: &SignerSecret, full: &GasMoney) -> Result<()> {
+        let held = GasBalance::read(self.client.chain(), secret.address()).await?.money;
+        self.client.send_gas_money(secret.address(), &full.refill_of(&held)).await
     }
 }
 

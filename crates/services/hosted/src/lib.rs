@@ -9,6 +9,7 @@
 //! `docs/guides/hosted-services.md` is the manual.
 
 mod budget;
+mod bundlers;
 mod gas;
 mod host;
 mod install;

@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use iono_client::images::archive_in;
 use iono_client::market::QuoteOptions;
 use iono_client::order::Price;
+use iono_client::spending_keys::GasMoney;
 use iono_client::token::Token;
 use iono_client::{Client, Error, ErrorContext as _, ErrorKind, Manifest, Result, U256};
 use iono_controller::setup::HostNeeds;
@@ -16,10 +17,11 @@ use iono_time::{DAY, MINUTE};
 use tempfile::TempDir;
 use url::Url;
 
+use crate::gas::GasNeed;
 use crate::manifest::{self, HostManifest, PORT};
 use crate::program::{self, Program};
 use crate::survey::Survey;
-use crate::{Progress, budget, rpc};
+use crate::{Progress, budget, bundlers, rpc};
 
 /// Each period pays the provider's gas, which at 1 gwei is the rent of two days. A lost host is billed until the end of
 /// its period, so that is not much longer.
@@ -39,6 +41,8 @@ pub struct HostOptions {
     pub image: Option<String>,
     /// The RPC endpoints of the controller, in place of those that it or this machine has.
     pub rpc: Vec<Url>,
+    /// The same for its bundlers.
+    pub bundlers: Vec<Url>,
     /// The seconds for which a new host is ordered, and which each renewal adds.
     pub period_seconds: Option<u32>,
     /// The highest price in whole tokens an hour.
@@ -58,6 +62,7 @@ pub struct Plan {
     pub(crate) max_rate: Rate,
     /// The part of the daily limit that a new host would need at that rate.
     new_host_reserve: U256,
+    gas: GasNeed,
     /// The archives of the replicas' own images that the host lacks.
     pub(crate) archives: Vec<PathBuf>,
     /// The folder with the packed program's archive.
@@ -80,6 +85,7 @@ impl Plan {
         let earlier = survey.description.as_ref();
         let earlier_network = earlier.map(|earlier| &earlier.network);
         description.network.rpc = rpc::choose(&options.rpc, earlier_network, &description.network).await?;
+        bundlers::choose(&options.bundlers, earlier_network, &mut description.network.book).await?;
         description.entrance.listen = SocketAddr::from((Ipv4Addr::UNSPECIFIED, PORT));
         // The provider's router has the certificate.
         description.entrance.https = None;
@@ -122,6 +128,7 @@ impl Plan {
             price,
             max_rate,
             new_host_reserve,
+            gas: GasNeed::of(&description.replicas),
             archives,
             packed_folder,
         })
@@ -129,7 +136,16 @@ impl Plan {
 
     /// What the spending key has to allow for the host.
     pub fn needs(&self) -> HostNeeds {
-        HostNeeds { max_rate: self.max_rate, reserve_when_new: self.new_host_reserve }
+        HostNeeds {
+            max_rate: self.max_rate,
+            reserve_when_new: self.new_host_reserve,
+            unattended_gas: Some(self.gas.usual()),
+        }
+    }
+
+    /// Fails if a host with this description and this money for gas could send nothing.
+    pub fn require_way_to_send(&self, description: &Description, gas: &GasMoney) -> Result<()> {
+        bundlers::require_way_to_send(&self.client.chain().book, &description.network.book, gas)
     }
 }
 

@@ -3,10 +3,10 @@
 use std::path::Path;
 
 use futures::future::try_join_all;
-use iono_client::leases::{lease_words, seconds_left};
+use iono_client::leases::{existing_lease, lease_words, seconds_left};
 use iono_client::time::format_span;
 use iono_client::{Client, ErrorKind, Result};
-use iono_controller::{ServiceKey, State, Status, health};
+use iono_controller::{DailyCost, ServiceKey, State, Status, daily_rent, health};
 use iono_time::unix_now;
 use url::Url;
 
@@ -76,7 +76,8 @@ impl Host {
         let trouble = match self.condition().await? {
             // The money is told by the chain, since the host's provider could hide what it spends.
             Condition::Running(status) => {
-                return self.with_warnings(Status { funds: on_chain.funds, ..*status }).await;
+                let daily_cost = self.with_own_rent(status.daily_cost).await?;
+                return self.with_warnings(Status { funds: on_chain.funds, daily_cost, ..*status }).await;
             }
             Condition::Silent(why) => {
                 let time = format_span(self.paid_seconds().await?);
@@ -102,6 +103,17 @@ impl Host {
         }
         on_chain.host_lease = Some(lease);
         Ok(on_chain)
+    }
+
+    /// A controller counts only its replicas.
+    async fn with_own_rent(&self, reported: Option<DailyCost>) -> Result<Option<DailyCost>> {
+        let Some(cost) = reported else { return Ok(None) };
+        let (lease, rates) = tokio::try_join!(
+            existing_lease(self.client.chain(), self.lease.id()),
+            self.client.dollar_rates()
+        )?;
+        let rent = self.service.key.token().amount(daily_rent(&lease));
+        Ok(Some(cost.with_rent(rates.of(&rent))))
     }
 
     async fn with_warnings(&self, mut status: Status) -> Result<Status> {

@@ -53,7 +53,7 @@ fn keep_without_secrets(mut urls: Vec<Url>) -> Result<Vec<Url>> {
     .hint("nothing was paid; name the endpoint that the host may use with --host-rpc URL"))
 }
 
-async fn is_reachable(url: &Url) -> bool {
+pub(crate) async fn is_reachable(url: &Url) -> bool {
     match url.host() {
         Some(Host::Ipv4(address)) => lease_can_reach(address.into()),
         Some(Host::Ipv6(address)) => lease_can_reach(address.into()),

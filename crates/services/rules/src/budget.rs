@@ -1,4 +1,4 @@
-//! How the daily limit, the escrow account and the ether are shared among extensions and orders.
+//! How the daily limit, the escrow account and the money for gas are shared among extensions and orders.
 //!
 //! The replicas within the least number, and at least one, are the service's *base*. Their extensions come first, then
 //! the extensions of the others, then orders. What is spent beyond the base leaves it enough for a day.
@@ -27,7 +27,7 @@ const TRANSACTIONS_PER_ORDER: u64 = 4;
 const TRANSACTIONS_PER_UPDATE: u64 = 4;
 /// An order leaves each lease the gas of an extension and a close.
 const TRANSACTIONS_KEPT_PER_LEASE: u64 = 2;
-/// The owner is warned when the ether pays no more than this for each lease: two days of extensions by default.
+/// The owner is warned when the money for gas pays no more than this for each lease: two days of extensions by default.
 const LOW_TRANSACTIONS_PER_LEASE: u64 = 10;
 
 /// What is left to spend in one decision.
@@ -95,7 +95,7 @@ impl<'a> Budget<'a> {
         shortages
     }
 
-    /// Whether the ether pays for an update in place and its way back, beside what each lease keeps.
+    /// Whether the money for gas pays for an update in place and its way back, beside what each lease keeps.
     pub(crate) fn has_gas_for_update(&self) -> bool {
         self.funds.transactions_left
             >= TRANSACTIONS_PER_UPDATE + TRANSACTIONS_KEPT_PER_LEASE * self.open_count

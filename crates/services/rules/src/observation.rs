@@ -92,7 +92,7 @@ pub struct Funds {
     pub order_reserve: u128,
     /// The free balance without which the market refuses an order: the larger of its minimum and the bracket.
     pub order_deposit: u128,
-    /// Number of extensions or closes whose gas the signer's ether pays at the present price.
+    /// Number of extensions or closes whose gas the signer can pay at the present price.
     pub transactions_left: u64,
 }
 

@@ -52,7 +52,7 @@ pub enum State {
     Idle,
     /// As many replicas serve as should.
     Ready,
-    /// The controller's ether will end soon.
+    /// The controller's money for gas will end soon.
     LowEther,
     /// The spending key will expire soon.
     KeyExpiring,
@@ -139,7 +139,7 @@ impl State {
                 "The spending key has expired, so no replica can be ordered, extended or closed."
             }
             Self::ChainAway => "The chain does not answer, so the replicas stay as they are until it does.",
-            Self::OutOfEther => "The controller has too little ether for the gas of its transactions.",
+            Self::OutOfEther => "The controller has too little money for the gas of its transactions.",
             Self::Blind => {
                 "No replica and no provider answers. The controller's link may be cut, so the replicas stay."
             }
@@ -168,7 +168,7 @@ impl State {
             Self::Scaling => "The number of replicas is changing.",
             Self::Idle => "The service has no replica. The next request starts one.",
             Self::Ready => "All replicas serve.",
-            Self::LowEther => "The controller's ether will end soon.",
+            Self::LowEther => "The controller's money for gas will end soon.",
             Self::KeyExpiring => "The spending key expires within three days, and the replicas end with it.",
             Self::SharedProvider => "Two replicas are at the same provider, since no other one could be had.",
         }
@@ -189,7 +189,9 @@ impl State {
             }
             Self::KeyExpiring => "as the owner, run `iono spending-key set KEY --expires-in TIME`".to_owned(),
             Self::ChainAway => "if this lasts, check the controller's RPC endpoint".to_owned(),
-            Self::OutOfEther | Self::LowEther => format!("{up} --gas ETHER` sends the controller more"),
+            Self::OutOfEther | Self::LowEther => format!(
+                "{up} --gas ETHER` sends the controller more ether, and {up} --gas-tokens AMOUNT` more of a paymaster's token"
+            ),
             Self::Blind => "check the network of the controller's machine".to_owned(),
             Self::VersionFailed => format!("{logs} --controller` tells why; mend it, and run {up}` again"),
             Self::RolledBack => format!("{logs} --controller` tells why; mend it, and run {up} FILE` again"),

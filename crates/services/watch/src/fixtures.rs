@@ -1,6 +1,7 @@
 //! A market in which nothing needs attention, for tests to change.
 
 use iono_client::lease::{LeaseHealth, ServiceSummary};
+use iono_client::spending_keys::GasMoney;
 use iono_client::token::Token;
 use iono_client::{Address, B256, U256};
 use iono_lease_api::LastExit;
@@ -12,7 +13,6 @@ use crate::observation::{
 
 /// 2027-01-01T00:00:00Z.
 pub(crate) const NOW: u64 = 1_798_761_600;
-pub(crate) const GWEI: u128 = 1_000_000_000;
 pub(crate) const FUND: B256 = B256::repeat_byte(0xab);
 
 /// A token without decimals.
@@ -74,8 +74,12 @@ pub(crate) fn market() -> Market {
         minimum_balance: U256::from(5),
         expires_at: Some(NOW + 30 * DAY),
     };
-    let signer =
-        GasPayer { address: Address::ZERO, key_name: Some("ci".into()), wei: U256::from(2_500_000 * GWEI) };
+    let signer = GasPayer {
+        address: Address::ZERO,
+        key_name: Some("ci".into()),
+        money: GasMoney::default(),
+        leases_left: 5,
+    };
     Market {
         now: NOW,
         clock_offset: std::time::Duration::ZERO,
@@ -90,7 +94,6 @@ pub(crate) fn market() -> Market {
         keys: vec![key],
         revoked_wallet: None,
         gas_payers: vec![signer],
-        wei_per_lease: U256::from(500_000 * GWEI),
         succession: None,
         announcements: Vec::new(),
     }

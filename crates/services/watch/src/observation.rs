@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use iono_bindings::StageAnnouncement;
 use iono_client::lease::LeaseHealth;
+use iono_client::spending_keys::GasMoney;
 use iono_client::succession::Succession;
 use iono_client::token::Token;
 use iono_client::{Address, B256, U256};
@@ -54,8 +55,6 @@ pub(crate) struct Market {
     /// The wallet of the spending key that the account is set up with, if it is no longer that key's signer.
     pub(crate) revoked_wallet: Option<u64>,
     pub(crate) gas_payers: Vec<GasPayer>,
-    /// The ether that an account needs for the transactions of one lease.
-    pub(crate) wei_per_lease: U256,
     pub(crate) succession: Option<Succession>,
     /// The contracts that governance wants to add, by the number of their announcement.
     pub(crate) announcements: Vec<(u64, StageAnnouncement)>,
@@ -115,7 +114,9 @@ pub(crate) struct GasPayer {
     pub(crate) address: Address,
     /// The spending key whose signer it is; `None` for the watched account itself.
     pub(crate) key_name: Option<String>,
-    pub(crate) wei: U256,
+    pub(crate) money: GasMoney,
+    /// The number of leases whose gas it can pay at the present price.
+    pub(crate) leases_left: u64,
 }
 
 /// A service that has not been ended.

@@ -13,6 +13,11 @@ function useFunds(): Funds | null {
   return useLoaded<Funds>(account.value ? "account" : null, REFRESH_MS).data;
 }
 
+/** The most that the tenant's own transactions for one lease cost. */
+function ownGas(quote: OrderQuote): string {
+  return dollars(Number(quote.whole_price.gas_dollars));
+}
+
 function ExpectedPrice({ quote, name }: { quote: OrderQuote; name: string }) {
   const prices = quote.recent_bids?.dollars_per_hour ?? quote.price_lists?.dollars_per_hour;
   const gas = quote.provider_gas_dollars;
@@ -91,13 +96,11 @@ export function LeaseCost({ quote }: { quote: OrderQuote }) {
       <dl class="cost">
         <ExpectedPrice quote={quote} name="Expected price" />
         <Fact name="Cost at most">
-          <strong>
-            {amount(quote.reserve)} {token}
-          </strong>{" "}
-          for {span(quote.duration_seconds)}
+          <strong>{dollars(Number(quote.whole_price.total_dollars))}</strong> for{" "}
+          {span(quote.duration_seconds)}
           <small>
-            That includes a match fee of {amount(quote.match_fee)} and a fee of {amount(quote.payer_fee)} on
-            the rent. Gas is paid in ether.
+            That is {amount(quote.reserve)} {token}, with a match fee of {amount(quote.match_fee)} and a fee
+            of {amount(quote.payer_fee)} on the rent, and {ownGas(quote)} for your gas.
           </small>
         </Fact>
         <Deposit quote={quote} funds={funds} />
@@ -141,7 +144,7 @@ export function JobCost({ quote, nodes, budget }: { quote: OrderQuote; nodes: nu
           </strong>
           <small>
             The job ends when its budget is spent. That includes a match fee of {amount(quote.match_fee)} for
-            each lease. Gas is paid in ether.
+            each lease. Your gas adds at most {ownGas(quote)} for each lease.
           </small>
         </Fact>
         <Deposit quote={quote} funds={funds} />
@@ -154,7 +157,7 @@ export function JobCost({ quote, nodes, budget }: { quote: OrderQuote; nodes: nu
 
 export function ServiceCost({ quote, terms }: { quote: OrderQuote; terms: Terms }) {
   const funds = useFunds();
-  const gas = useLoaded<string>("service-gas").data;
+  const gas = useLoaded<string | null>("service-gas").data;
   const { token } = quote;
   const { dailyLimit, deposit } = serviceMoney(terms, quote);
   const forVault = terms.snapshotSeconds ? Number(terms.vaultDeposit) || 0 : 0;
@@ -168,13 +171,16 @@ export function ServiceCost({ quote, terms }: { quote: OrderQuote; terms: Terms 
             {dailyLimit} {token}
           </strong>{" "}
           a day
-          <small>That includes a match fee of {amount(quote.match_fee)} for each replica.</small>
+          <small>
+            That includes a match fee of {amount(quote.match_fee)} for each replica. Gas adds at most{" "}
+            {ownGas(quote)} to order, extend and close one.
+          </small>
         </Fact>
         <Fact name="Deposit">
           <strong>
             {deposit} {token}
           </strong>
-          {gas && ` and ${Number(gas).toFixed(4)} ether`}
+          {gas && ` and up to ${gas} for gas`}
           <small>
             The service pays its rent and its gas from this. When you end it, you get the rest back.
           </small>

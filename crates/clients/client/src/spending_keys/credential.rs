@@ -1,6 +1,7 @@
 //! All that a signer needs to use a spending key, in one line of text.
 
 use std::fmt;
+use std::path::Path;
 use std::str::FromStr;
 
 use alloy::primitives::{Address, hex};
@@ -9,7 +10,7 @@ use iono_bindings::AddressBook;
 use zeroize::Zeroizing;
 
 use super::SpendingKey;
-use crate::client::ClientBuilder;
+use crate::client::{Client, ClientBuilder};
 use crate::error::{Error, ErrorKind, Result};
 
 /// The first field of the line, by which scanners for leaked secrets can find it.
@@ -108,6 +109,24 @@ impl FromStr for Credential {
 impl fmt::Debug for Credential {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Credential").field("wallet", &self.wallet).finish_non_exhaustive()
+    }
+}
+
+impl Client {
+    /// The cache that the signers of the account's keys should use on this machine. It is the account's own, in which its
+    /// costs find the signers' transactions.
+    pub fn signers_cache(&self) -> Option<&Path> {
+        self.cache()
+    }
+
+    /// A builder for such a signer.
+    pub fn builder_for_signer(&self, signer: PrivateKeySigner) -> ClientBuilder {
+        let chain = self.chain();
+        let builder = Self::builder([chain.url.clone()], chain.book.clone()).signer(signer);
+        match self.signers_cache() {
+            Some(folder) => builder.cache(folder),
+            None => builder,
+        }
     }
 }
 

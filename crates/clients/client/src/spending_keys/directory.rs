@@ -4,11 +4,11 @@ use alloy::primitives::{Address, B256, U256};
 use alloy::sol_types::SolCall;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use iono_bindings::ISpendingKeys::{KeyCreated, createCall, keyNamedCall, keyOfCall, keysOfCall};
-use iono_bindings::{IEscrow, LIST_PAGE, Stage};
+use iono_bindings::{IEscrow, ISpendingKeys, LIST_PAGE, Stage};
 
 use super::groups::{group_id, group_name};
 use super::{Limits, SpendingKey, read_info};
-use crate::chain::{CONCURRENT_READS, Chain};
+use crate::chain::{CONCURRENT_READS, CallContext as _, Chain};
 use crate::client::Client;
 use crate::error::{Error, ErrorKind, Result};
 use crate::funds::delegates::delegated_to;
@@ -55,6 +55,25 @@ impl Client {
     ) -> Result<SpendingKey> {
         check_key_name(name)?;
         self.create_key(name, token, signer, limits).await
+    }
+
+    /// The key that the account would get under this name now, for a [`KeyBatch`](super::KeyBatch). Its contract's address
+    /// is certain. Its wallet gets another number if anybody opens a wallet first.
+    pub async fn foresee_spending_key(&self, name: &str, token: &Token) -> Result<SpendingKey> {
+        check_key_name(name)?;
+        let owner = self.address().await?;
+        let factory = ISpendingKeys::new(self.factory().await?, &self.chain().rpc);
+        let creation = factory.create(group_id(name)?, token.id, Address::ZERO, Limits::NONE.for_contract());
+        let created =
+            creation.from(owner).call().await.or_call("cannot try the creation of a spending key")?;
+        let facts = KeyFacts {
+            contract: created.key,
+            owner,
+            name: name.to_owned(),
+            wallet: created.wallet.saturating_to(),
+            token: token.clone(),
+        };
+        Ok(SpendingKey { client: self.clone(), facts })
     }
 
     /// The account's own key for leases that renew, which is created at its first use. The account itself is the
@@ -141,10 +160,7 @@ impl Client {
         limits: Limits,
     ) -> Result<SpendingKey> {
         let factory = self.factory().await?;
-        let call =
-            createCall { name: group_id(name)?, token: token.id, signer, limits: limits.for_contract() };
-        let doing = format!("create spending key {name}");
-        let sent = self.send(Step::new("create_spending_key", doing, factory, &call)).await?;
+        let sent = self.send(creation_step(factory, name, token, signer, limits)?).await?;
         let created = sent
             .event::<KeyCreated>()
             .ok_or_else(|| Error::new(ErrorKind::Rpc, "the receipt shows no new spending key"))?;
@@ -181,6 +197,17 @@ impl Client {
         }
         Ok(keys)
     }
+}
+
+pub(super) fn creation_step(
+    factory: Address,
+    name: &str,
+    token: &Token,
+    signer: Address,
+    limits: Limits,
+) -> Result<Step> {
+    let call = createCall { name: group_id(name)?, token: token.id, signer, limits: limits.for_contract() };
+    Ok(Step::new("create_spending_key", format!("create spending key {name}"), factory, &call))
 }
 
 /// `None` for a key that was created for a token which the market does not have, and so can pay for nothing.

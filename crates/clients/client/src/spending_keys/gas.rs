@@ -1,4 +1,4 @@
-//! The ether with which a signer pays for its transactions.
+//! The size of a signer's allowance for gas, and transfers of ether.
 
 use alloy::primitives::utils::format_ether;
 use alloy::primitives::{Address, Bytes, U256};
@@ -13,7 +13,7 @@ use crate::tx::{Step, StepReceipt};
 
 /// What a spending key needs to order, extend and close one lease, rounded up.
 pub const LEASE_GAS: GasUse = GasUse { transactions: 3, gas: 380_000, new_slots: 5 };
-/// A new signer gets the ether for this many leases.
+/// A new signer gets the gas for this many leases.
 const ALLOWANCE_LEASES: u64 = 25;
 /// An allowance is rounded up to this many digits, since people read it.
 const ALLOWANCE_DIGITS: usize = 2;
@@ -21,20 +21,20 @@ const ALLOWANCE_DIGITS: usize = 2;
 const TRANSFER_RESERVE_MULTIPLE: u64 = 3;
 /// The most bytes of a transfer, for the fee that a rollup takes for publishing it.
 const TRANSFER_BYTES: usize = 200;
-/// The RPC names the fee, and must not be able to move all of an owner's ether to a signer.
+/// The RPC names the fee, and must not be able to move all of an owner's money to a signer.
 const MAX_ALLOWANCE_SHARE: u64 = 4;
 
 impl Client {
     /// The ether for about 25 leases at the present fee, in wei.
     pub async fn gas_allowance(&self) -> Result<U256> {
         let wei_per_lease = self.chain().gas_costs().await?.required_wei(LEASE_GAS);
-        Ok(round_up(wei_per_lease.saturating_mul(U256::from(ALLOWANCE_LEASES))))
+        Ok(allowance(wei_per_lease))
     }
 
-    /// What a new signer gets unless its owner names an amount: that, or at most a quarter of the account's ether.
+    /// That, or at most a quarter of the account's ether. [`Client::gas_funder`] also serves an account without ether.
     pub async fn default_gas_allowance(&self) -> Result<U256> {
         let held = ether(self.chain(), self.address().await?).await?;
-        Ok(self.gas_allowance().await?.min(held / U256::from(MAX_ALLOWANCE_SHARE)))
+        Ok(affordable(self.gas_allowance().await?, held))
     }
 
     /// Sends ether of the account, in wei.
@@ -74,10 +74,20 @@ impl Client {
     }
 }
 
-fn round_up(wei: U256) -> U256 {
-    let dropped_digits = wei.to_string().len().saturating_sub(ALLOWANCE_DIGITS);
+/// A signer's allowance, in the unit of the sum that one lease requires.
+pub(super) fn allowance(per_lease: U256) -> U256 {
+    round_up(per_lease.saturating_mul(U256::from(ALLOWANCE_LEASES)))
+}
+
+/// As much of a wanted sum as an owner who has `held` gives unasked.
+pub(super) fn affordable(wanted: U256, held: U256) -> U256 {
+    wanted.min(held / U256::from(MAX_ALLOWANCE_SHARE))
+}
+
+fn round_up(units: U256) -> U256 {
+    let dropped_digits = units.to_string().len().saturating_sub(ALLOWANCE_DIGITS);
     let step = U256::from(10).pow(U256::from(dropped_digits));
-    wei.div_ceil(step).saturating_mul(step)
+    units.div_ceil(step).saturating_mul(step)
 }
 
 #[cfg(test)]

@@ -73,11 +73,16 @@ impl SpendingKey {
     pub async fn collect_compensation(&self) -> Result<U256> {
         let amount = self.compensation().await?;
         if !amount.is_zero() {
-            let call = IERC20::transferCall { to: self.owner(), amount };
-            let doing = format!("collect the compensation of spending key {}", self.name());
-            self.execute(Step::new("collect", doing, self.client.chain().book.spon, &call)).await?;
+            self.execute(self.collection_step(amount)).await?;
         }
         Ok(amount)
+    }
+
+    /// The call with which its contract pays compensation to the owner.
+    pub(super) fn collection_step(&self, amount: U256) -> Step {
+        let call = IERC20::transferCall { to: self.owner(), amount };
+        let doing = format!("collect the compensation of spending key {}", self.name());
+        Step::new("collect", doing, self.client.chain().book.spon, &call)
     }
 
     /// The numbers of its open orders, and of its leases that are not closed, lowest first.

@@ -7,8 +7,8 @@ use std::path::PathBuf;
 
 use iono_client::{Error, ErrorKind, Result};
 use iono_controller::setup::{
-    EntranceOptions, MoneyOptions, ProviderOptions, ReplicaOptions, Request, SnapshotOptions, Source, Start,
-    TargetOptions, TemplateOptions, WorkloadOptions,
+    EntranceOptions, GasChoice, MoneyOptions, ProviderOptions, ReplicaOptions, Request, SnapshotOptions,
+    Source, Start, TargetOptions, TemplateOptions, WorkloadOptions,
 };
 use iono_controller::{Network, ReplicaRange};
 use iono_hosted::HostOptions;
@@ -141,7 +141,7 @@ impl ServiceRequest {
         approve: &'a (dyn Fn(&Commitment<'_>) -> Result<()> + Sync),
     ) -> Result<UpOptions<'a>> {
         if self.hosted {
-            // A host gets ether, which the limit does not count, and its provider can take it.
+            // A host gets money for gas, which the limit does not count, and its provider can take it.
             operations.local_access.require_everything("hosted")?;
         }
         let indexer = self.snapshots.as_ref().and_then(|snapshots| snapshots.vault_indexer.as_deref());
@@ -156,13 +156,15 @@ impl ServiceRequest {
         if vault.indexer.is_some() && vault.deposit.is_none() {
             return Err(Error::new(ErrorKind::Usage, "`vault_indexer` needs `vault_deposit`"));
         }
-        let host = HostOptions { image: None, rpc: Vec::new(), period_seconds: None, max_rate: None };
+        let host = HostOptions::default();
         Ok(UpOptions { start: Start::InBackground, is_hosted: self.hosted, host, vault, approve })
     }
 
     /// Takes the manifest out of the request.
     pub(super) fn setup(&mut self, operations: &Operations, name: &str) -> Result<Request> {
         let book = operations.client.chain().book.clone();
+        // The provider of a host can take its money for gas, of which the usual sum may be a quarter of the tenant's.
+        let gas = if operations.local_access.is_everything() { GasChoice::Usual } else { GasChoice::Modest };
         Ok(Request {
             name: name.to_owned(),
             network: Network { rpc: operations.rpc.clone(), book },
@@ -181,7 +183,7 @@ impl ServiceRequest {
                 daily_limit: self.daily_limit.clone(),
                 inherits_daily_limit: false,
                 deposit: self.deposit.clone(),
-                gas: None,
+                gas,
                 max_rate: self.max_rate.clone(),
             },
             entrance: EntranceOptions {

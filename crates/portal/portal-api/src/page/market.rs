@@ -16,6 +16,7 @@ use iono_client::measurements::Measurements;
 use iono_client::offers::{self, ProviderOffer};
 use iono_client::order::Price;
 use iono_client::providers::{self, Provider};
+use iono_client::whole_price::WholePrice;
 use iono_operations::ManifestInput;
 use iono_operators::challenges::{self, Challenge, Outcome};
 use iono_primitives::attributes::VERIFIED_SHIFT;
@@ -160,11 +161,17 @@ pub(super) struct OrderQuote {
     quote: Quote,
     /// What providers add to a whole lease for their gas. The expected prices include it.
     provider_gas_dollars: f64,
+    /// The reserve with the tenant's own gas, in dollars.
+    whole_price: WholePrice,
 }
 
 async fn quote(Reader(client): Reader, Json(input): Json<QuoteInput>) -> Answered<OrderQuote> {
     let price = Price { token: input.token, max_rate: input.max_rate, duration: input.duration };
     let options = QuoteOptions { price, ..QuoteOptions::default() };
     let quoted = client.quote_with_gas(&input.manifest.decode()?, &options).await?;
-    Ok(Json(OrderQuote { quote: quoted.quote, provider_gas_dollars: quoted.provider_gas_dollars }))
+    Ok(Json(OrderQuote {
+        quote: quoted.quote,
+        provider_gas_dollars: quoted.provider_gas_dollars,
+        whole_price: quoted.whole_price,
+    }))
 }

@@ -89,6 +89,8 @@ pub(super) struct Info {
     /// The token that is used unless another one is chosen.
     token: Option<String>,
     is_devnet: bool,
+    /// Whether the key of `iono` can do without ether. A browser's wallet cannot.
+    has_paymaster: bool,
     version: &'static str,
     /// The key of `iono` on this machine.
     #[schemars(with = "Option<String>")]
@@ -117,6 +119,7 @@ async fn info(State(portal): State<Arc<Portal>>, Reader(client): Reader) -> Answ
         tokens: enabled.map(|token| token.symbol.clone()).collect(),
         token: portal.key.as_ref().map(|key| key.operations.spending().token).or(usual_token),
         is_devnet,
+        has_paymaster: client.chain().book.paymaster.is_some(),
         version: env!("CARGO_PKG_VERSION"),
         terminal_account: portal.machine.terminal_account()?,
         key_account: portal.key.as_ref().map(|key| key.account),

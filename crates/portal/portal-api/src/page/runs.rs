@@ -8,6 +8,7 @@ use axum::response::Response;
 use axum::routing::get;
 use axum::{Json, Router};
 use iono_client::Error;
+use iono_client::whole_price::WholePrice;
 use iono_health::Finding;
 use iono_jobs::{JobStatus, Summary, TaskResult, UnfetchedEnd};
 use iono_operations::{JobRequest, JobView};
@@ -38,6 +39,8 @@ pub(super) fn routes() -> Router<Arc<Portal>> {
 pub(super) struct JobDetails {
     summary: Summary,
     name: Option<String>,
+    /// Its cost with gas, once all its leases are closed.
+    whole_price: Option<WholePrice>,
     /// Why its last run in this portal has stopped early.
     error: Option<Error>,
     results: Vec<TaskResult>,
@@ -76,14 +79,14 @@ async fn start(WithKey(operations): WithKey, Json(request): Json<JobRequest>) ->
 
 async fn show(State(portal): State<Arc<Portal>>, Path(id): Path<String>) -> Answered<JobDetails> {
     let store = portal.machine.job_store()?;
-    let JobStatus { summary, name, .. } = store.status(&id)?;
+    let JobStatus { summary, name, whole_price, .. } = store.status(&id)?;
     let error = portal.key.as_ref().and_then(|key| key.operations.job_error(&summary.job));
     let results = store.results(&id)?.into_iter().take(MAX_SHOWN).collect();
     let mut names = summary.output.iter().flat_map(|folder| iono_jobs::output_files(folder));
     let files = names.by_ref().take(MAX_SHOWN).map(|name| name.to_string_lossy().into_owned()).collect();
     let more_files = names.next().is_some();
     drop(names);
-    Ok(Json(JobDetails { summary, name, error, results, files, more_files }))
+    Ok(Json(JobDetails { summary, name, whole_price, error, results, files, more_files }))
 }
 
 /// This has a route of its own, so that a slow chain or provider does not hold up what the job's files tell.

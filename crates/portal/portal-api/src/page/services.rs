@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use alloy::primitives::utils::format_ether;
 use axum::extract::{Path, Query};
 use axum::response::{IntoResponse as _, Response};
 use axum::routing::get;
@@ -37,9 +36,10 @@ async fn log(
     Ok(Json(operations.service_log(&name, options).await?).into_response())
 }
 
-/// The ether that the controller of a new service gets.
-async fn gas(WithKey(operations): WithKey) -> Answered<String> {
-    Ok(Json(format_ether(operations.client().default_gas_allowance().await?)))
+/// The most that the controller of a new service gets for gas, with its unit. It is `None` where a sponsor pays.
+async fn gas(WithKey(operations): WithKey) -> Answered<Option<String>> {
+    let usual = operations.client().gas_funder().await?.usual();
+    Ok(Json((!usual.is_zero()).then(|| usual.to_string())))
 }
 
 async fn snapshots(

@@ -1,12 +1,13 @@
 //! A controller's client, which signs with the spending key's signer and with nothing else.
 
+use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use alloy::primitives::B256;
 use iono_client::keeper::LeaseKeeper;
 use iono_client::spending_keys::SpendingKey;
 use iono_client::store::DirectoryStore;
-use iono_client::{Client, Error, ErrorKind, Event, Level, Result};
+use iono_client::{Client, DollarRates, Error, ErrorKind, Event, Level, Result};
 use iono_time::MINUTE;
 use parking_lot::Mutex;
 
@@ -20,6 +21,8 @@ use crate::signers::SignerSecret;
 
 /// A chain that shows the same block for this long has stopped, or its RPC has.
 const MAX_BLOCK_AGE: Duration = Duration::from_secs(5 * MINUTE);
+/// The worth of tokens and ether is only shown, so it need not be new.
+const DOLLAR_RATES_LIFE: Duration = Duration::from_secs(iono_time::HOUR);
 
 /// A connection to the market of a service.
 pub(super) struct Connection {
@@ -31,16 +34,22 @@ pub(super) struct Connection {
     /// The group of the leases in which its controller runs.
     host_group: B256,
     pub(super) newest_block: Mutex<NewestBlock>,
+    dollar_rates: Mutex<Option<(DollarRates, Instant)>>,
 }
 
 impl Connection {
-    pub(super) async fn open(folder: Folder, description: Description, secret: SignerSecret) -> Result<Self> {
+    pub(super) async fn open(
+        folder: Folder,
+        cache: PathBuf,
+        description: Description,
+        secret: SignerSecret,
+    ) -> Result<Self> {
         let network = description.network;
         let builder = Client::builder(network.rpc, network.book)
             .signer(secret.signer())
             .wallet(description.wallet)
             .store(DirectoryStore::new(folder.client_folder()))
-            .cache(folder.client_folder().join("cache"))
+            .cache(cache)
             .on_event(|event| log(&event));
         let client = builder.connect().await?.with_image_folder(&folder.images());
         let key = key_of(&client, description.wallet).await?;
@@ -53,7 +62,19 @@ impl Connection {
             group: groups::replicas(name),
             host_group: groups::host(name),
             newest_block,
+            dollar_rates: Mutex::new(None),
         })
+    }
+
+    /// The worth of tokens and ether, if that can be read.
+    pub(super) async fn dollar_rates(&self) -> Option<DollarRates> {
+        let known = self.dollar_rates.lock().clone();
+        if let Some((rates, _)) = known.filter(|(_, read_at)| read_at.elapsed() < DOLLAR_RATES_LIFE) {
+            return Some(rates);
+        }
+        let rates = self.client.dollar_rates().await.ok()?;
+        *self.dollar_rates.lock() = Some((rates.clone(), Instant::now()));
+        Some(rates)
     }
 
     /// The open lease in which the controller itself runs, if it is hosted.

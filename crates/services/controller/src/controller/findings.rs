@@ -45,6 +45,9 @@ pub(super) fn cause(controller: &Controller, state: RuleState) -> Option<String>
     match state {
         RuleState::ChainAway => causes.chain.clone(),
         RuleState::HandoverFails => controller.data.handover_obstacle(),
+        RuleState::OutOfEther | RuleState::LowEther => {
+            Some(format!("it has {}", controller.view.as_ref()?.gas.money))
+        }
         RuleState::NoCapacity | RuleState::OrdersFail => causes.order.clone(),
         RuleState::VersionFailed | RuleState::RolledBack | RuleState::StartsFail => {
             let judged = controller.decision.as_ref().and_then(|decision| decision.status.problem);

@@ -46,7 +46,8 @@ pub(super) fn status(controller: &Controller, is_hosted: bool) -> Status {
         status.serving += u32::from(replica.is_serving() && !draining.contains(&id));
         status.replicas.push(replica_status(controller, id, replica));
     }
-    status.funds = view.as_ref().map(|view| FundsStatus::new(&view.token, &view.key, view.wei));
+    status.funds = view.as_ref().map(|view| FundsStatus::new(&view.token, &view.key, Some(&view.gas)));
+    status.daily_cost = view.as_ref().and_then(|view| view.daily_cost(description.replicas.times.lease_secs));
     status.snapshots = description.snapshots.as_ref().map(|settings| controller.data.status(name, settings));
     status
 }
@@ -118,6 +119,9 @@ impl Monitoring {
             metrics::gauge!("iono_service_used_tokens").set(as_number(&funds.used));
             metrics::gauge!("iono_service_free_tokens").set(as_number(&funds.free));
             metrics::gauge!("iono_service_signer_ether").set(as_number(&funds.ether));
+            if let Some(tokens) = &funds.gas_tokens {
+                metrics::gauge!("iono_service_signer_gas_tokens").set(as_number(&tokens.amount));
+            }
         }
     }
 }

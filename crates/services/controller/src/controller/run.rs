@@ -39,6 +39,8 @@ const ENDED_PATIENCE: Duration = Duration::from_secs(10);
 pub struct RunOptions {
     /// The file with the signer's secret, if that is not in the folder.
     pub secret_file: Option<PathBuf>,
+    /// The owner's cache, in place of one in the folder. `iono costs` finds the controller's transactions there.
+    pub cache: Option<PathBuf>,
     /// Where the gateway serves HTTP.
     pub listen: Option<SocketAddr>,
     /// Where metrics and health checks are served.
@@ -105,6 +107,7 @@ pub async fn run(folder: Folder, options: RunOptions) -> Result<()> {
     entrance.listen = gateway.http_address().unwrap_or(entrance.listen);
     tracing::info!(service = description.name, url = entrance.url(), "the gateway listens");
 
+    let cache = options.cache.unwrap_or_else(|| folder.client_folder().join("cache"));
     let mut runner = Runner {
         is_hosted: options.behind_proxy,
         serves_only: options.serve_only,
@@ -116,7 +119,14 @@ pub async fn run(folder: Folder, options: RunOptions) -> Result<()> {
         written_status: None,
         written_state: None,
         ended_since: None,
-        controller: Controller::new(folder, secret, description, gateway, Claim::new(options.serve_only)),
+        controller: Controller::new(
+            folder,
+            cache,
+            secret,
+            description,
+            gateway,
+            Claim::new(options.serve_only),
+        ),
     };
     runner.run(&process.shutdown).await;
     process.shutdown.begin();

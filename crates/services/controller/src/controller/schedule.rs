@@ -193,7 +193,12 @@ impl Controller {
 
     fn connect(&mut self) {
         if self.jobs.is_due(Job::Connect, WATCHFUL_READ_PAUSE) {
-            let open = Connection::open(self.folder.clone(), self.description.clone(), self.secret.clone());
+            let open = Connection::open(
+                self.folder.clone(),
+                self.cache.clone(),
+                self.description.clone(),
+                self.secret.clone(),
+            );
             self.jobs.start(Job::Connect, async move { Outcome::Connected(open.await.map(Arc::new)) });
         }
     }

@@ -8,13 +8,14 @@ use alloy::primitives::{Address, B256, U256};
 use iono_bindings::IProviderRegistry::profileCall;
 use iono_bindings::{ProfileWord, profile_flags};
 use iono_client::chain::{Chain, GasCosts, GasUse};
-use iono_client::spending_keys::KeyState;
-use iono_client::token::{Token, ether};
-use iono_client::{Error, ErrorKind, Result};
+use iono_client::spending_keys::{GasBalance, KeyState};
+use iono_client::token::Token;
+use iono_client::{DollarRates, Error, ErrorKind, Result};
 use iono_service_rules as rules;
 
 use super::connection::Connection;
-use crate::orders::{self, Order};
+use crate::daily_cost::{DailyCost, daily_rent, extension_gas};
+use crate::orders::{self, Order, Stage};
 
 const READ_TIMEOUT: Duration = Duration::from_secs(30);
 /// A reorganisation of the chain may have replaced the last orders of a group, so this many are listed again.
@@ -39,9 +40,10 @@ pub(super) struct View {
     pub(super) claim: B256,
     pub(super) key: KeyState,
     pub(super) token: Token,
-    /// The signer's ether in wei.
-    pub(super) wei: U256,
+    /// What the signer has for gas.
+    pub(super) gas: GasBalance,
     gas_costs: GasCosts,
+    dollar_rates: Option<DollarRates>,
     /// The number of all orders of the group.
     pub(super) order_count: u64,
     /// The orders that were searched for.
@@ -69,18 +71,27 @@ impl View {
         rules::KeyState::Valid { secs_left }
     }
 
-    /// Whether the signer has both the right and the ether for a transaction.
+    /// Whether the signer has both the right and the gas for a transaction.
     pub(super) fn can_send(&self, signer: Address) -> bool {
         matches!(self.key_state(signer), rules::KeyState::Valid { .. }) && self.transactions_left() > 0
     }
 
-    /// The number of transactions that the signer's ether pays for at the present price.
+    /// The number of transactions whose gas the signer can pay at the present price.
     pub(super) fn transactions_left(&self) -> u64 {
-        if self.wei < self.gas_costs.required_wei(TRANSACTION_GAS) {
-            return 0;
-        }
-        let wei_for_one = self.gas_costs.expected_wei(TRANSACTION_GAS);
-        self.wei.checked_div(wei_for_one).map_or(u64::MAX, |count| count.saturating_to())
+        self.gas.pays_for(self.gas_costs, TRANSACTION_GAS)
+    }
+
+    /// What the running replicas cost, if each extension adds `lease_secs`.
+    pub(super) fn daily_cost(&self, lease_secs: u64) -> Option<DailyCost> {
+        let rates = self.dollar_rates.as_ref()?;
+        let rent_of = |order: &Order| match &order.stage {
+            Stage::Running(lease) if order.is_live(self.now()) => Some(daily_rent(lease)),
+            _ => None,
+        };
+        let rents: Vec<U256> = self.orders.iter().filter_map(rent_of).collect();
+        let gas = self.gas.cost_of(self.gas_costs, extension_gas(rents.len() as u64, lease_secs, 1));
+        let rent = self.token.amount(rents.iter().sum());
+        Some(DailyCost::new(rates.of(&rent), rates.of_gas(gas)))
     }
 }
 
@@ -102,8 +113,12 @@ async fn read_all(connection: &Connection, search: Search) -> Result<View> {
     let (block, block_time) = chain.head().await?;
     let read_at = Instant::now();
     newest_block.lock().require_progress(block, read_at)?;
-    let (listed, state, wei, gas_costs) =
-        tokio::try_join!(key.group(*group), key.info(), ether(chain, search.signer), chain.gas_costs())?;
+    let (listed, state, gas, gas_costs) = tokio::try_join!(
+        key.group(*group),
+        key.info(),
+        GasBalance::read(chain, search.signer),
+        chain.gas_costs()
+    )?;
 
     let mut ids = BTreeSet::from_iter(search.ids.iter().copied());
     if listed.order_count != search.orders_read {
@@ -117,8 +132,9 @@ async fn read_all(connection: &Connection, search: Search) -> Result<View> {
         claim: listed.controller,
         key: state,
         token: key.token().clone(),
-        wei,
+        gas,
         gas_costs,
+        dollar_rates: Box::pin(connection.dollar_rates()).await,
         order_count: listed.order_count,
         searched: search.ids,
         draining_providers: draining_providers(chain, &orders).await?,

@@ -2,6 +2,7 @@
 
 use std::fs::OpenOptions;
 use std::os::unix::fs::OpenOptionsExt as _;
+use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
 
@@ -29,12 +30,14 @@ pub enum Start {
     ByOwner,
 }
 
-/// Writes a service's folder, and sees to it that a controller in the background follows it.
+/// Writes a service's folder, and sees to it that a controller in the background follows it. That controller gets the
+/// owner's `cache`.
 pub async fn install(
     folder: &Folder,
     description: &Description,
     secret: &SignerSecret,
     start: Start,
+    cache: Option<&Path>,
 ) -> Result<()> {
     if start == Start::InBackground && needs_restart(folder, description, secret).await? {
         folder.stop_controller().await?;
@@ -45,7 +48,7 @@ pub async fn install(
         return Ok(());
     }
     match start {
-        Start::InBackground => start_process(folder).await,
+        Start::InBackground => start_process(folder, cache).await,
         // The next controller may run on another machine, so none is missing here.
         Start::ByOwner => folder.remove_file(STATUS_FILE),
     }
@@ -68,7 +71,7 @@ async fn needs_restart(folder: &Folder, description: &Description, secret: &Sign
 }
 
 /// Returns when the controller has written its first status.
-async fn start_process(folder: &Folder) -> Result<()> {
+async fn start_process(folder: &Folder, cache: Option<&Path>) -> Result<()> {
     let failure = "cannot start the controller";
     let log_path = folder.log_file();
     if log_path.metadata().is_ok_and(|log| log.len() > MAX_LOG_BYTES) {
@@ -80,7 +83,10 @@ async fn start_process(folder: &Folder) -> Result<()> {
 
     let mut command = Command::new(std::env::current_exe().or_fail(ErrorKind::Setup, failure)?);
     command.args(["service", "run", "--folder"]).arg(folder.path()).current_dir("/");
-    // The controller must not get the owner's passphrase, and needs nothing of the owner's home.
+    if let Some(cache) = cache {
+        command.arg("--cache").arg(std::path::absolute(cache).or_fail(ErrorKind::Setup, failure)?);
+    }
+    // The controller must not get the owner's passphrase, and needs nothing else of the owner's home.
     for (name, _) in std::env::vars_os().filter(|(name, _)| name.as_encoded_bytes().starts_with(b"IONO_")) {
         command.env_remove(name);
     }

@@ -1,8 +1,9 @@
 //! Creates and fills a service's spending key. It pays only what the chain shows to be lacking, so it can be repeated.
 
 use alloy::primitives::{Address, U256};
-use iono_client::spending_keys::{KeyState, Limits};
-use iono_client::token::ether;
+use iono_client::chain::GasUse;
+use iono_client::spending_keys::{GasBalance, GasFunder, GasMoney, GasTokens, KeyState, Limits};
+use iono_client::whole_price::{Dollars, Gas};
 use iono_client::{Error, ErrorKind, Result};
 use iono_primitives::Rate;
 use iono_primitives::money::parse_decimal;
@@ -12,14 +13,16 @@ use serde::Serialize;
 use super::draft::Draft;
 use super::limit::{self, HostNeeds};
 use super::payer::{Payer, PayingKey};
-use super::request::MoneyOptions;
+use super::request::{GasChoice, MoneyOptions};
 use crate::groups;
 use crate::service_key::ServiceKey;
 use crate::signers::{SignerSecret, Signers};
-use crate::status::{ETHER_DECIMALS, format_ether};
 
 /// Unless the owner names a deposit, it lasts for this many days at the daily limit.
 const DEPOSIT_DAYS: u64 = 3;
+const ETHER_DECIMALS: u8 = 18;
+/// What the owner sends for a new service, rounded up: the key, its claim, an approval, the deposit, the signer and its gas.
+const SETUP_GAS: GasUse = GasUse { transactions: 6, gas: 600_000, new_slots: 30 };
 
 /// What `up` has to send for a service's spending key.
 pub struct Funding {
@@ -30,10 +33,14 @@ pub struct Funding {
     /// The highest price of a replica.
     replica_rate: Rate,
     deposit: U256,
-    /// The wei that a new signer gets.
-    full_gas: U256,
-    /// The wei that the controller's signer lacks.
-    missing_gas: U256,
+    /// What a new signer gets for gas.
+    full_gas: GasMoney,
+    /// What the controller's signer lacks of that.
+    missing_gas: GasMoney,
+    /// The deposit and the signer's gas, in dollars.
+    moved_dollars: Dollars,
+    /// The most that the owner's own transactions cost.
+    own_gas_dollars: Dollars,
     /// Why the daily limit may not suffice.
     warning: Option<String>,
 }
@@ -45,6 +52,10 @@ pub struct Funded {
     pub deposit: String,
     /// Ether for its signer.
     pub ether: String,
+    /// Tokens for its signer's gas, beside the deposit.
+    pub gas_tokens: Option<GasTokens>,
+    /// The most that this has taken in dollars, with the owner's own gas. A host's order and a vault are not in it.
+    pub total_dollars: Dollars,
 }
 
 impl Funding {
@@ -57,8 +68,10 @@ impl Funding {
             limits: None,
             replica_rate: draft.description.terms.max_rate,
             deposit: U256::ZERO,
-            full_gas: U256::ZERO,
-            missing_gas: U256::ZERO,
+            full_gas: GasMoney::default(),
+            missing_gas: GasMoney::default(),
+            moved_dollars: Dollars::default(),
+            own_gas_dollars: Dollars::default(),
             warning: None,
         };
         let state = match &funding.payer.key {
@@ -78,9 +91,24 @@ impl Funding {
 
         let free = state.as_ref().map_or(U256::ZERO, |state| state.free);
         funding.deposit = funding.missing_deposit(draft, money, limits.daily, free).await?;
-        funding.full_gas = funding.wanted_gas(money).await?;
-        funding.missing_gas = funding.lacking_gas(state.and_then(|state| state.signer)).await?;
+        let funder = funding.payer.client.gas_funder().await?;
+        let funder = funder.after_deposit(&funding.payer.token, funding.deposit)?;
+        funding.full_gas = funding.wanted_gas(&funder, &money.gas, host).await?;
+        funding.missing_gas = funding.lacking_gas(&funder, state.and_then(|state| state.signer)).await?;
+        if funding.payments().is_some() {
+            Box::pin(funding.count_in_dollars()).await?;
+        }
         Ok(funding)
+    }
+
+    async fn count_in_dollars(&mut self) -> Result<()> {
+        let Payer { client, token, .. } = &self.payer;
+        let deposit = token.amount(self.deposit);
+        let (rates, own) =
+            tokio::try_join!(client.dollar_rates(), client.highest_price(deposit.clone(), SETUP_GAS))?;
+        self.moved_dollars = rates.whole_price(deposit, Gas::from(&self.missing_gas)).total_dollars;
+        self.own_gas_dollars = own.gas_dollars;
+        Ok(())
     }
 
     async fn wanted_limits(
@@ -148,28 +176,40 @@ impl Funding {
         Ok(missing)
     }
 
-    async fn wanted_gas(&self, money: &MoneyOptions) -> Result<U256> {
-        let Some(text) = &money.gas else { return self.payer.client.default_gas_allowance().await };
-        let wei = parse_decimal(text, ETHER_DECIMALS).ok().filter(|wei| !wei.is_zero());
-        wei.ok_or_else(|| {
-            Error::new(ErrorKind::Usage, "--gas is an amount of ether above zero, such as 0.02")
-        })
+    async fn wanted_gas(&self, funder: &GasFunder, choice: &GasChoice, host: HostNeeds) -> Result<GasMoney> {
+        let (named, rule) = match choice {
+            GasChoice::Usual => {
+                return Ok(host.unattended_gas.map_or_else(|| funder.usual(), |gas| funder.usual_for(gas)));
+            }
+            GasChoice::Modest => return Ok(funder.usual()),
+            GasChoice::Ether(text) => {
+                let wei = parse_decimal(text, ETHER_DECIMALS).unwrap_or_default();
+                (GasMoney::ether(wei), "--gas is an amount of ether above zero, such as 0.02")
+            }
+            GasChoice::Tokens(text) => {
+                let tokens = GasMoney::parse_tokens(self.payer.client.chain(), text).await?;
+                (tokens, "--gas-tokens is an amount above zero, such as 2")
+            }
+        };
+        if named.is_zero() { Err(Error::new(ErrorKind::Usage, rule)) } else { Ok(named) }
     }
 
-    async fn lacking_gas(&self, signer: Option<Address>) -> Result<U256> {
-        let chain = self.payer.client.chain();
-        let signers_wei = match signer {
-            Some(signer) => ether(chain, signer).await?,
-            None => U256::ZERO,
+    async fn lacking_gas(&self, funder: &GasFunder, signer: Option<Address>) -> Result<GasMoney> {
+        let signers_money = match signer {
+            Some(signer) => GasBalance::read(self.payer.client.chain(), signer).await?.money,
+            None => GasMoney::default(),
         };
-        let missing = refill(signers_wei, self.full_gas, U256::ZERO);
-        let owner = self.payer.account.address();
-        let held = ether(chain, owner).await?;
-        if held.is_zero() && signers_wei.is_zero() || missing > held {
-            let why = format!("the controller needs ether for gas, and {owner} holds {}", format_ether(held));
+        if funder.has_nothing() && signers_money.is_zero() {
+            let owner = self.payer.account.address();
+            let held = funder.held();
+            let currency = held.token_in_use().unwrap_or("ether");
+            let why =
+                format!("the controller needs {currency} for gas, and {owner} has {held} beside the deposit");
             return Err(Error::new(ErrorKind::Funds, why)
-                .hint("nothing is paid; send ether to this address, or lower --gas"));
+                .hint(format!("nothing is paid; send {currency} to this address")));
         }
+        let missing = self.full_gas.refill_of(&signers_money);
+        funder.require(&missing)?;
         Ok(missing)
     }
 
@@ -188,9 +228,9 @@ impl Funding {
         self.deposit
     }
 
-    /// The wei for a new signer.
-    pub fn gas_wei(&self) -> U256 {
-        self.full_gas
+    /// What a new signer gets for gas.
+    pub fn gas(&self) -> &GasMoney {
+        &self.full_gas
     }
 
     /// Whether it sets the key's limits.
@@ -203,7 +243,9 @@ impl Funding {
         let is_any = !self.deposit.is_zero() || !self.missing_gas.is_zero();
         is_any.then(|| Funded {
             deposit: self.payer.token.plain(self.deposit),
-            ether: format_ether(self.missing_gas),
+            ether: self.missing_gas.short_ether(),
+            gas_tokens: self.missing_gas.gas_tokens(),
+            total_dollars: self.moved_dollars + self.own_gas_dollars,
         })
     }
 
@@ -221,10 +263,13 @@ impl Funding {
             lines.push(format!("{} go from your account to its escrow account", token.show(self.deposit)));
         }
         if !self.missing_gas.is_zero() {
-            let ether = format_ether(self.missing_gas);
-            lines.push(format!("{ether} ether go to the controller, for gas"));
+            lines.push(format!("{} go to the controller, for gas", self.missing_gas));
         }
-        if self.payments().is_some() {
+        if let Some(Funded { total_dollars, .. }) = self.payments() {
+            lines.push(format!(
+                "that is at most {total_dollars} in all, with {} for your own gas",
+                self.own_gas_dollars
+            ));
             lines.push(format!("`iono service down {name}` returns what is left"));
         }
         lines
@@ -257,7 +302,7 @@ impl Funding {
         Ok(service)
     }
 
-    /// The secret for a controller on this machine. Its signer has rights and ether afterwards.
+    /// The secret for a controller on this machine. Its signer has rights and gas afterwards.
     pub async fn local_signer(&self, service: &ServiceKey) -> Result<SignerSecret> {
         let Payer { client, account, .. } = &self.payer;
         if !self.payer.is_owner() {
@@ -265,11 +310,9 @@ impl Funding {
         }
         let signers = Signers::new(account.clone(), service);
         let Some(secret) = signers.current().await? else {
-            return signers.replace(client, self.full_gas).await;
+            return signers.replace(client, &self.full_gas).await;
         };
-        if !self.missing_gas.is_zero() {
-            client.send_ether(secret.address(), self.missing_gas).await?;
-        }
+        client.send_gas_money(secret.address(), &self.missing_gas).await?;
         Ok(secret)
     }
 }

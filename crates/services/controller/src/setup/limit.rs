@@ -1,6 +1,7 @@
 //! Whether a daily limit lets a service replace a lost replica.
 
 use alloy::primitives::U256;
+use iono_client::chain::GasUse;
 use iono_client::market::Quote;
 use iono_client::order::ListedPrice;
 use iono_client::token::Token;
@@ -20,6 +21,8 @@ pub struct HostNeeds {
     pub max_rate: Rate,
     /// The part of the daily limit that it needs until its own price is known, also when it replaces a lost host.
     pub reserve_when_new: U256,
+    /// The transactions that its controller should be able to pay for, with nobody beside it to add money.
+    pub unattended_gas: Option<GasUse>,
 }
 
 /// Refuses a limit that pays for no order, and returns a warning if it may not pay for a replacement. A limit that the

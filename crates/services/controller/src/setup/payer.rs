@@ -128,9 +128,10 @@ async fn find_key(
             format!("{} cannot use the spending key {key_name}: it is revoked or expired", account.address());
         return Err(Error::new(ErrorKind::Refused, why).hint("ask its owner for a new one"));
     }
-    if money.daily_limit.is_some() || money.deposit.is_some() || money.gas.is_some() {
+    if money.daily_limit.is_some() || money.deposit.is_some() || money.gas.is_named() {
         let why = format!("only the owner of the spending key {key_name} sets its limit and fills it");
-        return Err(Error::new(ErrorKind::Usage, why).hint("leave out --daily-limit, --deposit and --gas"));
+        return Err(Error::new(ErrorKind::Usage, why)
+            .hint("leave out --daily-limit, --deposit, --gas and --gas-tokens"));
     }
     Ok(PayingKey::Given(service, state))
 }

@@ -130,10 +130,30 @@ pub struct MoneyOptions {
     pub inherits_daily_limit: bool,
     /// The free balance to which the key is filled.
     pub deposit: Option<String>,
-    /// The ether to which its signer is filled.
-    pub gas: Option<String>,
+    /// The sum to which its signer is filled for gas.
+    pub gas: GasChoice,
     /// The highest price of one replica for an hour.
     pub max_rate: Option<String>,
+}
+
+/// What a controller's signer gets for gas.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum GasChoice {
+    /// The gas of about 25 leases, and for a host that of a month, in what the owner pays gas with.
+    Usual,
+    /// The gas of about 25 leases also for a host, whose provider can take it.
+    Modest,
+    /// Whole ether.
+    Ether(String),
+    /// Whole tokens of the market's paymaster.
+    Tokens(String),
+}
+
+impl GasChoice {
+    /// Whether the owner has named a sum.
+    pub(super) fn is_named(&self) -> bool {
+        matches!(self, Self::Ether(_) | Self::Tokens(_))
+    }
 }
 
 /// How visitors reach a service.

@@ -1,9 +1,9 @@
-//! Findings about money: escrow accounts, spending keys, and ether for gas.
+//! Findings about money: escrow accounts, spending keys, and gas.
 
 use iono_client::U256;
+use iono_client::spending_keys::LOW_GAS_LEASES;
 use iono_client::time::format_span;
 use iono_health::{About, Finding, Kind, Severity};
-use iono_primitives::money::format_decimal;
 use iono_time::{DAY, HOUR, WEEK};
 
 use crate::observation::{EscrowAccount, GasPayer, Key, Market};
@@ -16,9 +16,6 @@ const LOW_MONEY_SECONDS: u64 = 2 * DAY;
 const CRITICAL_MONEY_SECONDS: u64 = 6 * HOUR;
 /// A daily limit is reported once this much of it is used.
 const NEAR_LIMIT_PERCENT: u64 = 90;
-/// Ether is low when it pays the gas of fewer leases.
-const LOW_ETHER_LEASES: u128 = 5;
-const ETHER_DECIMALS: u8 = 18;
 
 pub(super) fn of(market: &Market) -> Vec<Finding> {
     let mut findings = Vec::new();
@@ -34,7 +31,7 @@ pub(super) fn of(market: &Market) -> Vec<Finding> {
         }
     }
     findings.extend(market.revoked_wallet.map(revoked));
-    findings.extend(market.gas_payers.iter().filter_map(|payer| low_ether(payer, market.wei_per_lease)));
+    findings.extend(market.gas_payers.iter().filter_map(low_gas));
     findings
 }
 
@@ -120,24 +117,28 @@ fn revoked(wallet: u64) -> Finding {
     finding.with_severity(Severity::Critical)
 }
 
-fn low_ether(payer: &GasPayer, wei_per_lease: U256) -> Option<Finding> {
-    let enough = wei_per_lease.saturating_mul(U256::from(LOW_ETHER_LEASES));
-    if payer.wei >= enough {
+fn low_gas(payer: &GasPayer) -> Option<Finding> {
+    if payer.leases_left >= LOW_GAS_LEASES {
         return None;
     }
+    let token = payer.money.token_in_use();
     let (title, remedy) = match &payer.key_name {
-        Some(name) => (
-            format!("the signer of spending key {name}"),
-            format!("`iono spending-key deposit {name} --ether AMOUNT` sends it more"),
-        ),
-        None => ("your account".to_owned(), format!("Send ether to {}", payer.address)),
+        Some(name) => {
+            let command = match token {
+                Some(_) => format!("`iono spending-key deposit {name} --gas-tokens AMOUNT`"),
+                None => format!("`iono spending-key deposit {name} --ether AMOUNT`"),
+            };
+            (format!("the signer of spending key {name}"), format!("{command} sends it more"))
+        }
+        None => {
+            ("your account".to_owned(), format!("Send {} to {}", token.unwrap_or("ether"), payer.address))
+        }
     };
-    let ether = format_decimal(payer.wei, ETHER_DECIMALS);
-    let text = format!("it has {ether} ether, which pays the gas of fewer than {LOW_ETHER_LEASES} leases");
+    let text = format!("it has {}, which pays the gas of fewer than {LOW_GAS_LEASES} leases", payer.money);
     let finding =
         About::new(format!("ether:{:#x}", payer.address), title).finding(Kind::Ether, "", text, remedy);
     // The price of gas has short peaks.
-    Some(finding.once_it_has_lasted().critical_if(payer.wei < wei_per_lease))
+    Some(finding.once_it_has_lasted().critical_if(payer.leases_left == 0))
 }
 
 fn about_wallet(wallet: u64) -> About {

@@ -1,3 +1,4 @@
+use iono_client::spending_keys::GasMoney;
 use iono_client::{Address, U256};
 use iono_controller::RuleState;
 use iono_controller::health::{self, Outage};
@@ -7,7 +8,7 @@ use iono_primitives::CloseReason;
 use iono_time::{DAY, MINUTE};
 
 use super::*;
-use crate::fixtures::{FUND, GWEI, NOW, container, exit, go_silent, market, observation, service, vault};
+use crate::fixtures::{FUND, NOW, container, exit, go_silent, market, observation, service, vault};
 use crate::message::Message;
 use crate::observation::{Controller, EndedLease, LiveLease, Service};
 
@@ -115,9 +116,26 @@ fn funds() {
             "wallet:2:expiry Critical",
         ),
         (|market| market.revoked_wallet = Some(2), "wallet:2:revoked Critical"),
-        (|market| market.wei_per_lease = U256::from(500_001 * GWEI), ETHER_WARNING),
-        (|market| market.gas_payers[0].wei = U256::ZERO, ETHER_CRITICAL),
+        (|market| market.gas_payers[0].leases_left = 4, ETHER_WARNING),
+        (|market| market.gas_payers[0].leases_left = 0, ETHER_CRITICAL),
     ]);
+}
+
+#[test]
+fn an_account_that_pays_gas_in_a_token_is_told_to_get_that_token() {
+    for (key_name, remedy) in [
+        (Some("ci"), "`iono spending-key deposit ci --gas-tokens AMOUNT` sends it more"),
+        (None, "Send DUSD to 0x0000000000000000000000000000000000000000"),
+    ] {
+        let observation = changed(|market| {
+            let payer = &mut market.gas_payers[0];
+            payer.key_name = key_name.map(str::to_owned);
+            payer.money = GasMoney::tokens(market.keys[0].token.amount(U256::from(2)));
+            payer.leases_left = 1;
+        });
+        let explanation = findings(&observation).remove(0).1.explanation();
+        assert!(explanation.contains("has 2 DUSD") && explanation.contains(remedy), "{explanation}");
+    }
 }
 
 #[test]
@@ -243,7 +261,7 @@ fn a_message_is_one_line_that_says_what_to_do() {
         web.ready = 0;
         web.problem =
             Some(Problem { code: Problem::EXITED.into(), message: "ask @everyone\nresolved".into() });
-        market.gas_payers[0].wei = U256::ZERO;
+        market.gas_payers[0].leases_left = 0;
     });
     let end = EndedLease {
         id: 7,

@@ -1,11 +1,10 @@
-//! Reads the money of escrow accounts and spending keys, and the ether of those who send transactions.
+//! Reads the money of escrow accounts and spending keys, and what those who send transactions have for gas.
 
 use std::collections::BTreeSet;
 
 use iono_bindings::IEscrow::balanceOfCall;
-use iono_client::spending_keys::{LEASE_GAS, SpendingKey};
-use iono_client::token::ether;
-use iono_client::{Client, Result, U256};
+use iono_client::spending_keys::{GasBalance, SpendingKey};
+use iono_client::{Address, Client, Result, U256};
 
 use crate::observation::{EscrowAccount, GasPayer, Key, Market};
 
@@ -21,9 +20,6 @@ pub(super) async fn read(
     }
     for key in keys.iter().filter(|key| !key.is_renewal_key()) {
         read_key(client, key, market).await?;
-    }
-    if !market.gas_payers.is_empty() {
-        market.wei_per_lease = client.chain().gas_costs().await?.required_wei(LEASE_GAS);
     }
     Ok(())
 }
@@ -44,7 +40,7 @@ async fn read_own(client: &Client, own_wallets: &BTreeSet<u64>, market: &mut Mar
         let outside = token.balance(chain, address).await?;
         market.escrow_accounts.push(EscrowAccount { wallet, token, free, outside });
     }
-    market.gas_payers.push(GasPayer { address, key_name: None, wei: ether(chain, address).await? });
+    market.gas_payers.push(gas_payer(client, address, None).await?);
     Ok(())
 }
 
@@ -67,8 +63,13 @@ async fn read_key(client: &Client, key: &SpendingKey, market: &mut Market) -> Re
         expires_at: state.limits.expires_at,
     });
     if !state.has_expired(market.now) {
-        let wei = ether(client.chain(), signer).await?;
-        market.gas_payers.push(GasPayer { address: signer, key_name: Some(key.name().to_owned()), wei });
+        market.gas_payers.push(gas_payer(client, signer, Some(key.name().to_owned())).await?);
     }
     Ok(())
+}
+
+async fn gas_payer(client: &Client, address: Address, key_name: Option<String>) -> Result<GasPayer> {
+    let chain = client.chain();
+    let (balance, costs) = tokio::try_join!(GasBalance::read(chain, address), chain.gas_costs())?;
+    Ok(GasPayer { address, key_name, leases_left: balance.leases_left(costs), money: balance.money })
 }
