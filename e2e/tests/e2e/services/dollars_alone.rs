@@ -80,13 +80,13 @@ async fn a_key_without_ether_gives_its_signers_tokens_and_takes_back_the_rest() 
         warnings.contains("only 1 DUSD for gas; `iono spending-key deposit ci --gas-tokens"),
         "{warnings}"
     );
-    assert_eq!(owner.watch_once().await.unwrap().len(), 1, "the signer is low on gas");
+    let first_signer = address(&added, "/signer");
+    assert_eq!(owner.watch_once().await.unwrap(), [format!("new ether:{first_signer:#x}")]);
     let filled = owner.json(&["spending-key", "deposit", "ci", "--gas-tokens", "99"]).await.unwrap();
     assert_eq!(filled["signer_gas_tokens"]["amount"], "100");
-    assert_eq!(owner.watch_once().await.unwrap(), Vec::<String>::new());
+    assert_eq!(owner.watch_once().await.unwrap(), [format!("resolved ether:{first_signer:#x}")]);
 
     let renewed = owner.json(&["spending-key", "set", "ci", "--new-signer"]).await.unwrap();
-    let first_signer = address(&added, "/signer");
     assert!(dollars_of(network, first_signer).await < 15.0, "the first signer has sent back its tokens");
     rent_with(network, "pipeline", &text(&renewed, "/secret_file").unwrap()).await;
 

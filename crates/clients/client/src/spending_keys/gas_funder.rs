@@ -1,5 +1,5 @@
-//! Decides what an owner gives a signer for gas. An owner gives what it pays gas with itself: ether, the paymaster's
-//! token, or nothing where a sponsor pays.
+//! What an owner gives a signer for gas, and takes back. An owner gives what it pays gas with itself: ether, the
+//! paymaster's token, or nothing where a sponsor pays.
 
 use alloy::primitives::{Address, U256};
 
@@ -42,6 +42,31 @@ impl Client {
         }
         let gas_token = chain.book.paymaster.as_ref().and_then(|paymaster| paymaster.token);
         Ok(GasFunder { owner, payment, costs, held, gas_token })
+    }
+
+    /// Sends a sum of the account. A part that is zero takes no transaction.
+    pub async fn send_gas_money(&self, to: Address, money: &GasMoney) -> Result<()> {
+        if !money.wei.is_zero() {
+            self.send_ether(to, money.wei).await?;
+        }
+        if !money.token_units().is_zero() {
+            self.send_gas_token(to, money.token_units()).await?;
+        }
+        Ok(())
+    }
+
+    /// Sends all of the account's money for gas but for a small rest, and returns what it has sent.
+    pub async fn send_spare_gas_money(&self, to: Address) -> Result<GasMoney> {
+        let held = GasBalance::read(self.chain(), self.address().await?).await?.money;
+        let mut sent = GasMoney::default();
+        // The tokens go first, since the ether may pay for their transfer.
+        if !held.token_units().is_zero() {
+            sent.tokens = Some(self.send_spare_gas_token(to).await?);
+        }
+        if !held.wei.is_zero() {
+            sent.wei = self.send_spare_ether(to).await?;
+        }
+        Ok(sent)
     }
 }
 

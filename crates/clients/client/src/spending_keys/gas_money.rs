@@ -1,17 +1,15 @@
-//! A sum for gas, and its transfer between an owner and a signer.
+//! A sum for gas, in ether or in the token that a paymaster takes.
 
 use std::fmt;
 use std::ops::AddAssign;
 
-use alloy::primitives::{Address, U256};
+use alloy::primitives::U256;
 use iono_primitives::money::format_decimal;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::GasBalance;
 use crate::amount::Amount;
 use crate::chain::Chain;
-use crate::client::Client;
 use crate::error::{Error, ErrorKind, Result};
 use crate::paymaster::GasPayment;
 use crate::whole_price::Gas;
@@ -141,33 +139,6 @@ pub fn describe_gas(ether: &str, tokens: Option<&GasTokens>) -> String {
         Some(GasTokens { amount, token }) if ether == "0" => format!("{amount} {token}"),
         Some(GasTokens { amount, token }) if amount != "0" => format!("{ether} ether and {amount} {token}"),
         _ => format!("{ether} ether"),
-    }
-}
-
-impl Client {
-    /// Sends a sum of the account. A part that is zero takes no transaction.
-    pub async fn send_gas_money(&self, to: Address, money: &GasMoney) -> Result<()> {
-        if !money.wei.is_zero() {
-            self.send_ether(to, money.wei).await?;
-        }
-        if !money.token_units().is_zero() {
-            self.send_gas_token(to, money.token_units()).await?;
-        }
-        Ok(())
-    }
-
-    /// Sends all of the account's money for gas but for a small rest, and returns what it has sent.
-    pub async fn send_spare_gas_money(&self, to: Address) -> Result<GasMoney> {
-        let held = GasBalance::read(self.chain(), self.address().await?).await?.money;
-        let mut sent = GasMoney::default();
-        // The tokens go first, since the ether may pay for their transfer.
-        if !held.token_units().is_zero() {
-            sent.tokens = Some(self.send_spare_gas_token(to).await?);
-        }
-        if !held.wei.is_zero() {
-            sent.wei = self.send_spare_ether(to).await?;
-        }
-        Ok(sent)
     }
 }
 
