@@ -177,6 +177,19 @@ impl Network {
         Ok(iono)
     }
 
+    /// A user with a new key that has only these test dollars, in their smallest unit. Add a paymaster first, since the
+    /// user's configuration is made from the address book.
+    ///
+    /// # Errors
+    /// When a command fails.
+    pub async fn tenant_without_ether(&self, name: &str, dollar_units: u128) -> Result<Iono> {
+        let iono = self.user_without_key(name, &self.anvil.url()).await?;
+        let wallet = iono.json(&["wallet", "new"]).await?;
+        let account = crate::cli::text(&wallet, "/address")?.parse()?;
+        self.setting_up(self.mint(account, dollar_units)).await?;
+        Ok(iono)
+    }
+
     /// A user with ether for gas, and with this wallet key or a new one.
     ///
     /// # Errors

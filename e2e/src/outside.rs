@@ -7,6 +7,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 
 use anyhow::{Result, bail};
 use iono_testkit::lab::Namespace;
+use iono_testkit::paymaster::Bundler;
 use iono_testkit::{Program, binary, free_port};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::process::Command;
@@ -58,6 +59,15 @@ impl Outside {
     /// When it is called twice.
     pub fn publish_chain(&mut self, network: &Network) -> Result<String> {
         let port = reqwest::Url::parse(&network.anvil.url())?.port().unwrap_or_default();
+        Ok(format!("http://{}", self.forward(port)?))
+    }
+
+    /// The URL at which a lease reaches this bundler.
+    ///
+    /// # Errors
+    /// When it is called twice.
+    pub fn publish_bundler(&mut self, bundler: &Bundler) -> Result<String> {
+        let port = reqwest::Url::parse(&bundler.url())?.port().unwrap_or_default();
         Ok(format!("http://{}", self.forward(port)?))
     }
 

@@ -146,8 +146,13 @@ impl Devnet {
     pub async fn with_book(anvil: Anvil, mut book: AddressBook) -> Result<Self> {
         book.chain_id = anvil.provider().get_chain_id().await?;
         let dir = paths::chain_folder(book.chain_id)?;
-        fs::write(dir.path().join("addresses.json"), serde_json::to_vec_pretty(&book)?)?;
-        Ok(Self { anvil, book, dir })
+        let devnet = Self { anvil, book, dir };
+        devnet.write_book()?;
+        Ok(devnet)
+    }
+
+    pub(crate) fn write_book(&self) -> Result<()> {
+        Ok(fs::write(self.book_path(), serde_json::to_vec_pretty(&self.book)?)?)
     }
 
     /// Path of the address book, for daemons.

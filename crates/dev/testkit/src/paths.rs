@@ -5,6 +5,7 @@ use std::net::TcpListener;
 use std::path::PathBuf;
 
 use anyhow::{Context, Result, ensure};
+pub use iono_presets::npm::cache_dir;
 use parking_lot::Mutex;
 use tempfile::TempDir;
 
@@ -27,18 +28,6 @@ pub fn foundry(tool: &str) -> Result<PathBuf> {
     let path = repo_root()?.join(format!("node_modules/@foundry-rs/{tool}-linux-{arch}/bin/{tool}"));
     ensure!(path.is_file(), "{} is missing: run `npm ci` in the repository's root", path.display());
     Ok(path)
-}
-
-/// The cache folder that all tests share, outside the clone: `$IONO_CACHE` or `~/.cache/ionosphere`.
-///
-/// # Errors
-/// When neither that nor a home folder is known.
-pub fn cache_dir() -> Result<PathBuf> {
-    if let Some(dir) = std::env::var_os("IONO_CACHE") {
-        return Ok(dir.into());
-    }
-    let home = std::env::var_os("HOME").context("neither IONO_CACHE nor HOME is set")?;
-    Ok(PathBuf::from(home).join(".cache/ionosphere"))
 }
 
 /// A binary of this workspace, in the folder into which cargo also builds the tests.

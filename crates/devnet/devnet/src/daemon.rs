@@ -6,9 +6,9 @@ use std::time::Duration;
 use iono_client::{ErrorContext as _, ErrorKind, Result};
 use iono_presets::Program;
 use serde_json::Value;
-use tokio::process::Command;
 
 use crate::programs;
+use crate::supervised::Supervised;
 
 const PROBE_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -28,7 +28,8 @@ impl Daemon {
     /// Runs one of its commands, and returns the JSON that it prints.
     pub(crate) async fn command(&self, arguments: &[&str]) -> Result<Value> {
         let description = format!("{} {}", self.program.name(), arguments.first().unwrap_or(&""));
-        let printed = programs::output(self.prepare(arguments)?.arg("--json"), &description).await?;
+        let mut command = self.with_arguments(arguments).command()?;
+        let printed = programs::output(command.arg("--json"), &description).await?;
         serde_json::from_str(&printed).or_hint(
             ErrorKind::Setup,
             format_args!("`{description}` has printed no JSON"),
@@ -36,15 +37,22 @@ impl Daemon {
         )
     }
 
-    pub(crate) fn prepare(&self, arguments: &[&str]) -> Result<Command> {
-        let mut command = programs::command(self.program.name())?;
-        command.arg("--config").arg(&self.config_file).args(arguments);
-        command.env(iono_time::CLOCK_OFFSET_VARIABLE, &self.clock_offset_file);
-        Ok(command)
+    /// How the supervisor runs it.
+    pub(crate) fn supervised(&self) -> Supervised {
+        self.with_arguments(&["run"])
     }
 
-    pub(crate) fn ready_url(&self) -> String {
-        format!("http://127.0.0.1:{}/readyz", self.telemetry_port)
+    fn with_arguments(&self, own_arguments: &[&str]) -> Supervised {
+        let mut arguments = vec!["--config".into(), self.config_file.clone().into()];
+        arguments.extend(own_arguments.iter().map(Into::into));
+        Supervised {
+            name: self.name.clone(),
+            program: self.program.name(),
+            arguments,
+            environment: vec![(iono_time::CLOCK_OFFSET_VARIABLE, self.clock_offset_file.clone().into())],
+            config: Some(self.config.clone()),
+            ready_url: format!("http://127.0.0.1:{}/readyz", self.telemetry_port),
+        }
     }
 }
 

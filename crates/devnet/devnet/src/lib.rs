@@ -1,5 +1,6 @@
 //! `iono devnet`: a whole network on one machine, from installed programs. It has a chain, a matchmaker, providers, a
-//! tenant with test money and a small image, and on request storage, functions, a VPN exit and hosted services.
+//! tenant with test money and a small image, and on request storage, functions, a VPN exit, hosted services and a
+//! paymaster.
 //!
 //! Two processes share the work. The command, through [`Devnet`], checks the machine, starts a *supervisor* in the
 //! background, and waits until that reports success. The supervisor runs Anvil and the daemons, mines the blocks, and
@@ -39,6 +40,7 @@ mod staged_launch;
 mod state;
 mod status;
 mod summary;
+mod supervised;
 mod supervisor;
 mod tenant;
 

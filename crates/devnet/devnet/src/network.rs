@@ -19,6 +19,7 @@ use crate::running_daemons::RunningDaemons;
 use crate::slot::Slot;
 use crate::state::State;
 use crate::status::StatusFile;
+use crate::supervised::Supervised;
 
 pub(crate) struct Network {
     folder: Folder,
@@ -162,7 +163,13 @@ impl Network {
 
     /// Starts the daemons that do not run with this configuration, waits until all are ready, and keeps them running.
     pub(crate) async fn run(&mut self, daemons: &[Daemon]) -> Result<()> {
-        self.daemons.run(daemons).await
+        let supervised: Vec<_> = daemons.iter().map(Daemon::supervised).collect();
+        self.daemons.run(&supervised).await
+    }
+
+    /// As [`Network::run`], for a program that is no daemon of this project.
+    pub(crate) async fn run_other(&mut self, program: Supervised) -> Result<()> {
+        self.daemons.run(&[program]).await
     }
 
     pub(crate) async fn stop_daemons(&mut self) {

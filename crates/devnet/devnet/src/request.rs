@@ -16,6 +16,8 @@ pub enum Service {
     Vpn,
     /// Services whose controller runs in a lease.
     Hosted,
+    /// A sponsor and a bundler, through which keys without ether send.
+    Paymaster,
 }
 
 /// A choice of services.
@@ -23,7 +25,7 @@ pub type Services = BTreeSet<Service>;
 
 impl Service {
     /// Every service.
-    pub const ALL: [Self; 4] = [Self::Storage, Self::Functions, Self::Vpn, Self::Hosted];
+    pub const ALL: [Self; 5] = [Self::Storage, Self::Functions, Self::Vpn, Self::Hosted, Self::Paymaster];
 
     /// Its name on the command line.
     #[must_use]
@@ -33,6 +35,7 @@ impl Service {
             Self::Functions => "functions",
             Self::Vpn => "vpn",
             Self::Hosted => "hosted",
+            Self::Paymaster => "paymaster",
         }
     }
 }

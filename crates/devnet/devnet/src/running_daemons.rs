@@ -9,11 +9,11 @@ use iono_time::{Backoff, Periodic};
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
-use crate::daemon::{self, Daemon};
 use crate::folder::Folder;
-use crate::logs;
 use crate::process::Process;
 use crate::status::{StatusFile, log};
+use crate::supervised::Supervised;
+use crate::{daemon, logs};
 
 /// The time that a daemon gets to end by itself.
 pub(crate) const STOP_PATIENCE: Duration = Duration::from_secs(20);
@@ -31,7 +31,7 @@ pub(crate) struct RunningDaemons {
 }
 
 struct Running {
-    daemon: Daemon,
+    daemon: Supervised,
     stop: CancellationToken,
     keeper: JoinHandle<()>,
 }
@@ -51,7 +51,7 @@ impl RunningDaemons {
     }
 
     /// Starts those that do not run with this configuration, and waits until all are ready.
-    pub(crate) async fn run(&mut self, daemons: &[Daemon]) -> Result<()> {
+    pub(crate) async fn run(&mut self, daemons: &[Supervised]) -> Result<()> {
         for daemon in daemons {
             match self.by_name.get_mut(&daemon.name) {
                 Some(running) if running.daemon == *daemon => continue,
@@ -69,8 +69,8 @@ impl RunningDaemons {
         join_all(self.by_name.values_mut().map(Running::stop)).await;
     }
 
-    fn start(&mut self, daemon: &Daemon) {
-        self.status.update_daemon(&daemon.name, |status| status.ready_url = daemon.ready_url());
+    fn start(&mut self, daemon: &Supervised) {
+        self.status.update_daemon(&daemon.name, |status| status.ready_url.clone_from(&daemon.ready_url));
         let stop = CancellationToken::new();
         let keeper = Keeper {
             daemon: daemon.clone(),
@@ -82,13 +82,13 @@ impl RunningDaemons {
         self.by_name.insert(daemon.name.clone(), running);
     }
 
-    async fn wait_until_ready(&self, client: &reqwest::Client, daemon: &Daemon) -> Result<()> {
+    async fn wait_until_ready(&self, client: &reqwest::Client, daemon: &Supervised) -> Result<()> {
         let name = &daemon.name;
         let earlier_exits = self.status.exits_of(name);
         let start = Instant::now();
         let mut probes = Periodic::starting_now(PROBE_PAUSE);
         while probes.next().await {
-            let Err(reason) = daemon::probe(client, &daemon.ready_url()).await else { break };
+            let Err(reason) = daemon::probe(client, &daemon.ready_url).await else { break };
             if self.status.exits_of(name) >= earlier_exits + MAX_EXITS_AT_START {
                 return Err(logs::error_with_log(&self.folder, name, &format!("{name} does not start:")));
             }
@@ -103,7 +103,7 @@ impl RunningDaemons {
 
 /// Keeps one daemon running until it is told to stop.
 struct Keeper {
-    daemon: Daemon,
+    daemon: Supervised,
     folder: Folder,
     status: StatusFile,
     stop: CancellationToken,
@@ -129,7 +129,7 @@ impl Keeper {
     /// Returns how the daemon has ended, or `None` if it was told to.
     async fn run_once(&self) -> Result<Option<std::process::ExitStatus>> {
         let name = &self.daemon.name;
-        let mut command = self.daemon.prepare(&["run"])?;
+        let mut command = self.daemon.command()?;
         command.stdout(logs::append_to(&self.folder, name)?);
         command.stderr(logs::append_to(&self.folder, name)?);
         let mut child = command.spawn().or_fail(ErrorKind::Setup, format_args!("cannot start {name}"))?;

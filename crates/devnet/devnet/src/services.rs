@@ -1,4 +1,5 @@
-//! What `iono devnet --with` adds to the market: [`storage`], [`functions`], a [`vpn`] exit and [`hosted`] services.
+//! What `iono devnet --with` adds to the market: [`storage`], [`functions`], a [`vpn`] exit, [`hosted`] services and a
+//! [`paymaster`].
 //!
 //! A service is set up in two steps, at every start of the devnet. [`prepare`] changes the providers' configurations,
 //! and [`start`] runs the service's own daemons once the providers do. Both can be repeated: keys, ports and data that
@@ -8,6 +9,7 @@ mod functions;
 mod hosted;
 mod notes;
 mod own_daemon;
+mod paymaster;
 mod storage;
 mod vpn;
 
@@ -26,7 +28,7 @@ pub(crate) fn programs(services: &Services) -> Vec<&'static str> {
         Service::Storage => storage::PROGRAMS,
         Service::Functions => functions::PROGRAMS,
         Service::Vpn => vpn::PROGRAMS,
-        Service::Hosted => &[],
+        Service::Hosted | Service::Paymaster => &[],
     };
     services.iter().flat_map(programs_of).copied().collect()
 }
@@ -37,6 +39,7 @@ pub(crate) fn missing_on_machine(services: &Services) -> Vec<Missing> {
         Service::Storage | Service::Functions => Vec::new(),
         Service::Vpn => vpn::missing_on_machine(),
         Service::Hosted => hosted::missing_on_machine(),
+        Service::Paymaster => paymaster::missing_on_machine(),
     };
     services.iter().flat_map(missing_for).collect()
 }
@@ -48,6 +51,7 @@ pub(crate) fn require_stages(services: &Services, book: &AddressBook) -> Result<
             Service::Storage | Service::Vpn => Stage::Usage,
             Service::Functions => Stage::Functions,
             Service::Hosted => Stage::Keys,
+            Service::Paymaster => continue,
         })?;
     }
     Ok(())
@@ -59,7 +63,7 @@ pub(crate) fn provider_count(services: &Services) -> u32 {
         Service::Storage => storage::PROVIDERS,
         Service::Functions => functions::PROVIDERS,
         Service::Vpn => vpn::PROVIDER_NUMBER,
-        Service::Hosted => 0,
+        Service::Hosted | Service::Paymaster => 0,
     };
     services.iter().map(providers_of).max().unwrap_or(0)
 }
@@ -72,6 +76,7 @@ pub(crate) async fn prepare(network: &mut Network, services: &Services, provider
             Service::Functions => functions::prepare(network)?,
             Service::Vpn => vpn::prepare(network).await?,
             Service::Hosted => hosted::prepare(network, provider_count)?,
+            Service::Paymaster => {}
         }
     }
     Ok(())
@@ -85,6 +90,7 @@ pub(crate) async fn start(network: &mut Network, services: &Services) -> Result<
             // Providers run the nodes of functions and hosted controllers themselves.
             Service::Functions | Service::Hosted => {}
             Service::Vpn => vpn::start(network).await?,
+            Service::Paymaster => paymaster::start(network, services).await?,
         }
     }
     Ok(())
@@ -99,6 +105,7 @@ pub(crate) fn next_steps(folder: &Folder, state: &State, services: &Services) ->
             Service::Functions => functions::next_steps(),
             Service::Vpn => vpn::next_steps(folder)?,
             Service::Hosted => hosted::next_steps(state),
+            Service::Paymaster => Vec::new(),
         });
     }
     Ok(commands)

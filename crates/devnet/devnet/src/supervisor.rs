@@ -92,7 +92,7 @@ async fn start_chain(folder: &Folder, status: &StatusFile, request: &Request) ->
     services::require_stages(&request.services, &book)?;
 
     let mut network = Network::new(folder.clone(), state, status.clone(), anvil.rpc.clone(), book);
-    tenant::set_up(&network).await?;
+    tenant::set_up(&network, &request.services).await?;
     if is_new {
         tenant::give_first_dollars(&network).await?;
     }

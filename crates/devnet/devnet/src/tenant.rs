@@ -11,6 +11,7 @@ use crate::chain::rpc_url;
 use crate::folder::Folder;
 use crate::keys;
 use crate::network::{Network, quoted};
+use crate::request::{Service, Services};
 
 /// The id and the symbol of the test dollar in the recorded deployment.
 const DOLLAR_ID: u64 = 1;
@@ -34,11 +35,13 @@ pub(crate) fn account(folder: &Folder) -> Result<Address> {
     keys::account_of(&key_file(folder))
 }
 
-/// Gives the tenant a key, ether, and the configuration that `iono init` would write.
-pub(crate) async fn set_up(network: &Network) -> Result<()> {
+/// Gives the tenant a key, the configuration that `iono init` would write, and ether unless a paymaster pays its gas.
+pub(crate) async fn set_up(network: &Network, services: &Services) -> Result<()> {
     let folder = network.folder();
     let account = keys::ensure_at(&key_file(folder), &folder.tenant().join("passphrase")).await?;
-    network.fund(account).await?;
+    if !services.contains(&Service::Paymaster) {
+        network.fund(account).await?;
+    }
     let config = format!(
         "rpc = [\"{rpc}\"]\naddress_book = {address_book}\nkeystore = {keystore}\ntoken = \"{DOLLAR_SYMBOL}\"\n",
         rpc = rpc_url(network.chain_port()),

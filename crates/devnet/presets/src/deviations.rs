@@ -205,6 +205,11 @@ pub fn all() -> Vec<Deviation> {
             SHORTER_TIME,
         ),
         other(
+            "the bundler's check of ERC-7562's rules for validation",
+            &"off",
+            "Alto cannot read Anvil's traces; a test of the sponsor's code looks for the forbidden opcodes instead",
+        ),
+        other(
             "an exit's price in tests and the demo",
             &VPN_PRICE,
             "megabytes have to cost what gigabytes do",

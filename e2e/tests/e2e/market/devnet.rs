@@ -161,6 +161,32 @@ async fn a_fresh_devnet_keeps_only_the_port_and_the_users_own_files() {
     assert_eq!(json(&mut shell, "iono wallet show").await["address"], own_key["address"]);
 }
 
+/// Checks that the tenant can send, and has no ether.
+async fn assert_tenant_sends_without_ether(shell: &mut Guide, devnet: &Value) {
+    shell.check("iono deposit 1").await.unwrap();
+    assert_eq!(number(shell, &format!("cast balance {}", devnet["account"])).await, 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn with_a_paymaster_the_tenant_has_no_ether_and_the_bundler_is_kept_running() {
+    let mut shell = new_shell();
+    shell.check("iono devnet").await.unwrap();
+    let devnet = json(&mut shell, "iono devnet --with paymaster").await;
+    rent_and_write(&mut shell).await;
+    assert_tenant_sends_without_ether(&mut shell, &devnet).await;
+    assert_no_tip_is_above_one_wei(&mut shell).await;
+
+    let kill = r#"kill -KILL "$(jq .daemons.bundler.process.pid "$IONO_HOME/devnet/status.json")""#;
+    shell.check(kill).await.unwrap();
+    shell.check("until iono devnet status | grep -E '^bundler +1 +ready'; do sleep 1; done").await.unwrap();
+    shell.check("iono devnet advance 8d").await.unwrap();
+    assert_tenant_sends_without_ether(&mut shell, &devnet).await;
+
+    shell.check("iono devnet stop; iono devnet").await.unwrap();
+    assert_tenant_sends_without_ether(&mut shell, &devnet).await;
+    assert!(shell.check("iono devnet logs bundler -n 1000").await.unwrap().contains("eth_sendUserOperation"));
+}
+
 mod smoke {
     use super::*;
 
@@ -227,12 +253,12 @@ mod smoke {
         std::fs::hard_link(&built, &alone).unwrap();
         let iono = Iono::new(folder.path().join("home")).unwrap().with_binary(alone);
 
-        let mut start = iono.command(&["devnet", "--with", "storage"]);
+        let mut start = iono.command(&["devnet", "--with", "storage,paymaster"]);
         let output = start.env("PATH", folder.path()).output().await.unwrap();
 
         let refusal = String::from_utf8_lossy(&output.stderr);
         assert_eq!(output.status.code(), Some(3), "{refusal}");
-        for program in ["provider", "matchmaker", "storage-node", "indexer", "anvil", "docker"] {
+        for program in ["provider", "matchmaker", "storage-node", "indexer", "anvil", "docker", "node"] {
             assert!(refusal.contains(&format!("  `{program}`: ")), "{refusal}");
         }
         assert!(!iono.home().join("devnet").exists());

@@ -9,6 +9,7 @@ use alloy::rpc::types::{Header, TransactionRequest};
 use alloy::sol_types::SolCall;
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_presets::deployment::DEPLOYER;
+use iono_presets::paymaster::Call;
 use serde_json::{Value, json};
 
 use crate::base_fee::BaseFee;
@@ -48,6 +49,10 @@ impl Rpc {
         Ok(Self { anvil: anvil.erased() })
     }
 
+    pub(crate) fn provider(&self) -> &DynProvider {
+        &self.anvil
+    }
+
     /// The timestamp of the latest block.
     pub(crate) async fn now(&self) -> Result<u64> {
         Ok(self.latest_header().await?.timestamp)
@@ -60,20 +65,26 @@ impl Rpc {
     }
 
     /// Calls a function that changes nothing.
-    pub(crate) async fn read<Call: SolCall>(&self, contract: Address, call: Call) -> Result<Call::Return> {
+    pub(crate) async fn read<C: SolCall>(&self, contract: Address, call: C) -> Result<C::Return> {
         let request = TransactionRequest::default().to(contract).input(call.abi_encode().into());
         let returned = answered(self.anvil.call(request).await)?;
-        let decoded = Call::abi_decode_returns(&returned);
-        decoded.or_fail(ErrorKind::Rpc, format_args!("cannot read {}", Call::SIGNATURE))
+        let decoded = C::abi_decode_returns(&returned);
+        decoded.or_fail(ErrorKind::Rpc, format_args!("cannot read {}", C::SIGNATURE))
     }
 
     /// Has Anvil sign a call with the deployer's key, and waits until it is mined.
     pub(crate) async fn send_as_deployer(&self, contract: Address, data: Vec<u8>) -> Result<()> {
-        let data = alloy::hex::encode_prefixed(data);
+        self.send_call_as_deployer(Call { to: contract, input: data, wei: U256::ZERO }).await
+    }
+
+    /// As [`Rpc::send_as_deployer`], for a call that may carry ether.
+    pub(crate) async fn send_call_as_deployer(&self, call: Call) -> Result<()> {
+        let contract = call.to;
         let request = [json!({
             "from": DEPLOYER,
             "to": contract,
-            "data": data,
+            "data": alloy::hex::encode_prefixed(call.input),
+            "value": call.wei,
             "gas": U64::from(MAX_GAS),
             "maxFeePerGas": U128::from(2 * BaseFee::MAX.wei()),
             "maxPriorityFeePerGas": U128::from(DEPLOYER_TIP_WEI),
@@ -87,6 +98,10 @@ impl Rpc {
             ));
         }
         Ok(())
+    }
+
+    pub(crate) async fn take_ether(&self, account: Address) -> Result<()> {
+        answered(self.anvil.anvil_set_balance(account, U256::ZERO).await)
     }
 
     /// Tops up an account's ether.
