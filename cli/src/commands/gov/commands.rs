@@ -36,7 +36,11 @@ pub(super) async fn calls(context: &Context, executor: Executor, commands: &[Str
 async fn plan(dry_run: &Context, command: &str) -> Result<Vec<PlannedStep>> {
     let ended = match parse(command)? {
         Program::Command(Command::Admin(
-            Admin::Deploy(_) | Admin::Verify(_) | Admin::HandOver { .. } | Admin::Stage(Stage::Install(_)),
+            Admin::Deploy(_)
+            | Admin::Paymaster(_)
+            | Admin::Verify(_)
+            | Admin::HandOver { .. }
+            | Admin::Stage(Stage::Install(_)),
         )) => {
             return Err(not_by_vote());
         }

@@ -1,0 +1,167 @@
+//! Opens and closes the sponsor that belongs to the client's key.
+
+use std::time::Duration;
+
+use alloy::primitives::{Address, U256};
+use alloy::providers::Provider as _;
+use alloy::rpc::types::TransactionRequest;
+use iono_bindings::account_abstraction::{ENTRY_POINT, Paymaster};
+use iono_bindings::sponsor::{Creation, ISponsorCaps, IStakeManager};
+use iono_chain::SealedReceipt;
+use iono_client::chain::{CallContext as _, Chain};
+use iono_client::token::ether;
+use iono_client::tx::{Plan, PlannedStep, Step, StepReceipt};
+use iono_client::{Client, Error, ErrorContext as _, ErrorKind, Result};
+use iono_time::Backoff;
+use serde::Serialize;
+use url::Url;
+
+use super::preflight::{checked_bundlers, has_code};
+use super::steps::{self, PaidStep, SponsorState, SponsorTerms};
+use crate::units::show_decimal;
+
+const ETHER_DECIMALS: u8 = 18;
+/// Five minutes in all.
+const RECEIPT_POLLS: Backoff = Backoff::constant(Duration::from_millis(500)).attempts(600);
+
+/// A sponsor that pays.
+#[derive(Debug, Serialize)]
+pub struct OpenSponsor {
+    /// Its entry for the address book.
+    pub paymaster: Paymaster,
+    /// What was sent.
+    pub transactions: Vec<StepReceipt>,
+}
+
+/// A sponsor that pays no more.
+#[derive(Debug, Serialize)]
+pub struct ClosedSponsor {
+    /// Its contract.
+    pub address: Address,
+    /// The Unix time from which closing it again returns its stake. `None` once that has been returned.
+    pub stake_free_at: Option<u64>,
+    /// What was sent.
+    pub transactions: Vec<StepReceipt>,
+}
+
+/// Deploys the sponsor unless it exists, sets its caps, and tops up its stake and its deposit.
+pub async fn open_sponsor(client: &Client, terms: &SponsorTerms, urls: &[Url]) -> Result<OpenSponsor> {
+    let bundlers = checked_bundlers(client.chain(), urls).await?;
+    let sponsor = Creation::of_sponsor(client.address().await?);
+    let address = sponsor.address();
+    let state = read_state(client.chain(), address).await?;
+    let steps = steps::to_open(&sponsor, &state, terms);
+    require_ether(client, &steps).await?;
+    let transactions = send(client, steps).await?;
+    let paymaster = Paymaster { address, token: None, max_charge: Paymaster::DEFAULT_MAX_CHARGE, bundlers };
+    Ok(OpenSponsor { paymaster, transactions })
+}
+
+/// Returns the sponsor's deposit to its owner, and unlocks its stake. A day later it returns the stake too.
+pub async fn close_sponsor(client: &Client) -> Result<ClosedSponsor> {
+    let chain = client.chain();
+    let owner = client.address().await?;
+    let address = Creation::of_sponsor(owner).address();
+    if !has_code(chain, address).await? {
+        return Err(Error::new(ErrorKind::NotFound, format!("{owner} has no sponsor on this chain"))
+            .hint("use the key that ran `iono admin paymaster sponsor`"));
+    }
+    let state = read_state(chain, address).await?;
+    let (_, now) = chain.head().await?;
+    let transactions = send(client, steps::to_close(owner, &state, now)).await?;
+    let stake_free_at = match transactions.last() {
+        // The last step has unlocked the stake.
+        Some(unlocked) if state.funds.staked => {
+            Some(chain.time_of(unlocked.block).await? + u64::from(state.funds.unstakeDelay))
+        }
+        _ => Some(state.funds.withdrawTime).filter(|time| *time > now),
+    };
+    Ok(ClosedSponsor { address, stake_free_at, transactions })
+}
+
+async fn read_state(chain: &Chain, sponsor: Address) -> Result<SponsorState> {
+    let unread = "cannot read the sponsor";
+    let entry_point = IStakeManager::new(ENTRY_POINT, &chain.rpc);
+    let funds = entry_point.getDepositInfo(sponsor).call().await.or_call(unread)?;
+    if !has_code(chain, sponsor).await? {
+        return Ok(SponsorState { caps: None, funds });
+    }
+    let contract = ISponsorCaps::new(sponsor, &chain.rpc);
+    let account_cap = contract.accountCap().call().await.or_call(unread)?;
+    let total_cap = contract.totalCap().call().await.or_call(unread)?;
+    Ok(SponsorState { caps: Some((account_cap, total_cap)), funds })
+}
+
+/// Refuses before the first transaction, so that no stake is locked for a sponsor that cannot be funded.
+async fn require_ether(client: &Client, steps: &[PaidStep]) -> Result<()> {
+    let needed: U256 = steps.iter().map(|paid| paid.wei).sum();
+    let owner = client.address().await?;
+    let held = ether(client.chain(), owner).await?;
+    if needed.is_zero() || held > needed {
+        return Ok(());
+    }
+    let (needed, held) = (show_decimal(needed, ETHER_DECIMALS), show_decimal(held, ETHER_DECIMALS));
+    let why = format!("the sponsor's stake and deposit lack {needed} ether, and {owner} has {held}");
+    Err(Error::new(ErrorKind::Funds, why)
+        .hint("send that account ether for them and for gas, or lower --deposit"))
+}
+
+async fn send(client: &Client, steps: Vec<PaidStep>) -> Result<Vec<StepReceipt>> {
+    if client.is_dry_run() {
+        return Err(dry_run(client.address().await?, steps));
+    }
+    let mut receipts = Vec::new();
+    for PaidStep { step, wei } in steps {
+        let receipt = if wei.is_zero() { client.send(step).await? } else { pay(client, &step, wei).await? };
+        receipts.push(receipt);
+    }
+    Ok(receipts)
+}
+
+/// Sends a call that carries ether, which the client's own steps never do.
+async fn pay(client: &Client, step: &Step, wei: U256) -> Result<StepReceipt> {
+    let chain = client.chain();
+    let sender = client.sender().await?;
+    let failure = format!("cannot {}", step.doing);
+    let request = TransactionRequest::default().from(sender.address()).to(step.to);
+    let request = request.input(step.input.clone().into()).value(wei);
+    let estimate = chain.rpc.estimate_gas(request.clone()).await.or_fail(ErrorKind::Refused, &failure)?;
+    let request = request.gas_limit(iono_chain::gas_limit(estimate, estimate / 2));
+    let hash = sender.account().send(chain, step, request).await?.hash;
+
+    let mut polls = RECEIPT_POLLS.start();
+    loop {
+        // A failed poll does not mean a failed transaction.
+        if let Ok(Some(receipt)) = SealedReceipt::read(&chain.rpc, hash).await {
+            if !receipt.status() {
+                return Err(Error::new(ErrorKind::Refused, format!("{failure}: {hash} has reverted")));
+            }
+            let block = receipt.block_number.unwrap_or_default();
+            let logs = receipt.logs().to_vec();
+            return Ok(StepReceipt { step: step.name, hash, block, gas: receipt.gas_used, logs });
+        }
+        if !polls.wait().await {
+            return Err(Error::new(ErrorKind::Timeout, format!("{failure}: {hash} is in no block yet"))
+                .hint("run the command again once it is; it then sends only what is missing"));
+        }
+    }
+}
+
+/// The sender's own dry run would end at the first step.
+fn dry_run(from: Address, steps: Vec<PaidStep>) -> Error {
+    let total_wei: U256 = steps.iter().map(|paid| paid.wei).sum();
+    let planned = steps.into_iter().map(|PaidStep { step, .. }| PlannedStep {
+        step: step.name,
+        contract: "sponsor".to_owned(),
+        to: step.to,
+        function: step.function,
+        data: step.input,
+        gas: None,
+    });
+    let plan = Plan { dry_run: true, from, transactions: planned.collect() };
+    let message = format!(
+        "dry run: nothing was sent; these transactions would carry {} ether",
+        show_decimal(total_wei, ETHER_DECIMALS)
+    );
+    Error { plan: Some(Box::new(plan)), ..Error::new(ErrorKind::Failed, message) }
+}
