@@ -103,6 +103,9 @@ impl Context {
         self.join_if_devnet(book.chain_id)?;
         let configured_wallet = self.configured_wallet(&book);
         let mut builder = self.builder_of_market(urls, book);
+        if !self.global.bundlers.is_empty() {
+            builder = builder.bundlers(self.global.bundlers.clone());
+        }
         if let Some(token) = &self.config.token {
             builder = builder.token(token);
         }
@@ -121,7 +124,12 @@ impl Context {
     }
 
     /// A client of any market with the key that signs. The configured token and escrow account do not apply to it.
-    pub(crate) async fn client_of_market(&self, rpc: &[Url], book: AddressBook) -> Result<Client> {
+    pub(crate) async fn client_of_market(&self, rpc: &[Url], mut book: AddressBook) -> Result<Client> {
+        // A book that is read from the chain has no paymaster, and one serves all markets of its chain.
+        let configured = &self.client().await?.chain().book;
+        if book.paymaster.is_none() && book.chain_id == configured.chain_id {
+            book.paymaster.clone_from(&configured.paymaster);
+        }
         let output = self.output.clone();
         let builder = self.builder_of_market(rpc, book).account_source(self.key.clone());
         builder.on_event(move |event| output.event(&event)).connect().await

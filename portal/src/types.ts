@@ -562,6 +562,8 @@ export interface components {
             /** Format: uint64 */
             chain_id: number;
             examples: components["schemas"]["Example"][];
+            /** @description Whether the key of `iono` can do without ether. A browser's wallet cannot. */
+            has_paymaster: boolean;
             is_devnet: boolean;
             /** @description The account with which the portal rents by itself; `null` if a browser's wallet signs. */
             key_account: string | null;
@@ -582,6 +584,8 @@ export interface components {
             name: string | null;
             results: components["schemas"]["TaskResult"][];
             summary: components["schemas"]["JobSummary"];
+            /** @description Its cost with gas, once all its leases are closed. */
+            whole_price: components["schemas"]["WholePrice"] | null;
         };
         /** @description What the chain and the providers know of a job that no process follows. */
         JobNews: {
@@ -1416,6 +1420,8 @@ export interface components {
             unavailable: components["schemas"]["Diagnostic"][];
             /** @description The largest of reserve, minimum and bracket. */
             wallet_needs: components["schemas"]["Amount"];
+            /** @description The reserve with the tenant's own gas, in dollars. */
+            whole_price: components["schemas"]["WholePrice"];
         };
         /** @description Who signs the bill. */
         PassMode: "metered" | "verified";
@@ -2042,6 +2048,7 @@ export interface components {
         Closed: Rest.Closed;
         ControllerStatus: Rest.ControllerStatus;
         CopyRequest: Rest.CopyRequest;
+        CostDollars: Rest.CostDollars;
         CostGap: Rest.CostGap;
         CostKind: Rest.CostKind;
         CostReport: Rest.CostReport;
@@ -2049,16 +2056,20 @@ export interface components {
         CostTotal: Rest.CostTotal;
         CpuSpeed: Rest.CpuSpeed;
         CrashWarning: Rest.CrashWarning;
+        DailyCost: Rest.DailyCost;
         Day: Rest.Day;
         DeploymentBlocks: Rest.DeploymentBlocks;
         DeploymentSeconds: Rest.DeploymentSeconds;
         Diagnostic: Rest.Diagnostic;
         DiskStats: Rest.DiskStats;
+        Dollars: Rest.Dollars;
         Downloaded: Rest.Downloaded;
         Eligibility: Rest.Eligibility;
         EndedService: Rest.EndedService;
         ErrorDocument: Rest.ErrorDocument;
         ErrorKind: Rest.ErrorKind;
+        EtherPrice: Rest.EtherPrice;
+        EtherPriceSource: Rest.EtherPriceSource;
         ExecRequest: Rest.ExecRequest;
         Executed: Rest.Executed;
         ExtendRequest: Rest.ExtendRequest;
@@ -2070,6 +2081,7 @@ export interface components {
         FreeGpus: Rest.FreeGpus;
         Funded: Rest.Funded;
         FundsStatus: Rest.FundsStatus;
+        GasTokens: Rest.GasTokens;
         GpuCheck: Rest.GpuCheck;
         GpuSpeed: Rest.GpuSpeed;
         GpuStats: Rest.GpuStats;
@@ -2153,6 +2165,7 @@ export interface components {
         UpdateRequest: Rest.UpdateRequest;
         Updated: Rest.Updated;
         Uploaded: Rest.Uploaded;
+        WholePrice: Rest.WholePrice;
     };
     responses: never;
     parameters: never;
@@ -2274,6 +2287,7 @@ export type Attributes = components['schemas']['Attributes'];
 export type Closed = components['schemas']['Closed'];
 export type ControllerStatus = components['schemas']['ControllerStatus'];
 export type CopyRequest = components['schemas']['CopyRequest'];
+export type CostDollars = components['schemas']['CostDollars'];
 export type CostGap = components['schemas']['CostGap'];
 export type CostKind = components['schemas']['CostKind'];
 export type CostReport = components['schemas']['CostReport'];
@@ -2281,16 +2295,20 @@ export type CostRow = components['schemas']['CostRow'];
 export type CostTotal = components['schemas']['CostTotal'];
 export type CpuSpeed = components['schemas']['CpuSpeed'];
 export type CrashWarning = components['schemas']['CrashWarning'];
+export type DailyCost = components['schemas']['DailyCost'];
 export type Day = components['schemas']['Day'];
 export type DeploymentBlocks = components['schemas']['DeploymentBlocks'];
 export type DeploymentSeconds = components['schemas']['DeploymentSeconds'];
 export type Diagnostic = components['schemas']['Diagnostic'];
 export type DiskStats = components['schemas']['DiskStats'];
+export type Dollars = components['schemas']['Dollars'];
 export type Downloaded = components['schemas']['Downloaded'];
 export type Eligibility = components['schemas']['Eligibility'];
 export type EndedService = components['schemas']['EndedService'];
 export type ErrorDocument = components['schemas']['ErrorDocument'];
 export type ErrorKind = components['schemas']['ErrorKind'];
+export type EtherPrice = components['schemas']['EtherPrice'];
+export type EtherPriceSource = components['schemas']['EtherPriceSource'];
 export type ExecRequest = components['schemas']['ExecRequest'];
 export type Executed = components['schemas']['Executed'];
 export type ExtendRequest = components['schemas']['ExtendRequest'];
@@ -2302,6 +2320,7 @@ export type FreeCapacity = components['schemas']['FreeCapacity'];
 export type FreeGpus = components['schemas']['FreeGpus'];
 export type Funded = components['schemas']['Funded'];
 export type FundsStatus = components['schemas']['FundsStatus'];
+export type GasTokens = components['schemas']['GasTokens'];
 export type GpuCheck = components['schemas']['GpuCheck'];
 export type GpuSpeed = components['schemas']['GpuSpeed'];
 export type GpuStats = components['schemas']['GpuStats'];
@@ -2385,5 +2404,6 @@ export type UnfetchedEnd = components['schemas']['UnfetchedEnd'];
 export type UpdateRequest = components['schemas']['UpdateRequest'];
 export type Updated = components['schemas']['Updated'];
 export type Uploaded = components['schemas']['Uploaded'];
+export type WholePrice = components['schemas']['WholePrice'];
 export type $defs = Record<string, never>;
 export type operations = Record<string, never>;

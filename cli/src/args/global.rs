@@ -53,6 +53,9 @@ pub(crate) struct Global {
     /// Address book of the contracts, instead of the configured one
     #[arg(long, global = true, value_name = "FILE")]
     pub(crate) address_book: Option<PathBuf>,
+    /// Bundler for a key without ether, instead of the address book's; may be repeated
+    #[arg(long = "bundler", global = true, env = "IONO_BUNDLER", value_name = "URL", hide_env_values = true)]
+    pub(crate) bundlers: Vec<Url>,
     /// Key to sign with: its name in the keystore
     #[arg(long, global = true, value_name = "NAME")]
     pub(crate) key: Option<String>,

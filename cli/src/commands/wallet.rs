@@ -4,6 +4,9 @@ use std::path::PathBuf;
 
 use alloy::primitives::{Address, hex};
 use alloy::signers::local::PrivateKeySigner;
+use iono_client::funds::Balances;
+use iono_client::paymaster::{Delegation, GasPayment};
+use iono_client::tx::StepReceipt;
 use iono_client::{Error, ErrorContext, ErrorKind, Result};
 use iono_identity::{IdentityError, Passphrase, keystore};
 use serde::Serialize;
@@ -25,6 +28,24 @@ struct KeyEntry {
     default: Option<bool>,
 }
 
+/// What a key holds, and how it pays for gas.
+#[derive(Serialize)]
+struct Account {
+    #[serde(flatten)]
+    balances: Balances,
+    /// `ether`, `sponsor`, or the symbol of a token.
+    gas_paid_with: String,
+    /// The contract whose code the account has by EIP-7702.
+    delegated_to: Option<Address>,
+}
+
+#[derive(Serialize)]
+struct DelegationRevoked {
+    address: Address,
+    /// Empty if the account was not delegated.
+    transactions: Vec<StepReceipt>,
+}
+
 impl KeyEntry {
     fn new(key: &KeyFile, address: Option<Address>) -> Self {
         Self { name: key.name.clone(), address, file: key.path.clone(), default: None }
@@ -37,6 +58,7 @@ pub(crate) async fn run(context: &Context, args: Wallet) -> Result<Report> {
         Wallet::Import(import) => import_key(context, &import).await,
         Wallet::List => list(context),
         Wallet::Show { name } => show(context, name.as_deref()),
+        Wallet::RevokeDelegation => revoke_delegation(context).await,
     }
 }
 
@@ -158,8 +180,35 @@ fn key_to_show(context: &Context, name: Option<&str>) -> Result<KeyFile> {
 
 pub(crate) async fn account(context: &Context) -> Result<Report> {
     let address = context.address().await?;
-    let balances = context.client().await?.balances().await?;
+    let client = context.client().await?;
+    let chain = client.chain();
+    let (balances, payment, delegation) =
+        tokio::try_join!(client.balances(), GasPayment::of(chain, address), Delegation::of(chain, address))?;
     let mut pairs = vec![("address", address.to_string()), ("ether", balances.ether.clone())];
     pairs.extend(balances.tokens.iter().map(|held| (held.token.as_str(), held.balance.plain())));
-    Ok(Report::new(&balances, format_pairs(&pairs)))
+    let gas_paid_with = match payment {
+        GasPayment::Ether => "ether".to_owned(),
+        GasPayment::Token(tariff) => {
+            pairs.push(("gas", format!("paid in {}, through the market's paymaster", tariff.token.symbol)));
+            tariff.token.symbol
+        }
+        GasPayment::Sponsored => {
+            pairs.push(("gas", "paid by the testnet's sponsor".to_owned()));
+            "sponsor".to_owned()
+        }
+    };
+    let delegated_to = delegation.contract();
+    pairs.extend(delegated_to.map(|contract| ("code", format!("delegated to {contract}"))));
+    let text = format_pairs(&pairs);
+    Ok(Report::new(&Account { balances, gas_paid_with, delegated_to }, text))
+}
+
+async fn revoke_delegation(context: &Context) -> Result<Report> {
+    let address = context.address().await?;
+    let receipt = context.client().await?.revoke_delegation().await?;
+    let text = match receipt {
+        Some(_) => format!("{address} is a plain key again"),
+        None => format!("{address} is not delegated"),
+    };
+    Ok(Report::new(&DelegationRevoked { address, transactions: receipt.into_iter().collect() }, text))
 }

@@ -23,3 +23,4 @@ mod stages;
 mod tenant_guide;
 mod tutorial_operators;
 mod tutorials;
+pub(crate) mod without_ether;

@@ -828,6 +828,17 @@ export interface components {
             /** @description The service of the manifest, if that has several. */
             service?: string | null;
         };
+        /** @description All costs in dollars. */
+        CostDollars: {
+            /** @description The fees in all tokens. */
+            fees: components["schemas"]["Dollars"];
+            /** @description The gas of all keys, whether it was paid in ether or to the paymaster. */
+            gas: components["schemas"]["Dollars"];
+            /** @description Usage, fees and gas. */
+            total: components["schemas"]["Dollars"];
+            /** @description The usage in all tokens. */
+            usage: components["schemas"]["Dollars"];
+        };
         /** @description A part of the costs that the RPC could not give exactly. It is displayed as a sentence with advice. */
         CostGap: {
             /** @constant */
@@ -849,17 +860,30 @@ export interface components {
              * @description Their number at most.
              */
             transactions: number;
+        } | {
+            /** @constant */
+            part: "signers";
         };
         /** @description The kind of thing that was paid for. */
-        CostKind: "lease" | "job" | "storage" | "vpn" | "function" | "account";
+        CostKind: "lease" | "job" | "storage" | "vpn" | "function" | "account" | "service" | "spending_key";
         /** @description An account's costs in a period. */
         CostReport: {
+            /** @description Everything together, at the present prices. */
+            dollars: components["schemas"]["CostDollars"];
+            /** @description The price at which gas in ether has counted. */
+            ether_price: components["schemas"]["EtherPrice"];
             /** @description What the RPC could not give exactly. */
             gaps: components["schemas"]["CostGap"][];
-            /** @description The gas of all rows, in ether. */
+            /** @description The gas of all rows, as far as it was paid in ether. */
             gas: components["schemas"]["Amount"];
+            /** @description The gas of all rows, as far as it was paid in that token. It is no part of `totals`. */
+            gas_in_token: components["schemas"]["Amount"] | null;
+            /** @description The symbol of the token that the market's paymaster takes for gas, if it has one. */
+            gas_token: string | null;
             /** @description Ordered by day, service and name. */
             rows: components["schemas"]["CostRow"][];
+            /** @description The part of that gas which the signers of spending keys and services have paid. */
+            signers_gas: components["schemas"]["Amount"];
             /** @description The first day; `null` from the market's launch on. */
             since: components["schemas"]["Day"] | null;
             /** @description The sum of the rows for each token. */
@@ -873,8 +897,12 @@ export interface components {
             day: components["schemas"]["Day"] | null;
             /** @description Match fees, the payer's fee, and the fees of nodes that join a function. */
             fees: components["schemas"]["Amount"] | null;
-            /** @description The gas, in ether. */
+            /** @description The gas that was paid in ether. */
             gas: components["schemas"]["Amount"];
+            /** @description Both kinds of gas, in dollars. */
+            gas_dollars: components["schemas"]["Dollars"];
+            /** @description The gas that was paid in the report's `gas_token`. */
+            gas_in_token: components["schemas"]["Amount"] | null;
             /** @description The name of the lease, job, vault or function. */
             name: string | null;
             /** @description The kind of thing that was paid for. */
@@ -883,6 +911,8 @@ export interface components {
             token: string | null;
             /** @description Usage and fees. */
             total: components["schemas"]["Amount"] | null;
+            /** @description Usage, fees and gas, in dollars. */
+            total_dollars: components["schemas"]["Dollars"];
             /** @description The price of time, storage, traffic and calls. */
             usage: components["schemas"]["Amount"] | null;
         };
@@ -926,6 +956,15 @@ export interface components {
             limit: number;
             /** @description A message that says what happens to the lease. */
             message: string;
+        };
+        /** @description What 24 hours cost with the leases that run now, at the present prices. A replacement and a vault cost more. */
+        DailyCost: {
+            /** @description The gas with which the controller extends the replicas. */
+            gas_dollars: components["schemas"]["Dollars"];
+            /** @description The rent of the replicas and of a host, with fees. */
+            rent_dollars: components["schemas"]["Dollars"];
+            /** @description Rent and gas together. */
+            total_dollars: components["schemas"]["Dollars"];
         };
         /** @description A day in UTC. It is written as `2026-01-31`, also in JSON. */
         Day: string;
@@ -1012,6 +1051,8 @@ export interface components {
              */
             used_bytes: number;
         };
+        /** @description An amount of dollars. It is `"12.341"` in JSON. It is displayed as `$12.35`, or below a dollar as `$0.0342`, and is rounded up for that, so that no limit looks lower than it is. */
+        Dollars: string;
         /** @description A copy out of a service. */
         Downloaded: {
             /**
@@ -1051,15 +1092,19 @@ export interface components {
             closed: number[];
             /** @description The ether that went back to the owner's account. */
             ether_returned: string;
+            /** @description The tokens for gas that went back to the owner's account, beside `returned`. */
+            gas_tokens_returned: components["schemas"]["GasTokens"] | null;
             /** @description Whether the spending key was the service's own. Any other one keeps its signer and its money. */
             key_revoked: boolean;
             /** @description Its name. */
             name: string;
             /** @description The whole tokens that went back to the owner's account. */
             returned: string;
+            /** @description All that went back, in dollars. It is missing if the prices cannot be read. */
+            returned_dollars: components["schemas"]["Dollars"] | null;
             /** @description The token's symbol. */
             token: string;
-            /** @description Why some of the ether has not come back. */
+            /** @description Why some of the money for gas has not come back. */
             warnings: string[];
         };
         /** @description A request that was refused or has failed. */
@@ -1069,6 +1114,15 @@ export interface components {
         };
         /** @description The class of a failure: its number is the exit code of `iono` and never changes meaning (docs/reference/cli.md lists them). */
         ErrorKind: "failed" | "usage" | "setup" | "rpc" | "refused" | "funds" | "not_found" | "provider" | "timeout" | "manifest" | "no_match" | "workload" | "declined";
+        /** @description The price at which gas in ether counts. It is displayed with its source. */
+        EtherPrice: {
+            /** @description The dollars for one ether. */
+            dollars: components["schemas"]["Dollars"];
+            /** @description Who says so. */
+            source: components["schemas"]["EtherPriceSource"];
+        };
+        /** @description Where the price of ether comes from. The first that a market has is taken. */
+        EtherPriceSource: "feed" | "paymaster" | "assumed";
         /** @description A command to run in a container. */
         ExecRequest: {
             /** @description Program and arguments. No shell reads them. */
@@ -1193,6 +1247,10 @@ export interface components {
             deposit: string;
             /** @description Ether for its signer. */
             ether: string;
+            /** @description Tokens for its signer's gas, beside the deposit. */
+            gas_tokens: components["schemas"]["GasTokens"] | null;
+            /** @description The most that this has taken in dollars, with the owner's own gas. A host's order and a vault are not in it. */
+            total_dollars: components["schemas"]["Dollars"];
         };
         /** @description What a spending key can spend. The amounts are in whole tokens. */
         FundsStatus: {
@@ -1202,12 +1260,29 @@ export interface components {
             ether: string;
             /** @description The free balance. */
             free: string;
+            /**
+             * @description The tokens that it has for gas, on a market whose paymaster takes a token.
+             * @default null
+             */
+            gas_tokens: components["schemas"]["GasTokens"] | null;
+            /**
+             * @description Whether it has no ether, and a sponsor pays its gas.
+             * @default false
+             */
+            is_gas_sponsored: boolean;
             /** @description The account that orders. A revoked key has none. */
             signer: string | null;
             /** @description The token's symbol. */
             token: string;
             /** @description What counts against that limit now. */
             used: string;
+        };
+        /** @description Tokens with which an account pays gas, through the market's paymaster. */
+        GasTokens: {
+            /** @description In whole tokens. */
+            amount: string;
+            /** @description The token's symbol. */
+            token: string;
         };
         /** @description The latest check of a provider's GPUs. */
         GpuCheck: {
@@ -1393,6 +1468,8 @@ export interface components {
             verified: number;
             /** @description The first warnings of its latest run here. */
             warnings: string[];
+            /** @description The cost with the gas of its leases, at the prices of the job's end. `null` while a lease is open, and if the chain has not told the gas. */
+            whole_price: components["schemas"]["WholePrice"] | null;
         };
         /** @description Something that has happened in a job. */
         JobEvent: {
@@ -2711,6 +2788,11 @@ export interface components {
             /** @description The controller that has written this. */
             controller: components["schemas"]["ControllerStatus"] | null;
             /**
+             * @description What a day costs at present.
+             * @default null
+             */
+            daily_cost: components["schemas"]["DailyCost"] | null;
+            /**
              * @description All that needs the owner's attention, whatever the state is.
              * @default []
              */
@@ -3129,6 +3211,11 @@ export interface components {
             /** @description The controller that has written this. */
             controller: components["schemas"]["ControllerStatus"] | null;
             /**
+             * @description What a day costs at present.
+             * @default null
+             */
+            daily_cost: components["schemas"]["DailyCost"] | null;
+            /**
              * @description All that needs the owner's attention, whatever the state is.
              * @default []
              */
@@ -3430,6 +3517,19 @@ export interface components {
             /** @description The destination as `LEASE:SERVICE:/path`. */
             to: string;
         };
+        /** @description A total and its parts. It is displayed as `$4.02 (3.11 DUSD with fees, $0.9100 for gas)`. */
+        WholePrice: {
+            /** @description What the market takes, with its fees. */
+            amount: components["schemas"]["Amount"];
+            /** @description The price at which gas in ether has counted. */
+            ether_price: components["schemas"]["EtherPrice"];
+            /** @description The gas of the account's own transactions, whether it is paid in ether or to a paymaster. */
+            gas_dollars: components["schemas"]["Dollars"];
+            /** @description The symbol of that amount's token. */
+            token: string;
+            /** @description The amount and the gas together. */
+            total_dollars: components["schemas"]["Dollars"];
+        };
     };
     responses: {
         /** @description Refused or failed */
@@ -3458,6 +3558,7 @@ export type Attributes = components['schemas']['Attributes'];
 export type Closed = components['schemas']['Closed'];
 export type ControllerStatus = components['schemas']['ControllerStatus'];
 export type CopyRequest = components['schemas']['CopyRequest'];
+export type CostDollars = components['schemas']['CostDollars'];
 export type CostGap = components['schemas']['CostGap'];
 export type CostKind = components['schemas']['CostKind'];
 export type CostReport = components['schemas']['CostReport'];
@@ -3465,16 +3566,20 @@ export type CostRow = components['schemas']['CostRow'];
 export type CostTotal = components['schemas']['CostTotal'];
 export type CpuSpeed = components['schemas']['CpuSpeed'];
 export type CrashWarning = components['schemas']['CrashWarning'];
+export type DailyCost = components['schemas']['DailyCost'];
 export type Day = components['schemas']['Day'];
 export type DeploymentBlocks = components['schemas']['DeploymentBlocks'];
 export type DeploymentSeconds = components['schemas']['DeploymentSeconds'];
 export type Diagnostic = components['schemas']['Diagnostic'];
 export type DiskStats = components['schemas']['DiskStats'];
+export type Dollars = components['schemas']['Dollars'];
 export type Downloaded = components['schemas']['Downloaded'];
 export type Eligibility = components['schemas']['Eligibility'];
 export type EndedService = components['schemas']['EndedService'];
 export type ErrorDocument = components['schemas']['ErrorDocument'];
 export type ErrorKind = components['schemas']['ErrorKind'];
+export type EtherPrice = components['schemas']['EtherPrice'];
+export type EtherPriceSource = components['schemas']['EtherPriceSource'];
 export type ExecRequest = components['schemas']['ExecRequest'];
 export type Executed = components['schemas']['Executed'];
 export type ExtendRequest = components['schemas']['ExtendRequest'];
@@ -3486,6 +3591,7 @@ export type FreeCapacity = components['schemas']['FreeCapacity'];
 export type FreeGpus = components['schemas']['FreeGpus'];
 export type Funded = components['schemas']['Funded'];
 export type FundsStatus = components['schemas']['FundsStatus'];
+export type GasTokens = components['schemas']['GasTokens'];
 export type GpuCheck = components['schemas']['GpuCheck'];
 export type GpuSpeed = components['schemas']['GpuSpeed'];
 export type GpuStats = components['schemas']['GpuStats'];
@@ -3569,6 +3675,7 @@ export type UnfetchedEnd = components['schemas']['UnfetchedEnd'];
 export type UpdateRequest = components['schemas']['UpdateRequest'];
 export type Updated = components['schemas']['Updated'];
 export type Uploaded = components['schemas']['Uploaded'];
+export type WholePrice = components['schemas']['WholePrice'];
 export type ResponseFailure = components['responses']['Failure'];
 export type ParameterIdempotencyKey = components['parameters']['IdempotencyKey'];
 export type $defs = Record<string, never>;

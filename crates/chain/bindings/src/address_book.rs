@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use alloy::primitives::Address;
 use serde::{Deserialize, Serialize};
 
+use crate::account_abstraction::Paymaster;
 use crate::create3;
 
 /// Addresses of one deployment. Unknown keys are ignored, since a newer script may write more.
@@ -182,6 +183,9 @@ pub struct AddressBook {
     /// Releases that of the investors.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub investors_lock: Option<Address>,
+    /// Pays the gas of keys that have no ether. Without it, every key needs ether.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub paymaster: Option<Paymaster>,
     /// Payment tokens by symbol.
     #[serde(default)]
     pub tokens: BTreeMap<String, Address>,

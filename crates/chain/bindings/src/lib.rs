@@ -1,6 +1,7 @@
 //! The contracts as Rust sees them: interfaces generated from the Solidity build, the packed words, the address book,
 //! reverts in words for people, the light nodes by pages, and many calls in one request.
 
+pub mod account_abstraction;
 pub mod address_book;
 pub mod create3;
 pub mod errors;
@@ -9,6 +10,7 @@ mod event_blocks;
 mod governance;
 pub mod light_nodes;
 pub mod price_feeds;
+pub mod sponsor;
 mod stages;
 pub mod successions;
 mod view_many;

@@ -52,7 +52,9 @@ impl GasPrice {
         self.base_fee.saturating_add(self.tip)
     }
 
-    fn offered(self) -> u128 {
+    /// What a sender offers, so that its transaction outlasts a rising base fee.
+    #[must_use]
+    pub fn offered(self) -> u128 {
         self.base_fee.saturating_mul(EIP1559_BASE_FEE_MULTIPLIER).saturating_add(self.tip)
     }
 }

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use alloy::primitives::{Address, B256, Bytes, Signature};
 use alloy::rpc::types::TransactionRequest;
+use alloy::signers::local::PrivateKeySigner;
 use alloy_dyn_abi::TypedData;
 use async_trait::async_trait;
 
@@ -23,6 +24,13 @@ pub struct SentTransaction {
     pub raw: Option<Vec<u8>>,
 }
 
+/// The nonce with which a step was sent. The chain counts those of transactions, and the EntryPoint those of operations.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Nonce {
+    Transaction(u64),
+    Operation(u64),
+}
+
 /// Signs and sends for one account.
 #[async_trait]
 pub trait Account: Send + Sync {
@@ -37,6 +45,17 @@ pub trait Account: Send + Sync {
     /// Whether the account signs without asking a person. Only then do other processes wait for its transactions.
     fn signs_unattended(&self) -> bool {
         false
+    }
+
+    /// The account's key, if it is on this machine. Only then can a [paymaster](crate::paymaster) pay the account's gas,
+    /// since wallets sign no delegation for others.
+    fn local_key(&self) -> Option<&PrivateKeySigner> {
+        None
+    }
+
+    /// The highest tip for a unit of gas that the account signs for, in wei.
+    fn max_tip_wei(&self) -> u128 {
+        u128::MAX
     }
 
     /// Signs EIP-712 data. `purpose` tells the owner what the signature allows.

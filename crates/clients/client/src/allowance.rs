@@ -5,10 +5,14 @@ use alloy::primitives::{Address, U256};
 use iono_bindings::IERC20;
 
 use crate::chain::{CallContext, Chain};
-use crate::error::Result;
+use crate::error::{Error, ErrorKind, Result};
+use crate::paymaster::{GasPayment, TokenTariff};
 use crate::permit::{self, SignedPermit};
 use crate::token::Token;
 use crate::tx::{Sender, Step, StepReceipt};
+
+/// The number of transactions of a payment that needs an approval.
+const APPROVAL_AND_PAYMENT: u64 = 2;
 
 /// Allows `spender` to take `amount` in the next transaction. Returns the permit to send with it; `None` if the
 /// allowance exists or was approved by a transaction here.
@@ -23,13 +27,52 @@ pub async fn permit_or_approve(
     if allowance(chain, token, sender.address(), spender).await? >= amount {
         return Ok(None);
     }
-    if sender.account().signs_permits()
-        && let Some(signed) = permit::sign(chain, sender.account(), token, spender, amount).await?
-    {
-        return Ok(Some(signed));
+    // A key that pays gas in this token may sign a permit for the paymaster too, which would use this permit's nonce.
+    if sender.account().signs_permits() && tariff_in(chain, sender, token).await?.is_none() {
+        let terms = permit::Terms::for_next_transaction(chain, spender, amount).await?;
+        if let Some(signed) = permit::sign(chain, sender.account(), token, terms).await? {
+            return Ok(Some(signed));
+        }
     }
     approve(chain, sender, token, spender, amount, sent).await?;
     Ok(None)
+}
+
+/// The paymaster's tariff, if the sender pays its gas in this token.
+async fn tariff_in(chain: &Chain, sender: &Sender, token: &Token) -> Result<Option<Box<TokenTariff>>> {
+    let gas_token = chain.book.paymaster.as_ref().and_then(|paymaster| paymaster.token);
+    if gas_token != Some(token.asset) || sender.account().local_key().is_none() {
+        return Ok(None);
+    }
+    Ok(match GasPayment::of(chain, sender.address()).await? {
+        GasPayment::Token(tariff) => Some(tariff),
+        GasPayment::Ether | GasPayment::Sponsored => None,
+    })
+}
+
+/// Refuses a payment that would leave too little for gas, before its first transaction has cost any. `transactions` is the
+/// number of those that it still takes.
+pub(crate) async fn require_spendable(
+    chain: &Chain,
+    sender: &Sender,
+    token: &Token,
+    amount: U256,
+    transactions: u64,
+) -> Result<()> {
+    let Some(tariff) = tariff_in(chain, sender, token).await? else { return Ok(()) };
+    let account = sender.address();
+    let held = token.balance(chain, account).await?;
+    let spendable = tariff.spendable_in(chain.gas_costs().await?, held, transactions);
+    if amount <= spendable {
+        return Ok(());
+    }
+    let why = format!(
+        "{account} has no ether, and so keeps {} for gas: it can pay at most {}, and {} are needed",
+        token.show(held - spendable),
+        token.show(spendable),
+        token.show(amount),
+    );
+    Err(Error::new(ErrorKind::Funds, why).hint("pay less, or send more tokens to this address"))
 }
 
 /// Approves the amount if the allowance is too small, for contracts that take no permit.
@@ -45,6 +88,7 @@ pub async fn approve(
     if allowed >= amount {
         return Ok(());
     }
+    require_spendable(chain, sender, token, amount, APPROVAL_AND_PAYMENT).await?;
     let step = |name, doing: String, amount| {
         Step::new(name, doing, token.asset, &IERC20::approveCall { spender, amount })
     };

@@ -21,6 +21,7 @@ use crate::inspected_images::InspectedImages;
 use crate::key_facts::{GroupClaim, KnownKeys};
 use crate::key_folder::{KeyFolder, Shared};
 use crate::local_account::LocalAccount;
+use crate::paymaster::Journal;
 use crate::renewal_plan::RenewalPlan;
 use crate::restorer::Restorer;
 use crate::store::{DeploymentRecord, MemoryStore, Store};
@@ -39,11 +40,13 @@ pub struct Client {
     settings: Arc<Settings>,
     on_event: EventHandler,
     funds: Arc<Mutex<()>>,
+    journal: Arc<Mutex<Journal>>,
     images: Arc<InspectedImages>,
     exports: Arc<Mutex<RecentExports>>,
     pub(crate) known_keys: Arc<KnownKeys>,
     pub(crate) image_folder: Option<Arc<Path>>,
     attested_only: bool,
+    refuses_repeated_orders: bool,
     pub(crate) renewable_only: bool,
     pub(crate) renewal_plan: Option<RenewalPlan>,
     pub(crate) group_claim: Option<GroupClaim>,
@@ -132,6 +135,14 @@ impl ClientBuilder {
         self
     }
 
+    /// Gives the user operations of a key without ether to these bundlers, in place of the address book's.
+    pub fn bundlers(mut self, urls: impl IntoIterator<Item = Url>) -> Self {
+        if let Some(paymaster) = &mut self.book.paymaster {
+            paymaster.bundlers = urls.into_iter().map(String::from).collect();
+        }
+        self
+    }
+
     /// Sends no transaction. An operation that would send one ends with an error that has a [plan](Error::plan).
     pub fn dry_run(mut self, dry_run: bool) -> Self {
         self.settings.dry_run = dry_run;
@@ -166,11 +177,13 @@ impl ClientBuilder {
             settings,
             on_event: self.on_event,
             funds: Arc::default(),
+            journal: Arc::default(),
             images: Arc::default(),
             exports: Arc::default(),
             known_keys: Arc::default(),
             image_folder: None,
             attested_only: false,
+            refuses_repeated_orders: false,
             renewable_only: false,
             renewal_plan: None,
             group_claim: None,
@@ -235,6 +248,13 @@ impl Client {
         Self { attested_only: true, ..self.clone() }
     }
 
+    /// A clone for a command that a person may repeat. If the user operation of an interrupted order has happened
+    /// meanwhile, the next order fails once and says so.
+    #[must_use]
+    pub fn refusing_repeated_orders(&self) -> Self {
+        Self { refuses_repeated_orders: true, ..self.clone() }
+    }
+
     /// A clone that reports the progress of its operations to another handler, which must not block.
     #[must_use]
     pub fn reporting_to(&self, handler: impl Fn(Event) + Send + Sync + 'static) -> Self {
@@ -267,10 +287,12 @@ impl Client {
             self.chain().clone(),
             account,
             folder,
+            Arc::clone(&self.journal),
             self.is_dry_run(),
             self.receipt_timeout(),
             Arc::clone(&self.on_event),
-        ))
+        )
+        .refusing_repeated_orders(self.refuses_repeated_orders))
     }
 
     /// Sends an operation's only transaction, and waits until it is mined.
@@ -322,6 +344,13 @@ impl Client {
     pub(crate) fn key_folder(&self, account: Address) -> Option<KeyFolder> {
         let path = self.cache()?.join(format!("key-{}-{account:x}", self.chain.book.chain_id));
         Some(KeyFolder::new(path, self.receipt_timeout()))
+    }
+
+    /// Whether the account has user operations on this machine whose outcome is in doubt.
+    pub(crate) fn has_operations_in_doubt(&self, account: Address) -> bool {
+        let mut journal = Journal::default();
+        journal.reload(self.key_folder(account).as_ref());
+        !journal.is_empty()
     }
 
     pub(crate) fn inspected_images(&self) -> &InspectedImages {

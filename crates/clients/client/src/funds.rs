@@ -1,8 +1,10 @@
 //! An account's tokens and its escrow wallets (SP-17).
 
+mod account_code;
 pub(crate) mod delegates;
 mod escrow;
 mod faucet;
+mod gas_token;
 pub(crate) mod holdings;
 mod send;
 

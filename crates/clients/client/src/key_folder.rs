@@ -1,5 +1,5 @@
-//! What the processes that use one key on this machine share: locks by which they take turns, and the list of their
-//! transactions. Both only save gas and requests, so a folder that cannot be written fails no operation.
+//! What the processes that use one key on this machine share: locks by which they take turns, and the lists of their
+//! transactions and user operations. A key has to be able to close its leases anywhere, so a folder that cannot be written fails no operation.
 
 #[cfg(test)]
 mod tests;
@@ -23,6 +23,10 @@ const CATCH_UP_PAUSE: Duration = Duration::from_millis(250);
 const LAST_BLOCK_FILE: &str = "last-block";
 /// The file with a line for each transaction that was sent.
 const SENT_FILE: &str = "sent.jsonl";
+/// The same for each user operation that was mined, with the hash of its bundle.
+const OPERATIONS_FILE: &str = "operations.jsonl";
+/// The file with the user operations whose outcome is in doubt.
+const JOURNAL_FILE: &str = "journal.json";
 /// This is room for a million transactions.
 const MAX_SENT_BYTES: u64 = 100 << 20;
 /// The bytes of a call that hold its first argument.
@@ -112,7 +116,19 @@ impl KeyFolder {
     }
 
     pub(crate) fn note_sent(&self, sent: SentHash) {
-        let Some(mut file) = self.open(SENT_FILE) else { return };
+        self.append(SENT_FILE, sent);
+    }
+
+    pub(crate) fn note_operation(&self, mined: SentHash) {
+        self.append(OPERATIONS_FILE, mined);
+    }
+
+    pub(crate) fn journal_file(&self) -> PathBuf {
+        self.path.join(JOURNAL_FILE)
+    }
+
+    fn append(&self, name: &str, sent: SentHash) {
+        let Some(mut file) = self.open(name) else { return };
         // The line end comes first, so that a torn line does not spoil the next one.
         let line = format!("\n{}", serde_json::to_string(&sent).unwrap_or_default());
         if let Err(error) = file.write_all(line.as_bytes()) {
@@ -122,7 +138,16 @@ impl KeyFolder {
 
     /// The transactions that were sent from this machine, oldest first. Some may never have been mined.
     pub(crate) fn sent(&self) -> Vec<SentHash> {
-        let Ok(file) = File::open(self.path.join(SENT_FILE)) else { return Vec::new() };
+        self.read_list(SENT_FILE)
+    }
+
+    /// The user operations that this machine has seen mined, oldest first, by their nonces at the EntryPoint.
+    pub(crate) fn operations(&self) -> Vec<SentHash> {
+        self.read_list(OPERATIONS_FILE)
+    }
+
+    fn read_list(&self, name: &str) -> Vec<SentHash> {
+        let Ok(file) = File::open(self.path.join(name)) else { return Vec::new() };
         let lines = BufReader::new(file.take(MAX_SENT_BYTES)).split(b'\n').map_while(Result::ok);
         lines.filter_map(|line| serde_json::from_slice(&line).ok()).collect()
     }

@@ -85,6 +85,14 @@ impl Account for LocalAccount {
         true
     }
 
+    fn local_key(&self) -> Option<&PrivateKeySigner> {
+        Some(&self.signer)
+    }
+
+    fn max_tip_wei(&self) -> u128 {
+        u128::from(self.max_tip_gwei) * u128::from(GWEI_TO_WEI)
+    }
+
     async fn sign(&self, purpose: &str, data: &TypedData) -> Result<Bytes> {
         let doing = format!("cannot sign to {purpose}");
         let hash = data.eip712_signing_hash().or_fail(ErrorKind::Failed, &doing)?;

@@ -46,14 +46,33 @@ pub struct SignedPermit {
     pub s: B256,
 }
 
+/// What a permit allows.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Terms {
+    pub(crate) spender: Address,
+    /// In the token's smallest unit.
+    pub(crate) amount: U256,
+    /// In unix seconds.
+    pub(crate) deadline: U256,
+}
+
+impl Terms {
+    /// Those of a permit that the next transaction uses.
+    pub(crate) async fn for_next_transaction(chain: &Chain, spender: Address, amount: U256) -> Result<Self> {
+        let (_, now) = chain.head().await?;
+        let deadline = U256::from(now.max(iono_time::unix_now()) + VALIDITY_SECONDS);
+        Ok(Self { spender, amount, deadline })
+    }
+}
+
 /// Signs a permit; `None` when the token has none, or one of another form, as DAI has.
 pub(crate) async fn sign(
     chain: &Chain,
     account: &dyn Account,
     token: &Token,
-    spender: Address,
-    amount: U256,
+    terms: Terms,
 ) -> Result<Option<SignedPermit>> {
+    let Terms { spender, amount, deadline } = terms;
     let contract = IERC20::new(token.asset, &chain.rpc);
     let Ok(separator) = contract.DOMAIN_SEPARATOR().call().await else { return Ok(None) };
     let Ok(nonce) = contract.nonces(account.address()).call().await else { return Ok(None) };
@@ -79,8 +98,6 @@ pub(crate) async fn sign(
         (domain.separator() == separator).then_some(domain)
     });
     let Some(domain) = domain else { return Ok(None) };
-    let (_, now) = chain.head().await?;
-    let deadline = U256::from(now.max(iono_time::unix_now()) + VALIDITY_SECONDS);
     let permit = Permit { owner: account.address(), spender, value: amount, nonce, deadline };
     let purpose = format!("allow that {} are taken", token.show(amount));
     let signature = account.sign(&purpose, &TypedData::from_struct(&permit, Some(domain))).await?;

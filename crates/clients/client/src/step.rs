@@ -1,8 +1,13 @@
-//! A call of a contract that is sent as a transaction, and the list of those that a dry run would send.
+//! A call of a contract that is sent as a transaction, its receipt, and the list of those that a dry run would send.
 
-use alloy::primitives::{Address, Bytes};
-use alloy::sol_types::SolCall;
+use alloy::primitives::{Address, B256, Bytes};
+use alloy::rpc::types::Log;
+use alloy::sol_types::{SolCall, SolEvent};
+use schemars::JsonSchema;
 use serde::Serialize;
+
+/// What each step that places an order is doing.
+pub(crate) const ORDERING: &str = "order";
 
 /// A transaction to send.
 #[derive(Debug, Clone)]
@@ -23,6 +28,34 @@ impl Step {
     /// A step that makes `call` at the contract `to`.
     pub fn new<C: SolCall>(name: &'static str, doing: impl Into<String>, to: Address, call: &C) -> Self {
         Self { name, doing: doing.into(), to, input: call.abi_encode().into(), function: C::SIGNATURE }
+    }
+
+    pub(crate) fn places_order(&self) -> bool {
+        matches!(self.name, "create_order" | "permit_and_create")
+    }
+}
+
+/// A transaction that was mined and succeeded.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+pub struct StepReceipt {
+    /// The step's name.
+    pub step: &'static str,
+    /// The transaction's hash.
+    #[schemars(with = "String")]
+    pub hash: B256,
+    /// Its block.
+    pub block: u64,
+    /// The gas that it used.
+    pub gas: u64,
+    /// Its events.
+    #[serde(skip)]
+    pub logs: Vec<Log>,
+}
+
+impl StepReceipt {
+    /// The first event `E` of the receipt.
+    pub fn event<E: SolEvent>(&self) -> Option<E> {
+        self.logs.iter().find_map(|log| E::decode_log(&log.inner).ok().map(|decoded| decoded.data))
     }
 }
 

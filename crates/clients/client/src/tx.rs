@@ -7,12 +7,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use alloy::consensus::Transaction as _;
+use alloy::eips::eip7702::SignedAuthorization;
 use alloy::network::TransactionBuilder as _;
 use alloy::primitives::utils::format_ether;
 use alloy::primitives::{Address, B256, Bytes, U256};
 use alloy::providers::Provider as _;
-use alloy::rpc::types::{Log, TransactionRequest};
-use alloy::sol_types::{SolEvent, SolInterface as _};
+use alloy::rpc::types::TransactionRequest;
+use alloy::sol_types::SolInterface as _;
 use alloy::transports::{RpcError, TransportErrorKind};
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use iono_bindings::ISpendingKey::ISpendingKeyCalls;
@@ -20,15 +21,14 @@ use iono_bindings::{IERC20, errors};
 use iono_chain::{SealedReceipt, transaction_with_nonce};
 use iono_primitives::with_causes;
 use parking_lot::Mutex;
-use schemars::JsonSchema;
-use serde::Serialize;
 
-use crate::account::{Account, SentTransaction};
+use crate::account::{Account, Nonce, SentTransaction};
 use crate::chain::{CONCURRENT_READS, Chain, SentHash, revert_failure};
 use crate::error::{Error, ErrorKind, Result};
 use crate::event::Event;
 use crate::key_folder::{KeyFolder, Shared};
-pub use crate::step::{Plan, PlannedStep, Step};
+use crate::paymaster::{Delegation, Journal, OperationSender, paymaster_for};
+pub use crate::step::{Plan, PlannedStep, Step, StepReceipt};
 
 /// Gas limit in percent of the estimate: the state may change between estimate and block.
 const GAS_MARGIN: u64 = 130;
@@ -42,36 +42,15 @@ const GAS_JITTER: u64 = 10_000;
 /// Interval of receipt polls, and the number of polls after which the transaction is looked after.
 const RECEIPT_POLL: (Duration, u32) = (Duration::from_millis(200), 25);
 
-/// A transaction that was mined and succeeded.
-#[derive(Debug, Clone, Serialize, JsonSchema)]
-pub struct StepReceipt {
-    /// The step's name.
-    pub step: &'static str,
-    /// The transaction's hash.
-    #[schemars(with = "String")]
-    pub hash: B256,
-    /// Its block.
-    pub block: u64,
-    /// The gas that it used.
-    pub gas: u64,
-    /// Its events.
-    #[serde(skip)]
-    pub logs: Vec<Log>,
-}
-
-impl StepReceipt {
-    /// The first event `E` of the receipt.
-    pub fn event<E: SolEvent>(&self) -> Option<E> {
-        self.logs.iter().find_map(|log| E::decode_log(&log.inner).ok().map(|decoded| decoded.data))
-    }
-}
-
 /// Sends for one account.
 pub struct Sender {
     chain: Chain,
     account: Arc<dyn Account>,
     /// Set if it takes turns with other processes.
     folder: Option<KeyFolder>,
+    /// Held while the key has a user operation.
+    journal: Arc<tokio::sync::Mutex<Journal>>,
+    refuses_repeated_orders: bool,
     dry_run: bool,
     timeout: Duration,
     planned: Mutex<Vec<PlannedStep>>,
@@ -83,11 +62,22 @@ impl Sender {
         chain: Chain,
         account: Arc<dyn Account>,
         folder: Option<KeyFolder>,
+        journal: Arc<tokio::sync::Mutex<Journal>>,
         dry_run: bool,
         timeout: Duration,
         on_event: Arc<dyn Fn(Event) + Send + Sync>,
     ) -> Self {
-        Self { chain, account, folder, dry_run, timeout, planned: Mutex::default(), on_event }
+        Self {
+            chain,
+            account,
+            folder,
+            journal,
+            refuses_repeated_orders: false,
+            dry_run,
+            timeout,
+            planned: Mutex::default(),
+            on_event,
+        }
     }
 
     /// The address that sends.
@@ -154,45 +144,142 @@ impl Sender {
         }
         // Of two commands that close one lease, the second is thus refused in its simulation, which costs no gas.
         let _turn = self.take_turn(Shared::record_of(step.to, &step.input)).await;
-        let sent = self.submit(&step).await?;
-        self.wait_for_receipt(&step, sent).await.map(Some)
+        self.execute(&step, &mut None).await.map(Some)
     }
 
-    /// Simulates, signs and sends a transaction.
-    pub(crate) async fn submit(&self, step: &Step) -> Result<SentTransaction> {
-        self.submit_request(step, self.request(step)).await
+    /// Sends a step as a transaction, or as a user operation if the key lacks the ether, and waits for the receipt.
+    /// `offered` gets the nonce with which it has left this machine, also if it fails then.
+    pub(crate) async fn execute(&self, step: &Step, offered: &mut Option<Nonce>) -> Result<StepReceipt> {
+        let gas_limit = self.gas_limit(step, &self.request(step)).await?;
+        if self.chain.book.paymaster.is_some() && self.account.local_key().is_some() {
+            return Box::pin(self.execute_either_way(step, gas_limit, offered)).await;
+        }
+        let sent = self.submit(step, self.request(step).with_gas_limit(gas_limit)).await?;
+        *offered = Some(Nonce::Transaction(sent.nonce));
+        self.wait_for_receipt(step, sent).await
+    }
+
+    /// [`Self::execute`] for a key that can have user operations.
+    async fn execute_either_way(
+        &self,
+        step: &Step,
+        gas_limit: u64,
+        offered: &mut Option<Nonce>,
+    ) -> Result<StepReceipt> {
+        let (paymaster, delegation) = tokio::try_join!(
+            paymaster_for(&self.chain, self.address(), gas_limit),
+            Delegation::of(&self.chain, self.address()),
+        )?;
+        let mut journal = self.journal.lock().await;
+        let nonce_turn = self.lock(Shared::Nonce).await;
+        let mut operations = self.operation_sender(&mut journal);
+        if let Some(paymaster) = paymaster {
+            let outcome = operations.send(paymaster, step, gas_limit, offered).await;
+            if outcome.as_ref().is_err_and(|error| error.kind != ErrorKind::Failed) && offered.is_none() {
+                // The state may have changed while this waited for its turn, and callers act on a contract's refusal.
+                self.simulate(step).await?;
+            }
+            return outcome;
+        }
+        if !operations.journal.is_empty() {
+            self.cancel_pending(&mut operations).await?;
+            operations.check_transaction(step).await?;
+        }
+        let sent = self.submit_in_turn(step, self.request(step).with_gas_limit(gas_limit)).await?;
+        *offered = Some(Nonce::Transaction(sent.nonce));
+        // Nodes take only one pending transaction of a delegated account, so that keeps its turn.
+        let _turn = (delegation != Delegation::None).then_some((journal, nonce_turn));
+        self.wait_for_receipt(step, sent).await
+    }
+
+    async fn cancel_pending(&self, operations: &mut OperationSender<'_>) -> Result<()> {
+        let Some((nonce, step)) = operations.cancellation().await? else { return Ok(()) };
+        let request = self.request(&step);
+        let gas_limit = self.gas_limit(&step, &request).await?;
+        let sent = self.submit_in_turn(&step, request.with_gas_limit(gas_limit)).await?;
+        let receipt = self.wait_for_receipt(&step, sent).await?;
+        operations.note_cancellation(nonce, receipt.block).await
+    }
+
+    /// A sender that refuses an order once if an interrupted one has been placed.
+    pub(crate) fn refusing_repeated_orders(self, refuses_repeated_orders: bool) -> Self {
+        Self { refuses_repeated_orders, ..self }
+    }
+
+    /// Notes that the user has learned what became of the key's interrupted user operations with this purpose.
+    pub(crate) async fn acknowledge(&self, purpose: &str) -> Result<()> {
+        let mut journal = self.journal.lock().await;
+        let _nonce = self.lock(Shared::Nonce).await;
+        let mut operations = self.operation_sender(&mut journal);
+        if operations.journal.is_empty() { Ok(()) } else { operations.acknowledge(purpose).await }
+    }
+
+    /// It needs the turn of the key's nonce, since other processes change the journal too.
+    fn operation_sender<'a>(&'a self, journal: &'a mut Journal) -> OperationSender<'a> {
+        journal.reload(self.folder.as_ref());
+        OperationSender {
+            chain: &self.chain,
+            account: self.account(),
+            journal,
+            folder: self.folder.as_ref(),
+            timeout: self.timeout,
+            refuses_repeated_orders: self.refuses_repeated_orders,
+            on_event: &*self.on_event,
+        }
     }
 
     /// Sends an operation's only step with an amount of ether in wei, and waits for the receipt.
     pub(crate) async fn send_with_ether(&self, step: Step, wei: U256) -> Result<StepReceipt> {
+        let request = self.request(&step).with_value(wei);
+        self.send_as_transaction(step, request).await
+    }
+
+    /// Sends an operation's only step together with a change of the account's code, and waits for the receipt.
+    pub(crate) async fn send_with_authorization(
+        &self,
+        step: Step,
+        signed: SignedAuthorization,
+    ) -> Result<StepReceipt> {
+        let request = TransactionRequest { authorization_list: Some(vec![signed]), ..self.request(&step) };
+        self.send_as_transaction(step, request).await
+    }
+
+    async fn send_as_transaction(&self, step: Step, request: TransactionRequest) -> Result<StepReceipt> {
         if self.dry_run {
             return self.send_last(step).await;
         }
-        let sent = self.submit_request(&step, self.request(&step).with_value(wei)).await?;
+        let gas_limit = self.gas_limit(&step, &request).await?;
+        let sent = self.submit(&step, request.with_gas_limit(gas_limit)).await?;
         self.wait_for_receipt(&step, sent).await
     }
 
-    async fn submit_request(&self, step: &Step, request: TransactionRequest) -> Result<SentTransaction> {
+    /// Simulates a transaction, and returns its estimate with a margin.
+    async fn gas_limit(&self, step: &Step, request: &TransactionRequest) -> Result<u64> {
         let rpc = &self.chain.rpc;
         // A transfer of ether writes no storage, and an account that is being emptied cannot hold gas for that.
         let is_call = !step.input.is_empty();
         let extra_gas = async { if is_call { self.extra_gas().await } else { 0 } };
         let (estimate, extra) = tokio::join!(rpc.estimate_gas(request.clone()).into_future(), extra_gas);
-        let gas = match estimate {
+        match estimate {
             Ok(gas) => {
                 let margin = gas.saturating_mul(GAS_MARGIN - 100) / 100 + extra;
-                iono_chain::gas_limit(gas, margin + rand::random_range(0..GAS_JITTER))
+                Ok(iono_chain::gas_limit(gas, margin + rand::random_range(0..GAS_JITTER)))
             }
-            Err(error) if error.as_error_resp().is_none() => {
-                return Err(self
-                    .explain(step, &error)
-                    .await
-                    .hint("nothing was sent: try again, or name another --rpc"));
-            }
-            Err(error) => return Err(self.explain(step, &error).await),
-        };
+            Err(error) if error.as_error_resp().is_none() => Err(self
+                .explain(step, &error)
+                .await
+                .hint("nothing was sent: try again, or name another --rpc")),
+            Err(error) => Err(self.explain(step, &error).await),
+        }
+    }
+
+    async fn submit(&self, step: &Step, request: TransactionRequest) -> Result<SentTransaction> {
         let _nonce = self.lock(Shared::Nonce).await;
-        let sent = self.account.send(&self.chain, step, request.with_gas_limit(gas)).await?;
+        self.submit_in_turn(step, request).await
+    }
+
+    async fn submit_in_turn(&self, step: &Step, request: TransactionRequest) -> Result<SentTransaction> {
+        let sent = self.account.send(&self.chain, step, request).await?;
         if let Some(folder) = &self.folder {
             folder.note_sent(SentHash { nonce: sent.nonce, hash: sent.hash });
         }
@@ -218,7 +305,7 @@ impl Sender {
         if self.dry_run { Err(self.end_dry_run()) } else { Ok(()) }
     }
 
-    pub(crate) async fn wait_for_receipt(&self, step: &Step, sent: SentTransaction) -> Result<StepReceipt> {
+    async fn wait_for_receipt(&self, step: &Step, sent: SentTransaction) -> Result<StepReceipt> {
         let (mut hash, deadline) = (sent.hash, tokio::time::Instant::now() + self.timeout);
         let mut polls = 0;
         loop {
@@ -350,8 +437,9 @@ pub(crate) async fn explain(
         return revert_failure(&format!("cannot {}", step.doing), &explained);
     }
     let message = with_causes(error);
+    let needs_ether = chain.book.paymaster.is_none();
     if let Ok(ether) = chain.rpc.get_balance(account).await
-        && (ether.is_zero() || message.contains("nsufficient funds"))
+        && ((needs_ether && ether.is_zero()) || message.contains("nsufficient funds"))
     {
         return too_little_ether(account, step, ether);
     }

@@ -46,6 +46,7 @@ pub struct Guide {
     steps: Vec<Step>,
     /// The first lines of the steps that have run.
     done_lines: Vec<usize>,
+    compares_output: bool,
     values: Values,
     ports: Ports,
     // Fields are dropped in this order. Programs have to end before their folder is removed.
@@ -81,6 +82,7 @@ impl Guide {
             text,
             steps,
             done_lines: Vec::new(),
+            compares_output: true,
             values: Values::default(),
             ports,
             session: None,
@@ -133,6 +135,11 @@ impl Guide {
     /// When it cannot be written.
     pub fn stand_in(&self, program: StandIn, script: &str) -> Result<()> {
         self.workplace.add_stand_in(program, script)
+    }
+
+    /// Only requires that commands succeed or fail as the page shows, for a reader whose network prints other lines.
+    pub fn accept_any_output(&mut self) {
+        self.compares_output = false;
     }
 
     /// Fills in one of the reader's own values, such as `YOUR_RPC_URL`.
@@ -225,7 +232,7 @@ impl Guide {
             Action::Command(command) => {
                 let shown = self.values.fill(&command.output)?;
                 let printed = self.run_command(command, &shown).await?;
-                if !self.is_as_shown(&shown, &printed) {
+                if self.compares_output && !self.is_as_shown(&shown, &printed) {
                     let printed = self.workplace.as_in_manual(&printed);
                     differences.push(Difference { line: step.line, command: command.clone(), printed });
                 }

@@ -51,7 +51,8 @@ async fn leases_alone_serve_a_web_service() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "a further devnet; tools/soak stages"]
 async fn leases_alone_run_a_training_job() {
-    tutorials::follow_training_job(on_first_stage(Guide::open("docs/start/training-job.md").unwrap())).await;
+    tutorials::follow_training_job(&mut on_first_stage(Guide::open("docs/start/training-job.md").unwrap()))
+        .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -64,7 +65,7 @@ async fn leases_alone_pay_a_new_provider() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "a further devnet; tools/soak stages"]
 async fn added_keys_keep_a_service_running() {
-    tutorials::follow_service(after_adding("docs/start/service.md", &["keys"]).await).await;
+    tutorials::follow_service(&mut after_adding("docs/start/service.md", &["keys"]).await).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -33,10 +33,10 @@ async fn a_tenant_needs_no_proc() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_service_replaces_a_replica_and_is_updated() {
-    follow_service(Guide::open("docs/start/service.md").unwrap()).await;
+    follow_service(&mut Guide::open("docs/start/service.md").unwrap()).await;
 }
 
-pub(super) async fn follow_service(mut guide: Guide) {
+pub(super) async fn follow_service(guide: &mut Guide) {
     guide.run_section("Start a network").await.unwrap();
     let started = guide.run_section("Start the service").await.unwrap();
     guide.value("YOUR_URL", value_of("url", &started)).unwrap();
@@ -45,10 +45,10 @@ pub(super) async fn follow_service(mut guide: Guide) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_training_job_brings_back_its_model() {
-    follow_training_job(Guide::open("docs/start/training-job.md").unwrap()).await;
+    follow_training_job(&mut Guide::open("docs/start/training-job.md").unwrap()).await;
 }
 
-pub(super) async fn follow_training_job(mut guide: Guide) {
+pub(super) async fn follow_training_job(guide: &mut Guide) {
     guide.run_all().await.unwrap();
 
     // The comparison with the page lets numbers differ, but these are what the job has learnt.

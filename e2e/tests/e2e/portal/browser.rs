@@ -61,6 +61,15 @@ async fn a_browser_wallet_rents_a_container_and_gets_its_money_back() {
     market.check_accounts().await.unwrap();
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn the_key_of_iono_rents_in_a_browser_without_ether() {
+    let mut shell = Guide::open("docs/guides/portal.md").unwrap();
+    shell.check("iono devnet --with paymaster").await.unwrap();
+    browse_with_key(&mut shell, "renting").await;
+    let account: Value = serde_json::from_str(&shell.check("iono account --json").await.unwrap()).unwrap();
+    assert_eq!(account["wei"], "0");
+}
+
 mod smoke {
     use super::*;
 

@@ -7,6 +7,8 @@ use iono_testkit::guide::Guide;
 use iono_testkit::{binary, repo_root};
 use tokio::process::Command;
 
+use crate::market::without_ether::market_of_dollars;
+
 /// What `e2e/workloads/images plain-python` builds.
 const PYTHON_IMAGE: &str = "ionosphere/plain-python:soak";
 
@@ -48,6 +50,13 @@ async fn a_job_outlives_its_script_and_is_followed_from_elsewhere() {
 #[tokio::test(flavor = "multi_thread")]
 async fn leases_and_services_are_used_and_changed() {
     run_on_a_market("e2e/test_leases.py").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn leases_and_services_need_no_ether() {
+    let (market, _bundler) = market_of_dollars(1_000).await;
+    run_as(&market.tenant, "e2e/test_leases.py").await;
+    assert_eq!(market.tenant.json(&["account"]).await.unwrap()["wei"], "0");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -11,6 +11,7 @@ use crate::chain::{CallContext, Chain};
 use crate::client::Client;
 use crate::error::{Error, ErrorKind, Result};
 use crate::event::Event;
+use crate::paymaster::FIRST_PAYMENT_TRANSACTIONS;
 use crate::permit::SignedPermit;
 use crate::token::Token;
 use crate::tx::{Sender, Step, StepReceipt};
@@ -90,6 +91,7 @@ impl Client {
         let sender = self.sender().await?;
         let _funds = self.lock_funds().await;
         token.require_balance(chain, sender.address(), amount).await?;
+        allowance::require_spendable(chain, &sender, token, amount, FIRST_PAYMENT_TRANSACTIONS).await?;
         let mut sent = Vec::new();
         let (wallet, owner) = match self.existing_target(target).await? {
             Some(found) => found,

@@ -20,6 +20,7 @@ use crate::client::Client;
 use crate::error::{Error, ErrorContext, ErrorKind, Result};
 use crate::event::Event;
 use crate::local_account::is_nonce_race;
+use crate::paymaster::GasPayment;
 use crate::token::{Token, ether};
 use crate::tx::{PlannedStep, Step, StepReceipt, end_dry_run};
 
@@ -186,6 +187,14 @@ async fn send_spon(client: &Client, token: &Token, transfer: &IERC20::transferCa
     })
 }
 
+async fn is_served_by_paymaster(chain: &Chain, account: Address) -> Result<bool> {
+    Ok(match GasPayment::without_ether(chain).await? {
+        GasPayment::Ether => false,
+        GasPayment::Token(tariff) => !tariff.token.balance(chain, account).await?.is_zero(),
+        GasPayment::Sponsored => true,
+    })
+}
+
 /// Gives one ether to an account that cannot pay for gas. Works only on Anvil, which can set balances.
 async fn give_ether(client: &Client, account: Address) -> Result<U256> {
     let chain = client.chain();
@@ -195,7 +204,7 @@ async fn give_ether(client: &Client, account: Address) -> Result<U256> {
     if have >= enough || client.is_dry_run() {
         return Ok(U256::ZERO);
     }
-    if !client.is_devnet().await {
+    if !client.is_devnet().await || is_served_by_paymaster(chain, account).await? {
         return Ok(U256::ZERO);
     }
     chain.rpc.anvil_set_balance(account, have + gift).await.or_fail(ErrorKind::Rpc, "Anvil gave no ether")?;

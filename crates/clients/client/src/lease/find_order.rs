@@ -11,6 +11,7 @@ use alloy::sol_types::SolEvent as _;
 use iono_bindings::IEscrow::WalletCreated;
 use iono_bindings::IOrderBook::OrderCreated;
 use iono_bindings::ISpendingKey::{self, Counted};
+use iono_bindings::account_abstraction::{ACCOUNT_CODE, BundledOperation, delegate_in};
 use iono_primitives::OrderState;
 use serde::Deserialize;
 
@@ -95,8 +96,16 @@ pub(crate) async fn is_placed_by(chain: &Chain, account: Address, wallet: U256, 
     if receipt.from == account && key.is_some() && receipt.to == key {
         return Ok(true);
     }
-    // Only a contract account orders in the transaction of another. It had the wallet before, or got it new there.
-    if chain.rpc.get_code_at(account).await.or_fail(ErrorKind::Rpc, unread)?.is_empty() {
+    // A bundle can have the operations of strangers too, and the EntryPoint logs whose each one is.
+    let has_order =
+        |operation: &BundledOperation<'_>| operation.logs.iter().any(|log| log.inner == order.inner);
+    let operation = BundledOperation::all_in(&receipt.logs).into_iter().find(has_order);
+    if operation.is_some_and(|operation| operation.outcome.sender == account) {
+        return Ok(true);
+    }
+    // Otherwise only a contract account orders in the transaction of another. It had the wallet before, or got it new there.
+    let code = chain.rpc.get_code_at(account).await.or_fail(ErrorKind::Rpc, unread)?;
+    if code.is_empty() || delegate_in(&code) == Some(ACCOUNT_CODE) {
         return Ok(false);
     }
     let of_escrow = receipt.logs.iter().filter(|log| log.address() == chain.book.escrow);

@@ -5,15 +5,17 @@ use std::collections::HashSet;
 use std::time::Duration;
 
 use alloy::eips::BlockId;
-use alloy::primitives::B256;
+use alloy::primitives::{Address, B256};
 use alloy::providers::Provider as _;
 use iono_bindings::IOrderBook::OrderCreated;
 
+use crate::account::Nonce;
 use crate::chain::Chain;
 use crate::error::{Error, ErrorContext as _, ErrorKind, Result};
 use crate::lease::find_order::is_placed_by;
 use crate::lease::terms::log_position;
 use crate::leases::order_count;
+use crate::paymaster::next_operation_nonce;
 use crate::store::DeploymentRecord;
 
 /// Number of attempts while the RPC is behind, and the time between them.
@@ -42,14 +44,16 @@ impl Checkpoint {
         self,
         chain: &Chain,
         record: &DeploymentRecord,
-        nonce: Option<u64>,
+        nonce: Option<Nonce>,
     ) -> Result<Option<(u64, u64)>> {
         let mut doubt = "";
         for _ in 0..ATTEMPTS.0 {
-            let head = BlockId::from(chain.block_number().await?);
-            let newest = order_count(chain, head).await?;
-            let next_nonce = chain.rpc.get_transaction_count(record.account).block_id(head).await;
-            let next_nonce = next_nonce.or_fail(ErrorKind::Rpc, "cannot read the key's nonce")?;
+            let head = chain.block_number().await?;
+            let newest = order_count(chain, head.into()).await?;
+            let is_pending = match nonce {
+                Some(nonce) => !is_used(chain, record.account, nonce, head).await?,
+                None => false,
+            };
             let orders = chain.events::<OrderCreated>(chain.book.order_book, [None; 3], self.block).await?;
             for (event, log) in &orders {
                 if event.spec.manifestHash == record.hash
@@ -59,7 +63,7 @@ impl Checkpoint {
                 }
             }
             let logged: HashSet<u64> = orders.iter().map(|(event, _)| event.order.saturating_to()).collect();
-            doubt = if nonce.is_some_and(|nonce| nonce >= next_nonce) {
+            doubt = if is_pending {
                 "its transaction is in no block, and may still be mined"
             } else if !(self.order_count..newest).all(|before| logged.contains(&(before + 1))) {
                 "the RPC gives no logs of the newest orders"
@@ -72,6 +76,16 @@ impl Checkpoint {
         }
         Err(Error::new(ErrorKind::Rpc, format!("cannot tell whether the order was placed: {doubt}"))
             .hint("before you order again, run `iono deploy --resume`"))
+    }
+}
+
+async fn is_used(chain: &Chain, account: Address, nonce: Nonce, block: u64) -> Result<bool> {
+    match nonce {
+        Nonce::Transaction(nonce) => {
+            let next_nonce = chain.rpc.get_transaction_count(account).block_id(block.into()).await;
+            Ok(nonce < next_nonce.or_fail(ErrorKind::Rpc, "cannot read the key's nonce")?)
+        }
+        Nonce::Operation(nonce) => Ok(nonce < next_operation_nonce(chain, account, block).await?),
     }
 }
 

@@ -12,6 +12,7 @@ use crate::event::{Event, Unfinished};
 use crate::lease::find_order::order_of;
 use crate::lease::terms;
 use crate::leases::{lease_words, order_words};
+use crate::step::ORDERING;
 use crate::store::DeploymentRecord;
 
 /// Seconds after which an order that is in no block is considered lost.
@@ -52,7 +53,7 @@ impl Client {
                 }
             };
             let Some(order) = found else {
-                if may_be_mined(&record) {
+                if self.may_be_mined(&record) {
                     self.emit(Event::SkippedUnmined);
                 } else {
                     // It never reached a block, so nothing can be continued and nothing was paid.
@@ -74,6 +75,8 @@ impl Client {
                 continue;
             }
             self.emit(Event::Resuming { order });
+            // The next order is then no repetition of this one.
+            self.sender().await?.acknowledge(ORDERING).await?;
             let mut pending = PendingOrder::new(self, record, timeout);
             pending.renewal_plan = self.store().renewal_plan(pending.record.hash).await?;
             match pending.wait().await {
@@ -106,7 +109,7 @@ impl Client {
     pub async fn state_of(&self, record: &DeploymentRecord) -> Result<Option<Unfinished>> {
         let chain = self.chain();
         let Some(order) = order_of(chain, record).await? else {
-            return Ok(may_be_mined(record).then_some(Unfinished::Unmined));
+            return Ok(self.may_be_mined(record).then_some(Unfinished::Unmined));
         };
         let words = order_words(chain, order).await?;
         Ok(match words.order_state() {
@@ -136,8 +139,10 @@ impl Client {
         }
         Ok(())
     }
-}
 
-fn may_be_mined(record: &DeploymentRecord) -> bool {
-    unix_now().saturating_sub(record.created) < UNMINED_ORDER_TIMEOUT
+    /// Nodes drop an old transaction, but a user operation stays valid until its nonce is used.
+    fn may_be_mined(&self, record: &DeploymentRecord) -> bool {
+        unix_now().saturating_sub(record.created) < UNMINED_ORDER_TIMEOUT
+            || self.has_operations_in_doubt(record.account)
+    }
 }

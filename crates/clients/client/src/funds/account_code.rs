@@ -1,0 +1,58 @@
+//! The way back from a delegation, which made the key's account obey code.
+
+use alloy::primitives::{Bytes, U256};
+use alloy::providers::Provider as _;
+use iono_bindings::IERC20;
+
+use crate::client::Client;
+use crate::error::{Error, ErrorContext as _, ErrorKind, Result};
+use crate::paymaster::Delegation;
+use crate::tx::{Step, StepReceipt};
+
+const STEP_NAME: &str = "revoke_delegation";
+const DOING: &str = "revoke the delegation";
+
+impl Client {
+    /// Makes the account a plain key again, and takes back the paymaster's allowance. `None` if it is not delegated.
+    ///
+    /// This needs ether: an account without code cannot have a user operation.
+    pub async fn revoke_delegation(&self) -> Result<Option<StepReceipt>> {
+        let chain = self.chain();
+        let sender = self.sender().await?;
+        let account = sender.address();
+        if Delegation::of(chain, account).await? == Delegation::None {
+            return Ok(None);
+        }
+        let Some(key) = sender.account().local_key() else {
+            return Err(Error::new(
+                ErrorKind::Usage,
+                format!("cannot {DOING}: the key of {account} is not here"),
+            )
+            .hint("use the wallet that has the key"));
+        };
+        let paymaster = chain.book.paymaster.as_ref();
+        let step = match paymaster.and_then(|paymaster| Some((paymaster.address, paymaster.token?))) {
+            Some((spender, token)) => {
+                Step::new(STEP_NAME, DOING, token, &IERC20::approveCall { spender, amount: U256::ZERO })
+            }
+            None => {
+                Step { name: STEP_NAME, doing: DOING.into(), to: account, input: Bytes::new(), function: "" }
+            }
+        };
+        let nonce = chain.rpc.get_transaction_count(account).await;
+        let nonce = nonce.or_fail(ErrorKind::Rpc, "cannot read the key's nonce")?;
+        // The transaction uses a nonce before its authorisation is checked.
+        let authorization = Delegation::None.sign(key, chain.book.chain_id, nonce + 1)?;
+        let receipt = sender.send_with_authorization(step, authorization).await?;
+        // A transaction succeeds even if its authorisation is void, as it is when another one took the nonce.
+        chain.block_number().await?;
+        if Delegation::of(chain, account).await? != Delegation::None {
+            return Err(Error::new(
+                ErrorKind::Refused,
+                format!("cannot {DOING}: other commands send with this key"),
+            )
+            .hint("try again when they are done"));
+        }
+        Ok(Some(receipt))
+    }
+}
