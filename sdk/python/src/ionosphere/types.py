@@ -89,11 +89,17 @@ class CostGapGas(TypedDict):
     """Their number at most."""
 
 
-CostGap: TypeAlias = CostGapRent | CostGapFunds | CostGapFundDays | CostGapCalls | CostGapGas
+class CostGapSigners(TypedDict):
+    """The gas of former signers of spending keys is missing."""
+
+    part: Literal["signers"]
+
+
+CostGap: TypeAlias = CostGapRent | CostGapFunds | CostGapFundDays | CostGapCalls | CostGapGas | CostGapSigners
 """A part of the costs that the RPC could not give exactly. It is displayed as a sentence with advice."""
 
 
-CostKind: TypeAlias = Literal["lease", "job", "storage", "vpn", "function", "account"]
+CostKind: TypeAlias = Literal["lease", "job", "storage", "vpn", "function", "account", "service", "spending_key"]
 """The kind of thing that was paid for."""
 
 
@@ -175,6 +181,10 @@ class DiskStats(TypedDict):
     """Size of its files."""
 
 
+Dollars: TypeAlias = str
+"""An amount of dollars. It is `"12.341"` in JSON. It is displayed as `$12.35`, or below a dollar as `$0.0342`, and is rounded up for that, so that no limit looks lower than it is."""
+
+
 Downloaded = TypedDict(
     "Downloaded",
     {
@@ -184,25 +194,6 @@ Downloaded = TypedDict(
         "to": str,
     },
 )
-
-
-class EndedService(TypedDict):
-    """A service that has ended."""
-
-    closed: list[int]
-    """The orders and leases that were still open."""
-    ether_returned: str
-    """The ether that went back to the owner's account."""
-    key_revoked: bool
-    """Whether the spending key was the service's own. Any other one keeps its signer and its money."""
-    name: str
-    """Its name."""
-    returned: str
-    """The whole tokens that went back to the owner's account."""
-    token: str
-    """The token's symbol."""
-    warnings: list[str]
-    """Why some of the ether has not come back."""
 
 
 ErrorKind: TypeAlias = Literal[
@@ -221,6 +212,10 @@ ErrorKind: TypeAlias = Literal[
     "declined",
 ]
 """The class of a failure: its number is the exit code of `iono` and never changes meaning (docs/reference/cli.md lists them)."""
+
+
+EtherPriceSource: TypeAlias = Literal["feed", "paymaster", "assumed"]
+"""Where the price of ether comes from. The first that a market has is taken."""
 
 
 class Executed(TypedDict):
@@ -307,30 +302,13 @@ class FreeGpus(TypedDict):
     """The region."""
 
 
-class Funded(TypedDict):
-    """What went from the owner's account to a service."""
+class GasTokens(TypedDict):
+    """Tokens with which an account pays gas, through the market's paymaster."""
 
-    deposit: str
-    """Whole tokens for its escrow account."""
-    ether: str
-    """Ether for its signer."""
-
-
-class FundsStatus(TypedDict):
-    """What a spending key can spend. The amounts are in whole tokens."""
-
-    daily_limit: str
-    """The most that may be locked in 24 hours."""
-    ether: str
-    """The ether that it has for gas."""
-    free: str
-    """The free balance."""
-    signer: str | None
-    """The account that orders. A revoked key has none."""
+    amount: str
+    """In whole tokens."""
     token: str
     """The token's symbol."""
-    used: str
-    """What counts against that limit now."""
 
 
 class GpuSpeed(TypedDict):
@@ -989,69 +967,6 @@ class Spending(TypedDict):
     """Symbol of the payment token."""
 
 
-class StartedService(TypedDict):
-    """A service after it was started or updated."""
-
-    also: list[str]
-    """The other states that apply."""
-    api_key: str | None
-    """A new API key, which is shown only here."""
-    changed: bool
-    """Whether its description or its limits are new."""
-    changes: list[str]
-    """One line for each thing in which its description differs from the one before."""
-    controller: ControllerStatus | None
-    """The controller that has written this."""
-    findings: list[HealthFinding]
-    """All that needs the owner's attention, whatever the state is."""
-    format: int
-    """The version of this format."""
-    funded: Funded | None
-    """What has gone from the tenant's account to the service."""
-    funds: FundsStatus | None
-    """What the spending key can spend."""
-    has_version_answered: bool
-    """Whether a replica of that version has answered."""
-    host_lease: int | None
-    """The lease in which the controller runs."""
-    in_flight: int | None
-    """The number of requests that replicas are answering."""
-    max: int | None
-    """The largest number of replicas."""
-    message: str
-    """What the state means, and what to do about it."""
-    min: int | None
-    """The least number of replicas."""
-    name: str
-    """The service's name."""
-    outages: list[ServiceOutage]
-    """The times of a minute or more in which no replica served, if they have ended within a day."""
-    replicas: list[ServiceReplica]
-    """The open orders and leases."""
-    revision: str | None
-    """The revision of the description that the controller follows."""
-    serving: int
-    """The number of replicas that get the gateway's requests."""
-    snapshots: NotRequired[SnapshotStatus | None]
-    """The snapshots of a service with persistent volumes."""
-    state: str
-    """The most important state that applies."""
-    url: str | None
-    """The gateway's address."""
-    version: str | None
-    """The version that should run."""
-    waiting: int | None
-    """The number of requests that wait for a replica."""
-    wallet: int
-    """The escrow wallet of its spending key."""
-    wanted: int | None
-    """The number of replicas that the load asks for."""
-    warnings: list[str]
-    """Those findings that the message does not tell, as sentences."""
-    written_at: int
-    """When this was true, in unix seconds."""
-
-
 class StepReceipt(TypedDict):
     """A transaction that was mined and succeeded."""
 
@@ -1496,6 +1411,19 @@ class Closed(TypedDict):
     """The escrow wallet's number."""
 
 
+class CostDollars(TypedDict):
+    """All costs in dollars."""
+
+    fees: Dollars
+    """The fees in all tokens."""
+    gas: Dollars
+    """The gas of all keys, whether it was paid in ether or to the paymaster."""
+    total: Dollars
+    """Usage, fees and gas."""
+    usage: Dollars
+    """The usage in all tokens."""
+
+
 class CostRow(TypedDict):
     """Some costs in one token. Day, service and name are `null` unless the rows are grouped by them."""
 
@@ -1504,7 +1432,11 @@ class CostRow(TypedDict):
     fees: Amount | None
     """Match fees, the payer's fee, and the fees of nodes that join a function."""
     gas: Amount
-    """The gas, in ether."""
+    """The gas that was paid in ether."""
+    gas_dollars: Dollars
+    """Both kinds of gas, in dollars."""
+    gas_in_token: Amount | None
+    """The gas that was paid in the report's `gas_token`."""
     name: str | None
     """The name of the lease, job, vault or function."""
     service: CostKind | None
@@ -1513,8 +1445,21 @@ class CostRow(TypedDict):
     """The token's symbol. It and the next three are `null` in a row that has only gas."""
     total: Amount | None
     """Usage and fees."""
+    total_dollars: Dollars
+    """Usage, fees and gas, in dollars."""
     usage: Amount | None
     """The price of time, storage, traffic and calls."""
+
+
+class DailyCost(TypedDict):
+    """What 24 hours cost with the leases that run now, at the present prices. A replacement and a vault cost more."""
+
+    gas_dollars: Dollars
+    """The gas with which the controller extends the replicas."""
+    rent_dollars: Dollars
+    """The rent of the replicas and of a host, with fees."""
+    total_dollars: Dollars
+    """Rent and gas together."""
 
 
 class Diagnostic(TypedDict):
@@ -1543,11 +1488,43 @@ class Eligibility(TypedDict):
     """All providers."""
 
 
+class EndedService(TypedDict):
+    """A service that has ended."""
+
+    closed: list[int]
+    """The orders and leases that were still open."""
+    ether_returned: str
+    """The ether that went back to the owner's account."""
+    gas_tokens_returned: GasTokens | None
+    """The tokens for gas that went back to the owner's account, beside `returned`."""
+    key_revoked: bool
+    """Whether the spending key was the service's own. Any other one keeps its signer and its money."""
+    name: str
+    """Its name."""
+    returned: str
+    """The whole tokens that went back to the owner's account."""
+    returned_dollars: Dollars | None
+    """All that went back, in dollars. It is missing if the prices cannot be read."""
+    token: str
+    """The token's symbol."""
+    warnings: list[str]
+    """Why some of the money for gas has not come back."""
+
+
 class ErrorDocument(TypedDict):
     """A request that was refused or has failed."""
 
     error: Failure
     """What has failed, why, and what to do."""
+
+
+class EtherPrice(TypedDict):
+    """The price at which gas in ether counts. It is displayed with its source."""
+
+    dollars: Dollars
+    """The dollars for one ether."""
+    source: EtherPriceSource
+    """Who says so."""
 
 
 class Extended(TypedDict):
@@ -1567,6 +1544,40 @@ class Extended(TypedDict):
     """The transactions that were sent."""
 
 
+class Funded(TypedDict):
+    """What went from the owner's account to a service."""
+
+    deposit: str
+    """Whole tokens for its escrow account."""
+    ether: str
+    """Ether for its signer."""
+    gas_tokens: GasTokens | None
+    """Tokens for its signer's gas, beside the deposit."""
+    total_dollars: Dollars
+    """The most that this has taken in dollars, with the owner's own gas. A host's order and a vault are not in it."""
+
+
+class FundsStatus(TypedDict):
+    """What a spending key can spend. The amounts are in whole tokens."""
+
+    daily_limit: str
+    """The most that may be locked in 24 hours."""
+    ether: str
+    """The ether that it has for gas."""
+    free: str
+    """The free balance."""
+    gas_tokens: GasTokens | None
+    """The tokens that it has for gas, on a market whose paymaster takes a token."""
+    is_gas_sponsored: bool
+    """Whether it has no ether, and a sponsor pays its gas."""
+    signer: str | None
+    """The account that orders. A revoked key has none."""
+    token: str
+    """The token's symbol."""
+    used: str
+    """What counts against that limit now."""
+
+
 class GpuCheck(TypedDict):
     """The latest check of a provider's GPUs."""
 
@@ -1576,69 +1587,6 @@ class GpuCheck(TypedDict):
     """`measured`, `wrong` or `unknown`."""
     speed: GpuSpeed | None
     """The latest speeds, unless a check after them was wrong."""
-
-
-class Job(TypedDict):
-    """A job, with its results and its cost."""
-
-    bucket: str | None
-    """Where in a vault they go from there, as `iono://BUCKET/KEY`."""
-    can_be_left: bool
-    """Whether it runs here, is unattended, and its command has started. It then goes on after the server has ended."""
-    command: list[str]
-    """Its command."""
-    cost: Amount
-    """The sum of their costs."""
-    created: int
-    """Unix seconds."""
-    differing: list[int]
-    """Tasks with other results at the second one."""
-    done: int
-    """Those that have succeeded."""
-    ended: UnfetchedEnd | None
-    """Set by `refresh` if its command has ended while no process followed it."""
-    error: Failure | None
-    """Why its last run has stopped early. A task that fails is no such error."""
-    failed: list[TaskResult]
-    """Those whose last attempt has failed."""
-    image: str
-    """Its image, as the tenant has named it."""
-    is_array: bool
-    """Whether it has an array."""
-    is_cost_estimated: bool
-    """Whether the chain has not told what a closed lease has cost, so that `cost` is only the most that it can be."""
-    is_from_elsewhere: bool
-    """Whether another computer has started it."""
-    job: str
-    """Its id."""
-    leases: list[JobLease]
-    """Its orders and leases."""
-    name: str | None
-    """The name that stands for its id."""
-    output: str | None
-    """The folder of its outputs."""
-    paid_until: int | None
-    """When the first of its open leases ends unless it is extended, in Unix seconds."""
-    renews_until: NotRequired[int | None]
-    """Up to when its provider renews its lease, in Unix seconds; `null` if the lease is not going to renew."""
-    resolved_image: str
-    """The image that its leases run: with a digest if a registry has told one, or under the name of its upload."""
-    result_task: int | None
-    """The task that has the output which ends the job."""
-    state: JobState
-    """How far it is."""
-    task_numbers: str | None
-    """The numbers of an array's tasks, such as `0-99` or `1,5,7-9:2`."""
-    tasks: int
-    """The number of its tasks."""
-    token: str
-    """Symbol of the payment token."""
-    unverified: list[int]
-    """Finished tasks that a second one was to repeat, and has not."""
-    verified: int
-    """The number of tasks with the same results at two providers."""
-    warnings: list[str]
-    """The first warnings of its latest run here."""
 
 
 class JobEventMessage(TypedDict):
@@ -1657,27 +1605,6 @@ class JobEventTaskEnded(TypedDict):
     kind: Literal["task_ended"]
     result: TaskResult
     """How it has ended."""
-
-
-class JobEventEnded(TypedDict):
-    """The job runs here no more. This is the last event."""
-
-    job: Job
-    """The job as it is now."""
-    kind: Literal["ended"]
-
-
-JobEvent: TypeAlias = JobEventMessage | JobEventOutput | JobEventTaskEnded | JobEventSkipped | JobEventEnded
-"""Something that has happened in a job."""
-
-
-class JobsElsewhere(TypedDict):
-    """The result of a search for the jobs of other computers."""
-
-    failures: list[Failure]
-    """An error for each lease that may belong to a job, and whose provider did not tell."""
-    jobs: list[Job]
-    """Those with a lease that runs or has kept its outputs, oldest first."""
 
 
 class LeaseDetails(TypedDict):
@@ -1941,10 +1868,77 @@ class Service(TypedDict):
     """The other states that apply."""
     controller: ControllerStatus | None
     """The controller that has written this."""
+    daily_cost: DailyCost | None
+    """What a day costs at present."""
     findings: list[HealthFinding]
     """All that needs the owner's attention, whatever the state is."""
     format: int
     """The version of this format."""
+    funds: FundsStatus | None
+    """What the spending key can spend."""
+    has_version_answered: bool
+    """Whether a replica of that version has answered."""
+    host_lease: int | None
+    """The lease in which the controller runs."""
+    in_flight: int | None
+    """The number of requests that replicas are answering."""
+    max: int | None
+    """The largest number of replicas."""
+    message: str
+    """What the state means, and what to do about it."""
+    min: int | None
+    """The least number of replicas."""
+    name: str
+    """The service's name."""
+    outages: list[ServiceOutage]
+    """The times of a minute or more in which no replica served, if they have ended within a day."""
+    replicas: list[ServiceReplica]
+    """The open orders and leases."""
+    revision: str | None
+    """The revision of the description that the controller follows."""
+    serving: int
+    """The number of replicas that get the gateway's requests."""
+    snapshots: NotRequired[SnapshotStatus | None]
+    """The snapshots of a service with persistent volumes."""
+    state: str
+    """The most important state that applies."""
+    url: str | None
+    """The gateway's address."""
+    version: str | None
+    """The version that should run."""
+    waiting: int | None
+    """The number of requests that wait for a replica."""
+    wallet: int
+    """The escrow wallet of its spending key."""
+    wanted: int | None
+    """The number of replicas that the load asks for."""
+    warnings: list[str]
+    """Those findings that the message does not tell, as sentences."""
+    written_at: int
+    """When this was true, in unix seconds."""
+
+
+class StartedService(TypedDict):
+    """A service after it was started or updated."""
+
+    also: list[str]
+    """The other states that apply."""
+    api_key: str | None
+    """A new API key, which is shown only here."""
+    changed: bool
+    """Whether its description or its limits are new."""
+    changes: list[str]
+    """One line for each thing in which its description differs from the one before."""
+    controller: ControllerStatus | None
+    """The controller that has written this."""
+    daily_cost: DailyCost | None
+    """What a day costs at present."""
+    findings: list[HealthFinding]
+    """All that needs the owner's attention, whatever the state is."""
+    format: int
+    """The version of this format."""
+    funded: Funded | None
+    """What has gone from the tenant's account to the service."""
     funds: FundsStatus | None
     """What the spending key can spend."""
     has_version_answered: bool
@@ -2018,21 +2012,132 @@ class Template(TypedDict):
     """For people."""
 
 
+class WholePrice(TypedDict):
+    """A total and its parts. It is displayed as `$4.02 (3.11 DUSD with fees, $0.9100 for gas)`."""
+
+    amount: Amount
+    """What the market takes, with its fees."""
+    ether_price: EtherPrice
+    """The price at which gas in ether has counted."""
+    gas_dollars: Dollars
+    """The gas of the account's own transactions, whether it is paid in ether or to a paymaster."""
+    token: str
+    """The symbol of that amount's token."""
+    total_dollars: Dollars
+    """The amount and the gas together."""
+
+
 class CostReport(TypedDict):
     """An account's costs in a period."""
 
+    dollars: CostDollars
+    """Everything together, at the present prices."""
+    ether_price: EtherPrice
+    """The price at which gas in ether has counted."""
     gaps: list[CostGap]
     """What the RPC could not give exactly."""
     gas: Amount
-    """The gas of all rows, in ether."""
+    """The gas of all rows, as far as it was paid in ether."""
+    gas_in_token: Amount | None
+    """The gas of all rows, as far as it was paid in that token. It is no part of `totals`."""
+    gas_token: str | None
+    """The symbol of the token that the market's paymaster takes for gas, if it has one."""
     rows: list[CostRow]
     """Ordered by day, service and name."""
+    signers_gas: Amount
+    """The part of that gas which the signers of spending keys and services have paid."""
     since: Day | None
     """The first day; `null` from the market's launch on."""
     totals: list[CostTotal]
     """The sum of the rows for each token."""
     until: Day
     """The last day."""
+
+
+class Job(TypedDict):
+    """A job, with its results and its cost."""
+
+    bucket: str | None
+    """Where in a vault they go from there, as `iono://BUCKET/KEY`."""
+    can_be_left: bool
+    """Whether it runs here, is unattended, and its command has started. It then goes on after the server has ended."""
+    command: list[str]
+    """Its command."""
+    cost: Amount
+    """The sum of their costs."""
+    created: int
+    """Unix seconds."""
+    differing: list[int]
+    """Tasks with other results at the second one."""
+    done: int
+    """Those that have succeeded."""
+    ended: UnfetchedEnd | None
+    """Set by `refresh` if its command has ended while no process followed it."""
+    error: Failure | None
+    """Why its last run has stopped early. A task that fails is no such error."""
+    failed: list[TaskResult]
+    """Those whose last attempt has failed."""
+    image: str
+    """Its image, as the tenant has named it."""
+    is_array: bool
+    """Whether it has an array."""
+    is_cost_estimated: bool
+    """Whether the chain has not told what a closed lease has cost, so that `cost` is only the most that it can be."""
+    is_from_elsewhere: bool
+    """Whether another computer has started it."""
+    job: str
+    """Its id."""
+    leases: list[JobLease]
+    """Its orders and leases."""
+    name: str | None
+    """The name that stands for its id."""
+    output: str | None
+    """The folder of its outputs."""
+    paid_until: int | None
+    """When the first of its open leases ends unless it is extended, in Unix seconds."""
+    renews_until: NotRequired[int | None]
+    """Up to when its provider renews its lease, in Unix seconds; `null` if the lease is not going to renew."""
+    resolved_image: str
+    """The image that its leases run: with a digest if a registry has told one, or under the name of its upload."""
+    result_task: int | None
+    """The task that has the output which ends the job."""
+    state: JobState
+    """How far it is."""
+    task_numbers: str | None
+    """The numbers of an array's tasks, such as `0-99` or `1,5,7-9:2`."""
+    tasks: int
+    """The number of its tasks."""
+    token: str
+    """Symbol of the payment token."""
+    unverified: list[int]
+    """Finished tasks that a second one was to repeat, and has not."""
+    verified: int
+    """The number of tasks with the same results at two providers."""
+    warnings: list[str]
+    """The first warnings of its latest run here."""
+    whole_price: WholePrice | None
+    """The cost with the gas of its leases, at the prices of the job's end. `null` while a lease is open, and if the chain has not told the gas."""
+
+
+class JobEventEnded(TypedDict):
+    """The job runs here no more. This is the last event."""
+
+    job: Job
+    """The job as it is now."""
+    kind: Literal["ended"]
+
+
+JobEvent: TypeAlias = JobEventMessage | JobEventOutput | JobEventTaskEnded | JobEventSkipped | JobEventEnded
+"""Something that has happened in a job."""
+
+
+class JobsElsewhere(TypedDict):
+    """The result of a search for the jobs of other computers."""
+
+    failures: list[Failure]
+    """An error for each lease that may belong to a job, and whose provider did not tell."""
+    jobs: list[Job]
+    """Those with a lease that runs or has kept its outputs, oldest first."""
 
 
 class Listing(TypedDict):
