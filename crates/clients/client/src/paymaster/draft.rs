@@ -152,7 +152,9 @@ impl Draft<'_> {
         let usual_cost = tariff.units_for(self.usual_cost_wei(costs));
         let max_charge = token.parse(&self.paymaster.max_charge.to_string())?;
         self.check_advance(token, usual_cost, max_charge)?;
-        if held.is_zero() {
+        // A bundler's estimate would fail without naming the cause. No operation advances less than its call's gas.
+        let call_alone = GasUse { transactions: 1, gas: self.call_gas, new_slots: 0 };
+        if held < tariff.units_for(costs.expected_wei(call_alone)) {
             return Err(self.too_few_tokens(token, held, usual_cost));
         }
         let highest_cost = usual_cost.saturating_mul(U256::from(MAX_COST_MULTIPLE)).min(max_charge);
