@@ -182,8 +182,12 @@ pub(crate) async fn account(context: &Context) -> Result<Report> {
     let address = context.address().await?;
     let client = context.client().await?;
     let chain = client.chain();
-    let (balances, payment, delegation) =
-        tokio::try_join!(client.balances(), GasPayment::of(chain, address), Delegation::of(chain, address))?;
+    let (balances, delegation) = tokio::try_join!(client.balances(), Delegation::of(chain, address))?;
+    // When the paymaster fails, its user needs this command for the address to which to send ether.
+    let payment = GasPayment::of(chain, address).await.unwrap_or_else(|error| {
+        context.output.warn(&format!("{error}; until that is mended, the key needs ether"));
+        GasPayment::Ether
+    });
     let mut pairs = vec![("address", address.to_string()), ("ether", balances.ether.clone())];
     pairs.extend(balances.tokens.iter().map(|held| (held.token.as_str(), held.balance.plain())));
     let gas_paid_with = match payment {
