@@ -40,8 +40,7 @@ pub async fn permit_or_approve(
 
 /// The paymaster's tariff, if the sender pays its gas in this token.
 async fn tariff_in(chain: &Chain, sender: &Sender, token: &Token) -> Result<Option<Box<TokenTariff>>> {
-    let gas_token = chain.book.paymaster.as_ref().and_then(|paymaster| paymaster.token);
-    if gas_token != Some(token.asset) || sender.account().local_key().is_none() {
+    if chain.gas_token() != Some(token.asset) || sender.account().local_key().is_none() {
         return Ok(None);
     }
     Ok(match GasPayment::of(chain, sender.address()).await? {

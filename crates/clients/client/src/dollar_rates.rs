@@ -70,7 +70,7 @@ impl Client {
         for token in &mut tokens.0 {
             token.price = feeds.price_of(token.id).unwrap_or(token.price);
         }
-        let gas_asset = chain.book.paymaster.as_ref().and_then(|paymaster| paymaster.token);
+        let gas_asset = chain.gas_token();
         let gas_token = tokens.0.iter().find(|token| Some(token.asset) == gas_asset).cloned();
         let (dollars, source) = match feeds.native_price() {
             Some(price) => (Dollars::from_price(price), EtherPriceSource::Feed),

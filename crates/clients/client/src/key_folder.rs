@@ -1,5 +1,6 @@
 //! What the processes that use one key on this machine share: locks by which they take turns, and the lists of their
-//! transactions and user operations. A key has to be able to close its leases anywhere, so a folder that cannot be written fails no operation.
+//! transactions and user operations. A key has to be able to close its leases anywhere, so a folder that cannot be
+//! written fails no operation.
 
 #[cfg(test)]
 mod tests;

@@ -293,7 +293,9 @@ impl Draft<'_> {
     }
 
     fn too_few_tokens(&self, token: &Token, held: U256, needed: U256) -> Error {
-        let (account, held, needed) = (self.key.address(), token.show(held), token.show(needed));
+        let account = self.key.address();
+        let held = token.show(held);
+        let needed = token.show(needed);
         let why = format!("{account} has too little ether, and holds {held}; its gas needs up to {needed}");
         self.error(ErrorKind::Funds, why).hint(format!("send {} or ether to this address", token.symbol))
     }

@@ -102,7 +102,7 @@ impl OperationSender<'_> {
         call_gas: u64,
         (block, nonce): (u64, u64),
     ) -> Result<UserOperation> {
-        let (chain, account, on_event) = (self.chain, self.account, self.on_event);
+        let Self { chain, account, on_event, .. } = *self;
         let key = account.local_key().ok_or_else(|| Error::new(ErrorKind::Setup, "the key is not here"))?;
         let bundlers = &self.bundlers(paymaster)?;
         let replaced_fees = self.journal.pending(nonce).map(|earlier| earlier.fees);
@@ -286,7 +286,8 @@ impl OperationSender<'_> {
     }
 
     fn receipt(&self, step: &Step, used: &NonceUse) -> Result<StepReceipt> {
-        let (hash, block) = (used.bundle.transaction_hash, used.bundle.block_number.unwrap_or_default());
+        let hash = used.bundle.transaction_hash;
+        let block = used.bundle.block_number.unwrap_or_default();
         let doing = format!("cannot {}", step.doing);
         let Some(operation) = BundledOperation::find(used.bundle.logs(), used.operation) else {
             let message = format!("{doing}: the RPC's receipt of transaction {hash} lacks the operation");

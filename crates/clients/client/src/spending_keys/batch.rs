@@ -70,8 +70,7 @@ impl<'a> KeyBatch<'a> {
         if !money.wei.is_zero() {
             self.batch.add_transfer(signer, money.wei);
         }
-        let paymaster = self.key.client.chain().book.paymaster.as_ref();
-        if let Some(token) = paymaster.and_then(|paymaster| paymaster.token)
+        if let Some(token) = self.key.client.chain().gas_token()
             && !money.token_units().is_zero()
         {
             let transfer = IERC20::transferCall { to: signer, amount: money.token_units() };

@@ -40,7 +40,7 @@ impl Client {
         if let GasPayment::Token(tariff) = &payment {
             held.tokens = Some(tariff.token.amount(tariff.spendable(costs, held.token_units())));
         }
-        let gas_token = chain.book.paymaster.as_ref().and_then(|paymaster| paymaster.token);
+        let gas_token = chain.gas_token();
         Ok(GasFunder { owner, payment, costs, held, gas_token })
     }
 
