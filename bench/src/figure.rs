@@ -134,7 +134,7 @@ impl Report {
 
     pub(crate) fn table(&self) -> Table {
         let mut table = Table::new();
-        table.load_preset(presets::UTF8_BORDERS_ONLY);
+        table.load_style(presets::UTF8_BORDERS_ONLY);
         table.set_header(["what", "measured", "interval", "unit", "bound", ""]);
         for figure in self.0.iter().filter(|figure| !figure.is_detail) {
             let (mark, color) = match figure.holds() {

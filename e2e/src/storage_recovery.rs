@@ -5,7 +5,7 @@ use std::path::Path;
 use alloy::primitives::U256;
 use anyhow::{Context as _, Result};
 use iono_bindings::IUsageBook;
-use rand::{RngCore as _, SeedableRng as _};
+use rand::{Rng as _, SeedableRng as _};
 use serde::Serialize;
 
 use crate::cli::{number, text};

@@ -15,6 +15,10 @@ runs:
         version=$(sed -nE 's/^rust-version = "([^"]+)"/\1/p' Cargo.toml)
         rustup toolchain install "$version" --profile minimal
         rustup default "$version"
+    - name: Install Node.js
+      uses: actions/setup-node@v6
+      with:
+        node-version: 26
     - name: Install the Solidity compiler
       shell: bash
       run: npm ci --no-audit --no-fund

@@ -2,7 +2,7 @@
 
 use iono_bindings::ProviderEra;
 use iono_rewards::math::SPON;
-use rand::Rng as _;
+use rand::RngExt as _;
 use rand::rngs::StdRng;
 
 /// Part of the newcomers that register twice what they have.

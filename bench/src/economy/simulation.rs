@@ -6,7 +6,7 @@ use iono_rewards::math::{self, SPON, mul_div};
 use iono_rewards::tiers::{Progress, WORST};
 use iono_rewards::{Budget, Class, Funds, totals};
 use rand::rngs::StdRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 
 use super::providers::Behaviour;
 

@@ -5,7 +5,7 @@ use iono_matching::{Bid, BidTable, ScoringTerms, Weights};
 use iono_primitives::{OrderId, Rate, Region};
 use iono_quorum::ClosedOrder;
 use rand::rngs::StdRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 
 use super::{CLOSE_BLOCK, ERA};
 use crate::matching::bid;

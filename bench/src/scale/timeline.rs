@@ -13,7 +13,7 @@ use iono_quorum::{
     aggregators,
 };
 use rand::rngs::StdRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 
 use super::{BATCH_ORDERS, CLOSE_BLOCK, ERA};
 use crate::stats::seconds;

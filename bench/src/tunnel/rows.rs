@@ -2,7 +2,7 @@
 //! interval.
 
 use rand::rngs::StdRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 
 use crate::figure::Figure;
 use crate::stats::median;

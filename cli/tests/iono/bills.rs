@@ -4,7 +4,7 @@ use alloy::primitives::U256;
 use alloy::sol_types::SolCall;
 use iono_primitives::Rate;
 use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt as _, SeedableRng};
 
 use crate::fake_provider::{Behaviour, FakeProvider, compile_and_deploy};
 use crate::person::{HELLO, Person, quick_market, repository};

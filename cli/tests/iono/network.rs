@@ -86,7 +86,7 @@ async fn socks(client: &mut TcpStream) -> std::io::Result<Option<u16>> {
     assert_eq!((request, text(client).await?), ([5, 1, 0, 3], PROVIDER_HOST.into()));
     let port = client.read_u16().await?;
     client.write_all(&[5, 0, 0, 1, 0, 0, 0, 0, 0, 0]).await?;
-    Ok(Some(port).filter(|_| known))
+    Ok(known.then_some(port))
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -140,7 +140,7 @@ async fn reveal_falsely(net: &FunctionNetwork, function: B256, call: B256) -> Re
         list: vec![B256::ZERO; 4],
     });
     let signature = sign(&liar.hot_key, body.digest(&Domain::new(book.chain_id, at), call));
-    let messages = postcard::to_allocvec(&vec![Signed { from: LIAR, body, signature }])?;
+    let messages = postcard::to_vec(&vec![Signed { from: LIAR, body, signature }])?;
     let contract = IFunctionBook::new(at, net.network.anvil.signing(&liar.owner_key));
     ensure!(
         contract.post(function, call, messages.into()).send().await?.get_receipt().await?.status(),

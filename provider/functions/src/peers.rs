@@ -200,7 +200,7 @@ impl Link {
     }
 
     async fn ask<T: DeserializeOwned>(&self, request: Request) -> Result<T> {
-        let body = postcard::to_allocvec(&Private { token: self.token, request })?;
+        let body = postcard::to_vec(&Private { token: self.token, request })?;
         let answer = self.send(wire::PRIVATE, body.into(), ASK_TIMEOUT).await?;
         Ok(postcard::from_bytes(&answer)?)
     }

@@ -147,5 +147,5 @@ fn to_json(value: &impl Serialize) -> Bytes {
 }
 
 fn to_postcard(value: &impl Serialize) -> Bytes {
-    postcard::to_allocvec(value).expect("all lists have a length").into()
+    postcard::to_vec(value).expect("all lists have a length").into()
 }

@@ -50,9 +50,11 @@ macro_rules! words {
 
 words!(
     /// An order's packed words.
-    order_words, iono_bindings::OrderWords
+    order_words,
+    iono_bindings::OrderWords
 );
 words!(
     /// A lease's packed words.
-    lease_words, iono_bindings::LeaseWords
+    lease_words,
+    iono_bindings::LeaseWords
 );

@@ -123,7 +123,7 @@ async fn put_chunk(
 }
 
 fn encode(value: &impl Serialize) -> Reply {
-    postcard::to_allocvec(value).map_err(refusal)
+    postcard::to_vec(value).map_err(refusal)
 }
 
 fn refusal(error: impl Into<anyhow::Error>) -> ErrorResponse {

@@ -149,7 +149,7 @@ impl Pass {
     pub(crate) fn count(&self, bytes: u64) {
         let limit = self.limit_bytes.load(Relaxed);
         // The update fails if the limit was reached before, and the count then stays as it is.
-        let _ = self.used_bytes.fetch_update(Relaxed, Relaxed, |used| {
+        let _ = self.used_bytes.try_update(Relaxed, Relaxed, |used| {
             (used < limit).then(|| used.saturating_add(bytes).min(limit))
         });
     }

@@ -84,10 +84,8 @@ impl LeaseService for ProviderState {
 
     async fn status(&self, lease: LeaseId) -> Result<LeaseStatus, ApiError> {
         let words = self.lease_words(lease.0).await;
-        let lies = self
-            .false_closes
-            .fetch_update(Ordering::Relaxed, Ordering::Relaxed, |n| n.checked_sub(1))
-            .is_ok();
+        let lies =
+            self.false_closes.try_update(Ordering::Relaxed, Ordering::Relaxed, |n| n.checked_sub(1)).is_ok();
         let manifest = self.manifest(lease).filter(|_| !lies);
         let has_lost_manifest = manifest.is_none() && self.has_lost_manifests.load(Ordering::Relaxed);
         let services =

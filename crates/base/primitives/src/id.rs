@@ -33,27 +33,33 @@ macro_rules! id {
 
 id!(
     /// An order. The lease that results from it has the same number.
-    OrderId, u64
+    OrderId,
+    u64
 );
 id!(
     /// A lease. It has the same number as its order.
-    LeaseId, u64
+    LeaseId,
+    u64
 );
 id!(
     /// A numbered, transferable escrow wallet (SP-17).
-    WalletId, u64
+    WalletId,
+    u64
 );
 id!(
     /// A registered provider.
-    ProviderId, u32
+    ProviderId,
+    u32
 );
 id!(
     /// A light node of a provider; 0 means the provider's own machines.
-    LightNodeId, u32
+    LightNodeId,
+    u32
 );
 id!(
     /// A payment token that governance enabled; 0 is SPON (SP-18).
-    TokenId, u16
+    TokenId,
+    u16
 );
 
 impl From<OrderId> for LeaseId {

@@ -61,7 +61,7 @@ fn point_outside_subgroup(length: usize, error: impl Fn(&[u8]) -> Option<BlsErro
             blst::min_sig::PublicKey::uncompress(&compressed).ok()?.serialize().to_vec()
         };
         // EIP-2537: 16 zero bytes before each coordinate, the real part first.
-        let mut coordinates: Vec<&[u8]> = plain.chunks_exact(48).collect();
+        let mut coordinates: Vec<&[u8]> = plain.chunks(48).collect();
         if length == 256 {
             coordinates.swap(0, 1);
             coordinates.swap(2, 3);

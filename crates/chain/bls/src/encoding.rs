@@ -44,7 +44,7 @@ pub(crate) fn strip_g2(bytes: &[u8]) -> Result<[u8; 4 * FIELD_BYTES], BlsError> 
 }
 
 fn pad(blst: &[u8], order: &[usize], bytes: &mut [u8]) {
-    for (place, from) in bytes.chunks_exact_mut(PADDED_BYTES).zip(order) {
+    for (place, from) in bytes.as_chunks_mut::<PADDED_BYTES>().0.iter_mut().zip(order) {
         place[PADDED_BYTES - FIELD_BYTES..]
             .copy_from_slice(&blst[from * FIELD_BYTES..(from + 1) * FIELD_BYTES]);
     }
@@ -58,7 +58,7 @@ fn strip(bytes: &[u8], order: &[usize], blst: &mut [u8]) -> Result<(), BlsError>
     if bytes.iter().all(|byte| *byte == 0) {
         return Err(BlsError::Infinity);
     }
-    for (place, to) in bytes.chunks_exact(PADDED_BYTES).zip(order) {
+    for (place, to) in bytes.as_chunks::<PADDED_BYTES>().0.iter().zip(order) {
         let (zeroes, coordinate) = place.split_at(PADDED_BYTES - FIELD_BYTES);
         // The three high bits are flags in `blst`'s form; the prime has 381 bits, so that no field element sets
         // them.

@@ -4,8 +4,8 @@ use std::fmt;
 
 use alloy::primitives::B256;
 use blst::min_sig::SecretKey as BlstSecret;
-use rand::TryRngCore;
-use rand::rngs::OsRng;
+use rand::TryRng;
+use rand::rngs::SysRng;
 use zeroize::Zeroizing;
 
 use crate::{BlsError, POSSESSION_DOMAIN, PublicKey, SIGNATURE_DOMAIN, Signature};
@@ -28,7 +28,7 @@ impl SecretKey {
     #[must_use]
     pub fn generate() -> Self {
         let mut material = Zeroizing::new([0; 32]);
-        OsRng.try_fill_bytes(material.as_mut_slice()).expect("the system gives randomness");
+        SysRng.try_fill_bytes(material.as_mut_slice()).expect("the system gives randomness");
         Self::derive(&material)
     }
 

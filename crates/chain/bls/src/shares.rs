@@ -6,8 +6,8 @@
 
 use blst::MultiPoint;
 use blst::min_sig::{PublicKey as BlstKey, Signature as BlstSignature};
-use rand::TryRngCore;
-use rand::rngs::OsRng;
+use rand::TryRng;
+use rand::rngs::SysRng;
 
 use crate::{PublicKey, Signature};
 
@@ -79,7 +79,7 @@ struct Batch<'a> {
 impl<'a> Batch<'a> {
     fn new(message: &'a [u8], shares: &[Share]) -> Self {
         let mut factors = vec![0; shares.len() * FACTOR_BYTES];
-        OsRng.try_fill_bytes(&mut factors).expect("the system gives randomness");
+        SysRng.try_fill_bytes(&mut factors).expect("the system gives randomness");
         // Odd, since a factor of zero would accept any share.
         factors.iter_mut().step_by(FACTOR_BYTES).for_each(|low| *low |= 1);
         Self {

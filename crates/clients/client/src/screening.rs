@@ -133,14 +133,14 @@ async fn marked(client: &Client) -> Result<BTreeMap<u32, Objection>> {
     Ok(objections)
 }
 
-fn draw(marks: &BTreeMap<u32, FalseEnds>, rng: &mut impl rand::Rng) -> BTreeMap<u32, Objection> {
+fn draw(marks: &BTreeMap<u32, FalseEnds>, rng: &mut impl rand::RngExt) -> BTreeMap<u32, Objection> {
     let drawn = marks.iter().filter(|(_, marks)| rng.random_bool(marks.left_out_chance));
     drawn.map(|(id, _)| (*id, Objection::OthersMarks)).collect()
 }
 
 fn draw_for_abuse_ends(
     ends: &BTreeMap<u32, AbuseEnds>,
-    rng: &mut impl rand::Rng,
+    rng: &mut impl rand::RngExt,
 ) -> BTreeMap<u32, Objection> {
     let drawn = ends.iter().filter(|(_, ends)| rng.random_bool(ends.left_out_chance));
     drawn.map(|(id, _)| (*id, Objection::AbuseEnds)).collect()

@@ -5,6 +5,7 @@ use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
 
+use digest_io::IoWrapper;
 use ignore::WalkBuilder;
 use sha2::{Digest as _, Sha256};
 
@@ -126,9 +127,9 @@ fn are_equal(new: &Path, old: &Path) -> io::Result<bool> {
 }
 
 fn content_hash(file: &Path) -> io::Result<[u8; 32]> {
-    let mut hash = Sha256::new();
+    let mut hash = IoWrapper(Sha256::new());
     io::copy(&mut File::open(file)?, &mut hash)?;
-    Ok(hash.finalize().into())
+    Ok(hash.0.finalize().into())
 }
 
 #[cfg(test)]

@@ -6,6 +6,7 @@ use std::io::{self, ErrorKind::NotFound};
 use std::os::unix::ffi::OsStrExt as _;
 use std::path::{Path, PathBuf};
 
+use digest_io::IoWrapper;
 use ignore::WalkBuilder;
 use iono_client::{Error, ErrorContext as _, ErrorKind, Lease, Result};
 use sha2::{Digest as _, Sha256};
@@ -227,9 +228,9 @@ fn sync_and_hash(folder: &Path, mut hash: Option<&mut Sha256>) -> io::Result<()>
     for entry in walk(folder) {
         let path = entry.map_err(io::Error::other)?.into_path();
         let kind = path.symlink_metadata()?.file_type();
-        let mut content = Sha256::new();
+        let mut content = IoWrapper(Sha256::new());
         if kind.is_symlink() {
-            content.update(path.read_link()?.as_os_str().as_bytes());
+            content.0.update(path.read_link()?.as_os_str().as_bytes());
         } else if kind.is_file() || kind.is_dir() {
             let mut file = File::open(&path)?;
             file.sync_all()?;
@@ -242,7 +243,7 @@ fn sync_and_hash(folder: &Path, mut hash: Option<&mut Sha256>) -> io::Result<()>
         {
             hash.update(path.strip_prefix(folder).unwrap_or(&path).as_os_str().as_bytes());
             hash.update([0, kind.is_file().into(), kind.is_symlink().into()]);
-            hash.update(content.finalize());
+            hash.update(content.0.finalize());
         }
     }
     Ok(())

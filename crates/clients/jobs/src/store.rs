@@ -279,7 +279,7 @@ fn choose_verified_tasks(spec: &JobSpec) -> BTreeSet<u32> {
     let Some(array) = &spec.array else { return BTreeSet::new() };
     let tasks: Vec<u32> = array.tasks.tasks().iter().copied().collect();
     let count = (tasks.len() * usize::from(array.verify_percent)).div_ceil(100);
-    tasks.choose_multiple(&mut rand::rng(), count).copied().collect()
+    tasks.sample(&mut rand::rng(), count).copied().collect()
 }
 
 fn read_state(folder: &Path) -> Result<State> {

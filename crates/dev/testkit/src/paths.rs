@@ -2,7 +2,7 @@
 
 use std::fs::File;
 use std::net::TcpListener;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
 pub use iono_presets::npm::cache_dir;
@@ -35,15 +35,19 @@ pub fn foundry(tool: &str) -> Result<PathBuf> {
 /// # Errors
 /// When it was not built.
 pub fn binary(name: &str) -> Result<PathBuf> {
-    let test = std::env::current_exe()?;
-    let found = test.ancestors().skip(1).take(2).map(|dir| dir.join(name)).find(|path| path.is_file());
-    found.with_context(|| format!("the binary `{name}` is not built: `cargo build --bins` first"))
+    let path = binaries_dir()?.join(name);
+    ensure!(path.is_file(), "the binary `{name}` is not built: `cargo build --bins` first");
+    Ok(path)
 }
 
-/// The folder with the binaries of this workspace. Cargo puts tests into `deps` below it.
+/// The folder with the binaries of this workspace. Cargo puts a test into `build/PACKAGE/HASH/out` below it, and
+/// a benchmark is one of the binaries.
 pub(crate) fn binaries_dir() -> Result<PathBuf> {
-    let test = std::env::current_exe()?;
-    test.ancestors().nth(2).map(PathBuf::from).context("the test is not in a folder of cargo")
+    let program = std::env::current_exe()?;
+    let own_folder = program.parent().context("this program is in no folder")?;
+    let above_build =
+        own_folder.ancestors().nth(3).filter(|folder| folder.ends_with("build")).and_then(Path::parent);
+    Ok(above_build.unwrap_or(own_folder).to_owned())
 }
 
 /// A temporary folder that `tools/sweep` deletes if the test with this chain is killed. A service's controller outlives the

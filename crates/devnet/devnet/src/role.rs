@@ -37,7 +37,6 @@ impl Role {
     }
 
     /// Does the job until SIGTERM or SIGINT. It starts a runtime of its own.
-    #[must_use]
     pub fn run(self) -> ExitCode {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
         let outcome = runtime.or_fail(ErrorKind::Failed, "cannot start").and_then(|runtime| {

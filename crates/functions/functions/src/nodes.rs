@@ -96,7 +96,7 @@ impl Node {
         loop {
             let end_of_chunk = offset + chunk.len() as u64;
             let request = Private { token, request: Request::Upload(file.clone(), offset, chunk.into()) };
-            let body = postcard::to_allocvec(&request).expect("all lists have a length");
+            let body = postcard::to_vec(&request).expect("all lists have a length");
             let answer = self.send(wire::PRIVATE, body.into(), CHUNK_TIMEOUT).await;
             let answer = answer.or_fail(ErrorKind::Provider, &failed)?;
             offset = postcard::from_bytes(&answer).unwrap_or(0);

@@ -118,7 +118,7 @@ impl Body {
                 &[call, r.commitment, r.app_salt, r.node_salt, r.answer.hash(), r.list_hash()],
             ),
             other => {
-                let bytes = postcard::to_allocvec(other).expect("all lists have a length");
+                let bytes = postcard::to_vec(other).expect("all lists have a length");
                 domain.digest("Message(bytes32 call,bytes32 body)", &[call, keccak256(bytes)])
             }
         }

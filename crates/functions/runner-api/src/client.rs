@@ -205,7 +205,7 @@ fn chunk_path(hash: &str, offset: u64) -> Result<String, RunnerError> {
 }
 
 fn encode(value: &impl Serialize) -> Result<Bytes, RunnerError> {
-    postcard::to_allocvec(value).map(Bytes::from).map_err(|error| unreachable(&error))
+    postcard::to_vec(value).map(Bytes::from).map_err(|error| unreachable(&error))
 }
 
 fn decode<T: DeserializeOwned>(body: &[u8]) -> Result<T, RunnerError> {

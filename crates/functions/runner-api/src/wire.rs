@@ -50,7 +50,7 @@ pub type Verdict = Result<(), String>;
 /// # Errors
 /// When it is above 64 KiB, or the connection fails.
 pub async fn send(stream: &mut (impl AsyncWrite + Unpin), message: &impl Serialize) -> io::Result<()> {
-    let body = postcard::to_allocvec(message).map_err(io::Error::other)?;
+    let body = postcard::to_vec(message).map_err(io::Error::other)?;
     let length = u16::try_from(body.len()).map_err(io::Error::other)?;
     stream.write_all(&[&length.to_be_bytes()[..], &body].concat()).await?;
     stream.flush().await

@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 
 use bollard::auth::DockerCredentials;
 use bollard::models::ImageInspect;
-use bollard::query_parameters::{CreateImageOptionsBuilder, TagImageOptionsBuilder};
+use bollard::query_parameters::{CreateImageOptionsBuilder, InspectImageOptions, TagImageOptionsBuilder};
 use futures::TryStreamExt;
 use iono_image_registry::{DigestLookup, Registries, Source};
 use iono_primitives::LeaseId;
@@ -264,7 +264,7 @@ impl Images {
     }
 
     async fn inspect(&self, name: &str) -> Result<Option<Image>, RuntimeError> {
-        match self.engine.docker()?.inspect_image(name).await {
+        match self.engine.docker()?.inspect_image(name, None::<InspectImageOptions>).await {
             Ok(image) => Ok(Some(Image::new(image, |id| self.fetched.hold(id)))),
             Err(error) if http_status(&error) == Some(404) => Ok(None),
             Err(error) => Err(to_runtime_error(error)),

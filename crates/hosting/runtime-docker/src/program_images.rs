@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use bollard::body_full;
 use bollard::models::ImageSummary;
 use bollard::query_parameters::{
-    CreateImageOptionsBuilder, ListImagesOptionsBuilder, RemoveImageOptionsBuilder,
+    CreateImageOptionsBuilder, InspectImageOptions, ListImagesOptionsBuilder, RemoveImageOptionsBuilder,
 };
 use futures::TryStreamExt;
 use iono_runtime::{RuntimeError, disk_error};
@@ -43,7 +43,7 @@ pub(crate) async fn import_archive(
     let tag = hex::encode(&blake3::hash(&archive).as_bytes()[..8]);
     let reference = format!("{repository}:{tag}");
     let docker = engine.docker()?;
-    match docker.inspect_image(&reference).await {
+    match docker.inspect_image(&reference, None::<InspectImageOptions>).await {
         Ok(_) => return Ok(reference),
         Err(error) if http_status(&error) == Some(404) => {}
         Err(error) => return Err(to_runtime_error(error)),

@@ -8,6 +8,7 @@ use std::io::{self, BufWriter, Read, Write};
 use std::path::{Component, Path, PathBuf};
 use std::rc::Rc;
 
+use digest_io::IoWrapper;
 use futures::{StreamExt, TryStreamExt};
 use sha2::{Digest as _, Sha256};
 use tar::{EntryType, Header};
@@ -164,7 +165,6 @@ pub fn relative(path: &Path) -> PathBuf {
 
 /// Leaves out the first bytes of files, as many as `known` has for their paths. The SHA-256 of these bytes stands in
 /// their place, so that the receiver can tell whether it has the same ones.
-#[must_use]
 pub fn without_known(archive: ByteStream, known: BTreeMap<String, u64>) -> ByteStream {
     if known.is_empty() {
         return archive;
@@ -172,9 +172,9 @@ pub fn without_known(archive: ByteStream, known: BTreeMap<String, u64>) -> ByteS
     rewrite(archive, move |mut entry, builder| {
         let count = entry.path.to_str().and_then(|path| known.get(path)).filter(|_| entry.is_file());
         let Some(count) = count else { return entry.append_to(builder) };
-        let mut hash = Sha256::new();
+        let mut hash = IoWrapper(Sha256::new());
         let skipped = io::copy(&mut (&mut entry.content).take(*count), &mut hash)?;
-        let digest = hash.finalize();
+        let digest = hash.0.finalize();
         entry.header.set_size(entry.header.size()? - skipped + digest.len() as u64);
         builder.append_data(&mut entry.header, entry.path, digest.chain(entry.content))
     })

@@ -17,6 +17,7 @@ use std::sync::{Arc, Weak};
 use std::time::SystemTime;
 
 use bytes::Bytes;
+use digest_io::IoWrapper;
 use futures::Stream;
 pub use iono_manifest::BlobDigest;
 use iono_primitives::WalletId;
@@ -203,9 +204,9 @@ impl Arriving {
         let stored_bytes = file.metadata()?.len();
         let known_bytes = stored_bytes.checked_sub(position).ok_or(BlobError::Missing(self.digest))?;
         if stored_bytes != self.hashed_bytes {
-            let mut hasher = Sha256::new();
+            let mut hasher = IoWrapper(Sha256::new());
             self.hashed_bytes = io::copy(&mut file, &mut hasher)?;
-            self.hasher = hasher;
+            self.hasher = hasher.0;
         }
         let new = usize::try_from(known_bytes).ok().and_then(|known| piece.get(known..)).unwrap_or_default();
         self.reserve(&part, new.len() as u64)?;

@@ -80,7 +80,6 @@ pub fn resume_second(last: &VecDeque<TimedLine>) -> u64 {
 }
 
 /// These lines and the new ones of `next`, which repeats some of them: see [`resume_second`].
-#[must_use]
 pub fn resume_after(last: VecDeque<TimedLine>, next: TimedLineStream) -> TimedLineStream {
     let newest = last.iter().map(|line| line.nanos).max();
     let is_new = move |line: &Result<TimedLine, RuntimeError>| {

@@ -151,7 +151,6 @@ pub async fn unpack_in_place(
 }
 
 /// Fails after `max_bytes`: whatever its target, an archive larger than a replica's whole disk cannot fit.
-#[must_use]
 pub fn at_most(archive: ByteStream, max_bytes: u64) -> ByteStream {
     let mut left = max_bytes;
     let counted = archive.map(move |piece| {

@@ -2,7 +2,7 @@
 //! the provider's key. The ciphertext is bound to chain, registry and lease, so that manifests cannot be swapped.
 
 use alloy::primitives::keccak256;
-use chacha20poly1305::aead::{Aead, AeadCore, KeyInit, OsRng, Payload};
+use chacha20poly1305::aead::{Aead, Generate as _, KeyInit, Payload};
 use chacha20poly1305::{ChaCha20Poly1305, Key, Nonce};
 use iono_primitives::LeaseId;
 
@@ -47,7 +47,7 @@ impl Vault {
         let derive =
             |purpose: &str| keccak256([secret.as_slice(), b"ionosphere/vault/", purpose.as_bytes()].concat());
         Self {
-            cipher: ChaCha20Poly1305::new(Key::from_slice(derive("seal").as_slice())),
+            cipher: ChaCha20Poly1305::new(&Key::from(derive("seal").0)),
             label_key: derive("label").0,
             network_key: derive("network").0,
             owner,
@@ -91,7 +91,7 @@ impl Vault {
     /// Encrypts a manifest. The result holds version, nonce, ciphertext and tag.
     #[must_use]
     pub fn seal(&self, lease: LeaseId, manifest: &[u8]) -> Vec<u8> {
-        let nonce = ChaCha20Poly1305::generate_nonce(&mut OsRng);
+        let nonce = Nonce::generate();
         let payload = Payload { msg: manifest, aad: &self.context(lease) };
         let sealed = self.cipher.encrypt(&nonce, payload).expect("a manifest is far below 256 GiB");
         [&[VERSION], nonce.as_slice(), &sealed].concat()
@@ -103,12 +103,12 @@ impl Vault {
     /// [`VaultError`].
     pub fn open(&self, lease: LeaseId, sealed: &[u8]) -> Result<Vec<u8>, VaultError> {
         let (version, rest) = sealed.split_first().ok_or(VaultError::Format)?;
-        if *version != VERSION || rest.len() < NONCE_BYTES {
+        if *version != VERSION {
             return Err(VaultError::Format);
         }
-        let (nonce, sealed) = rest.split_at(NONCE_BYTES);
+        let (nonce, sealed) = rest.split_first_chunk::<NONCE_BYTES>().ok_or(VaultError::Format)?;
         let payload = Payload { msg: sealed, aad: &self.context(lease) };
-        self.cipher.decrypt(Nonce::from_slice(nonce), payload).map_err(|_| VaultError::Refused)
+        self.cipher.decrypt(nonce.into(), payload).map_err(|_| VaultError::Refused)
     }
 
     /// A keyed hash of `data` for labels: anyone on the node can read them, and a plain hash would allow to guess

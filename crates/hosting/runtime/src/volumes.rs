@@ -71,7 +71,6 @@ impl PersistentVolume {
     }
 
     /// Makes its part of a snapshot an archive of its own, with this top folder.
-    #[must_use]
     pub fn archive_below(&self, top: impl Into<PathBuf>, part: ByteStream) -> ByteStream {
         let max_bytes = (u64::from(self.volume.size_mib) << 20) * MAX_ARCHIVE_MULTIPLE;
         shell_copy::at_most(with_end(moved(part, self.folder().into(), top.into())), max_bytes)

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use rand::Rng as _;
+use rand::RngExt as _;
 
 const INITIAL_DELAY: Duration = Duration::from_millis(100);
 /// Short enough that a light node reconnects within five seconds after its network returns.

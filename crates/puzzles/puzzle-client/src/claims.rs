@@ -84,7 +84,7 @@ pub fn parts_to_verify(parts: &[(Size, Done)]) -> BTreeMap<usize, bool> {
 }
 
 fn digest(proof: &str) -> String {
-    format!("{:x}", Sha256::digest(proof))
+    hex::encode(Sha256::digest(proof))
 }
 
 fn to_json(value: &impl Serialize) -> String {

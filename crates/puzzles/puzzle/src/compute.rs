@@ -61,8 +61,8 @@ impl Compute {
         a.fill_with(&mut between_0_and_1);
         b.fill_with(&mut between_0_and_1);
         product.fill(0.0);
-        for (row, out) in a.chunks_exact(N).zip(product.chunks_exact_mut(N)) {
-            for (factor, line) in row.iter().zip(b.chunks_exact(N)) {
+        for (row, out) in a.as_chunks::<N>().0.iter().zip(product.as_chunks_mut::<N>().0) {
+            for (factor, line) in row.iter().zip(b.as_chunks::<N>().0) {
                 out.iter_mut().zip(line).for_each(|(sum, value)| *sum += factor * value);
             }
         }

@@ -97,7 +97,7 @@ impl Snapshots {
         if own.iter().any(|(stored, _)| *stored == next) {
             return Ok(());
         }
-        let encode = move || postcard::to_allocvec(&state).map(|bytes| BASE64.encode(bytes));
+        let encode = move || postcard::to_vec(&state).map(|bytes| BASE64.encode(bytes));
         let text = tokio::task::spawn_blocking(encode).await??;
         let bytes = text.len();
         let old = own.into_iter().skip(KEPT - 1).chain(foreign);

@@ -78,6 +78,7 @@ fn checksum(object: &Object) -> Option<Checksum> {
         checksum_sha1: sums.sha1,
         checksum_sha256: sums.sha256,
         checksum_type: Some(kind.to_owned().into()),
+        ..Checksum::default()
     })
 }
 

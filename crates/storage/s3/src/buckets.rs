@@ -35,9 +35,10 @@ pub(crate) async fn create(
     write.require(Condition::Absent(record.clone()));
     write.change(Change::Put(record, Object::empty(now())));
     match vault.write(write).await {
-        Ok(()) | Err(WriteError::Unmet(_)) => {
-            Ok(S3Response::new(CreateBucketOutput { location: Some(format!("/{}", input.bucket)) }))
-        }
+        Ok(()) | Err(WriteError::Unmet(_)) => Ok(S3Response::new(CreateBucketOutput {
+            location: Some(format!("/{}", input.bucket)),
+            bucket_arn: None,
+        })),
         Err(failure) => Err(not_written(failure)),
     }
 }
@@ -87,7 +88,7 @@ pub(crate) async fn list(vault: &Vault, request: S3Request<ListBucketsInput>) ->
     let buckets = page.entries.iter().map(|entry| Bucket {
         name: Some(bucket_of(&entry.name.to_string())),
         creation_date: Some(time(entry.modified)),
-        bucket_region: None,
+        ..Bucket::default()
     });
     Ok(S3Response::new(ListBucketsOutput {
         buckets: Some(buckets.collect()),

@@ -73,6 +73,7 @@ pub(crate) fn hasher(names: &[&str]) -> ChecksumHasher {
         crc64nvme: names.contains(&CRC64NVME).then(Default::default),
         sha1: names.contains(&SHA1).then(Default::default),
         sha256: names.contains(&SHA256).then(Default::default),
+        ..ChecksumHasher::default()
     }
 }
 

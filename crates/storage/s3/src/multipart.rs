@@ -113,6 +113,7 @@ pub(crate) async fn copy_part(
         checksum_sha256: sums.sha256,
         e_tag: Some(etag(&staged.object.etag)),
         last_modified: Some(time(staged.object.modified)),
+        ..CopyPartResult::default()
     };
     commit_part(vault, &request.extensions, upload, part_name, staged).await?;
     Ok(S3Response::new(UploadPartCopyOutput {
@@ -175,6 +176,7 @@ fn describe_part(name: &ObjectName, part: &Object) -> Part {
         last_modified: Some(time(part.modified)),
         part_number: name.key().rsplit('/').next().and_then(|number| number.parse().ok()),
         size: Some(part.size() as i64),
+        ..Part::default()
     }
 }
 

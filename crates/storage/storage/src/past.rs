@@ -162,7 +162,6 @@ impl PastVault {
     }
 
     /// As [`Vault::entries`].
-    #[must_use]
     pub fn entries(&self, prefix: &str) -> BoxStream<'_, Result<Entry>> {
         self.vault.entries(prefix)
     }

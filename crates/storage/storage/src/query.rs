@@ -141,7 +141,7 @@ async fn holds(database: &mut SqliteConnection, filter: &Filter, document: &str)
 #[cfg(test)]
 mod tests {
     use rand::seq::IndexedRandom as _;
-    use rand::{Rng as _, SeedableRng as _};
+    use rand::{RngExt as _, SeedableRng as _};
 
     use super::*;
 

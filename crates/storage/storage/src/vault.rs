@@ -209,7 +209,6 @@ impl Vault {
 
     /// The same objects as [`Vault::list_all`] gives, with only a thousand in memory at a time. An object that is
     /// added or removed meanwhile may or may not be among them.
-    #[must_use]
     pub fn entries(&self, prefix: &str) -> BoxStream<'_, Result<Entry>> {
         listing::entries(self.index(), prefix.to_owned())
     }
@@ -233,7 +232,6 @@ impl Vault {
 
     /// The bytes of a record that are in the range, also if its name gets another record meanwhile. Dropping the
     /// stream ends its requests.
-    #[must_use]
     pub fn read_object(
         self: &Arc<Self>,
         object: Object,

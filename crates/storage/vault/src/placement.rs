@@ -1,6 +1,6 @@
 //! Random choices by weight.
 
-use rand::Rng;
+use rand::{Rng, RngExt as _};
 
 /// Up to `count` different candidates. Each is chosen next with a chance in proportion to its weight; those without
 /// weight never are.

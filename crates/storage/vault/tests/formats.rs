@@ -10,8 +10,8 @@ use iono_time::DAY;
 use iono_vault::*;
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
+use rand::SeedableRng as _;
 use rand::rngs::StdRng;
-use rand::{RngCore as _, SeedableRng as _};
 
 const CHAIN_ID: u64 = 1;
 const USAGE_BOOK: Address = Address::repeat_byte(2);

@@ -10,7 +10,9 @@ const VERSION: u8 = 1;
 /// Returns the bytes of a record.
 #[must_use]
 pub fn encode(record: &impl Serialize) -> Vec<u8> {
-    postcard::to_extend(record, vec![VERSION]).expect("records have only types that Postcard writes")
+    let mut bytes = vec![VERSION];
+    postcard::to_extend(record, &mut bytes).expect("records have only types that Postcard writes");
+    bytes
 }
 
 /// Reads what [`encode`] wrote. Bytes after the end of the record are an error.
@@ -19,8 +21,6 @@ pub fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, FormatError> {
     if version != VERSION {
         return Err(FormatError::Version(version));
     }
-    match postcard::take_from_bytes(content) {
-        Ok((record, [])) => Ok(record),
-        _ => Err(FormatError::Invalid("a record is damaged, or has a kind that a later release added")),
-    }
+    postcard::from_bytes_exact(content)
+        .map_err(|_| FormatError::Invalid("a record is damaged, or has a kind that a later release added"))
 }

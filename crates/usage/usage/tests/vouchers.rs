@@ -10,7 +10,7 @@ use iono_client::{Client, PrivateKeySigner};
 use iono_testkit::Devnet;
 use iono_usage::{ChannelKey, FundSettings, Payment, UsageBook, fund_id};
 use rand::rngs::StdRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 
 const LIMIT: u64 = 20_000;
 /// The order of secp256k1.

@@ -187,7 +187,7 @@ impl<'a> Listing<'a> {
 
     fn add_implementation(&mut self, path: &str, own_type: &str, implementation: Implementation<'a>) {
         let mut writer = SignatureWriter::new(self.sources, implementation.module, Some(own_type.to_owned()));
-        if let Some((_, implemented, _)) = &implementation.block.trait_ {
+        if let Some((implemented, _)) = &implementation.block.trait_ {
             let name = writer.of_trait(implemented);
             // Users cannot see `From<Private>`.
             if writer.mentioned.iter().all(|definition| item::is_public(definition.item)) {

@@ -4,7 +4,7 @@
 use proc_macro2::Span;
 use quote::ToTokens;
 use syn::visit_mut::{self, VisitMut};
-use syn::{FnArg, GenericParam, Generics, Ident, Lifetime, ReturnType, Signature, Type};
+use syn::{FnArg, GenericParam, Generics, Ident, Lifetime, ReceiverKind, ReturnType, Signature, Type};
 
 use super::names::{Definition, Resolver};
 use super::sources::Sources;
@@ -64,10 +64,12 @@ impl<'a> SignatureWriter<'a> {
     fn of_input(&mut self, input: &FnArg) -> String {
         match input {
             FnArg::Typed(parameter) => self.of_type(&parameter.ty),
-            FnArg::Receiver(own) if own.colon_token.is_some() => format!("self: {}", self.of_type(&own.ty)),
-            FnArg::Receiver(own) if own.reference.is_none() => "self".to_owned(),
-            FnArg::Receiver(own) if own.mutability.is_some() => "&mut self".to_owned(),
-            FnArg::Receiver(_) => "&self".to_owned(),
+            FnArg::Receiver(own) => match &own.kind {
+                ReceiverKind::Typed(_, own_type) => format!("self: {}", self.of_type(own_type)),
+                ReceiverKind::Reference(_, _, Some(_)) => "&mut self".to_owned(),
+                ReceiverKind::Reference(..) => "&self".to_owned(),
+                _ => "self".to_owned(),
+            },
         }
     }
 }
@@ -99,9 +101,9 @@ impl VisitMut for SignatureWriter<'_> {
         }
     }
 
-    fn visit_bare_fn_arg_mut(&mut self, parameter: &mut syn::BareFnArg) {
+    fn visit_named_arg_mut(&mut self, parameter: &mut syn::NamedArg) {
         parameter.name = None;
-        visit_mut::visit_bare_fn_arg_mut(self, parameter);
+        visit_mut::visit_named_arg_mut(self, parameter);
     }
 }
 

@@ -7,7 +7,7 @@ use alloy::hex;
 use iono_e2e::functions::FunctionNetwork;
 use iono_e2e::{Iono, Network, ProviderPlan};
 use rand::rngs::StdRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::{TcpListener, TcpStream};

@@ -15,7 +15,7 @@ use iono_e2e::{Iono, Market, ProviderPlan, TestProvider};
 use iono_testkit::eventually;
 use rand::rngs::StdRng;
 use rand::seq::SliceRandom as _;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 use serde_json::Value;
 use tokio::process::{Child, Command};
 

@@ -8,7 +8,7 @@ use iono_e2e::market::TEST_TIMEOUT;
 use iono_e2e::workload::{Spec, Workload, local, output};
 use iono_primitives::LeaseState;
 use iono_testkit::eventually;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 
 const IDLE: &str = "trap exit TERM; sleep 86400 & wait";
 

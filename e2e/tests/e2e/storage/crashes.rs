@@ -18,7 +18,7 @@ use iono_e2e::storage::StorageNetwork;
 use iono_e2e::timeline::print;
 use rand::rngs::StdRng;
 use rand::seq::SliceRandom as _;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 
 use self::clients::{Clients, Objects};
 use self::cluster::Cluster;

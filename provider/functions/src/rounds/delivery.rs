@@ -165,7 +165,7 @@ impl Delivery {
         if new.is_empty() || !self.take_post_allowance() {
             return;
         }
-        let messages = postcard::to_allocvec(&new).expect("all lists have a length").into();
+        let messages = postcard::to_vec(&new).expect("all lists have a length").into();
         posted.extend(new);
 
         let post = IFunctionBook::postCall { id: self.version.function, call, messages };

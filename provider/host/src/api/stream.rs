@@ -62,7 +62,6 @@ pub async fn unfinished_lines(
 }
 
 /// Stored log lines of a lease that has ended.
-#[must_use]
 pub fn stored_logs(lines: Vec<runtime::LogLine>, query: &LogQuery) -> LogStream {
     let asked = |line: &runtime::LogLine| {
         query.service.as_ref().is_none_or(|service| line.service == *service)
@@ -88,7 +87,6 @@ pub fn stored_logs(lines: Vec<runtime::LogLine>, query: &LogQuery) -> LogStream 
 }
 
 /// Stored events of a lease that has ended.
-#[must_use]
 pub fn stored_events(events: Vec<runtime::Event>, query: &EventQuery) -> EventStream {
     let after = query.after.unwrap_or(0);
     let wanted = events.into_iter().filter(move |event| event.sequence > after || after == 0);
@@ -191,13 +189,11 @@ fn shell_output(output: ExecOutput) -> ShellOutput {
 }
 
 /// Converts a tar archive from the runtime for the tenant.
-#[must_use]
 pub fn outgoing(archive: runtime::ByteStream) -> ByteStream {
     archive.map_err(|error| api_error(&error)).boxed()
 }
 
 /// Converts a tar archive from the tenant for the runtime.
-#[must_use]
 pub fn incoming(archive: ByteStream) -> runtime::ByteStream {
     let pieces = archive.map(|piece: Result<Bytes, ApiError>| {
         piece.map_err(|error| RuntimeError::Refused(format!("the archive broke off: {error}")))

@@ -177,7 +177,7 @@ impl Challenges {
         own: &[(Option<String>, Puzzle)],
     ) -> Result<Vec<std::net::IpAddr>, Interruption> {
         let number = slot.assignment.slot;
-        if let Err(error) = container::remove_all(runtime, Some(number).filter(|_| !own.is_empty())).await {
+        if let Err(error) = container::remove_all(runtime, (!own.is_empty()).then_some(number)).await {
             tracing::warn!(%error, "containers of earlier challenges are not removed yet");
         }
         if own.is_empty() {

@@ -9,7 +9,7 @@ pub(super) fn table<const N: usize>(
     rows: impl IntoIterator<Item = [String; N]>,
 ) -> String {
     let mut table = Table::new();
-    table.load_preset(NOTHING).set_header(heading);
+    table.load_style(NOTHING).set_header(heading);
     for row in rows {
         table.add_row(row);
     }

@@ -78,11 +78,7 @@ impl Checkpoints {
 
     fn keep(&self, kept: Vec<Checkpoint>) -> anyhow::Result<()> {
         if kept != self.list() {
-            iono_files::replace(
-                &self.folder.join(LIST),
-                iono_files::OWNER_ONLY,
-                &postcard::to_allocvec(&kept)?,
-            )?;
+            iono_files::replace(&self.folder.join(LIST), iono_files::OWNER_ONLY, &postcard::to_vec(&kept)?)?;
             self.kept.lock().clone_from(&kept);
         }
         let is_kept = |name: &str| name == LIST || kept.iter().any(|checkpoint| checkpoint.file.hash == name);

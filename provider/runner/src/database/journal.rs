@@ -41,7 +41,7 @@ pub(super) fn commit(connection: &Connection, write: &Position, answer: &Answer)
     connection.execute("DELETE FROM _iono_writes WHERE count <= ?", [count - KEPT_WRITES])?;
     connection.execute(
         "INSERT INTO _iono_writes VALUES (?, ?, ?, ?)",
-        params![count, write.hash, write.block.cast_signed(), postcard::to_allocvec(answer)?],
+        params![count, write.hash, write.block.cast_signed(), postcard::to_vec(answer)?],
     )?;
     Ok(connection.execute_batch("COMMIT")?)
 }

@@ -145,3 +145,9 @@ async fn time_randomness_and_counters_belong_to_the_write() {
         assert_eq!(node.rows(&sql).await[0][0], value, "{sql}");
     }
 }
+
+/// Nodes of different releases serve one database, and must agree on the steps of each write and on each checkpoint.
+#[test]
+fn sqlite_is_the_one_that_released_nodes_run() {
+    assert_eq!(rusqlite::version(), "3.51.3");
+}

@@ -119,7 +119,7 @@ impl Rollout<'_> {
 
     /// Comes before each order. One that replaces a failed order is announced by itself, since that may have cost a fee.
     pub(super) async fn announce_order(&self) -> Result<()> {
-        if self.announced_orders.fetch_update(Relaxed, Relaxed, |left| left.checked_sub(1)).is_ok() {
+        if self.announced_orders.try_update(Relaxed, Relaxed, |left| left.checked_sub(1)).is_ok() {
             return Ok(());
         }
         let spending = Spending { orders: 1, ..Spending::default() };

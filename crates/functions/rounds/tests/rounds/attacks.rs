@@ -15,7 +15,7 @@ fn attack_1_commits_do_not_show_the_output() {
     group.is_lost = |message, _| message.body == Body::Close;
     group.settle();
     let sent: Vec<_> = (0..4).flat_map(|node| group.sent(node)).collect();
-    let seen = postcard::to_allocvec(&sent).unwrap();
+    let seen = postcard::to_vec(&sent).unwrap();
     let guess = answer(0x1234_5678);
     let commit = group.commit(1).unwrap();
     let key = group.setups[1].keys[1];

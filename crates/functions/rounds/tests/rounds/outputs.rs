@@ -6,7 +6,7 @@ use alloy::primitives::{Bytes, I256, U256};
 use alloy::sol_types::SolValue as _;
 use iono_rounds::{Answer, Deviation, Field, FieldType, Outcome, OutputTypes, Rules, Setup, Status};
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 
 use crate::group::{Group, set};
 use crate::keys::{RULES, answer, setups};

@@ -4,7 +4,7 @@ use alloy::primitives::{I256, U256, U512};
 use iono_rounds::{Action, Body, Deviation, Packet};
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom as _;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 
 use crate::bytes::feed;
 use crate::group::{Group, false_salt};
@@ -73,8 +73,7 @@ fn no_bytes_make_a_round_panic() {
         Action::Send(_, packet) | Action::Broadcast(packet) if from != 0 => Some(packet),
         _ => None,
     });
-    let packets: Vec<_> =
-        sent.chain([outcome]).map(|packet| postcard::to_allocvec(&packet).unwrap()).collect();
+    let packets: Vec<_> = sent.chain([outcome]).map(|packet| postcard::to_vec(&packet).unwrap()).collect();
     assert_eq!(feed(&packets.concat()), 2);
 
     let random = &mut SmallRng::seed_from_u64(3);

@@ -101,8 +101,8 @@ fn multiplying() -> Box<dyn FnMut() -> u64> {
     let mut c = vec![0.0; N * N];
     Box::new(move || {
         c.fill(0.0);
-        for (row, out) in a.chunks_exact(N).zip(c.chunks_exact_mut(N)) {
-            for (factor, line) in row.iter().zip(b.chunks_exact(N)) {
+        for (row, out) in a.as_chunks::<N>().0.iter().zip(c.as_chunks_mut::<N>().0) {
+            for (factor, line) in row.iter().zip(b.as_chunks::<N>().0) {
                 out.iter_mut().zip(line).for_each(|(sum, value)| *sum += factor * value);
             }
         }

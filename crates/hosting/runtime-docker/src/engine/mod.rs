@@ -11,17 +11,17 @@ use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
+use bollard::Docker;
 use bollard::errors::Error;
 use bollard::models::SystemInfo;
-use bollard::{API_DEFAULT_VERSION, Docker};
 use iono_runtime::RuntimeError;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
 use labels::Names;
 
-/// Seconds until an engine that does not answer counts as unreachable.
-const TIMEOUT_SECONDS: u64 = 60;
+/// An engine that does not answer within this time counts as unreachable.
+const TIMEOUT: Duration = Duration::from_secs(60);
 /// How long [`Engine::recent_info`] keeps an answer.
 const INFO_LIFETIME: Duration = Duration::from_secs(60);
 
@@ -62,10 +62,11 @@ impl Engine {
         if let Some(docker) = self.docker.get() {
             return Ok(docker);
         }
-        let path = self.socket.to_string_lossy();
-        let docker = Docker::connect_with_unix(&path, TIMEOUT_SECONDS, API_DEFAULT_VERSION)
+        // Such a client names no version of the API, so each engine uses its own. An engine refuses versions that are
+        // newer than itself, and recent engines also refuse old ones.
+        let docker = Docker::connect_with_host(&format!("unix://{}", self.socket.display()))
             .map_err(|error| RuntimeError::Unreachable(error.to_string()))?;
-        Ok(self.docker.get_or_init(|| docker))
+        Ok(self.docker.get_or_init(|| docker.with_timeout(TIMEOUT)))
     }
 
     /// The client for requests that take as long as a tenant's copy, or as its process needs to stop.
@@ -124,12 +125,12 @@ pub(crate) fn http_status(error: &Error) -> Option<u16> {
 }
 
 /// Treats a missing object as success.
-pub(crate) fn ignore_missing(result: Result<(), Error>) -> Result<(), RuntimeError> {
+pub(crate) fn ignore_missing<T>(result: Result<T, Error>) -> Result<(), RuntimeError> {
     match result {
         Err(error) if http_status(&error) == Some(404) => Ok(()),
         // "Already in progress" and "already stopped".
         Err(error) if matches!(http_status(&error), Some(304 | 409)) => Ok(()),
-        other => other.map_err(to_runtime_error),
+        other => other.map(drop).map_err(to_runtime_error),
     }
 }
 

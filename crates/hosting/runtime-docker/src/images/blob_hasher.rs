@@ -2,6 +2,7 @@
 
 use std::io::{self, Read};
 
+use digest_io::IoWrapper;
 use flate2::read::MultiGzDecoder;
 use iono_runtime::blobs::BlobDigest;
 use sha2::{Digest as _, Sha256};
@@ -13,13 +14,13 @@ pub(super) fn unpacked_digest(mut blob: impl Read, max_bytes: u64) -> io::Result
     let mut magic = Vec::new();
     blob.by_ref().take(GZIP_MAGIC.len() as u64).read_to_end(&mut magic)?;
     let mut whole = magic.as_slice().chain(blob).take(max_bytes);
-    let mut hasher = Sha256::new();
+    let mut hasher = IoWrapper(Sha256::new());
     if magic == GZIP_MAGIC {
         io::copy(&mut MultiGzDecoder::new(whole).take(max_bytes), &mut hasher)?;
     } else {
         io::copy(&mut whole, &mut hasher)?;
     }
-    Ok(BlobDigest(hasher.finalize().into()))
+    Ok(BlobDigest(hasher.0.finalize().into()))
 }
 
 #[cfg(test)]

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::io;
 
-use bollard::query_parameters::ListImagesOptionsBuilder;
+use bollard::query_parameters::{InspectImageOptions, ListImagesOptionsBuilder};
 use bytes::Bytes;
 use iono_image_registry::{Download, Source};
 use iono_runtime::blobs::{BlobDigest, blocking};
@@ -100,7 +100,10 @@ impl Images {
         let options = ListImagesOptionsBuilder::default().all(true).build();
         let mut on_engine = BTreeSet::new();
         for listed in docker.list_images(Some(options)).await.map_err(to_runtime_error)? {
-            let image = docker.inspect_image(&listed.id).await.map_err(to_runtime_error)?;
+            let image = docker
+                .inspect_image(&listed.id, None::<InspectImageOptions>)
+                .await
+                .map_err(to_runtime_error)?;
             on_engine.extend(with_configuration(&layers_of(&image), &listed.id));
         }
         self.claims.prune(&on_engine);

@@ -12,7 +12,7 @@ use iono_telemetry::fail_point;
 
 use super::{Leases, probe, spec};
 use crate::engine::labels::Container;
-use crate::engine::{http_status, ignore_missing, to_runtime_error};
+use crate::engine::{ignore_missing, to_runtime_error};
 use crate::events::ContainerHistory;
 use crate::images::Image;
 use crate::sandbox::is_gvisor;
@@ -196,12 +196,9 @@ impl Leases {
     }
 
     async fn start_process(&self, container: &Container) -> Result<(), RuntimeError> {
-        match self.engine.docker()?.start_container(&container.id, None::<StartContainerOptions>).await {
-            Ok(()) => {}
-            // It runs already.
-            Err(error) if http_status(&error) == Some(304) => {}
-            Err(error) => return Err(self.start_error(container, to_runtime_error(error))),
-        }
+        let started =
+            self.engine.docker()?.start_container(&container.id, None::<StartContainerOptions>).await;
+        started.map_err(|error| self.start_error(container, to_runtime_error(error)))?;
         fail_point("docker.after_start");
         Ok(())
     }

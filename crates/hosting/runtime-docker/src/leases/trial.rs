@@ -104,5 +104,5 @@ async fn start_and_remove(
     if let Err(error) = engine.remove_container(&id).await {
         tracing::warn!(id, %error, "a trial container was not removed");
     }
-    started.map_err(to_runtime_error)
+    started.map(drop).map_err(to_runtime_error)
 }

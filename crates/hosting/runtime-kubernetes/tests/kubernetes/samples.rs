@@ -74,7 +74,7 @@ fn created_by(set: &Object) -> Vec<Object> {
         "Job" => {
             let labels = pod["metadata"]["labels"].as_object_mut().unwrap();
             labels.insert("job-name".to_owned(), set.name.clone().into());
-            format!("{}-abcde", &set.name)
+            format!("{}-abcde", set.name)
         }
         _ => format!("{}-7f8c9d6b54-abcde", set.name),
     };

@@ -7,7 +7,7 @@ use iono_bidding::{Bidder, Conditions, LostBids, OpenOrder};
 use iono_bindings::BidWord;
 use iono_matching::{Bid, ScoringTerms, Weights};
 use iono_primitives::{OrderId, Rate, Region};
-use rand::Rng;
+use rand::{Rng, RngExt as _};
 
 /// The rate of the median host: $1 an hour.
 pub(crate) const MEDIAN_RATE: u128 = 1_000_000_000_000_000_000 / 3_600;

@@ -8,7 +8,7 @@ use iono_bidding::{AuctionResult, Audience, BiddingWindow, Conditions, LostBids,
 use iono_matching::{Bid, BidOutcome, BidTable, select};
 use iono_primitives::OrderId;
 use rand::rngs::StdRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 
 use crate::chain::Chain;
 use crate::host::{Host, Machine, Rule, TERMS};

@@ -9,7 +9,7 @@ use iono_bindings::{OrderWords, ProfileWord};
 use iono_matching::eligibility::{Ineligible, MachineKind, Standing, why_not};
 use iono_primitives::LightNodeId;
 use iono_primitives::attributes::VERIFIED_SHIFT;
-use rand::Rng;
+use rand::RngExt as _;
 use rand::rngs::StdRng;
 
 use crate::{replay, skewed};

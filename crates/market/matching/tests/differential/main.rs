@@ -10,7 +10,7 @@ use std::path::Path;
 use std::process::Command;
 
 use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt as _, SeedableRng};
 
 /// Foundry's index of compiled files.
 const INDEX: &str = "solidity-files-cache.json";

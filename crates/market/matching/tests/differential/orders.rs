@@ -5,7 +5,7 @@ use alloy::primitives::{B256, U256, keccak256};
 use iono_bindings::{BidWord, OrderWords};
 use iono_matching::{Bid, BidOutcome, BidTable, ScoringTerms, Weights, select};
 use iono_primitives::{OrderState, Rate, Region, order_flags};
-use rand::Rng;
+use rand::RngExt as _;
 use rand::rngs::StdRng;
 
 use crate::{replay, skewed};

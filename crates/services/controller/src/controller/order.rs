@@ -192,7 +192,7 @@ pub(super) async fn reaches_market(connection: &Connection) -> Result<bool> {
     let chain = connection.client.chain();
     let host = host_provider(connection).await?;
     let count = providers::count(chain).await?;
-    let drawn = (1..=count).choose_multiple(&mut rand::rng(), DRAWN_PROVIDERS);
+    let drawn = (1..=count).sample(&mut rand::rng(), DRAWN_PROVIDERS);
     let mut present = profiles(chain, &drawn).await?;
     let in_market = profile_flags::ACTIVE | profile_flags::STAKED;
     present.retain(|profile| profile.flags & in_market == in_market && Some(profile.id) != host);

@@ -3,7 +3,7 @@
 use iono_placement::{Capacity, NodeCapacity, place};
 use iono_primitives::{GpuModel, Group, Resources};
 use iono_puzzle::{Done, Pace, Size};
-use rand::Rng as _;
+use rand::RngExt as _;
 use rand::rngs::StdRng;
 
 /// Steps a second of a walk through memory of which a part is on a fast disk.

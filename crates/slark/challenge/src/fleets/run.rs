@@ -7,7 +7,7 @@ use alloy::primitives::U256;
 use iono_primitives::ProviderId;
 use iono_puzzle::{Done, MIN_SPEED, Size};
 use rand::rngs::StdRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 
 use super::machines::{Fleet, Lack, Machines};
 use crate::fixture::{Fixture, result};

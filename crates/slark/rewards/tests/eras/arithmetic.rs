@@ -9,7 +9,7 @@ use iono_rewards::tiers::Progress;
 use iono_rewards::{Budget, Class, EraRecords};
 use iono_testkit::{SlarkQuorum, events};
 use rand::rngs::StdRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 
 use crate::market::{market, rules};
 

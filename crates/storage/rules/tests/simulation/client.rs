@@ -17,7 +17,7 @@ use iono_storage_rules::money::limit::{self, Stored};
 use iono_storage_rules::undo::Upkeep;
 use iono_time::DAY;
 use iono_vault::{DATA_SHARDS, Head, MAX_PIECE_BYTES, Piece, RETENTION, SHARDS, Slice};
-use rand::Rng as _;
+use rand::RngExt as _;
 use rand::seq::SliceRandom as _;
 
 use self::commit::{ATTEMPTS, obtain_promises, restore_missing_copies, send, writable_providers};

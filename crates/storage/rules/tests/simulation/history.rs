@@ -6,7 +6,7 @@ use alloy::primitives::B256;
 use iono_storage_rules::undo::{needs_notices, notice_seconds};
 use iono_time::{DAY, HOUR};
 use iono_vault::{Price, UndoTime};
-use rand::Rng as _;
+use rand::RngExt as _;
 use rand::seq::{IndexedRandom as _, IteratorRandom as _};
 
 use crate::chain::{DOLLAR, NOTICE_SECONDS, START};

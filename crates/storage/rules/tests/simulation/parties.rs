@@ -5,7 +5,7 @@ use iono_storage_api::TokenUnits;
 use iono_storage_rules::money::limit::{self, MIN_AUTOMATIC_CENTS};
 use iono_storage_rules::money::outlook::{Cause, Creditor, danger};
 use iono_time::DAY;
-use rand::Rng as _;
+use rand::RngExt as _;
 
 use crate::checks::Tenures;
 use crate::client::Client;

@@ -9,7 +9,7 @@ use iono_time::{DAY, HOUR};
 use iono_vault::{DATA_SHARDS, Descriptor, Manager, Piece, Price, Prices, PublicKey, Slice, UndoTime};
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom as _;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 
 use crate::chain::{Chain, DOLLAR, START};
 use crate::holder::{Holder, State};

@@ -7,7 +7,7 @@ use iono_sharing::Header;
 use iono_sharing::archive::{END, Entry, unpack};
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom as _;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 use tar::EntryType;
 
 /// The head of an entry that passes no check of the library. A link leads to the folder above.

@@ -50,7 +50,7 @@ pub(super) fn unescape(text: &str) -> PathBuf {
 #[cfg(test)]
 mod tests {
     use rand::rngs::StdRng;
-    use rand::{Rng as _, SeedableRng as _};
+    use rand::{RngExt as _, SeedableRng as _};
 
     use super::*;
 

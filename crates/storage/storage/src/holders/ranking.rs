@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use rand::Rng;
+use rand::{Rng, RngExt as _};
 
 /// Free space beyond this gives no advantage, so a holder cannot draw all writes by claiming a huge disk.
 const MAX_COUNTED_FREE_BYTES: u64 = 10 << 40;

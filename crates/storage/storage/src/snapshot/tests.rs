@@ -5,7 +5,7 @@ use iono_client::PrivateKeySigner;
 use iono_storage_api::{Code, Refusal};
 use iono_vault::{Change, Commit, Extent, Move, Object, ObjectName, Part, Piece, Slice, VaultKeys, encode};
 use rand::rngs::StdRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 
 use super::*;
 use crate::commit::prepare::prepare;

@@ -5,7 +5,7 @@ use alloy::primitives::{Address, B256};
 use iono_client::PrivateKeySigner;
 use iono_vault::{Change, Commit, Extent, Part, Piece, Slice, VaultKeys};
 use rand::rngs::StdRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 
 use super::*;
 use crate::commit::prepare::prepare;

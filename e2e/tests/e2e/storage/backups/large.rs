@@ -10,7 +10,7 @@ use iono_e2e::Network;
 use iono_e2e::storage::StorageNetwork;
 use iono_time::DAY;
 use rand::rngs::StdRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 use serde_json::Value;
 
 use super::{DESCRIBE, MAKE_TREE, MIB, Scene};

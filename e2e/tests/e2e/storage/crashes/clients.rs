@@ -11,7 +11,7 @@ use iono_e2e::s3::S3Server;
 use iono_e2e::storage::{StorageNetwork, files_in};
 use iono_testkit::eventually;
 use rand::rngs::StdRng;
-use rand::{Rng as _, RngCore as _, SeedableRng as _};
+use rand::{Rng as _, RngExt as _, SeedableRng as _};
 use tokio::process::Command;
 use tokio::sync::watch;
 use tokio::task::JoinSet;

@@ -57,6 +57,7 @@ impl TermsChanges {
 
     /// The blocks that have the events of the present terms, the newest first. `ordered` are those in which the order
     /// may have been created.
+    #[expect(clippy::single_range_in_vec_init, reason = "the elements are ranges")]
     fn blocks(self, ordered: RangeInclusive<u64>) -> Vec<RangeInclusive<u64>> {
         match self {
             Self::AnyUntil(head) => vec![*ordered.start()..=head],
@@ -138,6 +139,7 @@ mod tests {
     use super::*;
 
     #[test]
+    #[expect(clippy::single_range_in_vec_init, reason = "the elements are ranges")]
     fn only_the_blocks_of_the_latest_changes_are_searched() {
         let latest = |spec, manifest| TermsChanges::Latest { spec, manifest };
         let cases = [

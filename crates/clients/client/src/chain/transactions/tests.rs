@@ -1,7 +1,7 @@
 //! The search by nonces, against a list of blocks.
 
 use rand::rngs::StdRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 
 use super::*;
 

@@ -4,6 +4,7 @@ use std::io::{self, Write};
 use std::sync::Arc;
 
 use bytes::Bytes;
+use digest_io::IoWrapper;
 use futures::future::{BoxFuture, Shared};
 use futures::stream::BoxStream;
 use futures::{FutureExt as _, StreamExt as _};
@@ -55,9 +56,9 @@ impl Blob {
 }
 
 fn hash(pack: &Pack) -> io::Result<Hashed> {
-    let mut hash = Tail { target: Sha256::new(), offset: 0, seen_bytes: 0 };
+    let mut hash = Tail { target: IoWrapper(Sha256::new()), offset: 0, seen_bytes: 0 };
     source::pack(&mut hash, pack, FolderHeaders::Stable, &Position::default())?;
-    Ok(Hashed { digest: BlobDigest(hash.target.finalize().into()), size: hash.seen_bytes })
+    Ok(Hashed { digest: BlobDigest(hash.target.0.finalize().into()), size: hash.seen_bytes })
 }
 
 /// Counts the bytes that it gets, and passes on those from `offset` on.

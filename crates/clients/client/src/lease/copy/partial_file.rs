@@ -8,6 +8,7 @@ use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _, PermissionsExt as
 use std::path::{Path, PathBuf};
 
 use alloy::primitives::{hex, keccak256};
+use digest_io::IoWrapper;
 use sha2::{Digest as _, Sha256};
 
 use super::transfer::{PIECE_BYTES, Position, content_id};
@@ -33,9 +34,9 @@ impl Prefix {
         let metadata = file.metadata().ok().filter(|metadata| metadata.len() >= RESUMABLE_BYTES)?;
         let content_id = content_id(&metadata);
         earlier.filter(|earlier| earlier.content_id == content_id).or_else(|| {
-            let mut hash = Sha256::new();
+            let mut hash = IoWrapper(Sha256::new());
             let bytes = io::copy(&mut io::BufReader::with_capacity(PIECE_BYTES, file), &mut hash).ok()?;
-            Some(Self { bytes, hash: hash.finalize().into(), content_id, is_partial })
+            Some(Self { bytes, hash: hash.0.finalize().into(), content_id, is_partial })
         })
     }
 

@@ -6,7 +6,7 @@ use alloy::primitives::{B256, keccak256};
 use iono_rounds::{
     Answer, Body, NodeSet, Outcome, Packet, Report, Reveal, Setup, Signatures, Signed, Status, quorum,
 };
-use rand::Rng as _;
+use rand::RngExt as _;
 use rand::rngs::SmallRng;
 
 use super::plan::VALUE;

@@ -5,7 +5,7 @@ use std::time::Duration;
 use iono_rounds::{Answer, Deviation, NodeSet, Rules, tolerated};
 use rand::rngs::SmallRng;
 use rand::seq::{IteratorRandom as _, SliceRandom as _};
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 
 use super::liar::{LIES, Lie};
 use crate::keys::{RULES, answer};
@@ -81,7 +81,7 @@ impl Plan {
         };
         let lies = |random: &mut SmallRng| {
             let count = random.random_range(1..=4);
-            LIES.into_iter().choose_multiple(random, count)
+            LIES.into_iter().sample(random, count)
         };
         let shared = random.random_bool(0.5).then(|| lies(&mut random));
         let liars = order[..count]

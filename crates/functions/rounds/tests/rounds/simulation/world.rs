@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use alloy::primitives::B256;
 use iono_rounds::{Action, Answer, Body, NodeSet, Packet, Report, Round, Setup, Signed};
-use rand::Rng as _;
+use rand::RngExt as _;
 use rand::rngs::SmallRng;
 
 use super::liar::{Liar, Lie};

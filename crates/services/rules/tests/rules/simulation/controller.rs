@@ -6,7 +6,7 @@ use iono_service_rules::{
     Action, ChainView, Claim, Decision, Eligibility, Funds, Health, KeyState, LastOrder, Lease, Memory,
     Observation, Phase, Placement, Provider, Replica, ReplicaId, Version, decide,
 };
-use rand::Rng as _;
+use rand::RngExt as _;
 use rand::seq::SliceRandom as _;
 
 use super::chain::{self, Call, Claimant, ORDER_DEPOSIT, Rental, RunId, Stage};

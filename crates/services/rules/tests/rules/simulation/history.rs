@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use iono_service_rules::{Memory, State, Status, Trial, Version};
 use iono_time::{DAY, HOUR, MINUTE};
-use rand::Rng as _;
+use rand::RngExt as _;
 use rand::seq::IndexedRandom as _;
 
 use super::chain::{Claimant, RunId};

@@ -14,7 +14,7 @@ use iono_service_rules::{Decision, State, Trial};
 use iono_time::{DAY, MINUTE};
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom as _;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 
 use super::chain::{Claimant, RunId};
 use super::controller::Controller;

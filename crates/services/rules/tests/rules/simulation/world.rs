@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use iono_service_rules::{
     Bidders, CloseReason, EndCause, Health, Problem, ProviderId, ReplicaId, Settings, State, Version,
 };
-use rand::Rng as _;
+use rand::RngExt as _;
 use rand::rngs::StdRng;
 
 use super::chain::{

@@ -2,7 +2,7 @@ use std::fs::File;
 use std::path::Path;
 
 use rand::rngs::StdRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 
 use super::*;
 

@@ -8,7 +8,7 @@ use iono_client::{Client, ErrorKind, PrivateKeySigner};
 use iono_rounds::{Signatures, sign};
 use iono_testkit::{Devnet, ProviderSetup};
 use rand::rngs::StdRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 
 use crate::budget::Spender;
 use crate::caller::MAX_ATTEMPTS;

@@ -2,7 +2,7 @@
 
 use iono_service_rules::{EndCause, Memory};
 use iono_time::{DAY, HOUR, MINUTE};
-use rand::Rng as _;
+use rand::RngExt as _;
 use rand::seq::{IndexedMutRandom as _, IndexedRandom as _};
 
 use super::setup::{AMPLE_MONEY, AMPLE_TRANSACTIONS, bad_image, good_image};

@@ -6,7 +6,7 @@ use iono_service_rules::{Memory, Problem, Settings, Times, Version};
 use iono_time::HOUR;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom as _;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 
 use super::{History, Plot};
 use crate::simulation::chain::{self, Chain, Key, MAX_HOURLY_PRICE};
