@@ -12,6 +12,9 @@ use zeroize::Zeroizing;
 
 use crate::home::Home;
 
+/// The extension of a former signer's secret begins with this.
+const FORMER_PREFIX: &str = "former-";
+
 /// The environment variable that holds the secret of a spending key.
 pub(crate) const SPENDING_KEY_VARIABLE: &str = "IONO_SPENDING_KEY";
 /// The environment variable that names a file with that secret.
@@ -206,15 +209,29 @@ pub(crate) fn saved_credential(home: &Home, key: &SpendingKey) -> Result<Option<
 /// Keeps the secret of a former signer under a name of its own, and returns that file.
 pub(crate) fn set_credential_aside(home: &Home, key: &SpendingKey) -> Result<PathBuf> {
     let path = home.spending_key_file(key);
-    let aside = path.with_extension(format!("former-{}", iono_time::unix_now()));
+    let mut names =
+        (iono_time::unix_now()..).map(|number| path.with_extension(format!("{FORMER_PREFIX}{number}")));
+    let aside = names.find(|name| !name.exists()).unwrap_or_default();
     std::fs::rename(&path, &aside)
         .or_fail(ErrorKind::Setup, format_args!("cannot rename {}", path.display()))?;
     Ok(aside)
 }
 
-pub(crate) fn delete_credential(home: &Home, key: &SpendingKey) -> Result<()> {
-    let path = home.spending_key_file(key);
-    std::fs::remove_file(&path).or_fail(ErrorKind::Setup, format_args!("cannot delete {}", path.display()))
+/// All secrets of a key on this machine with their files: the saved one, and those that were set aside.
+pub(crate) fn all_credentials(home: &Home, key: &SpendingKey) -> Result<Vec<(PathBuf, Credential)>> {
+    let saved = home.spending_key_file(key);
+    let entries = saved.parent().and_then(|folder| std::fs::read_dir(folder).ok());
+    let paths = entries.into_iter().flatten().flatten().map(|entry| entry.path());
+    let is_former = |path: &PathBuf| {
+        let extension = path.extension().unwrap_or_default().to_string_lossy();
+        path.file_stem() == saved.file_stem() && extension.starts_with(FORMER_PREFIX)
+    };
+    let own = paths.filter(|path| *path == saved || is_former(path));
+    own.map(|path| SPENDING_KEY.read_file(&path).map(|credential| (path, credential))).collect()
+}
+
+pub(crate) fn delete_credential(path: &Path) -> Result<()> {
+    std::fs::remove_file(path).or_fail(ErrorKind::Setup, format_args!("cannot delete {}", path.display()))
 }
 
 #[cfg(test)]

@@ -67,7 +67,7 @@ fn command_lines(text: &str) -> impl Iterator<Item = &str> {
 /// Replaces placeholders such as `ADDRESS` with a valid value.
 fn sample_value(word: &str) -> String {
     match word {
-        "ADDRESS" => format!("{:#x}", alloy::primitives::Address::ZERO),
+        "ADDRESS" | "YOUR_SAFE" => format!("{:#x}", alloy::primitives::Address::ZERO),
         "\"$id\"" => "0".repeat(24),
         "SNAPSHOT" => "notes/1".to_owned(),
         "TIME" => "1h".to_owned(),

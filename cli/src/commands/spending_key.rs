@@ -29,6 +29,7 @@ pub(super) async fn run(context: &Context, command: args::SpendingKey) -> Result
         args::SpendingKey::Set(args) if is_unsigned => unsigned::set(context, &args).await,
         args::SpendingKey::Deposit(args) if is_unsigned => unsigned::deposit(context, &args).await,
         args::SpendingKey::Revoke(args) if is_unsigned => unsigned::revoke(context, &args).await,
+        args::SpendingKey::Show { name: Some(name) } if is_unsigned => unsigned::show(context, &name).await,
         args::SpendingKey::Add(args) => add(context, &args).await,
         args::SpendingKey::Ls => view::list(context).await,
         args::SpendingKey::Show { name } => show(context, name.as_deref()).await,
@@ -106,8 +107,12 @@ async fn find(context: &Context, name: &str) -> Result<SpendingKey> {
 }
 
 async fn pay(client: &Client, key: &SpendingKey, payment: &Payment) -> Result<()> {
-    if !payment.deposit.is_zero() {
-        key.deposit(payment.deposit).await?;
+    if payment.deposit.is_zero() {
+        return client.send_gas_money(payment.signer, &payment.gas).await;
     }
-    client.send_gas_money(payment.signer, &payment.gas).await
+    key.deposit(payment.deposit).await?;
+    let sent = client.send_gas_money(payment.signer, &payment.gas).await;
+    sent.map_err(|error| {
+        error.hint("the deposit is made: repeat the command without its amount, or you pay it twice")
+    })
 }

@@ -11,7 +11,7 @@ use alloy::sol_types::SolCall as _;
 use iono_bindings::{AddressBook, IAccessManager, IERC20};
 use iono_testkit::{Anvil, Devnet, events, forge_environment, paths};
 use iono_time::DAY;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 use serde_json::{Value, json};
 
 use crate::person::{Person, Run, market, repository, run};

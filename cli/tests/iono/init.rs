@@ -123,6 +123,12 @@ async fn unknown_code_and_the_paymaster_are_shown_and_no_path_of_a_url_is() {
     assert!(!format!("{}{}{joined}", run.stdout, run.stderr).contains("secret"));
     let book = AddressBook::load(joined["address_book"].as_str().unwrap()).unwrap();
     assert_eq!(json!(book.paymaster), planned);
+    assert!(run.stderr.contains("does not know the paymaster"), "{}", run.stderr);
+
+    // A publisher cannot raise what its own paymaster may take.
+    network["addressBook"]["paymaster"]["maxCharge"] = 4_000_000.into();
+    let joined = user.json(&["init", &saved(&user, &network), "--rpc", &with_key]);
+    assert_eq!(joined["paymaster"]["maxCharge"], 50);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -4,6 +4,7 @@ use alloy::primitives::Address;
 use iono_bindings::account_abstraction::Paymaster;
 use iono_client::chain::redacted;
 use iono_client::token::Token;
+use iono_launch::paymaster::is_circles;
 use iono_launch::{CodeComparison, Holder, Inspection, Role};
 use serde::Serialize;
 use url::Url;
@@ -45,6 +46,15 @@ impl<'a> Trust<'a> {
                 "this iono does not know the code of {}. The market is of another release, or somebody has changed its \
                  contracts: ask its operator before you pay",
                 self.code.unknown.join(", ")
+            ));
+        }
+        let is_unknown =
+            |paymaster: &&Paymaster| paymaster.token.is_some() && !is_circles(self.chain_id, paymaster);
+        if let Some(paymaster) = self.paymaster.as_ref().filter(is_unknown) {
+            warnings.push(format!(
+                "this iono does not know the paymaster at {}. It sets its own price, and can take twice its limit from a key \
+                 without ether at each attempt to send",
+                paymaster.address
             ));
         }
         if self.roles.is_none() {

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use alloy::primitives::Address;
 use alloy::signers::local::PrivateKeySigner;
-use iono_client::spending_keys::{GasBalance, GasFunder, GasMoney, SpendingKey};
+use iono_client::spending_keys::{Credential, GasBalance, GasFunder, GasMoney, SpendingKey};
 use iono_client::{Client, Error, ErrorKind, Result};
 
 use crate::context::Context;
@@ -46,6 +46,15 @@ impl NewSigner {
         keys::save_credential(&context.home, key, &key.credential(*signer.clone())).map(Some)
     }
 
+    /// Takes the secret that an earlier command has saved for a batch. That batch may still be sent, so its signer must not
+    /// be replaced.
+    pub(super) fn or_saved(self, saved: Option<Credential>) -> Self {
+        match saved {
+            Some(saved) if matches!(self, Self::Made(_)) => Self::Made(Box::new(saved.signer().clone())),
+            _ => self,
+        }
+    }
+
     /// Makes it the signer of a key that exists, and gives it gas. Returns the file of its secret.
     pub(super) async fn replace_former(
         &self,
@@ -79,26 +88,53 @@ pub(super) fn set_former_secret_aside(context: &Context, key: &SpendingKey) -> R
     Ok(())
 }
 
-/// Takes back the money for gas of a former signer whose secret is on this machine, and then deletes that secret. A
-/// failure is only a warning, since the signer has lost its rights all the same.
+/// Takes back the money for gas of the former signers whose secrets are on this machine. A failure is only a warning, since
+/// they have lost their rights all the same.
 pub(super) async fn retire(context: &Context, key: &SpendingKey) -> GasMoney {
-    take_gas_back(context, key).await.unwrap_or_else(|error| {
-        context.output.warn(&format!("the former signer keeps its money for gas: {error}"));
-        GasMoney::default()
-    })
+    let mut returned = GasMoney::default();
+    // `--unsigned-for` is a dry run only of the owner. A signer's secret is here, so it sends by itself.
+    if context.global.dry_run && context.global.unsigned_for.is_none() {
+        return returned;
+    }
+    let warn =
+        |error: Error| context.output.warn(&format!("a former signer keeps its money for gas: {error}"));
+    for (file, credential) in former_credentials(context, key).await.map_err(warn).unwrap_or_default() {
+        returned += take_gas_back(context, key, &file, &credential).await.map_err(warn).unwrap_or_default();
+    }
+    returned
 }
 
-async fn take_gas_back(context: &Context, key: &SpendingKey) -> Result<GasMoney> {
-    // `--unsigned-for` is a dry run only of the owner. The signer's secret is here, so it sends by itself.
-    if context.global.dry_run && context.global.unsigned_for.is_none() {
-        return Ok(GasMoney::default());
+/// A signer that the key has never named is left out, since a batch that names it may be waiting.
+async fn former_credentials(context: &Context, key: &SpendingKey) -> Result<Vec<(PathBuf, Credential)>> {
+    let mut credentials = keys::all_credentials(&context.home, key)?;
+    if credentials.is_empty() {
+        return Ok(credentials);
     }
-    let Some(credential) = keys::saved_credential(&context.home, key)? else {
-        return Ok(GasMoney::default());
-    };
-    let signers_client = context.builder()?.dry_run(false).credential(&credential)?.connect().await?;
+    let named = key.past_delegates().await?;
+    let present = key.info().await?.signer;
+    credentials.retain(|(_, credential)| {
+        let signer = credential.signer().address();
+        named.contains(&signer) && Some(signer) != present
+    });
+    Ok(credentials)
+}
+
+/// The secret is deleted unless its signer still has tokens, which may be worth sending when gas is cheaper.
+async fn take_gas_back(
+    context: &Context,
+    key: &SpendingKey,
+    file: &Path,
+    credential: &Credential,
+) -> Result<GasMoney> {
+    let signers_client =
+        context.builder()?.dry_run(false).signer(credential.signer().clone()).connect().await?;
     let returned = signers_client.send_spare_gas_money(key.owner()).await?;
-    keys::delete_credential(&context.home, key)?;
+    let tokens = signers_client.balances().await?.tokens;
+    if tokens.iter().all(|held| held.balance.units.is_zero()) {
+        keys::delete_credential(file)?;
+    } else if file == context.home.spending_key_file(key) {
+        keys::set_credential_aside(&context.home, key)?;
+    }
     Ok(returned)
 }
 

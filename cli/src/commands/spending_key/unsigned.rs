@@ -6,9 +6,9 @@ use iono_client::spending_keys::{GasMoney, KeyBatch, SpendingKey};
 use iono_client::{Address, Result};
 use serde::Serialize;
 
-use super::find;
 use super::request::{Change, NewKey, Payment};
 use super::signer::{self, NewSigner};
+use super::{find, view};
 use crate::args::spending_key::{Add, Deposit, Revoke, Set};
 use crate::context::Context;
 use crate::keys;
@@ -32,25 +32,34 @@ pub(super) async fn add(context: &Context, args: &Add) -> Result<Report> {
     let client = context.client().await?;
     let mut new = NewKey::of(client, args).await?;
     let key = client.foresee_spending_key(&args.name, &new.token).await?;
-    // An earlier file for this key may still be sent, so its signer's secret must not be replaced.
-    if let (NewSigner::Made(_), Some(earlier)) = (&new.signer, keys::saved_credential(&context.home, &key)?) {
-        new.signer = NewSigner::Made(Box::new(earlier.signer().clone()));
-    }
+    new.signer = new.signer.or_saved(keys::saved_credential(&context.home, &key)?);
     let mut batch = KeyBatch::new(&key);
     batch.create(new.signer.address(), new.limits).await?;
     batch.deposit(new.deposit)?;
     batch.give_gas(new.signer.address(), &new.gas);
 
-    let secret_file = new.signer.save(context, &key)?;
+    let secret_file = save_unconfirmed(context, &key, &new.signer)?;
     let payment = Payment { deposit: new.deposit, signer: new.signer.address(), gas: new.gas };
     announce(context, &key, &payment);
-    context.output.note(if new.deposit.is_zero() {
-        "the number of its escrow account is certain only after the batch; `iono spending-key deposit` then corrects it"
-    } else {
-        "if anybody opens an escrow account before the batch is sent, it fails as a whole: then run this command again"
-    });
-    signer::explain_use(context, &key, secret_file.as_deref());
+    if !new.deposit.is_zero() {
+        context.output.note(
+            "if anybody opens an escrow account before the batch is sent, it fails as a whole: then run this command again",
+        );
+    }
+    let show = format!("iono spending-key show {} --unsigned-for {}", key.name(), key.owner());
+    context.output.note(&format!("after the batch, `{show}` tells what to hand over"));
     write(context, &key, batch, secret_file)
+}
+
+/// Completes the secret of a key that a batch has made, and shows the key.
+pub(super) async fn show(context: &Context, name: &str) -> Result<Report> {
+    let key = find(context, name).await?;
+    let secret_file = confirm_secret(context, &key)?;
+    let has_secret = context.home.spending_key_file(&key).exists();
+    if secret_file.is_some() || !has_secret {
+        signer::explain_use(context, &key, secret_file.as_deref());
+    }
+    view::report(context, &key, secret_file).await
 }
 
 pub(super) async fn set(context: &Context, args: &Set) -> Result<Report> {
@@ -62,10 +71,16 @@ pub(super) async fn set(context: &Context, args: &Set) -> Result<Report> {
         batch.set_limits(limits);
     }
     let Some(signer) = change.signer else { return write(context, &key, batch, None) };
+    let named = key.past_delegates().await?;
+    let saved = keys::saved_credential(&context.home, &key)?;
+    let waiting = saved.filter(|saved| !named.contains(&saved.signer().address()));
+    let signer = signer.or_saved(waiting.clone());
     let gas = signer.usual_gas(client, &client.gas_funder().await?).await?;
     batch.set_signer(signer.address());
     batch.give_gas(signer.address(), &gas);
-    signer::set_former_secret_aside(context, &key)?;
+    if waiting.is_none_or(|waiting| waiting.signer().address() != signer.address()) {
+        signer::set_former_secret_aside(context, &key)?;
+    }
     let secret_file = signer.save(context, &key)?;
     announce_gas(context, signer.address(), &gas);
     signer::explain_use(context, &key, secret_file.as_deref());
@@ -79,7 +94,7 @@ pub(super) async fn deposit(context: &Context, args: &Deposit) -> Result<Report>
     batch.deposit(payment.deposit)?;
     batch.give_gas(payment.signer, &payment.gas);
     announce(context, &key, &payment);
-    let secret_file = correct_secret(context, &key)?;
+    let secret_file = confirm_secret(context, &key)?;
     write(context, &key, batch, secret_file)
 }
 
@@ -97,15 +112,17 @@ pub(super) async fn revoke(context: &Context, args: &Revoke) -> Result<Report> {
     write(context, &key, batch, None)
 }
 
-/// The secret of a new key is written with the number that its escrow account is expected to get. Returns the file if that
-/// was wrong.
-fn correct_secret(context: &Context, key: &SpendingKey) -> Result<Option<PathBuf>> {
+/// The number of a new key's escrow account is certain only after its batch, so its secret is saved without it.
+fn save_unconfirmed(context: &Context, key: &SpendingKey, signer: &NewSigner) -> Result<Option<PathBuf>> {
+    let NewSigner::Made(secret) = signer else { return Ok(None) };
+    keys::save_credential(&context.home, key, &key.credential(*secret.clone()).unconfirmed()).map(Some)
+}
+
+/// Puts that number into the secret of a key that exists. Returns the file if it lacked the number.
+fn confirm_secret(context: &Context, key: &SpendingKey) -> Result<Option<PathBuf>> {
     let saved = keys::saved_credential(&context.home, key)?;
-    let Some(outdated) = saved.filter(|saved| saved.wallet() != key.wallet()) else { return Ok(None) };
-    context
-        .output
-        .warn("the key has got another escrow account than was expected, so its secret's file has changed");
-    keys::save_credential(&context.home, key, &key.credential(outdated.signer().clone())).map(Some)
+    let Some(unconfirmed) = saved.filter(|saved| saved.wallet() != key.wallet()) else { return Ok(None) };
+    keys::save_credential(&context.home, key, &key.credential(unconfirmed.signer().clone())).map(Some)
 }
 
 /// Those who sign see only addresses and numbers, and should know what to expect.

@@ -35,8 +35,8 @@ pub struct Paymaster {
 }
 
 impl Paymaster {
-    /// On Base that is enough for an order at a hundred times the lowest price of gas.
-    pub const DEFAULT_MAX_CHARGE: u32 = 5;
+    /// That is enough for an order at 5 gwei, with ether at 3,000 dollars.
+    pub const DEFAULT_MAX_CHARGE: u32 = 50;
 }
 
 fn default_max_charge() -> u32 {

@@ -30,6 +30,11 @@ impl Step {
         Self { name, doing: doing.into(), to, input: call.abi_encode().into(), function: C::SIGNATURE }
     }
 
+    /// Whether it only sets a value. Such a step does no harm twice, and a later one may set another value.
+    pub(crate) fn sets_a_value(&self) -> bool {
+        matches!(self.name, "approve" | "revoke_approval" | "set_signer" | "set_limits" | "set_renewal")
+    }
+
     pub(crate) fn places_order(&self) -> bool {
         matches!(self.name, "create_order" | "permit_and_create")
     }

@@ -249,7 +249,10 @@ impl Sender {
             return self.send_last(step).await;
         }
         let gas_limit = self.gas_limit(&step, &request).await?;
-        let sent = self.submit(&step, request.with_gas_limit(gas_limit)).await?;
+        // The account may be delegated, so it keeps its turn until the receipt.
+        let _journal = self.journal.lock().await;
+        let _nonce = self.lock(Shared::Nonce).await;
+        let sent = self.submit_in_turn(&step, request.with_gas_limit(gas_limit)).await?;
         self.wait_for_receipt(&step, sent).await
     }
 

@@ -62,7 +62,7 @@ pub async fn inspect(rpc: &[Url], published: &AddressBook) -> Result<Inspection>
     }
     chain.book = AddressBook {
         start_block: published.start_block,
-        paymaster: published.paymaster.clone(),
+        paymaster: published.paymaster.clone().map(with_bounded_charge),
         ..on_chain
     };
     chain.verify_start_block().await;
@@ -93,6 +93,11 @@ impl Inspection {
     fn enabled_token(&self, asset: Address) -> Option<&Token> {
         self.tokens.0.iter().find(|token| token.enabled && token.asset == asset)
     }
+}
+
+/// The publisher may own the paymaster, so only the user can raise the limit on what it takes.
+fn with_bounded_charge(paymaster: Paymaster) -> Paymaster {
+    Paymaster { max_charge: paymaster.max_charge.min(Paymaster::DEFAULT_MAX_CHARGE), ..paymaster }
 }
 
 fn refusal(why: impl std::fmt::Display) -> Error {

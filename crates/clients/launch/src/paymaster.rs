@@ -64,6 +64,12 @@ pub fn write_to_book(path: &Path, paymaster: Option<&Paymaster>) -> Result<()> {
     write_json(&file, &book)
 }
 
+/// Whether a paymaster is the one that Circle runs on this chain.
+#[must_use]
+pub fn is_circles(chain_id: u64, paymaster: &Paymaster) -> bool {
+    CIRCLE.contains(&(chain_id, paymaster.address))
+}
+
 fn circle_on(chain_id: u64) -> Result<Address> {
     let known = CIRCLE.iter().find(|(id, _)| *id == chain_id);
     known.map(|(_, address)| *address).ok_or_else(|| {

@@ -20,8 +20,6 @@ use crate::{Daemon, Devnet, TEST_TIMEOUT, free_port};
 pub const ETHER_PRICE: u128 = 2_000_000_000;
 /// `DevTokenPaymaster.sol`, as `tools/paymasters` writes it.
 const TOKEN_PAYMASTER: &str = include_str!("paymaster/token_paymaster.hex").trim_ascii();
-/// The dollars that an operation may advance. Gas is a hundred times dearer in tests than on Base.
-const MAX_CHARGE: u32 = 1_000;
 const BUNDLER_WEI: u128 = 1_000 * 10_u128.pow(18);
 const RECEIPT_TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -71,7 +69,7 @@ impl Bundler {
         let paymaster = Paymaster {
             address: contract.creation.address(),
             token,
-            max_charge: MAX_CHARGE,
+            max_charge: Paymaster::DEFAULT_MAX_CHARGE,
             bundlers: vec![setup.url()],
         };
         Ok(Self { process, setup, rpc_url, paymaster })

@@ -140,12 +140,20 @@ impl Plan {
             max_rate: self.max_rate,
             reserve_when_new: self.new_host_reserve,
             unattended_gas: Some(self.gas.usual()),
+            is_new: self.survey.running.is_none(),
         }
     }
 
     /// Fails if a host with this description and this money for gas could send nothing.
     pub fn require_way_to_send(&self, description: &Description, gas: &GasMoney) -> Result<()> {
-        bundlers::require_way_to_send(&self.client.chain().book, &description.network.book, gas)
+        let own_book = &self.client.chain().book;
+        if gas.wei.is_zero() && own_book.paymaster.is_some() && self.wanted.program.needs_ether() {
+            let why = "the host gets no ether, and its `iono` is too old to use a paymaster";
+            return Err(Error::new(ErrorKind::Usage, why).hint(
+                "nothing was paid; name a newer one with --host-image, or give the host ether with --gas",
+            ));
+        }
+        bundlers::require_way_to_send(own_book, &description.network.book, gas)
     }
 }
 

@@ -24,6 +24,8 @@ const AUTHORITY_FILES: [&str; 4] = [
     "/etc/ssl/cert.pem",
 ];
 const RELEASE: &str = env!("CARGO_PKG_VERSION");
+/// The first release whose controller can pay gas without ether.
+const FIRST_WITH_PAYMASTER: [u64; 3] = [0, 5, 0];
 const ADVICE: &str = "nothing was paid; name an image that has `iono` with --host-image";
 
 /// The image in which a host finds `iono`.
@@ -65,6 +67,15 @@ pub(crate) fn choose(
     }
     let is_outdated = |release: &String| numbers_of(release) < numbers_of(RELEASE);
     running.filter(|running| !(can_pack && running.packed_release.as_ref().is_some_and(is_outdated))).cloned()
+}
+
+impl Program {
+    /// Whether it is known to be of a release that cannot use a paymaster.
+    pub(crate) fn needs_ether(&self) -> bool {
+        self.packed_release
+            .as_ref()
+            .is_some_and(|release| numbers_of(release) < FIRST_WITH_PAYMASTER.to_vec())
+    }
 }
 
 fn numbers_of(release: &str) -> Vec<u64> {

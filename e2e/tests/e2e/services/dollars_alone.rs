@@ -144,6 +144,11 @@ async fn a_safe_signs_once_and_its_signer_rents() {
     assert_ne!(added["wallet"], outdated["wallet"]);
     tenant.execute(network).await.unwrap();
     let secret_file = text(&added, "/secret_file").unwrap();
+    // The number that was foreseen could be a stranger's, so the secret is of no use before the chain has confirmed it.
+    let early = computer(network, "early").await.with_variable("IONO_SPENDING_KEY_FILE", &secret_file);
+    let (_, refusal) = early.expect_failure(&["ps"]).await.unwrap();
+    assert!(refusal.contains("before the key existed"), "{refusal}");
+    assert_eq!(tenant.write(&["show", "ci"]).await["secret_file"], added["secret_file"]);
     let lease = rent_with(network, "pipeline", &secret_file).await;
     assert_eq!(tenant.safe.nonce(&network.devnet).await.unwrap(), 1);
     let shown = tenant.write(&["show", "ci"]).await;
@@ -169,8 +174,17 @@ async fn a_safe_signs_once_and_its_signer_rents() {
     let secret = std::fs::read_to_string(text(&filled, "/secret_file").unwrap()).unwrap();
     let credential: iono_client::spending_keys::Credential = secret.parse().unwrap();
     assert_eq!(filled["wallet"], credential.wallet());
-    assert_eq!(tenant.write(&["revoke", "nightly"]).await["steps"], json!(["set_signer", "withdraw"]));
+    // A thief's order would make a withdrawal fail, so none goes with the revocation of an idle key either.
+    assert_eq!(tenant.write(&["revoke", "nightly"]).await["steps"], json!(["set_signer"]));
     tenant.execute(network).await.unwrap();
+
+    // While the batch for a new signer waits, no other command loses that signer's secret.
+    let renewed = tenant.write(&["set", "nightly", "--new-signer"]).await;
+    let secret_file = text(&renewed, "/secret_file").unwrap();
+    let secret = std::fs::read_to_string(&secret_file).unwrap();
+    tenant.write(&["revoke", "nightly"]).await;
+    tenant.write(&["set", "nightly", "--new-signer"]).await;
+    assert_eq!(std::fs::read_to_string(&secret_file).unwrap(), secret);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -294,8 +294,10 @@ pub(crate) async fn deposit_into(
     amount: U256,
     sent: &mut Vec<StepReceipt>,
 ) -> Result<()> {
-    let (escrow, id, wallet) = (chain.book.escrow, U256::from(token.id), U256::from(wallet));
-    let doing = format!("deposit {}", token.show(amount));
+    let doing = format!("deposit {} into escrow account {wallet}", token.show(amount));
+    let escrow = chain.book.escrow;
+    let id = U256::from(token.id);
+    let wallet = U256::from(wallet);
     let permit = allowance::permit_or_approve(chain, sender, token, escrow, amount, sent).await?;
     let step = if chain.book.has_market_lens() {
         match permit {

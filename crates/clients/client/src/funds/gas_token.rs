@@ -2,7 +2,7 @@
 
 use alloy::primitives::{Address, U256};
 use iono_bindings::IERC20;
-use iono_chain::GasUse;
+use iono_chain::{GasCosts, GasUse};
 
 use crate::amount::Amount;
 use crate::client::Client;
@@ -28,16 +28,17 @@ impl Client {
     /// Sends all of the account's balance of that token but for a small rest, and returns that amount. It sends nothing if
     /// the amount is not worth the gas.
     pub async fn send_spare_gas_token(&self, to: Address) -> Result<Amount> {
-        let tariff = self.gas_tariff().await?;
-        let token = tariff.token.clone();
-        let costs = self.chain().gas_costs().await?;
-        let payment = GasPayment::Token(tariff);
-        let reserve =
-            payment.required(costs, TRANSFER_GAS_LIMIT).units * U256::from(TRANSFER_RESERVE_MULTIPLE);
+        let chain = self.chain();
+        let account = self.address().await?;
+        let token = self.gas_tariff().await?.token;
         let _funds = self.lock_funds().await;
-        let spare = token.balance(self.chain(), self.address().await?).await?.saturating_sub(reserve);
-        if spare <= payment.expected(costs, TRANSFER_GAS_LIMIT).units {
-            return Ok(token.amount(U256::ZERO));
+        let held = token.balance(chain, account).await?;
+        let spare = match GasPayment::of(chain, account).await? {
+            payment @ GasPayment::Token(_) => spare_of(held, &payment, chain.gas_costs().await?),
+            GasPayment::Ether | GasPayment::Sponsored => held,
+        };
+        if spare.is_zero() {
+            return Ok(token.amount(spare));
         }
         self.send(transfer(&token, to, spare)).await?;
         Ok(token.amount(spare))
@@ -51,6 +52,13 @@ impl Client {
             }
         }
     }
+}
+
+/// What an account can send of the token that also pays for the transfer. It is zero if that is not worth the gas.
+fn spare_of(held: U256, payment: &GasPayment, costs: GasCosts) -> U256 {
+    let reserve = payment.required(costs, TRANSFER_GAS_LIMIT).units * U256::from(TRANSFER_RESERVE_MULTIPLE);
+    let spare = held.saturating_sub(reserve);
+    if spare > payment.expected(costs, TRANSFER_GAS_LIMIT).units { spare } else { U256::ZERO }
 }
 
 fn transfer(token: &Token, to: Address, amount: U256) -> Step {

@@ -83,8 +83,14 @@ impl Bundlers {
         let http = builder.build().or_fail(ErrorKind::Failed, "cannot make an HTTP client")?;
         let mut bundlers: Vec<Bundler> =
             urls.into_iter().map(|url| Bundler { http: http.clone(), url }).collect();
-        bundlers.sort_by_key(|bundler| Some(bundler.name().as_str()) != preferred);
+        let first = bundlers.iter().position(|bundler| Some(bundler.name().as_str()) == preferred);
+        bundlers.rotate_left(first.unwrap_or(0));
         Ok(Self(bundlers))
+    }
+
+    /// The name of the one that comes second; `None` if there is only one.
+    pub(super) fn runner_up(&self) -> Option<String> {
+        self.0.get(1).map(Bundler::name)
     }
 
     pub(super) fn iter(&self) -> impl Iterator<Item = &Bundler> {

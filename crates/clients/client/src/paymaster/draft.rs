@@ -151,10 +151,11 @@ impl Draft<'_> {
         let held = token.balance(self.chain, draft.sender).await?;
         let usual_cost = tariff.units_for(self.usual_cost_wei(costs));
         let max_charge = token.parse(&self.paymaster.max_charge.to_string())?;
-        self.check_advance(token, usual_cost, max_charge)?;
         // A bundler's estimate would fail without naming the cause. No operation advances less than its call's gas.
         let call_alone = GasUse { transactions: 1, gas: self.call_gas, new_slots: 0 };
-        if held < tariff.units_for(costs.expected_wei(call_alone)) {
+        let least_advance = tariff.units_for(costs.expected_wei(call_alone));
+        self.check_advance(token, least_advance, max_charge)?;
+        if held < least_advance {
             return Err(self.too_few_tokens(token, held, usual_cost));
         }
         let highest_cost = usual_cost.saturating_mul(U256::from(MAX_COST_MULTIPLE)).min(max_charge);

@@ -19,8 +19,8 @@ const REPETITION_SECONDS: u64 = DAY;
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Journal {
     operations: Vec<SignedOperation>,
-    /// The name of the bundler that has served last. It is asked first, so that one that hangs delays only one operation.
-    pub(super) last_bundler: Option<String>,
+    /// The name of the bundler that is asked first. So one that hangs, or whose operations are never mined, delays only one.
+    pub(super) preferred_bundler: Option<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -131,7 +131,7 @@ mod tests {
     fn journal() -> Journal {
         Journal {
             operations: vec![signed(1, 4, "order"), signed(2, 4, "close"), signed(3, 5, "order")],
-            last_bundler: None,
+            preferred_bundler: None,
         }
     }
 

@@ -9,10 +9,9 @@ use alloy::primitives::aliases::U192;
 use alloy::primitives::{Address, B256, U256};
 use alloy::providers::Provider as _;
 use alloy::rpc::types::Log;
-use alloy::sol_types::SolCall as _;
 use iono_bindings::account_abstraction::IEntryPoint::{self, UserOperationEvent};
 use iono_bindings::account_abstraction::{BundledOperation, ENTRY_POINT, Paymaster};
-use iono_bindings::{IERC20, errors};
+use iono_bindings::errors;
 use iono_chain::SealedReceipt;
 use iono_time::unix_now;
 use tokio::time::{Instant, sleep};
@@ -81,7 +80,11 @@ impl OperationSender<'_> {
             let operation = self.sign(paymaster, step, call_gas, (block, nonce)).await?;
             *offered = Some(Nonce::Operation(nonce));
 
-            let used = self.offer(&self.bundlers(paymaster)?, step, &operation, block).await?;
+            let bundlers = self.bundlers(paymaster)?;
+            let offer = self.offer(&bundlers, step, &operation, block).await;
+            // No bundler takes an operation that the first one has priced too low, so another one prices the next.
+            let used = offer
+                .inspect_err(|_| self.update(|journal| journal.preferred_bundler = bundlers.runner_up()))?;
             self.note_mined(nonce, &used.bundle);
             if used.operation == operation.hash(self.chain.book.chain_id) {
                 self.update(|journal| journal.forget_nonce(nonce));
@@ -119,22 +122,20 @@ impl OperationSender<'_> {
         };
         self.update(|journal| {
             journal.add(signed);
-            journal.last_bundler = Some(bundler);
+            journal.preferred_bundler = Some(bundler);
         });
         Ok(operation)
     }
 
     fn bundlers(&self, paymaster: &Paymaster) -> Result<Bundlers> {
-        Bundlers::of(paymaster, self.journal.last_bundler.as_deref())
+        Bundlers::of(paymaster, self.journal.preferred_bundler.as_deref())
     }
 
     /// What a repetition of the step is recognised by; `None` if it is not looked for.
     fn purpose_of<'s>(&self, step: &'s Step) -> Option<&'s str> {
-        let call = step.input.first_chunk::<4>().copied();
-        let is_approval = call == Some(IERC20::approveCall::SELECTOR);
         // Jobs and services place many orders, and find a late one by its record.
         let is_ignored_order = step.places_order() && !self.refuses_repeated_orders;
-        (!is_approval && !is_ignored_order).then_some(&step.doing)
+        (!step.sets_a_value() && !is_ignored_order).then_some(&step.doing)
     }
 
     /// A transaction that waits for cheaper gas may be this very step, and an operation would not replace it.

@@ -80,18 +80,15 @@ impl<'a> KeyBatch<'a> {
 
     /// Revokes the key, and returns what it holds to its owner.
     ///
-    /// A batch fails as a whole, and a withdrawal fails if the signer has spent anything since it was written. So a key
-    /// that is in use is only revoked, and a later batch empties it. Otherwise a thief could keep his rights by using them.
+    /// A batch fails as a whole, and a withdrawal fails if the signer has spent anything since it was written. So the first
+    /// batch only revokes, and a later one empties the key. Otherwise a thief could keep his rights by using them.
     pub async fn revoke(&mut self, closes_leases: bool) -> Result<()> {
         let state = self.key.info().await?;
-        let open = self.key.open_entries().await?;
         if state.signer.is_some() {
             self.set_signer(Address::ZERO);
-            let is_in_use = !state.used.is_zero() || !open.is_empty();
-            if is_in_use {
-                return Ok(());
-            }
+            return Ok(());
         }
+        let open = self.key.open_entries().await?;
         if closes_leases {
             open.iter().for_each(|(order, lease)| self.end(*order, lease.is_some()));
         }

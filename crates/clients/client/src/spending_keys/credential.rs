@@ -18,6 +18,9 @@ const PREFIX: &str = "iono-spending-key";
 /// Editors on Windows begin a file with it, and it stays when the file's content becomes a variable.
 const BYTE_ORDER_MARK: char = '\u{feff}';
 
+/// Wallets are numbered from one, so this marks a credential whose wallet is not known yet.
+const NO_WALLET: u64 = 0;
+
 /// The secret of a spending key's signer, with the market, the wallet and the token that it is for.
 #[derive(Clone)]
 pub struct Credential {
@@ -43,6 +46,13 @@ impl SpendingKey {
 }
 
 impl Credential {
+    /// The same secret without its wallet, so that nobody can rent with it yet. A key that is only foreseen may get another
+    /// wallet, and a stranger who gets this one could read the secrets of the signer's leases.
+    #[must_use]
+    pub fn unconfirmed(self) -> Self {
+        Self { wallet: NO_WALLET, ..self }
+    }
+
     /// The signer.
     pub fn signer(&self) -> &PrivateKeySigner {
         &self.signer
@@ -135,6 +145,13 @@ impl ClientBuilder {
     /// another market.
     pub fn credential(self, credential: &Credential) -> Result<Self> {
         credential.check_market(&self.book)?;
+        if credential.wallet() == NO_WALLET {
+            return Err(Error::new(
+                ErrorKind::Setup,
+                "the spending key's secret was copied before the key existed",
+            )
+            .hint("its owner completes the file with `iono spending-key show NAME --unsigned-for ADDRESS`"));
+        }
         let paying = self.wallet(credential.wallet()).token(credential.token().to_string());
         Ok(paying.signer(credential.signer().clone()))
     }
@@ -144,7 +161,7 @@ impl ClientBuilder {
 mod tests {
     use alloy::primitives::B256;
     use rand::rngs::StdRng;
-    use rand::{Rng as _, SeedableRng as _};
+    use rand::{RngExt as _, SeedableRng as _};
 
     use super::*;
 

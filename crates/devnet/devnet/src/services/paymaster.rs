@@ -26,7 +26,7 @@ pub(super) fn missing_on_machine() -> Vec<Missing> {
     let absent = needed.into_iter().filter(|name| programs::find(name).is_none());
     let missing = absent.map(|name| Missing {
         what: format!("`{name}`"),
-        remedy: "the paymaster's bundler needs it; install Node.js 20.10 or later (https://nodejs.org)"
+        remedy: "the paymaster's bundler needs it; install Node.js 26 or later (https://nodejs.org)"
             .to_owned(),
     });
     missing.collect()

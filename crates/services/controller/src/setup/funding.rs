@@ -94,7 +94,8 @@ impl Funding {
         let funder = funding.payer.client.gas_funder().await?;
         let funder = funder.after_deposit(&funding.payer.token, funding.deposit)?;
         funding.full_gas = funding.wanted_gas(&funder, &money.gas, host).await?;
-        funding.missing_gas = funding.lacking_gas(&funder, state.and_then(|state| state.signer)).await?;
+        let kept_signer = state.and_then(|state| state.signer).filter(|_| !host.is_new);
+        funding.missing_gas = funding.lacking_gas(&funder, kept_signer).await?;
         if funding.payments().is_some() {
             Box::pin(funding.count_in_dollars()).await?;
         }

@@ -23,6 +23,8 @@ pub struct HostNeeds {
     pub reserve_when_new: U256,
     /// The transactions that its controller should be able to pay for, with nobody beside it to add money.
     pub unattended_gas: Option<GasUse>,
+    /// Whether it is yet to be rented. It then gets a signer of its own, which has no money for gas.
+    pub is_new: bool,
 }
 
 /// Refuses a limit that pays for no order, and returns a warning if it may not pay for a replacement. A limit that the

@@ -11,6 +11,7 @@ use tokio::net::TcpListener;
 use tokio::sync::Notify;
 
 const SEND: &str = "eth_sendUserOperation";
+const FEES: &str = "pimlico_getUserOperationGasPrice";
 const ESTIMATE: &str = "eth_estimateUserOperationGas";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -23,6 +24,8 @@ pub(super) enum Behaviour {
     Dropping,
     /// Asks for far more gas than its work takes.
     Greedy,
+    /// Names fees that no other bundler takes, and drops the operation.
+    Stingy,
     /// Answers this many requests, and never the next one. If that has an operation, it keeps it.
     HangingAfter(usize),
     /// Delivers what it has kept just before the next operation.
@@ -116,7 +119,10 @@ async fn answer(
             keep();
             json!({ "error": { "code": -32_504, "message": "the paymaster is throttled" } })
         }
-        (Behaviour::Dropping, SEND) => {
+        (Behaviour::Stingy, FEES) => {
+            json!({ "result": { "standard": { "maxFeePerGas": "0x1", "maxPriorityFeePerGas": "0x1" } } })
+        }
+        (Behaviour::Dropping | Behaviour::Stingy, SEND) => {
             keep();
             json!({ "result": format!("0x{}", "ab".repeat(32)) })
         }

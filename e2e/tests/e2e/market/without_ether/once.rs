@@ -162,18 +162,33 @@ async fn a_failing_bundler_costs_nothing_twice_and_the_message_names_other_ways(
         }
     }
 
-    // A second bundler replaces one that is too dear.
+    // A second bundler replaces one that is too cheap, and one that is too dear.
     let before = scene.deposited().await;
-    scene.bundler.behave(Behaviour::Greedy);
     let real_url = scene.real_bundler.url();
     let with_both = [&withdraw[..], &["--bundler", &scene.bundler.url, "--bundler", &real_url]].concat();
+    scene.bundler.behave(Behaviour::Stingy);
+    scene.tenant.expect_failure(&[&with_both[..], &["--receipt-timeout", "2s"]].concat()).await.unwrap();
     scene.tenant.json(&with_both).await.unwrap();
-    assert_eq!(scene.deposited().await, before - 1);
+    scene.bundler.behave(Behaviour::Honest);
+    scene.tenant.json(&withdraw).await.unwrap();
+    scene.bundler.behave(Behaviour::Greedy);
+    scene.tenant.json(&with_both).await.unwrap();
+    assert_eq!(scene.deposited().await, before - 3);
+
+    // A late change of the signer does not pass for a revocation.
+    scene.bundler.behave(Behaviour::Honest);
+    scene.tenant.json(&["spending-key", "add", "ci", "--daily-limit", "1"]).await.unwrap();
+    scene.bundler.behave(Behaviour::Dropping);
+    let renew = ["spending-key", "set", "ci", "--new-signer", "--receipt-timeout", "2s"];
+    scene.tenant.expect_failure(&renew).await.unwrap();
+    scene.bundler.behave(Behaviour::Honest);
+    scene.bundler.deliver().await;
+    scene.tenant.json(&["spending-key", "revoke", "ci"]).await.unwrap();
 
     // The user sends ether, as the message says, and the dropped operation turns up afterwards.
     fail(Behaviour::Dropping, ErrorKind::Timeout, "in no block").await;
     network.anvil.fund(account, ETHER).await.unwrap();
     scene.tenant.json(&withdraw).await.unwrap();
     scene.bundler.deliver().await;
-    assert_eq!(scene.deposited().await, before - 2);
+    assert_eq!(scene.deposited().await, before - 4);
 }
