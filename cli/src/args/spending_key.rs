@@ -2,10 +2,9 @@
 
 use alloy::primitives::{Address, U256};
 use clap::{ArgGroup, Args, Subcommand};
+use iono_client::ETHER_DECIMALS;
 use iono_primitives::money::parse_decimal;
 use iono_primitives::{Rate, parse_address};
-
-pub(crate) const ETHER_DECIMALS: u8 = 18;
 
 /// Let CI or a colleague rent within a daily limit, without your key
 ///

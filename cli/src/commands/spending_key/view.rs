@@ -6,11 +6,10 @@ use alloy::consensus::constants::GWEI_TO_WEI;
 use alloy::primitives::{Address, U256};
 use iono_client::spending_keys::{GasBalance, GasTokens, LOW_GAS_LEASES, Limits, SpendingKey};
 use iono_client::spon::Spon;
-use iono_client::{Amount, Client, HourlyRate, Result};
+use iono_client::{Amount, Client, ETHER_DECIMALS, HourlyRate, Result};
 use iono_primitives::money::format_decimal;
 use serde::Serialize;
 
-use crate::args::spending_key::ETHER_DECIMALS;
 use crate::commands::text::{date, or_none};
 use crate::context::Context;
 use crate::output::{Report, format_pairs, table};

@@ -8,6 +8,9 @@ use iono_primitives::money::format_decimal;
 use schemars::JsonSchema;
 use serde::Serialize;
 
+/// Decimals of a whole ether, whose smallest unit is the wei.
+pub const ETHER_DECIMALS: u8 = 18;
+
 /// An exact amount of a token. It is displayed as `12.5 DUSD`, and is `"12.5"` in JSON.
 #[derive(Debug, Clone, PartialEq, Eq, JsonSchema)]
 #[schemars(with = "String")]
@@ -21,6 +24,11 @@ pub struct Amount {
 }
 
 impl Amount {
+    /// An amount of ether.
+    pub fn ether(wei: U256) -> Self {
+        Self { units: wei, decimals: ETHER_DECIMALS, symbol: "ether".to_owned() }
+    }
+
     /// In whole tokens, without the symbol.
     pub fn plain(&self) -> String {
         format_decimal(self.units, self.decimals)

@@ -31,7 +31,7 @@ pub use self::gas::LEASE_GAS;
 pub use self::gas_balance::{GasBalance, LOW_GAS_LEASES};
 pub use self::gas_funder::GasFunder;
 pub use self::gas_money::{GasMoney, GasTokens, describe_gas};
-pub use self::groups::{Group, group_id, group_name};
+pub use self::groups::{Group, HOST_GROUP_PREFIX, REPLICAS_GROUP_PREFIX, group_id, group_name};
 pub use self::limits::{KeyState, Limits};
 pub use self::money::{KeptFunds, WithdrawnAll};
 pub use self::refusal::KeyRefusal;

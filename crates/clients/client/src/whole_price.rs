@@ -13,14 +13,13 @@ use iono_primitives::money::{format_decimal, parse_decimal};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::amount::Amount;
+use crate::amount::{Amount, ETHER_DECIMALS};
 
 /// Dollars have as many decimals as the usual dollar tokens, so their amounts convert without rounding.
 const DOLLAR_DECIMALS: u8 = 6;
 const MICROS_PER_DOLLAR: u64 = 1_000_000;
 /// The market's prices are in 1e-8 dollars, so a millionth of a dollar is this many of their units.
 const PRICE_UNITS_PER_MICRO: u64 = 100;
-const ETHER_DECIMALS: u8 = 18;
 
 /// An amount of dollars. It is `"12.341"` in JSON. It is displayed as `$12.35`, or below a dollar as `$0.0342`, and is
 /// rounded up for that, so that no limit looks lower than it is.

@@ -1,13 +1,11 @@
 //! The groups in which a spending key lists a service's orders, and the claims that have a fixed meaning.
 
 use alloy::primitives::B256;
-use iono_client::spending_keys::{check_key_name, group_name};
+use iono_client::spending_keys::{HOST_GROUP_PREFIX, REPLICAS_GROUP_PREFIX, check_key_name, group_name};
 use iono_client::{Error, ErrorKind, Result};
 
-const REPLICAS_PREFIX: &str = "service:";
-const HOST_PREFIX: &str = "host:";
 /// A group's name has 32 bytes with its prefix.
-const MAX_NAME_BYTES: usize = B256::len_bytes() - REPLICAS_PREFIX.len();
+const MAX_NAME_BYTES: usize = B256::len_bytes() - REPLICAS_GROUP_PREFIX.len();
 
 /// The claim of a service after `iono service down`. Only `iono service up` replaces it.
 pub const ENDED: B256 = B256::repeat_byte(0xff);
@@ -27,17 +25,17 @@ pub fn check_name(name: &str) -> Result<()> {
 
 /// The group of a service's replicas. The name has to pass [`check_name`].
 pub fn replicas(name: &str) -> B256 {
-    padded(&format!("{REPLICAS_PREFIX}{name}"))
+    padded(&format!("{REPLICAS_GROUP_PREFIX}{name}"))
 }
 
 /// The group of the leases in which a service's controller runs. The name has to pass [`check_name`].
 pub fn host(name: &str) -> B256 {
-    padded(&format!("{HOST_PREFIX}{name}"))
+    padded(&format!("{HOST_GROUP_PREFIX}{name}"))
 }
 
 /// The name of the service whose replicas a group has.
 pub fn service_of(group: B256) -> Option<String> {
-    let name = group_name(group)?.strip_prefix(REPLICAS_PREFIX)?.to_owned();
+    let name = group_name(group)?.strip_prefix(REPLICAS_GROUP_PREFIX)?.to_owned();
     // A stolen key can claim a group of any name, and the name becomes a path.
     check_name(&name).is_ok().then_some(name)
 }

@@ -2,6 +2,7 @@
 
 use alloy::primitives::{Address, U256};
 use alloy::providers::Provider as _;
+use iono_client::ETHER_DECIMALS;
 use iono_e2e::cli::{number, text};
 use iono_e2e::functions::hello_wasm;
 use iono_e2e::jobs::{ended, run};
@@ -14,7 +15,6 @@ use serde_json::{Value, json};
 
 /// The test's market has no feed, so ether counts at the assumed price.
 const DOLLARS_PER_ETHER: f64 = 2_000.0;
-const ETHER_DECIMALS: u8 = 18;
 const CENT: f64 = 0.01;
 
 fn figure(document: &Value, pointer: &str) -> f64 {

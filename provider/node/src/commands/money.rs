@@ -7,6 +7,7 @@ use std::time::Duration;
 use alloy::primitives::U256;
 use anyhow::Result;
 use iono_chain::GasSpent;
+use iono_client::ETHER_DECIMALS;
 use iono_primitives::money::format_decimal;
 use iono_primitives::{LeaseState, TokenId};
 use serde::Serialize;
@@ -26,8 +27,6 @@ use iono_host::pricing::conversion::with_current_price;
 use iono_host::program::{output, sources};
 use iono_host::values::Dollars;
 use iono_lease_api::ProfitAndLoss;
-
-const ETHER_DECIMALS: u8 = 18;
 
 /// One token's earnings, after the market's fees.
 #[derive(Debug, Default, Serialize)]

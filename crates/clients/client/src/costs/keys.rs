@@ -10,10 +10,7 @@ use super::own_logs::Payer;
 use super::window::{MAX_TOPICS, Window};
 use crate::chain::filter;
 use crate::error::Result;
-use crate::spending_keys::{SpendingKey, group_name};
-
-/// A service lists its replicas, and the hosts of its controller, in groups that have its name after one of these.
-const SERVICE_GROUP_PREFIXES: [&str; 2] = ["service:", "host:"];
+use crate::spending_keys::{HOST_GROUP_PREFIX, REPLICAS_GROUP_PREFIX, SpendingKey, group_name};
 
 /// An account that signs for a spending key, or has done so.
 #[derive(Debug, Clone, Copy)]
@@ -53,7 +50,7 @@ pub(super) async fn label(keys: &[SpendingKey], ledger: &mut Ledger) -> Result<(
 }
 
 fn service_of(group_name: &str) -> Option<&str> {
-    SERVICE_GROUP_PREFIXES.iter().find_map(|prefix| group_name.strip_prefix(prefix))
+    group_name.strip_prefix(REPLICAS_GROUP_PREFIX).or_else(|| group_name.strip_prefix(HOST_GROUP_PREFIX))
 }
 
 /// The present and former signers of the owner's own keys, without the owner.

@@ -14,8 +14,6 @@ use crate::error::Result;
 use crate::token::{Token, Tokens};
 use crate::whole_price::{Dollars, EtherPrice, Gas};
 
-const ETHER_DECIMALS: u8 = 18;
-
 /// What rows are told apart by. Different tokens never share a row.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Grouping {
@@ -150,8 +148,8 @@ impl CostReport {
                 .iter()
                 .map(|(token, sums)| total(*token, sums, tokens))
                 .collect::<Result<_>>()?,
-            gas: ether(gas.wei),
-            signers_gas: ether(signers_wei),
+            gas: Amount::ether(gas.wei),
+            signers_gas: Amount::ether(signers_wei),
             gas_token: rates.gas_token.as_ref().map(|token| token.symbol.clone()),
             gas_in_token: gas_in_token(gas, rates),
             dollars: in_dollars(&by_token, gas, rates)?,
@@ -174,7 +172,7 @@ fn row(key: &RowKey<'_>, sums: &Sums, rates: &DollarRates) -> Result<CostRow> {
         usage: amount(sums.usage),
         fees: amount(sums.fees),
         total: amount(total_units),
-        gas: ether(sums.gas.wei),
+        gas: Amount::ether(sums.gas.wei),
         gas_in_token: gas_in_token(sums.gas, rates),
         gas_dollars,
         total_dollars: token.map(|token| worth(token, total_units)).unwrap_or_default() + gas_dollars,
@@ -210,8 +208,4 @@ fn worth(token: &Token, units: U256) -> Dollars {
 
 fn gas_in_token(gas: Gas, rates: &DollarRates) -> Option<Amount> {
     rates.gas_token.as_ref().map(|token| token.amount(gas.token_units))
-}
-
-fn ether(wei: U256) -> Amount {
-    Amount { units: wei, decimals: ETHER_DECIMALS, symbol: "ether".to_owned() }
 }

@@ -9,7 +9,6 @@ use crate::chain::{CallContext as _, Chain};
 use crate::error::Result;
 use crate::token::{Token, Tokens, ether};
 
-const ETHER_DECIMALS: u8 = 18;
 const WEI_PER_ETHER: u64 = 1_000_000_000_000_000_000;
 const BASIS_POINTS: u32 = 10_000;
 /// What an operation uses beyond a transaction with the same call: the EntryPoint, the checks of the account and the
@@ -77,18 +76,18 @@ impl GasPayment {
     /// What transactions cost at the present price.
     pub fn expected(&self, costs: GasCosts, used: GasUse) -> Amount {
         match self {
-            Self::Ether => in_ether(costs.expected_wei(used)),
+            Self::Ether => Amount::ether(costs.expected_wei(used)),
             Self::Token(tariff) => tariff.amount_for(costs.expected_wei(as_operations(used, OPERATION_GAS))),
-            Self::Sponsored => in_ether(U256::ZERO),
+            Self::Sponsored => Amount::ether(U256::ZERO),
         }
     }
 
     /// What an account has to hold for them.
     pub fn required(&self, costs: GasCosts, used: GasUse) -> Amount {
         match self {
-            Self::Ether => in_ether(costs.required_wei(used)),
+            Self::Ether => Amount::ether(costs.required_wei(used)),
             Self::Token(tariff) => tariff.amount_for(required_wei_as_operations(costs, used)),
-            Self::Sponsored => in_ether(U256::ZERO),
+            Self::Sponsored => Amount::ether(U256::ZERO),
         }
     }
 
@@ -96,7 +95,7 @@ impl GasPayment {
     pub async fn balance(&self, chain: &Chain, account: Address) -> Result<Amount> {
         match self {
             Self::Token(tariff) => Ok(tariff.token.amount(tariff.token.balance(chain, account).await?)),
-            Self::Ether | Self::Sponsored => Ok(in_ether(ether(chain, account).await?)),
+            Self::Ether | Self::Sponsored => Ok(Amount::ether(ether(chain, account).await?)),
         }
     }
 }
@@ -189,10 +188,6 @@ fn as_operations(calls: GasUse, gas_per_operation: u64) -> GasUse {
         gas: calls.gas.saturating_add(calls.transactions.saturating_mul(gas_per_operation)),
         new_slots: calls.new_slots,
     }
-}
-
-fn in_ether(wei: U256) -> Amount {
-    Amount { units: wei, decimals: ETHER_DECIMALS, symbol: "ether".to_owned() }
 }
 
 #[cfg(test)]

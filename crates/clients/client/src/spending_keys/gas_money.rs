@@ -8,13 +8,12 @@ use iono_primitives::money::format_decimal;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::amount::Amount;
+use crate::amount::{Amount, ETHER_DECIMALS};
 use crate::chain::Chain;
 use crate::error::{Error, ErrorKind, Result};
 use crate::paymaster::GasPayment;
 use crate::whole_price::Gas;
 
-const ETHER_DECIMALS: u8 = 18;
 /// People are shown this many digits of an amount of ether.
 const SHOWN_ETHER_DIGITS: usize = 4;
 

@@ -10,6 +10,11 @@ use crate::error::{Error, ErrorKind, Result};
 use crate::key_facts::GroupClaim;
 use crate::tx::{Step, StepReceipt};
 
+/// A service lists its replicas in the group that has its name after this prefix.
+pub const REPLICAS_GROUP_PREFIX: &str = "service:";
+/// A service lists the hosts of its controller in the group that has its name after this prefix.
+pub const HOST_GROUP_PREFIX: &str = "host:";
+
 /// The state of a group.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]

@@ -15,7 +15,6 @@ use iono_client::{Amount, Result};
 /// Each transaction takes a request, so only this many of the newest are counted.
 const MAX_TRANSACTIONS: usize = 1_000;
 const CONCURRENT_REQUESTS: usize = 16;
-const ETHER_DECIMALS: u8 = 18;
 
 pub(super) struct PaidGas {
     pub(super) ether: Amount,
@@ -43,7 +42,7 @@ pub(super) async fn paid_since(
     let paid: Vec<_> = stream::iter(reads).buffer_unordered(CONCURRENT_REQUESTS).try_collect().await?;
     let is_complete = all.len() <= MAX_TRANSACTIONS && paid.iter().all(Option::is_some);
     let units = paid.into_iter().flatten().sum();
-    Ok(PaidGas { ether: Amount { units, decimals: ETHER_DECIMALS, symbol: "ether".to_owned() }, is_complete })
+    Ok(PaidGas { ether: Amount::ether(units), is_complete })
 }
 
 /// The first block from `lowest` on that is not older than a time, or else the newest one.

@@ -4,7 +4,7 @@ use alloy::primitives::{Address, U256};
 use iono_client::chain::GasUse;
 use iono_client::spending_keys::{GasBalance, GasFunder, GasMoney, GasTokens, KeyState, Limits};
 use iono_client::whole_price::{Dollars, Gas};
-use iono_client::{Error, ErrorKind, Result};
+use iono_client::{ETHER_DECIMALS, Error, ErrorKind, Result};
 use iono_primitives::Rate;
 use iono_primitives::money::parse_decimal;
 use schemars::JsonSchema;
@@ -20,7 +20,6 @@ use crate::signers::{SignerSecret, Signers};
 
 /// Unless the owner names a deposit, it lasts for this many days at the daily limit.
 const DEPOSIT_DAYS: u64 = 3;
-const ETHER_DECIMALS: u8 = 18;
 /// What the owner sends for a new service, rounded up: the key, its claim, an approval, the deposit, the signer and its gas.
 const SETUP_GAS: GasUse = GasUse { transactions: 6, gas: 600_000, new_slots: 30 };
 
