@@ -229,7 +229,7 @@ impl Sender {
     }
 
     /// Sends an operation's only step with an amount of ether in wei, and waits for the receipt.
-    pub(crate) async fn send_with_ether(&self, step: Step, wei: U256) -> Result<StepReceipt> {
+    pub async fn send_with_ether(&self, step: Step, wei: U256) -> Result<StepReceipt> {
         let request = self.request(&step).with_value(wei);
         self.send_as_transaction(step, request).await
     }

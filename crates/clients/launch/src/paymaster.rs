@@ -15,7 +15,7 @@ use iono_client::{Error, ErrorContext as _, ErrorKind, Result, files};
 use serde_json::{Map, Value, json};
 use url::Url;
 
-use self::preflight::{checked_bundlers, has_code};
+use self::preflight::{checked_bundlers, has_code, max_charge_for};
 pub use self::sponsor::{ClosedSponsor, OpenSponsor, close_sponsor, open_sponsor};
 pub use self::steps::SponsorTerms;
 use crate::book_file::write_json;
@@ -47,7 +47,7 @@ pub async fn token_paymaster(chain: &Chain, address: Option<Address>, urls: &[Ur
         let why = format!("the paymaster takes {token}, which is no payment token of this market");
         return Err(Error::new(ErrorKind::Refused, why).hint("`iono admin token enable` adds a token"));
     }
-    Ok(Paymaster { address, token: Some(token), max_charge: Paymaster::DEFAULT_MAX_CHARGE, bundlers })
+    Ok(Paymaster { address, token: Some(token), max_charge: max_charge_for(chain, address), bundlers })
 }
 
 /// Replaces or removes the paymaster in an address book, and keeps keys of later releases.

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use alloy::primitives::{Address, U64};
 use alloy::providers::Provider as _;
-use iono_bindings::account_abstraction::{ACCOUNT_CODE, ENTRY_POINT};
+use iono_bindings::account_abstraction::{ACCOUNT_CODE, ENTRY_POINT, Paymaster};
 use iono_client::chain::{Chain, redacted};
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use serde::de::DeserializeOwned;
@@ -33,6 +33,12 @@ pub(super) async fn checked_bundlers(chain: &Chain, urls: &[Url]) -> Result<Vec<
 pub(super) async fn has_code(chain: &Chain, address: Address) -> Result<bool> {
     let code = chain.rpc.get_code_at(address).await;
     Ok(!code.or_fail(ErrorKind::Rpc, format_args!("cannot read the code at {address}"))?.is_empty())
+}
+
+/// The address book's limit stays for the same paymaster. Another one has not earned the trust that a raised limit means.
+pub(super) fn max_charge_for(chain: &Chain, paymaster: Address) -> u32 {
+    let named = chain.book.paymaster.as_ref().filter(|named| named.address == paymaster);
+    named.map_or(Paymaster::DEFAULT_MAX_CHARGE, |named| named.max_charge)
 }
 
 async fn check_bundler(url: &Url, chain_id: u64) -> Result<()> {

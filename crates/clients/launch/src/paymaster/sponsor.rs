@@ -1,28 +1,18 @@
 //! Opens and closes the sponsor that belongs to the client's key.
 
-use std::time::Duration;
-
 use alloy::primitives::{Address, U256};
-use alloy::providers::Provider as _;
-use alloy::rpc::types::TransactionRequest;
 use iono_bindings::account_abstraction::{ENTRY_POINT, Paymaster};
 use iono_bindings::sponsor::{Creation, ISponsorCaps, IStakeManager};
-use iono_chain::SealedReceipt;
 use iono_client::chain::{CallContext as _, Chain};
 use iono_client::token::ether;
-use iono_client::tx::{Plan, PlannedStep, Step, StepReceipt};
-use iono_client::{Client, Error, ErrorContext as _, ErrorKind, Result};
-use iono_time::Backoff;
+use iono_client::tx::{Plan, PlannedStep, StepReceipt};
+use iono_client::{Client, ETHER_DECIMALS, Error, ErrorKind, Result};
 use serde::Serialize;
 use url::Url;
 
-use super::preflight::{checked_bundlers, has_code};
+use super::preflight::{checked_bundlers, has_code, max_charge_for};
 use super::steps::{self, PaidStep, SponsorState, SponsorTerms};
 use crate::units::show_decimal;
-
-const ETHER_DECIMALS: u8 = 18;
-/// Five minutes in all.
-const RECEIPT_POLLS: Backoff = Backoff::constant(Duration::from_millis(500)).attempts(600);
 
 /// A sponsor that pays.
 #[derive(Debug, Serialize)]
@@ -53,7 +43,8 @@ pub async fn open_sponsor(client: &Client, terms: &SponsorTerms, urls: &[Url]) -
     let steps = steps::to_open(&sponsor, &state, terms);
     require_ether(client, &steps).await?;
     let transactions = send(client, steps).await?;
-    let paymaster = Paymaster { address, token: None, max_charge: Paymaster::DEFAULT_MAX_CHARGE, bundlers };
+    let max_charge = max_charge_for(client.chain(), address);
+    let paymaster = Paymaster { address, token: None, max_charge, bundlers };
     Ok(OpenSponsor { paymaster, transactions })
 }
 
@@ -100,7 +91,8 @@ async fn require_ether(client: &Client, steps: &[PaidStep]) -> Result<()> {
     if needed.is_zero() || held > needed {
         return Ok(());
     }
-    let (needed, held) = (show_decimal(needed, ETHER_DECIMALS), show_decimal(held, ETHER_DECIMALS));
+    let needed = show_decimal(needed, ETHER_DECIMALS);
+    let held = show_decimal(held, ETHER_DECIMALS);
     let why = format!("the sponsor's stake and deposit lack {needed} ether, and {owner} has {held}");
     Err(Error::new(ErrorKind::Funds, why)
         .hint("send that account ether for them and for gas, or lower --deposit"))
@@ -112,39 +104,14 @@ async fn send(client: &Client, steps: Vec<PaidStep>) -> Result<Vec<StepReceipt>>
     }
     let mut receipts = Vec::new();
     for PaidStep { step, wei } in steps {
-        let receipt = if wei.is_zero() { client.send(step).await? } else { pay(client, &step, wei).await? };
+        let receipt = if wei.is_zero() {
+            client.send(step).await?
+        } else {
+            client.sender().await?.send_with_ether(step, wei).await?
+        };
         receipts.push(receipt);
     }
     Ok(receipts)
-}
-
-/// Sends a call that carries ether, which the client's own steps never do.
-async fn pay(client: &Client, step: &Step, wei: U256) -> Result<StepReceipt> {
-    let chain = client.chain();
-    let sender = client.sender().await?;
-    let failure = format!("cannot {}", step.doing);
-    let request = TransactionRequest::default().from(sender.address()).to(step.to);
-    let request = request.input(step.input.clone().into()).value(wei);
-    let estimate = chain.rpc.estimate_gas(request.clone()).await.or_fail(ErrorKind::Refused, &failure)?;
-    let request = request.gas_limit(iono_chain::gas_limit(estimate, estimate / 2));
-    let hash = sender.account().send(chain, step, request).await?.hash;
-
-    let mut polls = RECEIPT_POLLS.start();
-    loop {
-        // A failed poll does not mean a failed transaction.
-        if let Ok(Some(receipt)) = SealedReceipt::read(&chain.rpc, hash).await {
-            if !receipt.status() {
-                return Err(Error::new(ErrorKind::Refused, format!("{failure}: {hash} has reverted")));
-            }
-            let block = receipt.block_number.unwrap_or_default();
-            let logs = receipt.logs().to_vec();
-            return Ok(StepReceipt { step: step.name, hash, block, gas: receipt.gas_used, logs });
-        }
-        if !polls.wait().await {
-            return Err(Error::new(ErrorKind::Timeout, format!("{failure}: {hash} is in no block yet"))
-                .hint("run the command again once it is; it then sends only what is missing"));
-        }
-    }
 }
 
 /// The sender's own dry run would end at the first step.
