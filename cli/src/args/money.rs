@@ -99,6 +99,7 @@ pub(crate) struct Costs {
 pub(crate) enum CostColumn {
     Day,
     Service,
+    Kind,
     Name,
 }
 

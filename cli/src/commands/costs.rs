@@ -20,14 +20,20 @@ pub(crate) async fn run(context: &Context, args: &money::Costs) -> Result<Report
         None if args.all => Since::Launch,
         None => Since::LastDays(DEFAULT_DAYS),
     };
+    let names_service = args.by.contains(&CostColumn::Service);
+    // Programs rely on the values of `service`, whereas people are better served by the finer kind.
+    let is_table = !args.csv && !context.output.json;
+    let by_kind = args.by.contains(&CostColumn::Kind) || (names_service && is_table);
     let grouping = Grouping {
         by_day: args.by.contains(&CostColumn::Day),
-        by_service: args.by.contains(&CostColumn::Service),
+        by_service: names_service && !is_table,
         by_name: args.by.contains(&CostColumn::Name),
     };
     let client = context.client().await?;
-    #[cfg_attr(not(feature = "jobs"), expect(unused_mut, reason = "only jobs and vaults get names here"))]
     let mut costs = client.costs(since, args.until).await?;
+    if by_kind {
+        costs.group_by_kind();
+    }
     #[cfg(feature = "jobs")]
     context.home.jobs().name_costs(client, &mut costs).await?;
     #[cfg(feature = "storage")]
@@ -38,7 +44,7 @@ pub(crate) async fn run(context: &Context, args: &money::Costs) -> Result<Report
     for gap in &report.gaps {
         context.output.warn(&gap.to_string());
     }
-    let text = if args.csv { report.to_csv() } else { format_report(&report, grouping) };
+    let text = if args.csv { report.to_csv() } else { format_report(&report, grouping, by_kind) };
     Ok(Report::new(&report, text))
 }
 
@@ -58,7 +64,7 @@ pub(crate) async fn name_vaults(context: &Context, costs: &mut iono_client::cost
     }
 }
 
-fn format_report(report: &CostReport, grouping: Grouping) -> String {
+fn format_report(report: &CostReport, grouping: Grouping, by_kind: bool) -> String {
     let period = match report.since {
         Some(since) => format!("from {since} to {}", report.until),
         None => format!("until {}", report.until),
@@ -68,7 +74,7 @@ fn format_report(report: &CostReport, grouping: Grouping) -> String {
     }
     let mut head = Vec::new();
     head.extend(grouping.by_day.then_some("DAY"));
-    head.extend(grouping.by_service.then_some("SERVICE"));
+    head.extend(by_kind.then_some("SERVICE"));
     head.extend(grouping.by_name.then_some("NAME"));
     head.extend(["USAGE", "FEES", "GAS", "TOTAL"]);
     let rows = table(&head, report.rows.iter().map(|row| cells(row, grouping)));
@@ -94,7 +100,7 @@ fn describe_gas(report: &CostReport) -> String {
 fn cells(row: &CostRow, grouping: Grouping) -> Vec<String> {
     let mut cells = Vec::new();
     cells.extend(grouping.by_day.then(|| or_dash(row.day.as_ref())));
-    cells.extend(row.service.map(|service| service.to_string()));
+    cells.extend(row.kind.map(|kind| kind.to_string()));
     cells.extend(grouping.by_name.then(|| or_dash(row.name.as_ref())));
     cells.push(or_dash(row.usage.as_ref()));
     cells.push(or_dash(row.fees.as_ref()));

@@ -266,6 +266,7 @@ async fn a_year_adds_up_behind_a_limited_rpc() {
     assert!(dollars(&rows[100]["total"]).abs_diff(U256::from(3_353_760)) <= U256::ONE, "{}", rows[100]);
     let csv = ann.run(&["costs", "--csv"]).stdout;
     assert_eq!(csv.matches(",lease,'=1+1,DUSD,").count(), 30, "{csv}");
+    assert!(csv.lines().next().unwrap().ends_with(",kind"), "{csv}");
     assert!(ann.fails(2, &["costs", "--since", "9999-01-01"]).contains("after its end"));
 
     let listed = ann.json(&["ps", "--all"]);
@@ -416,6 +417,7 @@ mod smoke {
         let rows = settled["rows"].as_array().unwrap();
         let services: Vec<_> = rows.iter().map(|row| row["service"].as_str().unwrap()).collect();
         assert_eq!(services, ["lease", "job", "storage", "vpn", "function", "account"]);
+        assert!(rows.iter().all(|row| row["kind"] == row["service"]), "{settled:#}");
         assert!(rows.iter().all(|row| row["gas"] != "0"), "{settled:#}");
         assert_eq!(rows[0]["total"], ann.json(&["ps", "--all"])[0]["cost"]);
         assert_eq!(rows[2]["total"], "1.234567");

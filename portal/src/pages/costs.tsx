@@ -54,7 +54,7 @@ function CostChart({ report, total: { token, total } }: { report: CostReport; to
   const days = daysOf(report);
   const rows = report.rows.filter((row) => row.token === token);
   const series = Object.entries(KINDS).flatMap(([kind, name]) => {
-    const ofKind = rows.filter((row) => row.service === kind);
+    const ofKind = rows.filter((row) => row.kind === kind);
     const byDay = new Map(ofKind.map((row) => [row.day, Number(row.total)]));
     return ofKind.length > 0 ? [{ name, values: days.map((day) => byDay.get(day) ?? 0) }] : [];
   });
@@ -81,7 +81,7 @@ function Gaps({ gaps }: { gaps: CostGap[] }) {
 
 /** The part of the overview. It is left out until the account has paid anything. */
 export function RecentCosts() {
-  const { data, failure } = useLoaded<CostReport>("costs?by=day,service", REFRESH_MS);
+  const { data, failure } = useLoaded<CostReport>("costs?by=day,kind", REFRESH_MS);
   if (!failure && !data?.totals.length) return null;
   return (
     <section aria-label="Spending">
@@ -118,8 +118,8 @@ export function CostsPage() {
 }
 
 function Period({ query }: { query: string }) {
-  const byDay = useLoaded<CostReport>(`costs?by=day,service&${query}`, REFRESH_MS);
-  const byName = useLoaded<CostReport>(`costs?by=service,name&${query}`, REFRESH_MS);
+  const byDay = useLoaded<CostReport>(`costs?by=day,kind&${query}`, REFRESH_MS);
+  const byName = useLoaded<CostReport>(`costs?by=kind,name&${query}`, REFRESH_MS);
   const failure = byDay.failure ?? byName.failure;
   const daily = byDay.data;
   const report = byName.data;
@@ -166,13 +166,13 @@ function CostTable({ report }: { report: CostReport }) {
   return (
     <>
       <Table label="Costs" head={["Name", "Total", "Kind", "Usage", "Fees", "Gas"]}>
-        {shown.map(({ name, service, token, total_dollars, usage, fees, gas_dollars }) => (
-          <tr key={`${service} ${name} ${token}`}>
+        {shown.map(({ name, kind, token, total_dollars, usage, fees, gas_dollars }) => (
+          <tr key={`${kind} ${name} ${token}`}>
             <th scope="row" class="name">
               {name ?? "–"}
             </th>
             <td>{dollars(Number(total_dollars))}</td>
-            <td>{service && KINDS[service]}</td>
+            <td>{kind && KINDS[kind]}</td>
             <td>{usage === null ? "–" : `${amount(usage)} ${token}`}</td>
             <td>{amount(fees ?? "–")}</td>
             <td>{dollars(Number(gas_dollars))}</td>

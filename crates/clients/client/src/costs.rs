@@ -45,6 +45,7 @@ pub enum Since {
 pub struct Costs {
     ledger: Ledger,
     rates: DollarRates,
+    by_kind: bool,
 }
 
 impl Client {
@@ -75,7 +76,7 @@ impl Client {
         let signers = Box::pin(keys::signers(&payer, &keys, &window)).await?;
         let purposes = gas::Purposes { window: &window, funds: &funds, keys: &keys, signers: &signers };
         Box::pin(gas::add(self, &payer, &purposes, &mut ledger)).await?;
-        Ok(Costs { ledger, rates: self.dollar_rates().await? })
+        Ok(Costs { ledger, rates: self.dollar_rates().await?, by_kind: false })
     }
 }
 
@@ -92,11 +93,16 @@ impl Costs {
 
     /// Whether a service has cost anything.
     pub fn has(&self, service: Service) -> bool {
-        self.ledger.entries().any(|entry| entry.label.service == service)
+        self.ledger.entries().any(|entry| entry.label.service == service || entry.coarse_service() == service)
+    }
+
+    /// Gives each [kind](CostRow::kind) rows of its own, beside what the [`Grouping`] tells apart.
+    pub fn group_by_kind(&mut self) {
+        self.by_kind = true;
     }
 
     /// Adds them up in rows.
     pub fn report(&self, grouping: Grouping) -> Result<CostReport> {
-        CostReport::new(&self.ledger, &self.rates, grouping)
+        CostReport::new(&self.ledger, &self.rates, grouping, self.by_kind)
     }
 }

@@ -18,7 +18,7 @@ pub struct CostQuery {
     pub since: Option<String>,
     /// The last day; by default today.
     pub until: Option<String>,
-    /// Any of `day`, `service` and `name`, with commas between them; by default all three.
+    /// Any of `day`, `service`, `kind` and `name`, with commas between them; by default `day,service,name`.
     pub by: Option<String>,
 }
 
@@ -33,27 +33,38 @@ impl Operations {
 impl CostQuery {
     /// The costs of the client's account, and how to add them up. `jobs` gives the leases of jobs their names.
     pub async fn read(self, client: &Client, jobs: &JobStore) -> Result<(Costs, Grouping)> {
-        let grouping = grouping(self.by.as_deref().unwrap_or("day,service,name"))?;
+        let Columns { grouping, by_kind } = columns(self.by.as_deref().unwrap_or("day,service,name"))?;
         let since = match self.since {
             Some(day) => Since::Day(day.parse()?),
             None => Since::LastDays(DEFAULT_DAYS),
         };
         let until = self.until.as_deref().map(str::parse).transpose()?;
         let mut costs = client.costs(since, until).await?;
+        if by_kind {
+            costs.group_by_kind();
+        }
         jobs.name_costs(client, &mut costs).await?;
         Ok((costs, grouping))
     }
 }
 
-fn grouping(columns: &str) -> Result<Grouping> {
+/// What a query tells rows apart by.
+struct Columns {
+    grouping: Grouping,
+    by_kind: bool,
+}
+
+fn columns(names: &str) -> Result<Columns> {
+    let mut by_kind = false;
     let mut grouping = Grouping { by_day: false, by_service: false, by_name: false };
-    for column in columns.split(',').map(str::trim).filter(|column| !column.is_empty()) {
+    for column in names.split(',').map(str::trim).filter(|column| !column.is_empty()) {
         match column.to_ascii_lowercase().as_str() {
             "day" => grouping.by_day = true,
             "service" => grouping.by_service = true,
+            "kind" => by_kind = true,
             "name" => grouping.by_name = true,
-            _ => return Err(Error::new(ErrorKind::Usage, "`by` takes day, service and name")),
+            _ => return Err(Error::new(ErrorKind::Usage, "`by` takes day, service, kind and name")),
         }
     }
-    Ok(grouping)
+    Ok(Columns { grouping, by_kind })
 }

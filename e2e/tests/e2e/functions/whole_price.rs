@@ -25,9 +25,9 @@ fn dollars_for(wei: U256) -> f64 {
     format_decimal(wei, ETHER_DECIMALS).parse::<f64>().unwrap() * DOLLARS_PER_ETHER
 }
 
-fn row<'a>(costs: &'a Value, service: &str) -> &'a Value {
+fn row<'a>(costs: &'a Value, kind: &str) -> &'a Value {
     let mut rows = costs["rows"].as_array().unwrap().iter();
-    rows.find(|row| row["service"] == service).unwrap_or_else(|| panic!("no {service} in {costs:#}"))
+    rows.find(|row| row["kind"] == kind).unwrap_or_else(|| panic!("no {kind} in {costs:#}"))
 }
 
 struct Tenant<'a> {
@@ -121,13 +121,19 @@ async fn a_day_of_all_products_costs_what_is_shown() {
     let gone = figure(&costs, "/totals/0/total") + dollars_for(wei_gone);
     assert!((figure(&costs, "/dollars/total") - gone).abs() < CENT, "{gone}: {costs:#}");
 
-    let rows = costs["rows"].as_array().unwrap();
+    // `service` has only the values that 0.4.0 has.
+    let rows = costs["rows"].as_array().unwrap().iter();
+    let of_shop: Vec<&Value> =
+        rows.filter(|row| row["kind"] == "service").map(|row| &row["service"]).collect();
+    assert_eq!(of_shop, [&json!("lease"), &json!("account")]);
+    let by_kind = iono.json(&["costs", "--all", "--by", "kind,name"]).await.unwrap();
+    let rows = by_kind["rows"].as_array().unwrap();
     let names: Vec<&str> = rows.iter().filter_map(|row| row["name"].as_str()).collect();
     assert_eq!(names, ["web", "train", "default", "hello", "shop"]);
     let job = iono.json(&["jobs", "show", "train"]).await.unwrap();
-    for (bill, service) in [(&closed, "lease"), (&job, "job")] {
+    for (bill, kind) in [(&closed, "lease"), (&job, "job")] {
         let difference =
-            figure(bill, "/whole_price/total_dollars") - figure(row(&costs, service), "/total_dollars");
+            figure(bill, "/whole_price/total_dollars") - figure(row(&costs, kind), "/total_dollars");
         assert!(difference.abs() < 1e-4, "{bill:#}\n{costs:#}");
     }
 }

@@ -4,7 +4,8 @@
 use super::report::{CostReport, CostRow};
 use crate::amount::Amount;
 
-const HEADER: &str = "day,service,name,token,usage,fees,total,gas,gas_in_token,gas_dollars,total_dollars\n";
+const HEADER: &str =
+    "day,service,name,token,usage,fees,total,gas,gas_in_token,gas_dollars,total_dollars,kind\n";
 const MONTHS: [&str; 12] = [
     "january",
     "february",
@@ -42,6 +43,7 @@ fn line(row: &CostRow) -> String {
         row.gas_in_token.as_ref().map(Amount::plain),
         Some(row.gas_dollars.plain()),
         Some(row.total_dollars.plain()),
+        row.kind.map(|kind| kind.to_string()),
     ];
     cells.map(Option::unwrap_or_default).join(",") + "\n"
 }

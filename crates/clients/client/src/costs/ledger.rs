@@ -11,7 +11,7 @@ use serde::Serialize;
 use super::day::Day;
 use crate::whole_price::Gas;
 
-/// The kind of thing that was paid for.
+/// The kind of thing that was paid for. A row's `service` is never `service` or `spending_key`; only its `kind` is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
@@ -149,8 +149,20 @@ pub(super) struct Payment {
 pub(super) struct Entry<'a> {
     /// `None` for some unknown day of the period.
     pub(super) day: Option<Day>,
+    pub(super) subject: Subject,
     pub(super) label: &'a Label,
     pub(super) sums: Sums,
+}
+
+impl Entry<'_> {
+    /// The value of a row's `service`. Programs that read it know neither services nor spending keys.
+    pub(super) fn coarse_service(&self) -> Service {
+        match (self.subject, self.label.service) {
+            (Subject::Key(_), _) => Service::Account,
+            (_, Service::Service) => Service::Lease,
+            (_, other) => other,
+        }
+    }
 }
 
 #[derive(Debug, Clone)]
@@ -207,8 +219,8 @@ impl Ledger {
     }
 
     pub(super) fn entries(&self) -> impl Iterator<Item = Entry<'_>> {
-        self.pages
-            .values()
-            .flat_map(|page| page.days.iter().map(|(&day, &sums)| Entry { day, label: &page.label, sums }))
+        self.pages.iter().flat_map(|(&subject, page)| {
+            page.days.iter().map(move |(&day, &sums)| Entry { day, subject, label: &page.label, sums })
+        })
     }
 }

@@ -1,13 +1,13 @@
 //! Costs in rows, with their totals.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use alloy::primitives::U256;
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::day::Day;
-use super::ledger::{Gap, Ledger, Service, Sums};
+use super::ledger::{Entry, Gap, Ledger, Service, Subject, Sums};
 use crate::amount::Amount;
 use crate::dollar_rates::DollarRates;
 use crate::error::Result;
@@ -73,8 +73,11 @@ pub struct CostDollars {
 pub struct CostRow {
     /// The day; also `None` for the payments of [`Gap::FundDays`].
     pub day: Option<Day>,
-    /// The kind of thing that was paid for.
+    /// What was paid for. A service's leases count as `lease`, and the gas for a spending key counts as `account`.
     pub service: Option<Service>,
+    /// The same, with `service` and `spending_key` told apart. It is `None` if the row has several kinds, or if the rows
+    /// are grouped neither by service nor by kind.
+    pub kind: Option<Service>,
     /// The name of the lease, job, vault or function.
     pub name: Option<String>,
     /// The token's symbol. It and the next three are `None` in a row that has only gas.
@@ -115,24 +118,48 @@ pub struct CostTotal {
 struct RowKey<'a> {
     day: Option<Day>,
     service: Option<Service>,
+    kind: Option<Service>,
     name: Option<&'a str>,
     token: Option<u16>,
 }
 
+impl<'a> RowKey<'a> {
+    fn of(entry: &Entry<'a>, grouping: Grouping, by_kind: bool) -> Self {
+        // A key costs only gas, so it has no token. By kind alone it keeps one, to share a row with its service's leases.
+        let is_key = matches!(entry.subject, Subject::Key(_));
+        let has_token = !is_key || (by_kind && !grouping.by_service);
+        Self {
+            day: entry.day.filter(|_| grouping.by_day),
+            service: grouping.by_service.then(|| entry.coarse_service()),
+            kind: by_kind.then_some(entry.label.service),
+            name: entry.label.name.as_deref().filter(|_| grouping.by_name),
+            token: entry.label.token.filter(|_| has_token),
+        }
+    }
+}
+
+/// What the entries of one row add up to.
+#[derive(Default)]
+struct RowContent {
+    sums: Sums,
+    kinds: BTreeSet<Service>,
+}
+
 impl CostReport {
-    pub(super) fn new(ledger: &Ledger, rates: &DollarRates, grouping: Grouping) -> Result<Self> {
-        let mut rows = BTreeMap::<RowKey<'_>, Sums>::new();
+    pub(super) fn new(
+        ledger: &Ledger,
+        rates: &DollarRates,
+        grouping: Grouping,
+        by_kind: bool,
+    ) -> Result<Self> {
+        let mut rows = BTreeMap::<RowKey<'_>, RowContent>::new();
         let mut by_token = BTreeMap::<u16, Sums>::new();
         let mut gas = Gas::default();
         let mut signers_wei = U256::ZERO;
         for entry in ledger.entries() {
-            let key = RowKey {
-                day: entry.day.filter(|_| grouping.by_day),
-                service: grouping.by_service.then_some(entry.label.service),
-                name: entry.label.name.as_deref().filter(|_| grouping.by_name),
-                token: entry.label.token,
-            };
-            *rows.entry(key).or_default() += entry.sums;
+            let content = rows.entry(RowKey::of(&entry, grouping, by_kind)).or_default();
+            content.sums += entry.sums;
+            content.kinds.insert(entry.label.service);
             if let Some(token) = entry.label.token {
                 *by_token.entry(token).or_default() += entry.sums;
             }
@@ -143,7 +170,7 @@ impl CostReport {
         Ok(Self {
             since: ledger.since,
             until: ledger.until,
-            rows: rows.iter().map(|(key, sums)| row(key, sums, rates)).collect::<Result<_>>()?,
+            rows: rows.iter().map(|(key, content)| row(key, content, rates)).collect::<Result<_>>()?,
             totals: by_token
                 .iter()
                 .map(|(token, sums)| total(*token, sums, tokens))
@@ -159,7 +186,9 @@ impl CostReport {
     }
 }
 
-fn row(key: &RowKey<'_>, sums: &Sums, rates: &DollarRates) -> Result<CostRow> {
+fn row(key: &RowKey<'_>, content: &RowContent, rates: &DollarRates) -> Result<CostRow> {
+    let RowContent { sums, kinds } = content;
+    let only_kind = kinds.first().copied().filter(|_| kinds.len() == 1);
     let token = key.token.map(|id| rates.tokens.by_id(id)).transpose()?;
     let amount = |units| token.map(|token| token.amount(units));
     let total_units = sums.usage + sums.fees;
@@ -167,6 +196,7 @@ fn row(key: &RowKey<'_>, sums: &Sums, rates: &DollarRates) -> Result<CostRow> {
     Ok(CostRow {
         day: key.day,
         service: key.service,
+        kind: key.kind.or(key.service.and(only_kind)),
         name: key.name.map(str::to_owned),
         token: token.map(|token| token.symbol.clone()),
         usage: amount(sums.usage),
