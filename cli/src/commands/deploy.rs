@@ -117,7 +117,7 @@ async fn deploy(context: &Context, client: &Client, args: &Deploy) -> Result<Rep
 
 /// What the paid time costs, with the gas that the order has taken.
 pub(super) async fn whole_price(client: &Client, deployed: &Deployed) -> Option<WholePrice> {
-    client.paid_price(deployed.cost_at_end.clone(), &deployed.transactions).await
+    client.paid_price_of_lease(deployed.lease, deployed.cost_at_end.units, &deployed.transactions).await
 }
 
 pub(super) fn terms(deployed: &Deployed, whole_price: Option<&WholePrice>) -> Vec<(&'static str, String)> {

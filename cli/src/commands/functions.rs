@@ -42,12 +42,14 @@ pub(crate) async fn run(context: &Context, command: Command) -> Result<Report> {
             let function = find(context, &function.name).await?;
             let book = function.book_address();
             view::warn_owner(context, &function).await?;
-            let result = if chain {
-                function.request(payer, input).await?
-            } else {
-                calls::caller(context, function, payer).await?.call(input).await?
-            };
-            calls::print_output(context, result, book)
+            if chain {
+                let (result, receipt) = function.request_with_receipt(payer, input).await?;
+                let whole_price = function.paid_price(result.price.units, &[receipt]).await;
+                return calls::print_output(context, result, book, whole_price);
+            }
+            // A call over HTTP has no transaction, so its price is all that it costs.
+            let result = calls::caller(context, function, payer).await?.call(input).await?;
+            calls::print_output(context, result, book, None)
         }
         Command::Budget { function, amount, chain, caller, triggers, max_price } => {
             let function = find(context, &function.name).await?;

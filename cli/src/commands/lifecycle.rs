@@ -1,7 +1,5 @@
 //! `iono resolve` and `cancel` for orders; `extend`, `close`, `rate`, `mark` and `restart` for leases.
 
-use std::time::Duration;
-
 use iono_client::false_ends::format_cents;
 use iono_client::lease::{Closed, Ending};
 use iono_client::spending_keys::{RenewalPlan, RenewalStatus};
@@ -16,9 +14,6 @@ use super::text::of_which_match_fee;
 use crate::args::lease::{Cancel, Close, Extend, Mark, Rate, Resolve, Restart};
 use crate::context::Context;
 use crate::output::Report;
-
-/// A closed lease waits no longer for its gas, which `iono costs` has too.
-const GAS_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A lease whose renewal was turned on or off.
 #[derive(Serialize)]
@@ -68,8 +63,9 @@ pub(crate) async fn extend(context: &Context, args: &Extend) -> Result<Report> {
         Some(max_rate) => lease.extend_at_most(seconds, max_rate).await?,
         None => lease.extend(seconds).await?,
     };
+    let client = context.client().await?;
     let whole_price =
-        context.client().await?.paid_price(extended.locked.clone(), &extended.transactions).await;
+        client.paid_price_of_lease(extended.lease, extended.locked.units, &extended.transactions).await;
     let text = format!(
         "lease {} runs for {} more; the added time costs {}",
         args.lease,
@@ -97,7 +93,7 @@ pub(crate) async fn close(context: &Context, args: &Close) -> Result<Report> {
     context.home.jobs().check_close(name)?;
     let closed = lease_name::find(context, name).await?.close().await?;
     note_unspent_renewals(context, &[closed.wallet]).await;
-    let whole_price = Box::pin(whole_price_of(context.client().await?, &closed)).await;
+    let whole_price = Box::pin(whole_price_of(context.client().await?, &[&closed])).await;
     let mut text = describe_closed(&closed);
     if let Some(price) = &whole_price {
         text += &format!("\nin all, it cost {price}");
@@ -105,13 +101,14 @@ pub(crate) async fn close(context: &Context, args: &Close) -> Result<Report> {
     Ok(Report::new(&Priced { result: closed, whole_price }, text))
 }
 
-/// The lease's cost with all gas that the key and its signers have paid for it.
-async fn whole_price_of(client: &Client, closed: &Closed) -> Option<WholePrice> {
-    let cost = closed.cost.clone()?;
-    let leases = [closed.lease];
-    let read = async { tokio::try_join!(client.dollar_rates(), client.gas_of_leases(&leases)) };
-    let (rates, gas) = tokio::time::timeout(GAS_TIMEOUT, read).await.ok()?.ok()?;
-    Some(rates.whole_price(cost, gas))
+/// What closed leases have cost, with all gas that the key and its signers have paid for them.
+async fn whole_price_of(client: &Client, leases: &[&Closed]) -> Option<WholePrice> {
+    if leases.is_empty() {
+        return None;
+    }
+    let costs: Option<Vec<_>> =
+        leases.iter().map(|closed| Some((closed.lease, closed.cost.clone()?))).collect();
+    client.price_of_leases(&costs?).await
 }
 
 /// The money of a renewal is in an escrow account that its owner has never chosen, and that other orders do not use.
@@ -144,8 +141,12 @@ async fn close_all(context: &Context) -> Result<Report> {
         endings.iter().filter_map(|ending| Some(ending.closed.as_ref()?.wallet)).collect();
     wallets.dedup();
     note_unspent_renewals(context, &wallets).await;
-    let lines: Vec<String> =
+    let mut lines: Vec<String> =
         endings.iter().map(|ending| describe_ending(ending, context.global.dry_run)).collect();
+    let closed: Vec<&Closed> = endings.iter().filter_map(|ending| ending.closed.as_ref()).collect();
+    if let Some(price) = Box::pin(whole_price_of(client, &closed)).await {
+        lines.push(format!("in all, the closed leases cost {price}"));
+    }
     let failure = endings.iter().find_map(|ending| ending.error.as_ref());
     Ok(Report {
         status: failure.map_or(0, |error| error.kind as u8),

@@ -17,3 +17,8 @@ pub(super) struct Priced<T> {
 pub(super) fn describe_cost(whole_price: Option<&WholePrice>, amount: &Amount) -> String {
     whole_price.map_or_else(|| format!("{amount} with fees"), WholePrice::to_string)
 }
+
+/// A further line with the total of an amount and the gas of `what`. It is empty if the gas is not known.
+pub(super) fn line_with_gas(whole_price: Option<&WholePrice>, what: &str) -> String {
+    whole_price.map(|price| format!("\nwith the gas of {what}, that is {price}")).unwrap_or_default()
+}

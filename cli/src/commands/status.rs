@@ -4,6 +4,7 @@ pub(super) mod renewal;
 
 use iono_client::lease::{Lease, LeaseDetails, Notice, OrderDetails, Status};
 use iono_client::spending_keys::RenewalStatus;
+use iono_client::whole_price::WholePrice;
 use iono_client::{Result, time};
 use iono_health::Finding;
 use iono_lease_api::PausedReason;
@@ -29,6 +30,7 @@ struct Shown<'a> {
     #[serde(flatten)]
     outlook: Outlook,
     findings: Vec<Finding>,
+    whole_price: Option<WholePrice>,
 }
 
 pub(super) async fn of_lease(context: &Context, handle: &Lease) -> Result<Report> {
@@ -36,6 +38,7 @@ pub(super) async fn of_lease(context: &Context, handle: &Lease) -> Result<Report
     let verbose = context.output.verbose;
     let mut outlook = Outlook::default();
     let mut findings = Vec::new();
+    let mut whole_price = None;
     let text = match &status {
         Status::Order(order) => format_order(order, verbose),
         Status::Lease(lease) => {
@@ -62,10 +65,13 @@ pub(super) async fn of_lease(context: &Context, handle: &Lease) -> Result<Report
                 }
                 Some(reason) => format!("closed: {reason}"),
             };
-            format_lease(lease, state, &outlook, verbose) + &format_services(lease)
+            if let Some(cost) = &lease.cost {
+                whole_price = context.client().await?.quick_price_of_lease(lease.lease, cost).await;
+            }
+            format_lease(lease, state, &outlook, whole_price.as_ref(), verbose) + &format_services(lease)
         }
     };
-    Ok(Report::new(&Shown { status: &status, outlook, findings }, text))
+    Ok(Report::new(&Shown { status: &status, outlook, findings, whole_price }, text))
 }
 
 fn format_order(order: &OrderDetails, verbose: bool) -> String {
@@ -82,7 +88,13 @@ fn format_order(order: &OrderDetails, verbose: bool) -> String {
     format_pairs(&pairs)
 }
 
-fn format_lease(lease: &LeaseDetails, state: String, outlook: &Outlook, verbose: bool) -> String {
+fn format_lease(
+    lease: &LeaseDetails,
+    state: String,
+    outlook: &Outlook,
+    whole_price: Option<&WholePrice>,
+    verbose: bool,
+) -> String {
     let mut pairs = vec![
         ("lease", lease.lease.to_string()),
         ("state", state),
@@ -90,6 +102,7 @@ fn format_lease(lease: &LeaseDetails, state: String, outlook: &Outlook, verbose:
         ("price", lease.rate_per_hour.to_string()),
         ("cost", format_cost(lease)),
     ];
+    pairs.extend(whole_price.map(|price| ("in all", price.to_string())));
     if verbose {
         pairs.push(("locked", lease.locked.to_string()));
         pairs.push(("escrow account", lease.wallet.to_string()));

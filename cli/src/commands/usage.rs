@@ -4,6 +4,7 @@ use iono_client::Result;
 use iono_usage::{FundSummary, UsageBook};
 use serde_json::json;
 
+use super::priced::{Priced, line_with_gas};
 use super::text::{date, or_dash, short_id};
 use crate::args::usage::Usage;
 use crate::context::Context;
@@ -22,8 +23,11 @@ pub(crate) async fn run(context: &Context, command: Usage) -> Result<Report> {
             let transactions = book.top_up(fund, &amount).await?;
             #[cfg(feature = "storage")]
             super::storage::money::after_top_up(context, fund).await;
-            let text = format!("added {amount} to fund {}", short_id(fund));
-            Ok(Report::new(&json!({"fund": fund, "deposited": amount, "transactions": transactions}), text))
+            let whole_price = book.paid_price(fund, &amount, &transactions).await;
+            let total = line_with_gas(whole_price.as_ref(), "the top-up");
+            let text = format!("added {amount} to fund {}{total}", short_id(fund));
+            let result = json!({"fund": fund, "deposited": amount, "transactions": transactions});
+            Ok(Report::new(&Priced { result, whole_price }, text))
         }
         Usage::Close { fund } => {
             let fund = book.find(&fund).await?;
@@ -34,7 +38,13 @@ pub(crate) async fn run(context: &Context, command: Usage) -> Result<Report> {
                 }
                 None => "the fund is empty".to_owned(),
             };
-            let report = Report::new(&closed, format!("withdrew {}; {rest}", closed.withdrawn));
+            let mut text = format!("withdrew {}; {rest}", closed.withdrawn);
+            // What comes back is no cost, so the total has only gas.
+            let whole_price = book.paid_price(fund, "0", &closed.transactions).await;
+            if let Some(price) = &whole_price {
+                text += &format!("\nclosing took {} for gas", price.gas_dollars);
+            }
+            let report = Report::new(&Priced { result: closed, whole_price }, text);
             #[cfg(feature = "storage")]
             let report = super::storage::money::after_close(context, fund, report).await;
             Ok(report)

@@ -9,12 +9,13 @@ use iono_client::{Client, Error, ErrorContext as _, ErrorKind, Result};
 use iono_vpn::socks::Socks;
 use iono_vpn::wire::STATUS_PAGE;
 use iono_vpn::{
-    Closed, DeviceOptions, Exit, LocatedExit, Mode, Pass, PassReport, PassStatus, Profile, Protocol,
-    Purchase, request_free_rpc,
+    DeviceOptions, Exit, LocatedExit, Mode, Pass, PassReport, PassStatus, Profile, Protocol, Purchase,
+    request_free_rpc,
 };
 use serde_json::json;
 use tokio::signal::unix::{SignalKind, signal};
 
+use super::priced::{Priced, line_with_gas};
 use super::text::date;
 use crate::args::vpn::{Command, Destination, Device, Vpn};
 use crate::context::Context;
@@ -48,14 +49,8 @@ pub(crate) async fn run(context: &Context, args: Vpn) -> Result<Report> {
             let all = try_join_all(passes.iter().map(Pass::status)).await?;
             statuses(context, all)
         }
-        Command::TopUp { amount } => {
-            let raised = chosen_pass()?.top_up(&amount).await?;
-            if let Some(reason) = &raised.status.reason {
-                context.output.warn(reason);
-            }
-            Report::new(&raised, describe(&raised.status))
-        }
-        Command::Close => closed(context, &chosen_pass()?.close().await?),
+        Command::TopUp { amount } => top_up(context, &chosen_pass()?, &amount).await?,
+        Command::Close => close(context, &chosen_pass()?).await?,
         Command::Device(command) => device(context, &chosen_pass()?, command).await?,
         Command::Socks { listen, accept_count } => {
             socks(context, chosen_pass()?, listen, accept_count).await?
@@ -158,10 +153,29 @@ fn describe(pass: &PassStatus) -> String {
     ])
 }
 
-fn closed(context: &Context, closed: &Closed) -> Report {
+async fn top_up(context: &Context, pass: &Pass, amount: &str) -> Result<Report> {
+    let raised = pass.top_up(amount).await?;
+    if let Some(reason) = &raised.status.reason {
+        context.output.warn(reason);
+    }
+    let whole_price = pass.price_of_top_up(amount, &raised.transactions).await;
+    let mut text = describe(&raised.status);
+    if let Some(price) = &whole_price {
+        text += &format!("\nthe top-up took {price}");
+    }
+    Ok(Report::new(&Priced { result: raised, whole_price }, text))
+}
+
+async fn close(context: &Context, pass: &Pass) -> Result<Report> {
+    let closed = pass.close().await?;
     if let Some(failure) = &closed.exit_failure {
         context.output.warn(failure);
     }
+    // Until the exit has billed, the pass's cost is not known.
+    let whole_price = match closed.repeat_at {
+        Some(_) => None,
+        None => pass.paid_price(closed.paid.units, &closed.transactions).await,
+    };
     let rest = match closed.repeat_at {
         Some(time) => format!(
             "{} stay reserved until the exit has billed, at most until {}: run this again then",
@@ -170,7 +184,9 @@ fn closed(context: &Context, closed: &Closed) -> Report {
         ),
         None => format!("the pass has cost {}", closed.paid),
     };
-    Report::new(closed, format!("{} are back; {rest}", closed.withdrawn))
+    let total = line_with_gas(whole_price.as_ref(), "closing");
+    let text = format!("{} are back; {rest}{total}", closed.withdrawn);
+    Ok(Report::new(&Priced { result: closed, whole_price }, text))
 }
 
 async fn device(context: &Context, pass: &Pass, command: Device) -> Result<Report> {

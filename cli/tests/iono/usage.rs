@@ -56,7 +56,7 @@ mod smoke {
         assert!(
             bob.run(&["usage", "top-up", &B256::ZERO.to_string(), "1"]).stderr.contains("there is no fund")
         );
-        bob.json(&["usage", "top-up", &id, "30"]);
+        assert_eq!(bob.json(&["usage", "top-up", &id, "30"])["whole_price"]["amount"], "30");
         assert!(bob.run(&["usage", "close", &id]).stderr.contains("belongs to"));
 
         // More than a page of the list, and than a transaction of notices.

@@ -6,6 +6,7 @@ use std::net::Ipv4Addr;
 use std::path::Path;
 
 use alloy::primitives::{Address, Bytes};
+use iono_client::whole_price::WholePrice;
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_functions::{CallResult, Caller, Function, VerifyInput};
 use serde::Serialize;
@@ -55,14 +56,24 @@ struct Called<'a> {
     result: &'a CallResult,
     book: Address,
     verify: Option<VerifyInput>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    whole_price: Option<WholePrice>,
 }
 
 /// A terminal gets the output in printable form, and a pipe gets its bytes unchanged.
-pub(super) fn print_output(context: &Context, result: CallResult, book: Address) -> Result<Report> {
+pub(super) fn print_output(
+    context: &Context,
+    result: CallResult,
+    book: Address,
+    whole_price: Option<WholePrice>,
+) -> Result<Report> {
     let result = result.ok()?;
     context.output.note(&view::agreement(&result));
+    if let Some(price) = &whole_price {
+        context.output.note(&format!("with the gas of the request, that is {price}"));
+    }
     if context.output.json || io::stdout().is_terminal() {
-        let document = Called { result: &result, book, verify: result.verify_input() };
+        let document = Called { result: &result, book, verify: result.verify_input(), whole_price };
         return Ok(Report::new(&document, view::printable(&result.output)));
     }
     write_out(&result.output, false)?;

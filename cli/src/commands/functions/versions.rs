@@ -9,6 +9,7 @@ use serde_json::json;
 use super::view;
 use crate::args::functions::Rollout;
 use crate::commands::interrupt::{INTERRUPTED_STATUS, wait_for_signal};
+use crate::commands::priced::{Priced, line_with_gas};
 use crate::commands::text::date;
 use crate::context::Context;
 use crate::output::Report;
@@ -120,8 +121,12 @@ async fn report(function: &Function, deployed: &Deployed) -> Result<Report> {
     let nodes = deployed.leases.len();
     let start = date(deployed.starts_at);
     let mut text = String::new();
-    if deployed.transactions.iter().any(|sent| sent.step == "publish") {
-        text += &format!("paid {} for the gas of joining\n", function.join_fees(deployed.version).await?);
+    let mut whole_price = None;
+    let has_published = deployed.transactions.iter().any(|sent| sent.step == "publish");
+    if has_published && let Ok(fees) = function.join_fees(deployed.version).await {
+        whole_price = function.paid_price(fees.units, &deployed.transactions).await;
+        let total = line_with_gas(whole_price.as_ref(), "the version");
+        text += &format!("paid {fees} for the gas of joining{total}\n");
     }
     text += &format!("rent {}\n", view::rent(&life));
     if let Some(renewal) = &life.renewal {
@@ -135,5 +140,6 @@ async fn report(function: &Function, deployed: &Deployed) -> Result<Report> {
             "\n{count} leases of the version before still cost rent: run `iono fn repair {name}` after that"
         );
     }
-    Ok(Report::new(&Document { deployed, life, book }, text))
+    let result = Document { deployed, life, book };
+    Ok(Report::new(&Priced { result, whole_price }, text))
 }

@@ -27,6 +27,14 @@ pub struct GasUse {
     pub new_slots: u64,
 }
 
+impl std::ops::AddAssign for GasUse {
+    fn add_assign(&mut self, other: Self) {
+        self.transactions += other.transactions;
+        self.gas += other.gas;
+        self.new_slots += other.new_slots;
+    }
+}
+
 /// What a unit of gas costs, in wei.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct GasPrice {

@@ -309,10 +309,7 @@ impl Client {
     /// price. The contracts and billing by use go by the prices of [`Self::tokens`].
     pub async fn tokens_at_feed_prices(&self) -> Result<Tokens> {
         let mut tokens = self.tokens().await?;
-        let feeds = tokens.feeds(&self.chain).await?;
-        for token in &mut tokens.0 {
-            token.price = feeds.price_of(token.id).unwrap_or(token.price);
-        }
+        tokens.apply_feeds(&self.chain).await?;
         Ok(tokens)
     }
 

@@ -1,13 +1,16 @@
 //! Converts tokens and gas into dollars, for the [`WholePrice`] of an offer or of a payment.
 
+use std::time::Duration;
+
 use alloy::primitives::U256;
 use futures::future::try_join_all;
 use iono_bindings::account_abstraction::ITokenPaymaster;
 
-use crate::amount::Amount;
 use crate::chain::{Chain, GasUse};
 use crate::client::Client;
 use crate::error::{Error, ErrorKind, Result};
+use crate::event::Event;
+use crate::leases::order_words;
 use crate::paymaster::GasPayment;
 use crate::token::{Token, Tokens};
 use crate::tx::StepReceipt;
@@ -17,6 +20,8 @@ use crate::whole_price::{Dollars, EtherPrice, EtherPriceSource, Gas, Valuation, 
 const ASSUMED_ETHER_PRICE: Dollars = Dollars::whole(2_000);
 /// An announced price still holds if the base fee rises to this multiple, which is also what a transaction offers.
 const BASE_FEE_MULTIPLE: u128 = 2;
+/// A command waits no longer for a total that it only shows.
+pub(crate) const PRICE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// What a market's tokens and ether are worth at present.
 #[derive(Debug, Clone)]
@@ -29,35 +34,39 @@ pub struct DollarRates {
 }
 
 impl DollarRates {
-    /// The worth of an amount of a payment token.
-    pub fn of(&self, amount: &Amount) -> Dollars {
-        Dollars::of(amount, self.price_of_token(amount))
+    /// The payment token with this id.
+    pub fn token(&self, id: u16) -> Result<&Token> {
+        self.tokens.by_id(id)
+    }
+
+    /// The worth of some of a payment token's smallest units.
+    pub fn of(&self, token: &Token, units: U256) -> Dollars {
+        Dollars::of(&token.amount(units), self.price_of(token))
     }
 
     /// The worth of some gas.
     pub fn of_gas(&self, gas: Gas) -> Dollars {
-        let in_token = |token: &Token| Dollars::of(&token.amount(gas.token_units), token.price);
+        let in_token = |token: &Token| self.of(token, gas.token_units);
         self.ether_price.worth_of(gas.wei) + self.gas_token.as_ref().map(in_token).unwrap_or_default()
     }
 
-    /// The total of an amount of a payment token, and of some gas.
-    pub fn whole_price(&self, amount: Amount, gas: Gas) -> WholePrice {
-        self.valuation(&amount, gas).whole_price(amount)
+    /// The total of some of a payment token's smallest units, and of some gas.
+    pub fn whole_price(&self, token: &Token, units: U256, gas: Gas) -> WholePrice {
+        self.valuation(token, gas).whole_price(token.amount(units))
     }
 
-    /// What gives that total for any amount of the same token.
-    pub fn valuation(&self, amount: &Amount, gas: Gas) -> Valuation {
+    /// What gives that total for any amount of the token.
+    pub fn valuation(&self, token: &Token, gas: Gas) -> Valuation {
         Valuation {
-            token_price: self.price_of_token(amount),
+            token_price: self.price_of(token),
             gas_dollars: self.of_gas(gas),
             ether_price: self.ether_price,
         }
     }
 
-    fn price_of_token(&self, amount: &Amount) -> u128 {
-        let is_its_token =
-            |token: &&Token| token.symbol == amount.symbol && token.decimals == amount.decimals;
-        self.tokens.0.iter().find(is_its_token).map_or(0, |token| token.price)
+    /// A token that is newer than these rates counts at the price with which it was read.
+    fn price_of(&self, token: &Token) -> u128 {
+        self.token(token.id).unwrap_or(token).price
     }
 }
 
@@ -66,10 +75,7 @@ impl Client {
     pub async fn dollar_rates(&self) -> Result<DollarRates> {
         let chain = self.chain();
         let mut tokens = self.tokens().await?;
-        let feeds = tokens.feeds(chain).await?;
-        for token in &mut tokens.0 {
-            token.price = feeds.price_of(token.id).unwrap_or(token.price);
-        }
+        let feeds = tokens.apply_feeds(chain).await?;
         let gas_asset = chain.gas_token();
         let gas_token = tokens.0.iter().find(|token| Some(token.asset) == gas_asset).cloned();
         let (dollars, source) = match feeds.native_price() {
@@ -84,7 +90,12 @@ impl Client {
 
     /// The most that an amount and some transactions cost together, unless the base fee more than doubles. The gas
     /// counts as this account would pay it, and in ether for a client without an account.
-    pub async fn highest_price(&self, amount: Amount, transactions: GasUse) -> Result<WholePrice> {
+    pub async fn highest_price(
+        &self,
+        token: &Token,
+        units: U256,
+        transactions: GasUse,
+    ) -> Result<WholePrice> {
         let chain = self.chain();
         let payment = async {
             match self.address().await {
@@ -95,24 +106,47 @@ impl Client {
         let (rates, mut costs, payment) =
             Box::pin(async { tokio::try_join!(self.dollar_rates(), chain.gas_costs(), payment) }).await?;
         costs.price.base_fee = costs.price.base_fee.saturating_mul(BASE_FEE_MULTIPLE);
-        let units = payment.expected(costs, transactions).units;
+        let gas_units = payment.expected(costs, transactions).units;
         let gas = match payment {
-            GasPayment::Token(_) => Gas { wei: U256::ZERO, token_units: units },
-            GasPayment::Ether | GasPayment::Sponsored => Gas { wei: units, token_units: U256::ZERO },
+            GasPayment::Token(_) => Gas { wei: U256::ZERO, token_units: gas_units },
+            GasPayment::Ether | GasPayment::Sponsored => Gas { wei: gas_units, token_units: U256::ZERO },
         };
-        Ok(rates.whole_price(amount, gas))
+        Ok(rates.whole_price(token, units, gas))
     }
 
-    /// An amount with the gas that the account has paid for these transactions. A failure gives `None`, since an error
-    /// after a payment would make the caller pay again.
-    pub async fn paid_price(&self, amount: Amount, transactions: &[StepReceipt]) -> Option<WholePrice> {
-        match Box::pin(async { tokio::try_join!(self.dollar_rates(), self.gas_of(transactions)) }).await {
-            Ok((rates, gas)) => Some(rates.whole_price(amount, gas)),
-            Err(error) => {
-                tracing::debug!(%error, "the gas of a payment is not known");
-                None
-            }
+    /// Emits the [highest price](Self::highest_price) of a payment. The payment does not depend on that, so nothing is
+    /// emitted if the chain does not tell it in time.
+    pub async fn announce_cost(&self, token: &Token, units: U256, transactions: GasUse, scope: &str) {
+        let read = Box::pin(self.highest_price(token, units, transactions));
+        if let Some(price) = price_within(PRICE_TIMEOUT, read).await {
+            self.emit(Event::CostAnnounced { price: Box::new(price), scope: scope.to_owned() });
         }
+    }
+
+    /// Some units of the token with this id, and the gas that the account has paid for these transactions. A failure
+    /// gives `None`, since an error after a payment would make the caller pay again.
+    pub async fn paid_price(
+        &self,
+        token: u16,
+        units: U256,
+        transactions: &[StepReceipt],
+    ) -> Option<WholePrice> {
+        let read = async {
+            let (rates, gas) = tokio::try_join!(self.dollar_rates(), self.gas_of(transactions))?;
+            Ok(rates.whole_price(rates.token(token)?, units, gas))
+        };
+        price_within(PRICE_TIMEOUT, Box::pin(read)).await
+    }
+
+    /// The same for units of a lease's token.
+    pub async fn paid_price_of_lease(
+        &self,
+        lease: u64,
+        units: U256,
+        transactions: &[StepReceipt],
+    ) -> Option<WholePrice> {
+        let order = order_words(self.chain(), lease).await.ok()?;
+        self.paid_price(order.token, units, transactions).await
     }
 
     async fn gas_of(&self, transactions: &[StepReceipt]) -> Result<Gas> {
@@ -125,6 +159,15 @@ impl Client {
         }
         Ok(sum)
     }
+}
+
+/// `None` if the read fails or takes too long.
+pub(crate) async fn price_within(
+    timeout: Duration,
+    read: impl Future<Output = Result<WholePrice>>,
+) -> Option<WholePrice> {
+    let price = tokio::time::timeout(timeout, read).await.ok()?;
+    price.inspect_err(|error| tracing::debug!(%error, "the total in dollars is not known")).ok()
 }
 
 /// `None` also if the paymaster has no price at the moment, which must not stop a key that pays with ether.

@@ -73,6 +73,15 @@ impl Tokens {
         feeds.await.or_fail(ErrorKind::Rpc, "cannot read the price feeds")
     }
 
+    /// Gives each token the price of its feed, where it has one, and returns the feeds.
+    pub(crate) async fn apply_feeds(&mut self, chain: &Chain) -> Result<PriceFeeds> {
+        let feeds = self.feeds(chain).await?;
+        for token in &mut self.0 {
+            token.price = feeds.price_of(token.id).unwrap_or(token.price);
+        }
+        Ok(feeds)
+    }
+
     /// Finds a token by symbol (in any case), number or address.
     pub fn find(&self, text: &str) -> Result<&Token> {
         let hits: Vec<&Token> = if let Ok(id) = text.parse::<u16>() {

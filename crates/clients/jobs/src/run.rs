@@ -49,8 +49,10 @@ impl Job {
             return;
         }
         let read = async { tokio::try_join!(client.dollar_rates(), client.gas_of_leases(&leases)) };
-        if let Ok(Ok((rates, gas))) = tokio::time::timeout(GAS_TIMEOUT, read).await {
-            self.set_gas_note(Some(rates.valuation(&summary.cost, gas)));
+        if let Ok(Ok((rates, gas))) = tokio::time::timeout(GAS_TIMEOUT, read).await
+            && let Ok(token) = rates.token(self.description().token)
+        {
+            self.set_gas_note(Some(rates.valuation(token, gas)));
         }
     }
 

@@ -99,7 +99,7 @@ impl Functions {
         let gas_dollars = quoted.provider_gas_dollars;
         let deployment = Spending { orders: nodes, joining_nodes: nodes, ..Spending::default() };
         let max_cost = deployment.max_cost(quoted.quote.reserve.units, U256::from(terms.joinFee));
-        let whole_price = self.client.highest_price(token.amount(max_cost), deployment.gas(false)).await?;
+        let whole_price = self.client.highest_price(token, max_cost, deployment.gas(false)).await?;
         let lists = quoted.current_price_lists.or(quoted.quote.price_lists);
         let listed = lists.and_then(|lists| lists.dollars_per_hour).map(|range| range.median);
         let bid = quoted.quote.recent_bids.map(|bids| bids.dollars_per_hour.median);

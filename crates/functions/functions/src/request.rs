@@ -5,6 +5,8 @@ use std::time::Duration;
 use alloy::primitives::{Address, B256, Bytes, U256};
 use iono_bindings::IFunctionBook::{self, CallEnded, FunctionBook_NotOpen, Requested};
 use iono_client::chain::CallContext as _;
+use iono_client::tx::StepReceipt;
+use iono_client::whole_price::WholePrice;
 use iono_client::{Error, ErrorKind, Result};
 use iono_rounds::{NodeSet, Status};
 use iono_time::Backoff;
@@ -22,6 +24,21 @@ impl Function {
     /// Calls the function by a transaction, and waits for the call's end. The account's own budget pays, unless
     /// another `payer` has one for it. If the call becomes overdue, this ends it, which frees its reserve.
     pub async fn request(&self, payer: Option<Address>, input: Bytes) -> Result<CallResult> {
+        let (result, _) = self.request_with_receipt(payer, input).await?;
+        Ok(result)
+    }
+
+    /// Some units of the function's token with the gas of these transactions; `None` if the chain does not tell it.
+    pub async fn paid_price(&self, units: U256, transactions: &[StepReceipt]) -> Option<WholePrice> {
+        self.client().paid_price(self.token.id, units, transactions).await
+    }
+
+    /// Like [`Self::request`], and also returns the receipt of the request.
+    pub async fn request_with_receipt(
+        &self,
+        payer: Option<Address>,
+        input: Bytes,
+    ) -> Result<(CallResult, StepReceipt)> {
         let version = self.version(self.info.current).await?;
         self.require_backing(&version).await?;
         let payer = match payer {
@@ -39,7 +56,8 @@ impl Function {
         let status = Status::from_number(ended.report.status).unwrap_or(Status::Expired);
         let paid = NodeSet(ended.report.paid);
         let price = self.token.amount(ended.price);
-        Ok(CallResult::new(ended.call, &version, status, paid, ended.report.output, price))
+        let result = CallResult::new(ended.call, &version, status, paid, ended.report.output, price);
+        Ok((result, receipt))
     }
 }
 

@@ -83,8 +83,7 @@ impl ServiceKey {
         };
         // The service has ended, so a failure is no reason to repeat anything.
         let rates = self.client.dollar_rates().await.ok();
-        let returned =
-            rates.map(|rates| rates.whole_price(self.key.token().amount(tokens), Gas::from(&gas.money)));
+        let returned = rates.map(|rates| rates.whole_price(self.key.token(), tokens, Gas::from(&gas.money)));
         Ok(Ended {
             name: self.name.clone(),
             closed,

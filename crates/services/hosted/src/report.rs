@@ -112,8 +112,8 @@ impl Host {
             existing_lease(self.client.chain(), self.lease.id()),
             self.client.dollar_rates()
         )?;
-        let rent = self.service.key.token().amount(daily_rent(&lease));
-        Ok(Some(cost.with_rent(rates.of(&rent))))
+        let rent = rates.of(self.service.key.token(), daily_rent(&lease));
+        Ok(Some(cost.with_rent(rent)))
     }
 
     async fn with_warnings(&self, mut status: Status) -> Result<Status> {

@@ -102,7 +102,7 @@ pub use self::progress::Progress;
 pub use self::query::{Document, Matches};
 pub use self::rescue::{RescueOptions, Rescued};
 pub use self::runs::{Overdue, Run, RunEnd};
-pub use self::setup::InitOptions;
+pub use self::setup::{InitOptions, NEW_VAULT_GAS};
 pub use self::sharing::{
     DnsRecord, DomainInfo, DomainState, FolderLink, LinkInfo, LinkTerms, Published, SiteInfo, SiteState,
     Source,

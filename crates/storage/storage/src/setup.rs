@@ -3,6 +3,7 @@
 mod choices;
 
 use alloy::primitives::{B256, U256};
+use iono_client::chain::GasUse;
 use iono_client::token::Token;
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_storage_api::{Code, Fee, FundView, Indexer, Market, cents};
@@ -19,6 +20,9 @@ use crate::snapshot::require_indexers_that_follow;
 use crate::terms::indexer_failure;
 use crate::undo::require_indexers_that_enforce;
 use crate::vault::Vault;
+
+/// What it takes to approve the token, and to create a vault's fund with its deposit, rounded up.
+pub const NEW_VAULT_GAS: GasUse = GasUse { transactions: 3, gas: 300_000, new_slots: 12 };
 
 /// Settings of a vault. What is left out stays as it is, or has its default.
 #[derive(Debug, Clone, Default)]
@@ -186,6 +190,7 @@ impl Setup<'_> {
         let deposit = token.parse(deposit)?;
         let first_limit = limit::first(deposit, cents(token, MIN_AUTOMATIC_CENTS));
         let settings = fund_settings(descriptor, choices::daily_limit(asked_limit, U256::ZERO, first_limit));
+        self.access.client.announce_cost(token, deposit, NEW_VAULT_GAS, "the vault's fund").await;
         UsageBook::of(&self.access.client)?.create(token, self.salt, settings, deposit).await?;
         (self.note)(&format!("created the vault's fund with {}", token.show(deposit)));
         Ok(())

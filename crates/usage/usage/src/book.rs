@@ -8,6 +8,7 @@ use iono_bindings::{Channel, ChannelKey, Fund, FundSettings, IUsageBook, SignedV
 use iono_client::chain::CallContext as _;
 use iono_client::token::Token;
 use iono_client::tx::{Step, StepReceipt};
+use iono_client::whole_price::WholePrice;
 use iono_client::{Client, Error, ErrorKind, Result, allowance};
 
 use crate::voucher::VoucherDomain;
@@ -191,6 +192,19 @@ impl UsageBook {
         let doing = format!("deposit {}", token.show(amount));
         let step = self.step("deposit", doing, &IUsageBook::depositCall { fund, amount });
         self.pay_in(&token, amount, step).await
+    }
+
+    /// Whole tokens that were paid into a fund, with the gas of these transactions; `None` if the chain does not tell it.
+    pub async fn paid_price(
+        &self,
+        fund: B256,
+        amount: &str,
+        transactions: &[StepReceipt],
+    ) -> Option<WholePrice> {
+        let fund = self.fund(fund).await.ok()?;
+        let token = self.token_of(&fund).await.ok()?;
+        let units = token.parse(amount).ok()?;
+        self.client.paid_price(token.id, units, transactions).await
     }
 
     /// Reserves money of a fund for a payee, as its owner or manager.

@@ -12,7 +12,8 @@ use alloy::signers::local::PrivateKeySigner;
 use iono_client::chain::GasUse;
 use iono_client::token::Token;
 use iono_client::tx::StepReceipt;
-use iono_client::{Client, Error, ErrorContext as _, ErrorKind, Event, Result};
+use iono_client::whole_price::WholePrice;
+use iono_client::{Client, Error, ErrorContext as _, ErrorKind, Result};
 use iono_metered::{Code, Market, Refusal, cents};
 use iono_primitives::money::parse_decimal;
 use iono_records::SigningKey;
@@ -99,8 +100,7 @@ impl Vpn {
         let limit = token.parse(purchase.limit)?;
         let exit = Exit::of(&self.client, purchase.provider).await?;
         check_offer(&exit.offer, purchase, token, limit)?;
-        let price = Box::new(self.client.highest_price(token.amount(limit), PASS_GAS).await?);
-        self.client.emit(Event::CostAnnounced { price, scope: "the pass".to_owned() });
+        self.client.announce_cost(token, limit, PASS_GAS, "the pass").await;
         let (pass, transactions) = self.reserve(&exit, token, limit, purchase.mode).await?;
         let usage = pass.announce(limit).await.map_err(|refusal| pass.paid_but_not_taken(&refusal))?;
         let channel = Channel { limit, ..Channel::default() };
@@ -184,6 +184,18 @@ impl Pass {
             ));
         }
         Ok(Bought { status, transactions })
+    }
+
+    /// The whole tokens of a top-up with the gas of its transactions; `None` if the chain does not tell it. It is read
+    /// after the payment, since a tunnel at its limit lets only a few requests through.
+    pub async fn price_of_top_up(&self, amount: &str, transactions: &[StepReceipt]) -> Option<WholePrice> {
+        let units = self.token().await.ok()?.parse(amount).ok()?;
+        self.paid_price(units, transactions).await
+    }
+
+    /// Some units of the pass's token with the gas of these transactions; `None` if the chain does not tell it.
+    pub async fn paid_price(&self, units: U256, transactions: &[StepReceipt]) -> Option<WholePrice> {
+        self.client.paid_price(self.record.token, units, transactions).await
     }
 
     /// Waits until the exit has seen the limit.

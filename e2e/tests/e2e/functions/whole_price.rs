@@ -96,6 +96,8 @@ async fn a_day_of_all_products_costs_what_is_shown() {
     let web = iono.json(&["deploy", &manifest, "--name", "web", "--duration", "2d"]).await.unwrap();
     let order_gas = dollars_for(wei_before - tenant.wei().await);
     assert!((figure(&web, "/whole_price/gas_dollars") - order_gas).abs() < 1e-5, "{order_gas}: {web:#}");
+    let status = iono.json(&["status", "web"]).await.unwrap();
+    assert_eq!(status["whole_price"]["amount"], status["cost"], "{status:#}");
     let (code, _, stderr) = ended(run(iono, folder, "--name train", "true")).await.unwrap();
     assert_eq!(code, 0, "{stderr}");
     TestService::up(iono, "shop", &[&manifest, "--daily-limit", "50"]).await.unwrap().down().await.unwrap();

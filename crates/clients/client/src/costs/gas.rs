@@ -5,6 +5,7 @@
 mod tests;
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use alloy::primitives::{Address, B256, U256};
 use iono_bindings::IERC20;
@@ -14,16 +15,20 @@ use super::keys::{self, Signers};
 use super::ledger::{Gap, Label, Ledger, Payment, Service, Subject, Sums};
 use super::own_logs::Payer;
 use super::window::Window;
+use crate::amount::Amount;
 use crate::chain::{CallContext as _, Chain, Mention, PaidTransaction, creation_blocks};
 use crate::client::Client;
+use crate::dollar_rates::{PRICE_TIMEOUT, price_within};
 use crate::error::{Error, ErrorKind, Result};
 use crate::leases::many_order_words;
 use crate::spending_keys::SpendingKey;
 use crate::token::ether;
-use crate::whole_price::Gas;
+use crate::whole_price::{Dollars, Gas, WholePrice};
 
 /// A signer that sends its gas money back keeps the margin of that transfer, which is below this multiple of its cost.
 const MAX_REST_MULTIPLE: u64 = 20;
+/// A lease's status waits no longer for its gas.
+const STATUS_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// What the account's transactions can be about.
 pub(super) struct Purposes<'a> {
@@ -157,6 +162,38 @@ fn lease_in(mention: &Mention, chain: &Chain) -> Option<u64> {
 }
 
 impl Client {
+    /// The total of some leases, each with what it has cost, and of all [their gas](Self::gas_of_leases). It is `None` if
+    /// they are paid in several tokens, or if the chain does not tell it in time.
+    pub async fn price_of_leases(&self, costs: &[(u64, Amount)]) -> Option<WholePrice> {
+        price_within(PRICE_TIMEOUT, Box::pin(self.read_price_of_leases(costs))).await
+    }
+
+    /// The same for a status, which has to be quick. It is also `None` for a lease that has cost the account no gas, as
+    /// somebody else's has.
+    pub async fn quick_price_of_lease(&self, lease: u64, cost: &Amount) -> Option<WholePrice> {
+        let notes = Payer::new(self, self.address().await.ok()?).notes;
+        // On a computer that has sent nothing, each transaction would take a search of old state.
+        if notes.transactions.is_empty() && notes.operations.is_empty() {
+            return None;
+        }
+        let costs = [(lease, cost.clone())];
+        let price = price_within(STATUS_TIMEOUT, Box::pin(self.read_price_of_leases(&costs))).await?;
+        (price.gas_dollars != Dollars::default()).then_some(price)
+    }
+
+    async fn read_price_of_leases(&self, costs: &[(u64, Amount)]) -> Result<WholePrice> {
+        let leases: Vec<u64> = costs.iter().map(|(lease, _)| *lease).collect();
+        let orders = many_order_words(self.chain(), leases.clone()).await?;
+        let mut tokens: Vec<u16> = orders.iter().map(|(_, words)| words.token).collect();
+        tokens.dedup();
+        let [token] = tokens[..] else {
+            return Err(Error::new(ErrorKind::Usage, "a total needs leases that are paid in one token"));
+        };
+        let units: U256 = costs.iter().map(|(_, cost)| cost.units).sum();
+        let (rates, gas) = tokio::try_join!(self.dollar_rates(), self.gas_of_leases(&leases))?;
+        Ok(rates.whole_price(rates.token(token)?, units, gas))
+    }
+
     /// The gas that the account and its signers have paid for some orders and their leases, as [`Client::costs`] counts
     /// it. It is an error if some of their transactions since the first order cannot be found.
     pub async fn gas_of_leases(&self, leases: &[u64]) -> Result<Gas> {

@@ -11,7 +11,7 @@ use super::ledger::{Entry, Gap, Ledger, Service, Subject, Sums};
 use crate::amount::Amount;
 use crate::dollar_rates::DollarRates;
 use crate::error::Result;
-use crate::token::{Token, Tokens};
+use crate::token::Tokens;
 use crate::whole_price::{Dollars, EtherPrice, Gas};
 
 /// What rows are told apart by. Different tokens never share a row.
@@ -205,7 +205,7 @@ fn row(key: &RowKey<'_>, content: &RowContent, rates: &DollarRates) -> Result<Co
         gas: Amount::ether(sums.gas.wei),
         gas_in_token: gas_in_token(sums.gas, rates),
         gas_dollars,
-        total_dollars: token.map(|token| worth(token, total_units)).unwrap_or_default() + gas_dollars,
+        total_dollars: token.map(|token| rates.of(token, total_units)).unwrap_or_default() + gas_dollars,
     })
 }
 
@@ -225,15 +225,11 @@ fn in_dollars(by_token: &BTreeMap<u16, Sums>, gas: Gas, rates: &DollarRates) -> 
     let mut fees = Dollars::default();
     for (id, sums) in by_token {
         let token = rates.tokens.by_id(*id)?;
-        usage = usage + worth(token, sums.usage);
-        fees = fees + worth(token, sums.fees);
+        usage = usage + rates.of(token, sums.usage);
+        fees = fees + rates.of(token, sums.fees);
     }
     let gas = rates.of_gas(gas);
     Ok(CostDollars { total: usage + fees + gas, usage, fees, gas })
-}
-
-fn worth(token: &Token, units: U256) -> Dollars {
-    Dollars::of(&token.amount(units), token.price)
 }
 
 fn gas_in_token(gas: Gas, rates: &DollarRates) -> Option<Amount> {

@@ -213,7 +213,7 @@ impl Client {
             providers,
             unavailable: deployment.unavailable.clone(),
         };
-        let whole_price = self.highest_price(quote.reserve.clone(), LEASE_GAS).await?;
+        let whole_price = self.highest_price(&draft.token, quote.reserve.units, LEASE_GAS).await?;
         Ok(QuoteWithGas { quote, provider_gas_dollars: gas_dollars, current_price_lists, whole_price })
     }
 }

@@ -227,7 +227,7 @@ impl PendingOrder {
         progress: &mut Progress,
     ) -> Result<(u64, u64)> {
         let gas = if self.renewal_plan.is_some() { RENEWING_LEASE_GAS } else { LEASE_GAS };
-        let price = self.client.highest_price(draft.token.amount(cost.reserve), gas).await?;
+        let price = self.client.highest_price(&draft.token, cost.reserve, gas).await?;
         let (mut funds, start) =
             tokio::try_join!(payer.funds(&self.client, &draft.token), Checkpoint::read(self.client.chain()))?;
         let mut attempts = 1;

@@ -136,8 +136,8 @@ impl Rollout<'_> {
             }
             None => U256::ZERO,
         };
-        let amount = function.token.amount(spending.max_cost(order_reserve, U256::from(plan.terms.joinFee)));
-        let price = client.highest_price(amount, spending.gas(self.payer.renews)).await?;
+        let max_cost = spending.max_cost(order_reserve, U256::from(plan.terms.joinFee));
+        let price = client.highest_price(&function.token, max_cost, spending.gas(self.payer.renews)).await?;
         client.emit(Event::CostAnnounced { price: Box::new(price), scope });
         Ok(())
     }

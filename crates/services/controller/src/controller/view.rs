@@ -90,8 +90,8 @@ impl View {
         };
         let rents: Vec<U256> = self.orders.iter().filter_map(rent_of).collect();
         let gas = self.gas.cost_of(self.gas_costs, extension_gas(rents.len() as u64, lease_secs, 1));
-        let rent = self.token.amount(rents.iter().sum());
-        Some(DailyCost::new(rates.of(&rent), rates.of_gas(gas)))
+        let rent = rates.of(&self.token, rents.iter().sum());
+        Some(DailyCost::new(rent, rates.of_gas(gas)))
     }
 }
 

@@ -2,11 +2,12 @@
 
 use alloy::primitives::{Address, U256};
 use iono_client::chain::GasUse;
-use iono_client::spending_keys::{GasBalance, GasFunder, GasMoney, GasTokens, KeyState, Limits};
+use iono_client::spending_keys::{GasBalance, GasFunder, GasMoney, GasTokens, KeyState, LEASE_GAS, Limits};
 use iono_client::whole_price::{Dollars, Gas};
 use iono_client::{ETHER_DECIMALS, Error, ErrorKind, Result};
 use iono_primitives::Rate;
 use iono_primitives::money::parse_decimal;
+use iono_storage::NEW_VAULT_GAS;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -53,7 +54,7 @@ pub struct Funded {
     pub ether: String,
     /// Tokens for its signer's gas, beside the deposit.
     pub gas_tokens: Option<GasTokens>,
-    /// The most that this has taken in dollars, with the owner's own gas. A host's order and a vault are not in it.
+    /// The most that this has taken in dollars, with the owner's own gas. A vault's deposit is not in it.
     pub total_dollars: Dollars,
 }
 
@@ -96,17 +97,17 @@ impl Funding {
         let kept_signer = state.and_then(|state| state.signer).filter(|_| !host.is_new);
         funding.missing_gas = funding.lacking_gas(&funder, kept_signer).await?;
         if funding.payments().is_some() {
-            Box::pin(funding.count_in_dollars()).await?;
+            Box::pin(funding.count_in_dollars(owners_gas(draft, host))).await?;
         }
         Ok(funding)
     }
 
-    async fn count_in_dollars(&mut self) -> Result<()> {
+    async fn count_in_dollars(&mut self, own_gas: GasUse) -> Result<()> {
         let Payer { client, token, .. } = &self.payer;
-        let deposit = token.amount(self.deposit);
-        let (rates, own) =
-            tokio::try_join!(client.dollar_rates(), client.highest_price(deposit.clone(), SETUP_GAS))?;
-        self.moved_dollars = rates.whole_price(deposit, Gas::from(&self.missing_gas)).total_dollars;
+        let rates = client.dollar_rates().await?;
+        let own = client.highest_price(token, self.deposit, own_gas).await?;
+        self.moved_dollars =
+            rates.whole_price(token, self.deposit, Gas::from(&self.missing_gas)).total_dollars;
         self.own_gas_dollars = own.gas_dollars;
         Ok(())
     }
@@ -315,6 +316,20 @@ impl Funding {
         client.send_gas_money(secret.address(), &self.missing_gas).await?;
         Ok(secret)
     }
+}
+
+/// What the owner sends for the key, for the order of a new host, and for a vault that may be new.
+fn owners_gas(draft: &Draft, host: HostNeeds) -> GasUse {
+    let snapshots = draft.description.snapshots.as_ref();
+    let may_create_vault = snapshots.is_some_and(|snapshots| snapshots.credential.is_empty());
+    let mut sum = SETUP_GAS;
+    if host.is_new {
+        sum += LEASE_GAS;
+    }
+    if may_create_vault {
+        sum += NEW_VAULT_GAS;
+    }
+    sum
 }
 
 /// The deposit for some days at the limit. It takes at most half of the owner's tokens, unless the service needs more.
