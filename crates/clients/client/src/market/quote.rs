@@ -157,7 +157,8 @@ impl Client {
         deployment: &Deployment,
         options: &QuoteOptions,
     ) -> Result<QuoteWithGas> {
-        let (chain, tokens) = (self.chain(), self.tokens_at_feed_prices().await?);
+        let chain = self.chain();
+        let tokens = self.tokens_at_feed_prices().await?;
         let filter = ProviderFilter::from_names(chain, &deployment.providers).await?;
         let draft = OrderDraft::new(deployment, &tokens, self.default_token(), &options.price, None, filter)?;
         for note in &draft.notes {
@@ -170,7 +171,8 @@ impl Client {
         barred.report(self);
         providers.leave_out(&barred, &eligible);
         eligible.retain(|provider| !barred.contains(provider.id));
-        let (token, resources) = (&draft.token, draft.plan.resources);
+        let token = &draft.token;
+        let resources = draft.plan.resources;
         let mut offers = Offers::new();
         if let Some(timeout) = options.timeout {
             eligible.shuffle(&mut rand::rng());

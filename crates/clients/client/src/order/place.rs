@@ -106,7 +106,8 @@ impl Client {
         limit: U256,
         policy: Option<DirectPolicy<'_>>,
     ) -> Result<PendingOrder> {
-        let (chain, tokens) = (self.chain(), self.tokens_at_feed_prices().await?);
+        let chain = self.chain();
+        let tokens = self.tokens_at_feed_prices().await?;
         let account = self.account().await?.address();
         let key = self.key_for(options).await?;
         let options = &Box::pin(self.fit_options(manifest, options, &tokens, key.as_ref())).await?;
