@@ -64,14 +64,16 @@ pub(crate) async fn run(context: &Context, args: &Cp) -> Result<Report> {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     #[test]
     fn local_and_remote_paths_are_distinguished() {
         let remote = CopyPath::Remote { lease: "12".into(), service: "web".into(), path: "/data/x:y".into() };
         assert_eq!(CopyPath::read("12:web:/data/x:y"), remote);
-        assert!(matches!(CopyPath::read("hello:web:/data"), CopyPath::Remote { .. }));
-        assert!(matches!(CopyPath::read("./hello:web:/data"), CopyPath::Local(_)));
+        assert_matches!(CopyPath::read("hello:web:/data"), CopyPath::Remote { .. });
+        assert_matches!(CopyPath::read("./hello:web:/data"), CopyPath::Local(_));
         assert_eq!(CopyPath::read("a:b"), CopyPath::Local("a:b".into()));
         assert_eq!(CopyPath::read("12:web:relative"), CopyPath::Local("12:web:relative".into()));
     }

@@ -1,5 +1,6 @@
 //! A deployment is given up only when the chain says that it has ended, and is resumed only with its own order.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use alloy::consensus::Transaction as _;
@@ -130,6 +131,6 @@ async fn a_copy_of_an_order_in_a_given_wallet_is_not_resumed() {
     for number in [None, Some(own + 1)] {
         record.order = number;
         let state = ann.state_of(&record).await.unwrap();
-        assert!(matches!(state, Some(Unfinished::Open { order, .. }) if order == own), "{state:?}");
+        assert_matches!(state, Some(Unfinished::Open { order, .. }) if order == own);
     }
 }

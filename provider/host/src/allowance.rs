@@ -107,6 +107,8 @@ impl Allowance {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     const START: u64 = 1_800_000_000;
@@ -159,7 +161,7 @@ mod tests {
         for (counters, expected) in cases {
             let counters = on("a", counters);
             let events = limited().after(&counters, START).events(&counters);
-            assert!(matches!(&events[..], [event] if event.ends_with(expected)), "{events:?}");
+            assert_matches!(&events[..], [event] if event.ends_with(expected), "{events:?}");
         }
         assert!(limited().events(&on("a", none)).is_empty());
     }

@@ -1,6 +1,7 @@
 //! The real program, with PoCL and without any driver.
 #![allow(clippy::unwrap_used)]
 
+use std::assert_matches;
 use std::process::Stdio;
 use std::time::Duration;
 
@@ -35,7 +36,7 @@ async fn cards_are_measured_together_until_one_crashes() {
 
     second.kill().await.unwrap();
     let error = measure(&mut cards, Duration::ZERO).await.unwrap_err();
-    assert!(matches!(error, RunnerError::Unreachable(_)), "{error}");
+    assert_matches!(error, RunnerError::Unreachable(_));
 }
 
 #[tokio::test]

@@ -2,6 +2,7 @@
 
 #![allow(clippy::unwrap_used)]
 
+use std::assert_matches;
 use std::time::Duration;
 
 use alloy::primitives::{Address, B256, Bytes, Log};
@@ -138,7 +139,7 @@ async fn applies_all_or_nothing(store: SharedStore, _: &str) {
     let conflict = Change::Put { namespace: "n".into(), key: "k".into(), body: json!(2), version: Some(7) };
     let late =
         Batch { blocks: &[block(1)], logs: &[log(1, 0, 1)], changes: &[put, conflict], ..Batch::default() };
-    assert!(matches!(store.apply(&late).await, Err(StoreError::Conflict { .. })));
+    assert_matches!(store.apply(&late).await, Err(StoreError::Conflict { .. }));
     assert_eq!(store.cursor().await.unwrap(), None);
     assert!(store.logs(&LogQuery::blocks(0..=9)).await.unwrap().is_empty());
     assert!(store.documents("n").await.unwrap().is_empty());
@@ -209,11 +210,11 @@ async fn documents_have_versions(store: SharedStore, _: &str) {
         body: json!(body),
         version,
     };
-    assert!(matches!(store.change(&[put(Some(3), 1)]).await, Err(StoreError::Conflict { .. })));
+    assert_matches!(store.change(&[put(Some(3), 1)]).await, Err(StoreError::Conflict { .. }));
     store.change(&[put(Some(0), 1)]).await.unwrap();
-    assert!(matches!(store.change(&[put(Some(0), 2)]).await, Err(StoreError::Conflict { .. })));
+    assert_matches!(store.change(&[put(Some(0), 2)]).await, Err(StoreError::Conflict { .. }));
     store.change(&[put(Some(1), 2)]).await.unwrap();
-    assert!(matches!(store.change(&[put(Some(1), 3)]).await, Err(StoreError::Conflict { .. })));
+    assert_matches!(store.change(&[put(Some(1), 3)]).await, Err(StoreError::Conflict { .. }));
     store.change(&[put(None, 4)]).await.unwrap();
     let document = store.document("n", "k").await.unwrap().unwrap();
     assert_eq!((document.version, document.parse::<u64>().unwrap()), (3, 4));
@@ -237,7 +238,7 @@ async fn one_store_one_daemon(store: SharedStore, url: &str) {
     store.claim().await.unwrap();
     let second = connect(url, ROLE).await.unwrap();
     let error = second.claim().await.unwrap_err();
-    assert!(matches!(error, StoreError::Busy(_)), "{error}");
+    assert_matches!(error, StoreError::Busy(_));
     // Commands work beside the daemon.
     second.change(&[Change::put("n", "k", &1).unwrap()]).await.unwrap();
     drop(store);

@@ -1,3 +1,4 @@
+use std::assert_matches;
 use std::fs;
 
 use super::*;
@@ -19,7 +20,7 @@ fn the_temporary_file_is_hidden() {
     let list = |_: &mut File| {
         let names = fs::read_dir(&folder)?.map(|entry| Ok(entry?.file_name()));
         let names = names.collect::<io::Result<Vec<_>>>()?;
-        assert!(matches!(&names[..], [name] if name.to_str().unwrap().starts_with(".12")), "{names:?}");
+        assert_matches!(&names[..], [name] if name.to_str().unwrap().starts_with(".12"), "{names:?}");
         Ok(())
     };
     replace_with(&folder.path().join("12"), 0o600, list).unwrap();

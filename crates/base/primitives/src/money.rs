@@ -137,6 +137,8 @@ pub fn format_decimal(amount: Amount, decimals: u8) -> String {
 #[cfg(test)]
 #[allow(clippy::unwrap_used)]
 mod tests {
+    use std::assert_matches;
+
     use proptest::prelude::*;
 
     use super::*;
@@ -155,8 +157,8 @@ mod tests {
         for bad in ["", ".", "1.", ".5", "-1", "1e3", "1,5", "0x1"] {
             assert_eq!(parse_decimal(bad, 6), Err(MoneyError::NotDecimal(bad.into())), "{bad}");
         }
-        assert!(matches!(parse_decimal("0.1234567", 6), Err(MoneyError::TooPrecise { .. })));
-        assert!(matches!(Rate::from_hourly("99999999999999"), Err(MoneyError::TooLarge(_))));
+        assert_matches!(parse_decimal("0.1234567", 6), Err(MoneyError::TooPrecise { .. }));
+        assert_matches!(Rate::from_hourly("99999999999999"), Err(MoneyError::TooLarge(_)));
     }
 
     #[test]

@@ -252,6 +252,8 @@ struct RpcReceipt {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use iono_database::BlockRef;
 
     use super::*;
@@ -285,6 +287,6 @@ mod tests {
     #[test]
     fn ranges_of_two_forks_are_not_joined() {
         let joined = range(1, 9, 0).followed_by(range(10, 10, 1));
-        assert!(matches!(joined, Err(FetchError::Inconsistent)));
+        assert_matches!(joined, Err(FetchError::Inconsistent));
     }
 }

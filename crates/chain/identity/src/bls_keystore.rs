@@ -65,6 +65,8 @@ pub fn public_key(path: &Path) -> Result<PublicKey, IdentityError> {
 #[cfg(test)]
 #[allow(clippy::unwrap_used)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     #[tokio::test]
@@ -76,8 +78,8 @@ mod tests {
         assert_eq!(public_key(&path).unwrap(), made.public_key());
         assert_eq!(open(&path, &pass).await.unwrap().public_key(), made.public_key());
         let wrong = open(&path, &Passphrase::new("wrong")).await.unwrap_err();
-        assert!(matches!(wrong, IdentityError::Decrypt { .. }), "{wrong}");
-        assert!(matches!(create(&path, &pass).await.unwrap_err(), IdentityError::File { .. }));
+        assert_matches!(wrong, IdentityError::Decrypt { .. });
+        assert_matches!(create(&path, &pass).await.unwrap_err(), IdentityError::File { .. });
     }
 
     #[tokio::test]

@@ -176,6 +176,7 @@ async fn blocking<T: Send + 'static>(
 #[cfg(test)]
 #[allow(clippy::unwrap_used)]
 mod tests {
+    use std::assert_matches;
     use std::os::unix::fs::PermissionsExt as _;
 
     use super::*;
@@ -242,9 +243,9 @@ mod tests {
         assert_eq!(open(&path, &pass).await.unwrap().address(), made.address());
 
         let wrong = open(&path, &Passphrase::new("wrong")).await.unwrap_err();
-        assert!(matches!(wrong, IdentityError::Decrypt { .. }), "{wrong}");
+        assert_matches!(wrong, IdentityError::Decrypt { .. });
         // Never overwritten.
-        assert!(matches!(create(&path, &pass).await.unwrap_err(), IdentityError::File { .. }));
+        assert_matches!(create(&path, &pass).await.unwrap_err(), IdentityError::File { .. });
         assert_eq!(address(&path).unwrap(), Some(made.address()));
     }
 
@@ -288,7 +289,7 @@ mod tests {
     async fn a_changed_ciphertext_is_noticed() {
         let (_folder, path) = file(&ETHERS.replace("9ecbfa65", "9ecbfa66"));
         let error = unseal(&path, &Passphrase::new("correct horse")).await.unwrap_err();
-        assert!(matches!(error, IdentityError::Decrypt { .. }), "{error}");
+        assert_matches!(error, IdentityError::Decrypt { .. });
     }
 
     #[tokio::test]

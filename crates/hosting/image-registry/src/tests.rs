@@ -1,3 +1,4 @@
+use std::assert_matches;
 use std::sync::{Arc, Mutex};
 
 use iono_runtime::{Credentials, Secret};
@@ -52,7 +53,7 @@ async fn private_registries_are_not_asked_unless_the_owner_allows_them() {
     for inside in ["localhost:5000", "10.0.0.1", "169.254.169.254:80"] {
         let refused =
             resolve_digest(&format!("{inside}/me/app:1"), None, &BTreeSet::new()).await.unwrap_err();
-        assert!(matches!(refused, RuntimeError::ImageUnavailable { .. }), "{inside}");
+        assert_matches!(refused, RuntimeError::ImageUnavailable { .. }, "{inside}");
     }
     assert_eq!(asked.lock().unwrap().len(), 0);
 }
@@ -108,9 +109,9 @@ async fn inconclusive_answers_leave_the_digest_unknown() {
     ] {
         let shown = answer.clone();
         let (host, _) = registry(move |_, _| answer.clone()).await;
-        assert!(matches!(of(&host, None).await, Ok(DigestLookup::Unknown(_))), "{shown}");
+        assert_matches!(of(&host, None).await, Ok(DigestLookup::Unknown(_)), "{shown}");
     }
-    assert!(matches!(of("127.0.0.1:1", None).await, Ok(DigestLookup::Unknown(_))), "nobody there");
+    assert_matches!(of("127.0.0.1:1", None).await, Ok(DigestLookup::Unknown(_)), "nobody there");
 }
 
 #[tokio::test]
@@ -178,14 +179,11 @@ async fn retry_after_holds_back_one_repository_and_login() {
     let registries = Registries::new([host.clone()].into(), Vec::new());
     let source = anonymous(format!("{host}/app:1"));
     for _ in 0..3 {
-        assert!(matches!(registries.look_up(&source).await, Ok(DigestLookup::Unknown(_))));
+        assert_matches!(registries.look_up(&source).await, Ok(DigestLookup::Unknown(_)));
     }
     assert_eq!(asked.lock().unwrap().len(), 1);
     let waits = registries.check_wait(&source);
-    assert!(
-        matches!(waits, Err(RuntimeError::RegistryUnavailable { retry_after: Some(_), .. })),
-        "{waits:?}"
-    );
+    assert_matches!(waits, Err(RuntimeError::RegistryUnavailable { retry_after: Some(_), .. }));
     assert_eq!(registries.check_wait(&anonymous(format!("{host}/other:1"))), Ok(()));
     assert_eq!(registries.check_wait(&Source { login: Some(login(&host)), ..source }), Ok(()));
 }

@@ -202,6 +202,8 @@ impl ResolvesServerCert for Certificates {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     fn make(name: &str) -> Certificate {
@@ -265,8 +267,8 @@ mod tests {
     fn refuses_what_does_not_belong_together() {
         let ((chain, _), (_, key)) = (pair("a.example"), pair("a.example"));
         let parse = |chain: &str, key: &str| Certificate::parse(chain.as_bytes(), key.as_bytes());
-        assert!(matches!(parse(&chain, &key), Err(CertificateError::Unusable(_))));
-        assert!(matches!(parse("", &key), Err(CertificateError::NoCertificate)));
-        assert!(matches!(parse(&chain, &chain), Err(CertificateError::NoKey(_))));
+        assert_matches!(parse(&chain, &key), Err(CertificateError::Unusable(_)));
+        assert_matches!(parse("", &key), Err(CertificateError::NoCertificate));
+        assert_matches!(parse(&chain, &chain), Err(CertificateError::NoKey(_)));
     }
 }

@@ -167,6 +167,8 @@ struct Saved {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
     use proptest::prelude::*;
 
@@ -207,12 +209,12 @@ mod tests {
         let ports = PortLeases::open(&path, 9..=10).unwrap();
         ports.assign(LeaseId(1), &[key(1, 1)]).unwrap();
         let error = ports.assign(LeaseId(2), &[key(2, 1), key(2, 2)]).unwrap_err();
-        assert!(matches!(error, PortsError::Exhausted(9, 10)));
+        assert_matches!(error, PortsError::Exhausted(9, 10));
         assert!(ports.assigned_to(LeaseId(2)).is_empty());
         let moved = ports.reassign(&key(1, 1), &[ports.assigned_to(LeaseId(1))[0].listen]).unwrap();
         assert_eq!(ports.assigned_to(LeaseId(1)), [moved]);
         std::fs::write(&path, "{").unwrap();
-        assert!(matches!(PortLeases::open(&path, 9..=10), Err(SavedFileError::Damaged { .. })));
+        assert_matches!(PortLeases::open(&path, 9..=10), Err(SavedFileError::Damaged { .. }));
         assert_eq!(std::fs::read(&path).unwrap(), b"{");
     }
 

@@ -129,6 +129,8 @@ impl DataFolder {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     fn write(path: &Path) {
@@ -145,7 +147,7 @@ mod tests {
 
         fs::rename(folder.path(), root.path().join("away")).unwrap();
         let restarted = DataFolder::below(root.path(), "0000000a");
-        assert!(matches!(restarted.open().await, Err(RuntimeError::DataMissing(_))));
+        assert_matches!(restarted.open().await, Err(RuntimeError::DataMissing(_)));
         assert!(!folder.path().exists());
 
         fs::rename(root.path().join("away"), folder.path()).unwrap();

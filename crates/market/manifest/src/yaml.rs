@@ -318,13 +318,15 @@ impl<'de> Deserialize<'de> for RawNode {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     #[test]
     fn scalars_keep_their_text_and_place() {
         let root = read("a: 0.10\nb:\n  - 1.0\n  - yes\n  - \"2.0\"\n  - ~\n").unwrap();
         let Value::Map(entries) = root.value else { panic!("a map") };
-        assert!(matches!(&entries[0].1.value, Value::Scalar(text) if text == "0.10"));
+        assert_matches!(&entries[0].1.value, Value::Scalar(text) if text == "0.10");
         assert_eq!(entries[0].1.position, Position { line: 1, column: 4 });
         let Value::List(items) = &entries[1].1.value else { panic!("a list") };
         let texts: Vec<_> = items

@@ -83,6 +83,8 @@ impl BidTable {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use alloy::primitives::{B256, U256};
     use iono_primitives::{Rate, Region};
 
@@ -126,7 +128,7 @@ mod tests {
             }
         }
         let honest = 1_000_000;
-        assert!(matches!(table.place(bid(honest, 2_000)), BidOutcome::Replaced(_)));
+        assert_matches!(table.place(bid(honest, 2_000)), BidOutcome::Replaced(_));
         let bids: Vec<Bid> = table.bids().copied().collect();
         let (winner, _) = select(&terms(), &bids, &B256::repeat_byte(1)).unwrap();
         assert_eq!(bids[winner].provider(), honest);

@@ -182,6 +182,8 @@ fn take_whole_characters(bytes: &mut Vec<u8>) -> String {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     fn text_of(event: JobEvent) -> String {
@@ -221,7 +223,7 @@ mod tests {
         }
         let mut reader = feed.read();
         drop(feed);
-        assert!(matches!(reader.next().await, Some(JobEvent::Skipped { events: 3 })));
+        assert_matches!(reader.next().await, Some(JobEvent::Skipped { events: 3 }));
         assert_eq!(reader.count().await, 2);
     }
 }

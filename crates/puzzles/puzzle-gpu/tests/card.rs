@@ -2,6 +2,7 @@
 #![cfg(feature = "prove")]
 #![allow(clippy::unwrap_used)]
 
+use std::assert_matches;
 use std::time::Duration;
 
 use iono_puzzle_gpu::client::{CardTask, RemoteCard, RunnerError};
@@ -96,7 +97,7 @@ fn a_proof_is_for_one_card_its_memory_its_nonces_and_the_work_that_was_done() {
         |proof| proof.opening.rows.truncate(31),
         |proof| proof.opening.walks.clear(),
     ] {
-        assert!(matches!(proof.verify_after(change), Err(Refusal::WrongLength(_))));
+        assert_matches!(proof.verify_after(change), Err(Refusal::WrongLength(_)));
     }
     let long = |proof: &mut Proof| proof.opening.walks.iter_mut().for_each(|walk| *walk = vec![walk[0]; 70]);
     assert_eq!(wrong(long), (0, 32));
@@ -105,9 +106,9 @@ fn a_proof_is_for_one_card_its_memory_its_nonces_and_the_work_that_was_done() {
 #[test]
 fn a_card_must_be_there_and_have_the_memory() {
     let error = Prover::fill(0, Puzzle::of_card(SEED, 0, u64::MAX)).unwrap_err();
-    assert!(matches!(error, ProveError::TooLittleMemory { .. }), "{error}");
+    assert_matches!(error, ProveError::TooLittleMemory { .. });
     let error = Prover::fill(300, Puzzle::of_card(SEED, 0, CARD_MIB)).unwrap_err();
-    assert!(matches!(error, ProveError::UnknownCard { number: 300, .. }), "{error}");
+    assert_matches!(error, ProveError::UnknownCard { number: 300, .. });
 }
 
 #[test]
@@ -132,5 +133,5 @@ async fn a_driver_that_hangs_is_given_up() {
     let task =
         CardTask { seed: SEED, card: 0, device: 0, memory_mib: None, timeout: Duration::from_millis(50) };
     let error = RemoteCard::fill(tokio::io::BufReader::new(near), task).await.unwrap_err();
-    assert!(matches!(error, RunnerError::Late), "{error}");
+    assert_matches!(error, RunnerError::Late);
 }

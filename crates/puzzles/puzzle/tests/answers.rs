@@ -2,6 +2,7 @@
 #![cfg(feature = "solve")]
 #![allow(clippy::unwrap_used)]
 
+use std::assert_matches;
 use std::path::Path;
 use std::sync::LazyLock;
 use std::time::Duration;
@@ -38,7 +39,7 @@ fn an_answer_proves_work_for_its_puzzle_and_nonce() {
     let (commitment, answer) = &*ANSWERED;
     let found = findings(answer).unwrap();
     assert!(found.tasks > 0 && found.steps > 0 && found.blocks > 0 && found.busy_ms > 0, "{found:?}");
-    assert!(matches!(verify(&PUZZLE, commitment, [9; 32], answer), Err(PuzzleError::Nonce)));
+    assert_matches!(verify(&PUZZLE, commitment, [9; 32], answer), Err(PuzzleError::Nonce));
     let other = Puzzle { seed: [5; 32], ..PUZZLE };
     let found = verify(&other, commitment, NONCE, answer).unwrap();
     assert_eq!((found.tasks, found.steps, found.blocks), (0, 0, 0));

@@ -1,3 +1,5 @@
+use std::assert_matches;
+
 use alloy::primitives::{B256, U256};
 
 use crate::{Endpoint, FormatError, MONTH, Price, SigningKey, decode, encode};
@@ -59,8 +61,8 @@ fn a_record_has_its_version_and_nothing_after_its_end() {
     assert_eq!(encode(&7_u8), [1, 7]);
     assert_eq!(decode::<u8>(&[1, 7]), Ok(7));
     assert_eq!(decode::<u8>(&[2, 7]), Err(FormatError::Version(2)));
-    assert!(matches!(decode::<u8>(&[1, 7, 0]), Err(FormatError::Invalid(_))));
-    assert!(matches!(decode::<u8>(&[]), Err(FormatError::Invalid(_))));
+    assert_matches!(decode::<u8>(&[1, 7, 0]), Err(FormatError::Invalid(_)));
+    assert_matches!(decode::<u8>(&[]), Err(FormatError::Invalid(_)));
 }
 
 #[test]

@@ -1,5 +1,7 @@
 //! The totals in dollars against the balances on the chain, for a key with ether that uses every product.
 
+use std::assert_matches;
+
 use alloy::primitives::{Address, U256};
 use alloy::providers::Provider as _;
 use iono_client::ETHER_DECIMALS;
@@ -60,10 +62,8 @@ impl Tenant<'_> {
         let totals = stderr.lines().filter_map(|line| line.strip_prefix("costs at most $")?.split_once(' '));
         let totals: Vec<f64> = totals.map(|(total, _)| total.parse().unwrap()).collect();
         let spent = self.committed_dollars().await - before;
-        assert!(
-            matches!(totals[..], [announced] if 0.0 < spent && spent <= announced),
-            "${spent}:\n{stderr}"
-        );
+        assert_matches!(totals[..], [announced] if 0.0 < spent && spent <= announced,
+            "${spent}:\n{stderr}");
     }
 }
 

@@ -1,5 +1,6 @@
 //! The client library on a real market: its example, and a lease's life in an ordinary task.
 
+use std::assert_matches;
 use std::sync::mpsc;
 
 use alloy::primitives::hex;
@@ -66,7 +67,7 @@ async fn another_client_resumes_an_order_and_uses_its_lease_in_a_task() {
         assert!(http::answers(&deployed.urls[0], "second").await);
         assert_eq!(lease.extend(3_600).await.unwrap().ends_at, deployed.ends_at + 3_600);
         assert!(!lease.close().await.unwrap().refund.units.is_zero());
-        assert!(matches!(lease.status().await.unwrap(), Status::Lease(lease) if lease.state == "closed"));
+        assert_matches!(lease.status().await.unwrap(), Status::Lease(lease) if lease.state == "closed");
         assert!(!log.await.unwrap().unwrap().is_empty());
     });
     task.await.unwrap();

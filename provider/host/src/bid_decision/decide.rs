@@ -119,6 +119,8 @@ fn check_owner_rules(order: &Order, context: &BidContext<'_>) -> Result<(), Reas
 #[cfg(test)]
 #[allow(clippy::unwrap_used)]
 mod tests {
+    use std::assert_matches;
+
     use alloy::primitives::B256;
     use iono_bindings::OrderWords;
     use iono_bindings::words::{order_flags, profile_flags};
@@ -247,7 +249,7 @@ mod tests {
             withheld: None,
         };
         assert_eq!(decide(&order(), &context(10), place, |_, _| None), None);
-        assert!(matches!(decide(&order(), &context(12), place, |_, _| None), Some(Decision::Decline { .. })));
+        assert_matches!(decide(&order(), &context(12), place, |_, _| None), Some(Decision::Decline { .. }));
         let no = Some(Err(NoPrice::Declined("not on Sundays".to_owned())));
         let Some(Decision::Decline { reason }) = decide(&order(), &context(10), place, |_, _| no) else {
             panic!()

@@ -1,5 +1,7 @@
 #![allow(clippy::unwrap_used)]
 
+use std::assert_matches;
+
 use super::*;
 use crate::values::Dollars;
 
@@ -32,7 +34,7 @@ fn an_unknown_key_is_refused_with_its_line() {
     assert!(error.contains("line 2") && !error.contains("hunter2"), "{error}");
     let error = parse(template::TEMPLATE, &[("IONO_PROVIDER__CHAIN__RCP", "x")], &[]).unwrap_err();
     assert!(error.to_string().contains("rcp"), "{error}");
-    assert!(matches!(parse(template::TEMPLATE, &[], &["nonsense"]), Err(ConfigError::Settings(_))));
+    assert_matches!(parse(template::TEMPLATE, &[], &["nonsense"]), Err(ConfigError::Settings(_)));
 }
 
 #[test]

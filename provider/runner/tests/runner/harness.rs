@@ -1,5 +1,6 @@
 //! Starts runners and small servers.
 
+use std::assert_matches;
 use std::net::SocketAddr;
 use std::process::Stdio;
 use std::sync::Arc;
@@ -201,12 +202,12 @@ pub(crate) fn write(count: u64, sql: impl AsRef<[u8]>) -> Call {
 
 #[track_caller]
 pub(crate) fn assert_refused<T: std::fmt::Debug>(result: Result<T, RunnerError>, part: &str) {
-    assert!(matches!(&result, Err(RunnerError::Refused(text)) if text.contains(part)), "{result:?}");
+    assert_matches!(&result, Err(RunnerError::Refused(text)) if text.contains(part));
 }
 
 #[track_caller]
 pub(crate) fn assert_error<T: std::fmt::Debug>(output: Result<T, Failure>, part: &str) {
-    assert!(matches!(&output, Err(Failure::Error(text)) if text.contains(part)), "{part}: {output:?}");
+    assert_matches!(&output, Err(Failure::Error(text)) if text.contains(part), "{part}: {output:?}");
 }
 
 /// Serves on a free port until the handle is dropped.

@@ -163,6 +163,8 @@ fn check_cards(cards: &[GpuCard], model: GpuModel, free: u8) -> Result<u8, Miss>
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use iono_puzzle_gpu::CardInfo;
 
     use super::*;
@@ -191,7 +193,7 @@ mod tests {
             (vec![first.clone(), card("h100-sxm-40gi", None)], 2),
             (vec![first, card("a100-sxm-80gi", None)], 2),
         ] {
-            assert!(matches!(check(&cards, free), Err(Miss::Wrong(_))), "{cards:?}");
+            assert_matches!(check(&cards, free), Err(Miss::Wrong(_)), "{cards:?}");
         }
     }
 }

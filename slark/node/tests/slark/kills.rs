@@ -1,6 +1,8 @@
 //! The real binary on a real chain, killed at every fail-point and started again: each slot has one report, and tenants
 //! get the price of downtime back.
 
+use std::assert_matches;
+
 use alloy::primitives::U256;
 use alloy::providers::Provider as _;
 use iono_bindings::{IERC20, IEraManager, ILicenseRewards, IProviderRegistry, IStakeRewards, enums};
@@ -69,7 +71,7 @@ async fn one_report_and_one_refund_after_every_kill() {
     let report = market.until_reported(number, &[]).await;
     assert_eq!(report.outcome_of(silent.id), Some(Outcome::Down), "{report:?}");
     // A busy machine may prove too little.
-    assert!(matches!(report.outcome_of(honest.id), Some(Outcome::Verified | Outcome::Failed)), "{report:?}");
+    assert_matches!(report.outcome_of(honest.id), Some(Outcome::Verified | Outcome::Failed), "{report:?}");
 
     assert_eq!(market.deployment.holdback, market.deployment.slots.length());
     market.next_slot().await;

@@ -1,3 +1,5 @@
+use std::assert_matches;
+
 use super::*;
 use crate::sqlite::{Durability, Options};
 
@@ -35,5 +37,5 @@ async fn version_1_is_migrated_once_and_then_refused_by_the_old_program() {
     }
 
     let error = migrate(&pool, TABLE, VERSION_1).await.unwrap_err();
-    assert!(matches!(error, OpenError::Newer { found: 2, supported: 1 }), "{error}");
+    assert_matches!(error, OpenError::Newer { found: 2, supported: 1 });
 }

@@ -1,3 +1,5 @@
+use std::assert_matches;
+
 use super::*;
 
 const SCHEMA: Schema = Schema { first_version: 2, create: &["a", "b"], migrations: &["to 3", "to 4"] };
@@ -17,6 +19,6 @@ fn a_database_runs_only_what_it_lacks() {
 
 #[test]
 fn unknown_versions_are_refused() {
-    assert!(matches!(SCHEMA.missing_scripts(Some(1)), Err(OpenError::Older { found: 1 })));
-    assert!(matches!(SCHEMA.missing_scripts(Some(5)), Err(OpenError::Newer { found: 5, supported: 4 })));
+    assert_matches!(SCHEMA.missing_scripts(Some(1)), Err(OpenError::Older { found: 1 }));
+    assert_matches!(SCHEMA.missing_scripts(Some(5)), Err(OpenError::Newer { found: 5, supported: 4 }));
 }

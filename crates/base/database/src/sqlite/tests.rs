@@ -1,3 +1,5 @@
+use std::assert_matches;
+
 use super::*;
 
 const OPTIONS: Options = Options {
@@ -33,7 +35,7 @@ async fn version_1_is_migrated_once_and_then_refused_by_the_old_program() {
     }
 
     let error = open(&path, OPTIONS, VERSION_1).await.unwrap_err();
-    assert!(matches!(error, OpenError::Newer { found: 2, supported: 1 }), "{error}");
+    assert_matches!(error, OpenError::Newer { found: 2, supported: 1 });
 }
 
 #[tokio::test]
@@ -42,7 +44,7 @@ async fn a_failed_migration_changes_nothing() {
     let path = folder.path().join("passes.db");
     open(&path, OPTIONS, VERSION_1).await.unwrap().close().await;
     let broken = Schema { migrations: &["DELETE FROM passes", "no SQL"], ..VERSION_1 };
-    assert!(matches!(open(&path, OPTIONS, broken).await, Err(OpenError::Database(_))));
+    assert_matches!(open(&path, OPTIONS, broken).await, Err(OpenError::Database(_)));
 
     let pool = open(&path, OPTIONS, VERSION_1).await.unwrap();
     assert_eq!(number(&pool, "SELECT count(*) FROM passes").await, 1);
@@ -78,7 +80,7 @@ async fn damage_is_found_and_its_file_is_named() {
         content[intact_bytes..].fill(0xff);
         std::fs::write(&path, content).unwrap();
         let error = verify(&path).await.unwrap_err();
-        assert!(matches!(error, FileError::Damaged { .. }), "{error}");
+        assert_matches!(error, FileError::Damaged { .. });
     }
     let error = crate::connect(&format!("sqlite:{}", path.display()), "exit").await.err().unwrap();
     assert!(error.to_string().starts_with(&format!("{} is damaged", path.display())), "{error}");

@@ -1,3 +1,5 @@
+use std::assert_matches;
+
 use super::*;
 
 const NOTHING: Evidence = Evidence { state_is_expected: false, state_is_present: false };
@@ -22,8 +24,8 @@ fn a_first_start_and_a_released_folder_get_a_mark() {
 fn nothing_is_written_in_place_of_missing_state_until_the_loss_is_accepted() {
     let root = tempfile::tempdir().unwrap();
     let folder = folder_in(root.path());
-    assert!(matches!(folder.open(EXPECTED), Err(FolderError::Missing { .. })));
-    assert!(matches!(folder.verify(), Err(FolderError::Missing { .. })));
+    assert_matches!(folder.open(EXPECTED), Err(FolderError::Missing { .. }));
+    assert_matches!(folder.verify(), Err(FolderError::Missing { .. }));
     assert!(!folder.path.exists());
     folder.accept_loss().unwrap();
     folder.verify().unwrap();
@@ -35,8 +37,8 @@ fn the_folder_of_somebody_else_is_neither_taken_nor_removed() {
     let theirs = folder_in(root.path());
     theirs.open(NOTHING).unwrap();
     let ours = MarkedFolder { owner: "provider 2".to_owned(), ..theirs.clone() };
-    assert!(matches!(ours.accept_loss(), Err(FolderError::Foreign { .. })));
-    assert!(matches!(ours.remove(&["pieces"]), Err(FolderError::Foreign { .. })));
+    assert_matches!(ours.accept_loss(), Err(FolderError::Foreign { .. }));
+    assert_matches!(ours.remove(&["pieces"]), Err(FolderError::Foreign { .. }));
     theirs.verify().unwrap();
 }
 

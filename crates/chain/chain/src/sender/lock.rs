@@ -49,6 +49,8 @@ impl KeyLock {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     #[test]
@@ -57,7 +59,7 @@ mod tests {
         let (key, other) = (Address::repeat_byte(1), Address::repeat_byte(2));
         let held = KeyLock::acquire(dir.path(), key).unwrap();
         let error = KeyLock::acquire(dir.path(), key).unwrap_err();
-        assert!(matches!(error, SendError::Locked { .. }));
+        assert_matches!(error, SendError::Locked { .. });
         assert!(error.to_string().contains(&format!("held by process {}", std::process::id())), "{error}");
         KeyLock::acquire(dir.path(), other).unwrap();
         drop(held);

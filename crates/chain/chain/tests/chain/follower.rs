@@ -1,6 +1,7 @@
 //! The follower on a real Anvil: every log is stored exactly once, also after crashes, re-orgs and outages of the
 //! RPC.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use iono_chain::{ChainError, Rpc, Update};
@@ -31,7 +32,7 @@ async fn uncommitted_updates_are_returned_again() {
     follower.commit(&update, &[Change::put("n", "k", &"with the logs").unwrap()]).await.unwrap();
     assert_eq!(rig.stored().await, ["a", "b", "c"]);
     assert_eq!(rig.store.document("n", "k").await.unwrap().unwrap().body, "with the logs");
-    assert!(matches!(follower.commit(&update, &[]).await, Err(ChainError::OutOfOrder { .. })));
+    assert_matches!(follower.commit(&update, &[]).await, Err(ChainError::OutOfOrder { .. }));
     assert_eq!(rig.stored().await, ["a", "b", "c"]);
 }
 
@@ -41,9 +42,7 @@ async fn a_start_at_the_head_is_reported_once() {
     catch_up(&mut rig.follower().await).await;
     let mut follower = rig.follower().await;
     let updates = catch_up(&mut follower).await;
-    assert!(
-        matches!(&updates[..], [Update::Blocks { logs, blocks, .. }] if logs.is_empty() && blocks.is_empty())
-    );
+    assert_matches!(&updates[..], [Update::Blocks { logs, blocks, .. }] if logs.is_empty() && blocks.is_empty());
     assert!(
         tokio::time::timeout(Duration::from_millis(500), follower.next()).await.is_err(),
         "reported it twice"
@@ -79,7 +78,7 @@ async fn reorgs_are_rolled_back_and_read_again() {
     catch_up(&mut follower).await;
     rig.anvil.reorg(2).await.unwrap();
     let updates = catch_up(&mut follower).await;
-    assert!(matches!(updates[0], Update::Rollback { .. }), "{updates:?}");
+    assert_matches!(updates[0], Update::Rollback { .. }, "{updates:?}");
     assert_eq!(rig.stored().await, ["a", "b"]);
     rig.emit("e").await;
     catch_up(&mut follower).await;
@@ -91,7 +90,7 @@ async fn reorgs_are_rolled_back_and_read_again() {
     rig.emit("f").await;
     let mut follower = rig.follower().await;
     let updates = catch_up(&mut follower).await;
-    assert!(matches!(updates[0], Update::Rollback { .. }), "{updates:?}");
+    assert_matches!(updates[0], Update::Rollback { .. }, "{updates:?}");
     assert_eq!(rig.stored().await, ["a", "b", "f"]);
 }
 
@@ -237,7 +236,7 @@ async fn a_block_announced_by_the_websocket_is_read_before_the_next_poll() {
         update = tokio::time::timeout(TIMEOUT, follower.next()) => update.unwrap().unwrap(),
         () = emitting => unreachable!(),
     };
-    assert!(matches!(update, Update::Blocks { logs, .. } if !logs.is_empty()));
+    assert_matches!(update, Update::Blocks { logs, .. } if !logs.is_empty());
 }
 
 #[derive(Debug, Clone)]

@@ -1,6 +1,7 @@
 //! Follower and sender over an endpoint with the faults of public ones: no log is lost, no transaction is sent
 //! twice.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use alloy::primitives::Bytes;
@@ -318,5 +319,5 @@ async fn a_store_works_with_an_endpoint_that_has_pruned_the_first_block() {
     endpoint.misbehave(&[Fault::PrunedGenesis]);
     rig.config.rpc = vec![endpoint.url().parse().unwrap()];
     let error = rig.follower().await.next().await.unwrap_err();
-    assert!(matches!(error, ChainError::Store(StoreError::OtherChain { .. })), "{error}");
+    assert_matches!(error, ChainError::Store(StoreError::OtherChain { .. }));
 }

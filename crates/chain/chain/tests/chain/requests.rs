@@ -1,5 +1,6 @@
 //! Requests that a daemon saves: by a WebSocket, and by sharing them among its followers.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use alloy::primitives::Address;
@@ -64,7 +65,7 @@ async fn a_second_follower_takes_its_logs_from_the_first() {
         rig.emit(text).await;
         // A new follower reads the head at once.
         let updates = catch_up(&mut first().await.unwrap()).await;
-        assert!(matches!(&updates[..], [Update::Blocks { logs, .. }] if logs.is_empty()), "{updates:?}");
+        assert_matches!(&updates[..], [Update::Blocks { logs, .. }] if logs.is_empty(), "{updates:?}");
     }
     let before = endpoint.request_count();
     catch_up(&mut second).await;

@@ -1,6 +1,7 @@
 //! The sender on a real Anvil: every intent takes effect once, also after crashes, dropped transactions and
 //! re-orgs.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use alloy::network::TransactionBuilder;
@@ -131,7 +132,7 @@ async fn a_refused_call_costs_nothing_and_says_why() {
     let rig = Rig::new(Anvil::start().await.unwrap()).await;
     let sender = rig.sender().await;
     let error = sender.submit("bad", rig.echo, Bytes::new()).await.unwrap_err();
-    assert!(matches!(error, SendError::Reverted(_)), "{error}");
+    assert_matches!(error, SendError::Reverted(_));
     let address = sender.address();
     assert_eq!(rig.anvil.provider().get_transaction_count(address).await.unwrap(), 0);
     // Failed stays failed until it is forgotten.
@@ -280,7 +281,7 @@ async fn a_restart_continues_with_the_same_transaction() {
     let task = submit(&rig, &sender, "kept");
     mempool_holds(&rig, 1).await;
     rig.shutdown.begin();
-    assert!(matches!(task.await.unwrap(), Err(SendError::ShuttingDown)));
+    assert_matches!(task.await.unwrap(), Err(SendError::ShuttingDown));
     assert!(rig.shutdown.drain(TIMEOUT).await);
     drop(sender);
 
@@ -337,7 +338,7 @@ async fn a_command_without_gas_money_fails_and_is_not_sent_later() {
     let sender = rig.sender().await;
     let of_daemon = submit(&rig, &sender, "daemon");
     let error = submit(&rig, &sender.for_command(), "command").await.unwrap().unwrap_err();
-    assert!(matches!(error, SendError::NoEther(named) if named == address), "{error}");
+    assert_matches!(error, SendError::NoEther(named) if named == address);
 
     rig.anvil.fund(address, 10_u128.pow(18)).await.unwrap();
     of_daemon.await.unwrap().unwrap();

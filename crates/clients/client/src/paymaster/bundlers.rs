@@ -196,6 +196,8 @@ impl fmt::Display for BundlerErrors {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use reqwest::StatusCode;
 
     use super::*;
@@ -213,7 +215,7 @@ mod tests {
     fn what_is_no_answer_of_a_bundler_is_no_refusal() {
         for body in ["", "<html>", "{}", r#"{"result":null}"#, r#"{"result":"0x12"}"#] {
             let decoded = decode::<B256>(StatusCode::BAD_GATEWAY, body.as_bytes());
-            assert!(matches!(decoded, Err(Cause::NoAnswer(_))), "{body}");
+            assert_matches!(decoded, Err(Cause::NoAnswer(_)), "{body}");
         }
     }
 }

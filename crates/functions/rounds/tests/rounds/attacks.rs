@@ -1,5 +1,7 @@
 //! The five attacks of the paper, and those on the nodes' own lists.
 
+use std::assert_matches;
+
 use alloy::primitives::{B256, keccak256};
 use iono_rounds::{Action, Body, Commit, Packet, Reveal, Salt};
 
@@ -145,5 +147,5 @@ fn many_requests_for_the_outcome_get_one_answer() {
         group.send(3, &[0], Body::Close);
         group.settle();
     }
-    assert!(matches!(group.actions[..], [(0, Action::Send(3, Packet::Outcome(_)))]));
+    assert_matches!(group.actions[..], [(0, Action::Send(3, Packet::Outcome(_)))]);
 }

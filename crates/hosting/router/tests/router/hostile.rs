@@ -1,5 +1,6 @@
 //! Malicious clients: request smuggling and resource exhaustion.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use iono_router::{HttpOptions, Limits};
@@ -121,7 +122,7 @@ async fn ends_bodies_that_stall() {
     let mut answer = String::new();
     let read = tokio::time::timeout(TEST_TIMEOUT, client.read_to_string(&mut answer)).await;
     assert!(read.is_ok(), "the connection was held");
-    assert!(matches!(status(&answer), 502 | 504 | 408), "{answer}");
+    assert_matches!(status(&answer), 502 | 504 | 408, "{answer}");
     // On a busy machine an honest request may meet these timeouts too.
     eventually("room for a request", async || status(&common::get(&router, "/").await) == 200).await;
 }

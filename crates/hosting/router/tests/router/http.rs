@@ -1,6 +1,7 @@
 //! HTTP requests by host: forwarded headers, retries, limits, replacing replicas under load, and WebSocket. Also
 //! exposed TCP and UDP ports.
 
+use std::assert_matches;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::SeqCst};
 use std::time::{Duration, Instant};
@@ -47,7 +48,7 @@ async fn hosts_and_ports_belong_to_one_lease() {
     let router = router(limits(), HttpOptions::default(), 80, &[]).await;
     let mine = |host: &str| vec![host_route(host, 80, HttpOptions::default())];
     let taken = router.set_routes(LeaseId(8), mine("APP.example.")).await;
-    assert!(matches!(taken, Err(RouterError::HostTaken(_))));
+    assert_matches!(taken, Err(RouterError::HostTaken(_)));
     router.set_routes(LeaseId(8), mine("b.example")).await.unwrap();
     router.set_routes(LEASE, mine("c.example")).await.unwrap();
     router.set_routes(LeaseId(8), [mine("b.example"), mine("app.example")].concat()).await.unwrap();
@@ -334,7 +335,7 @@ async fn tcp_ports_pass_bytes_and_half_close() {
     client.read_to_string(&mut answer).await.unwrap();
     assert_eq!(answer, "cba");
     let foreign = router.set_routes(LeaseId(9), vec![expose("x", free.port())]).await;
-    assert!(matches!(foreign, Err(RouterError::PortTaken(..))));
+    assert_matches!(foreign, Err(RouterError::PortTaken(..)));
     router.remove(LEASE).await;
     TcpListener::bind(free).await.unwrap();
 }
@@ -348,10 +349,10 @@ async fn the_port_in_use_is_named_with_its_protocol_and_address() {
     let protocol = iono_router::Protocol::Udp;
     let port = Route::Port { protocol, listen: at.port(), service: service(), port: 53 };
     let refused = router.set_routes(LEASE, vec![port]).await.unwrap_err();
-    assert!(matches!(refused, RouterError::PortTaken(of, ..) if of == protocol), "{refused}");
+    assert_matches!(refused, RouterError::PortTaken(of, ..) if of == protocol);
     let address = Route::Address { protocol, listen: at, service: service(), port: 53 };
     let refused = router.set_routes(LEASE, vec![address]).await.unwrap_err();
-    assert!(matches!(refused, RouterError::AddressTaken(listen, _) if listen == at), "{refused}");
+    assert_matches!(refused, RouterError::AddressTaken(listen, _) if listen == at);
 }
 
 #[tokio::test]

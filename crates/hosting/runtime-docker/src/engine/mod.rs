@@ -146,6 +146,8 @@ impl Engine {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     #[test]
@@ -153,14 +155,14 @@ mod tests {
         let refused = |status_code, message: &str| {
             to_runtime_error(Error::DockerResponseServerError { status_code, message: message.to_owned() })
         };
-        assert!(matches!(refused(404, "no such container"), RuntimeError::NotFound(_)));
-        assert!(matches!(refused(500, "write: no space left on device"), RuntimeError::NoSpace(_)));
-        assert!(matches!(refused(500, "x"), RuntimeError::Engine(_)));
-        assert!(matches!(to_runtime_error(Error::RequestTimeoutError), RuntimeError::Unreachable(_)));
+        assert_matches!(refused(404, "no such container"), RuntimeError::NotFound(_));
+        assert_matches!(refused(500, "write: no space left on device"), RuntimeError::NoSpace(_));
+        assert_matches!(refused(500, "x"), RuntimeError::Engine(_));
+        assert_matches!(to_runtime_error(Error::RequestTimeoutError), RuntimeError::Unreachable(_));
     }
 
     #[test]
     fn an_engine_that_is_not_there_is_unreachable() {
-        assert!(matches!(Engine::nowhere().docker(), Err(RuntimeError::Unreachable(_))));
+        assert_matches!(Engine::nowhere().docker(), Err(RuntimeError::Unreachable(_)));
     }
 }

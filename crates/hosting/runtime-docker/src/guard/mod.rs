@@ -247,6 +247,8 @@ fn unsupported_firewall(info: &SystemInfo) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use bollard::models::FirewallInfo;
 
     use super::*;
@@ -267,7 +269,7 @@ mod tests {
             let memory = MemoryFolder::new(None, "owner");
             Guard::new(Engine::nowhere(), Arc::default(), memory, egress, &[])
         };
-        assert!(matches!(guard(Egress::Guard).repair().await, Err(RuntimeError::Unreachable(_))));
+        assert_matches!(guard(Egress::Guard).repair().await, Err(RuntimeError::Unreachable(_)));
         assert_eq!(guard(Egress::External).repair().await, Ok(()));
         // The owner is responsible for the limit, so the check passes.
         assert!(guard(Egress::External).check(&SystemInfo::default()).await.is_ok());

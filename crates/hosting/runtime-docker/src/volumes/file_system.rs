@@ -233,6 +233,8 @@ async fn run(program: &str, options: &[&str], paths: &[&Path]) -> Result<(), Run
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use iono_runtime::UserIds;
 
     use super::*;
@@ -304,7 +306,7 @@ mod tests {
     async fn says_when_the_disk_is_full() {
         let dir = tempfile::tempdir().unwrap();
         let result = format_volume(&dir.path().join("big.img"), 1 << 50, Allocation::Preallocated).await;
-        assert!(matches!(result, Err(RuntimeError::NoSpace(_))), "{result:?}");
+        assert_matches!(result, Err(RuntimeError::NoSpace(_)));
         assert!(entries(dir.path()).unwrap().is_empty());
     }
 }

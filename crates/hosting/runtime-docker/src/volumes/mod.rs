@@ -307,6 +307,8 @@ impl Volumes {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     /// The engine keeps volumes with a name when it removes their container.
@@ -323,6 +325,6 @@ mod tests {
         let (ephemeral, persistent) = (volume(VolumeKind::Ephemeral), volume(VolumeKind::Persistent));
         assert_eq!(volumes.engine_volume(LeaseId(9), "web", 0, &ephemeral).await, Ok(None));
         let named = volumes.engine_volume(LeaseId(9), "web", 0, &persistent).await;
-        assert!(matches!(named, Err(RuntimeError::Unreachable(_))), "{named:?}");
+        assert_matches!(named, Err(RuntimeError::Unreachable(_)));
     }
 }

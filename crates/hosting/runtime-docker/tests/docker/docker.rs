@@ -1,6 +1,7 @@
 //! Behaviour specific to Docker: limits as the engine reports them, pinned images, an engine that goes away and
 //! comes back.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use iono_primitives::LeaseId;
@@ -109,7 +110,7 @@ async fn removal_does_not_wait_for_readiness() {
             runtime.remove(lease).await
         };
         let (applied, removed) = tokio::join!(runtime.apply(&desired, &NoEndpointUpdater), remove);
-        assert!(matches!(applied, Err(RuntimeError::NotReady { .. })), "{applied:?}");
+        assert_matches!(applied, Err(RuntimeError::NotReady { .. }));
         removed.unwrap();
         assert!(start.elapsed() < ready_within, "{:?}", start.elapsed());
         assert_eq!(docker.leftovers(lease).await, Vec::<String>::new());
@@ -132,7 +133,7 @@ async fn apply_does_not_wait_for_a_stopped_container() {
             output("docker", &["stop", "-t", "0", &container]);
         };
         let (applied, ()) = tokio::join!(runtime.apply(&desired, &NoEndpointUpdater), stop);
-        assert!(matches!(applied, Err(RuntimeError::NotReady { .. })), "{applied:?}");
+        assert_matches!(applied, Err(RuntimeError::NotReady { .. }));
         assert!(start.elapsed() < ready_within, "{:?}", start.elapsed());
         runtime.apply(&workload(lease, "2", web(IMAGE)), &NoEndpointUpdater).await.unwrap();
     })

@@ -1,5 +1,7 @@
 //! Engines that cannot start or measure containers, that have cards, or that are of another kind.
 
+use std::assert_matches;
+
 use iono_primitives::LeaseId;
 use iono_runtime::api::NoEndpointUpdater;
 use iono_runtime::conformance::support::{eventually, job, replicas, shell};
@@ -21,7 +23,7 @@ fn behind(proxy: &DockerProxy) -> Docker {
 
 #[track_caller]
 fn assert_cannot_start(result: &Result<(), RuntimeError>) {
-    assert!(matches!(result, Err(RuntimeError::CannotStart { .. })), "{result:?}");
+    assert_matches!(result, Err(RuntimeError::CannotStart { .. }));
 }
 
 async fn until_stopped_for_its_disk(runtime: &dyn Runtime, lease: LeaseId) {

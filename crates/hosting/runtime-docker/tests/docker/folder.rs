@@ -1,5 +1,6 @@
 //! The data folder is not mounted, loses a volume, is moved, or is restored.
 
+use std::assert_matches;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -60,7 +61,7 @@ impl Machine {
 
     async fn assert_misses(&self, runtime: &DockerRuntime, path: &Path) {
         let applied = runtime.apply(&self.workload, &NoEndpointUpdater).await;
-        assert!(matches!(applied, Err(RuntimeError::DataMissing(_))), "{applied:?}");
+        assert_matches!(applied, Err(RuntimeError::DataMissing(_)));
         let problems = runtime.problems().await.unwrap();
         let [problem] = &problems[..] else { panic!("{problems:?}") };
         assert_eq!(problem.kind, ProblemKind::DataMissing);

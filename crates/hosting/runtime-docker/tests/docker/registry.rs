@@ -1,6 +1,7 @@
 //! Images from a real registry that requires a login: who may use them, which digest is pinned, and which are
 //! kept.
 
+use std::assert_matches;
 use std::collections::BTreeSet;
 
 use iono_runtime::api::NoEndpointUpdater;
@@ -61,9 +62,9 @@ async fn a_local_image_runs_only_with_access_to_its_registry() {
                 });
                 let refused = refused.await;
                 if is_down && pull != PullPolicy::Never {
-                    assert!(matches!(refused, RuntimeError::RegistryUnavailable { .. }), "{refused}");
+                    assert_matches!(refused, RuntimeError::RegistryUnavailable { .. });
                 } else {
-                    assert!(matches!(refused, RuntimeError::ImageUnavailable { .. }), "{refused}");
+                    assert_matches!(refused, RuntimeError::ImageUnavailable { .. });
                 }
                 assert!(refused.to_string().contains(why), "{refused}");
             }
@@ -151,7 +152,7 @@ mod smoke {
                     .clone()
             };
             let refused = apply("1", "wrong", PullPolicy::IfNotPresent).await;
-            assert!(matches!(refused, Err(RuntimeError::ImageUnavailable { .. })), "{refused:?}");
+            assert_matches!(refused, Err(RuntimeError::ImageUnavailable { .. }));
             apply("1", PASSWORD, PullPolicy::Always).await.unwrap();
             let first = digest().await;
             assert!(first.starts_with("sha256:"));

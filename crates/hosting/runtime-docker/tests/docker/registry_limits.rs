@@ -1,5 +1,7 @@
 //! The real engine with registries that limit pulls, and with an image that does not fit.
 
+use std::assert_matches;
+
 use iono_image_registry::OwnAccess;
 use iono_runtime::api::NoEndpointUpdater;
 use iono_runtime::conformance::{Harness as _, with_lease};
@@ -62,7 +64,7 @@ async fn a_mirror_and_then_the_providers_login_serve_public_images_only() {
         let downloads = registry.downloads() + mirror.downloads();
         run(&docker, &registry, "app:1").await.unwrap();
         for refused in [run(&docker, &registry, "secret:1").await, run(&docker, &mirror, "other:1").await] {
-            assert!(matches!(refused, Err(RuntimeError::ImageUnavailable { .. })), "{refused:?}");
+            assert_matches!(refused, Err(RuntimeError::ImageUnavailable { .. }));
         }
         assert_eq!(registry.downloads() + mirror.downloads(), downloads);
 
@@ -81,10 +83,7 @@ mod smoke {
         let mut downloads = Vec::new();
         for _ in 0..2 {
             let error = run(&docker, &registry, "app:1").await.unwrap_err();
-            assert!(
-                matches!(error, RuntimeError::RegistryUnavailable { retry_after: Some(_), .. }),
-                "{error:?}"
-            );
+            assert_matches!(error, RuntimeError::RegistryUnavailable { retry_after: Some(_), .. });
             downloads.push(registry.downloads());
         }
         assert_eq!(downloads[0], downloads[1]);

@@ -133,6 +133,8 @@ pub(super) fn not_ready(service: &Service, reason: String) -> RuntimeError {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use serde_json::json;
 
     use super::*;
@@ -170,11 +172,11 @@ mod tests {
         let pending = pod_with_status(json!({"conditions": [{"type": "PodScheduled", "status": "False"}]}));
         let start = Instant::now() - SCHEDULING_TIMEOUT;
         let without_node = check_timeouts(&service, &[Arc::new(pending)], start, start);
-        assert!(matches!(without_node, Err(RuntimeError::Engine(_))), "{without_node:?}");
-        assert!(matches!(check_timeouts(&service, &[], start, start), Err(RuntimeError::Engine(_))));
+        assert_matches!(without_node, Err(RuntimeError::Engine(_)));
+        assert_matches!(check_timeouts(&service, &[], start, start), Err(RuntimeError::Engine(_)));
         let lost = pod_with_status(json!({"conditions": [{"type": "Ready", "status": "False"}],
             "containerStatuses": [{"ready": true, "state": {"running": {}}}]}));
-        assert!(matches!(check_failure(&service, &lost, Duration::ZERO), Err(RuntimeError::Engine(_))));
+        assert_matches!(check_failure(&service, &lost, Duration::ZERO), Err(RuntimeError::Engine(_)));
     }
 
     #[test]

@@ -110,12 +110,14 @@ where
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     #[test]
     fn a_replica_that_is_missing_without_a_reason_is_the_clusters_fault() {
         let service = Service::new("db", "i");
-        assert!(matches!(judge_trial(&service, Ok(()), false), Err(RuntimeError::Engine(_))));
+        assert_matches!(judge_trial(&service, Ok(()), false), Err(RuntimeError::Engine(_)));
         assert_eq!(judge_trial(&service, Ok(()), true), Ok(()));
     }
 

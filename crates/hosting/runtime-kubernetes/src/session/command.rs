@@ -187,6 +187,8 @@ fn parse_exit(status_json: &[u8]) -> Result<ExecOutput, RuntimeError> {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     #[test]
@@ -196,6 +198,6 @@ mod tests {
         assert_eq!(parse_exit(failed), Ok(ExecOutput::Exit(7)));
         let refused = br#"{"metadata":{},"status":"Failure","message":"no such program","reason":"InternalError","code":500}"#;
         assert_eq!(parse_exit(refused), Err(RuntimeError::Refused("no such program".to_owned())));
-        assert!(matches!(parse_exit(b""), Err(RuntimeError::Unreachable(_))));
+        assert_matches!(parse_exit(b""), Err(RuntimeError::Unreachable(_)));
     }
 }

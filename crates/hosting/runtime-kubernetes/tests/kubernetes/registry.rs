@@ -1,6 +1,7 @@
 //! Images from a real registry with a login: credentials, digests, pull policies, and a tag that changes. The test
 //! cluster's node allows plain HTTP for one address only, so these tests run one at a time.
 
+use std::assert_matches;
 use std::fs::File;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
@@ -135,11 +136,9 @@ async fn assert_withheld(cluster: &Cluster, image: &str, pull: PullPolicy) {
         let mut desired = workload(lease, "1", image, "", pull);
         desired.services[0].credentials = None;
         let applied = cluster.runtime().apply(&desired, &NoEndpointUpdater).await;
-        assert!(
-            matches!(
-                applied,
-                Err(RuntimeError::ImageUnavailable { .. } | RuntimeError::RegistryUnavailable { .. })
-            ),
+        assert_matches!(
+            applied,
+            Err(RuntimeError::ImageUnavailable { .. } | RuntimeError::RegistryUnavailable { .. }),
             "{image} with {pull:?}: {applied:?}"
         );
     })

@@ -1,3 +1,5 @@
+use std::assert_matches;
+
 use bytes::Bytes;
 
 use super::*;
@@ -67,9 +69,9 @@ async fn all_files_get_the_new_owner_and_keep_their_content() {
 #[tokio::test(flavor = "multi_thread")]
 async fn invalid_and_truncated_archives_are_refused() {
     assert_eq!(pass(b"").await.unwrap().len(), 1_024, "an empty one stays empty");
-    assert!(matches!(pass(&[7; 2_000]).await, Err(RuntimeError::Refused(_))));
+    assert_matches!(pass(&[7; 2_000]).await, Err(RuntimeError::Refused(_)));
     let whole = archive();
-    assert!(matches!(pass(&whole[..600]).await, Err(RuntimeError::Refused(_))));
+    assert_matches!(pass(&whole[..600]).await, Err(RuntimeError::Refused(_)));
 }
 
 #[tokio::test(flavor = "multi_thread")]

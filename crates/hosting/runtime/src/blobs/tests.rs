@@ -1,5 +1,7 @@
 //! The store on a real folder.
 
+use std::assert_matches;
+
 use futures::TryStreamExt as _;
 
 use super::*;
@@ -36,10 +38,10 @@ async fn a_reader_keeps_no_evicted_blob_and_completes_no_damaged_one() {
     let mut stalled = store.read(ALICE, digest).unwrap();
     stalled.try_next().await.unwrap();
     store.discard(ALICE, digest);
-    assert!(matches!(stalled.try_next().await, Err(BlobError::Missing(_))));
+    assert_matches!(stalled.try_next().await, Err(BlobError::Missing(_)));
 
     fs::write(store.path(ALICE, digest), "damaged").unwrap();
-    assert!(matches!(store.read(ALICE, digest).unwrap().try_next().await, Err(BlobError::Missing(_))));
+    assert_matches!(store.read(ALICE, digest).unwrap().try_next().await, Err(BlobError::Missing(_)));
     assert_eq!(store.state(ALICE, digest).unwrap(), NOTHING);
 }
 
@@ -49,14 +51,14 @@ async fn a_digest_finds_only_what_the_same_wallet_has_sent() {
     let store = store_in(dir.path());
     let digest = put(&store, ALICE, b"secret").await;
     assert_eq!(store.state(BOB, digest).unwrap(), NOTHING);
-    assert!(matches!(store.writer(BOB, digest, 6, 6).await, Err(BlobError::Missing(_))));
-    assert!(matches!(store.writer(BOB, digest, 0, 0).await, Err(BlobError::Mismatch(_))));
+    assert_matches!(store.writer(BOB, digest, 6, 6).await, Err(BlobError::Missing(_)));
+    assert_matches!(store.writer(BOB, digest, 0, 0).await, Err(BlobError::Mismatch(_)));
     for other in ["public", "secret and more"] {
         let mut writer = store.writer(BOB, digest, 6, 0).await.unwrap();
-        assert!(matches!(writer.write(other.into()).await, Err(BlobError::Mismatch(_))));
+        assert_matches!(writer.write(other.into()).await, Err(BlobError::Mismatch(_)));
         assert_eq!(store.state(BOB, digest).unwrap(), NOTHING);
     }
-    assert!(matches!(store.open(BOB, digest), Err(BlobError::Missing(_))));
+    assert_matches!(store.open(BOB, digest), Err(BlobError::Missing(_)));
     assert_eq!(io::read_to_string(store.open(ALICE, digest).unwrap()).unwrap(), "secret");
 }
 
@@ -66,7 +68,7 @@ async fn an_upload_goes_on_after_a_restart_and_beside_another_one() {
     let digest = digest_of(b"abcdef");
     let mut cut = store_in(dir.path()).writer(ALICE, digest, 6, 0).await.unwrap();
     cut.write("ab".into()).await.unwrap();
-    assert!(matches!(cut.finish(), Err(BlobError::Missing(_))));
+    assert_matches!(cut.finish(), Err(BlobError::Missing(_)));
 
     let store = store_in(dir.path());
     assert_eq!(store.state(ALICE, digest).unwrap(), Stored { bytes: 2, complete: false });
@@ -91,12 +93,12 @@ async fn a_wallet_that_fills_the_store_pushes_out_only_its_own_blobs() {
     assert_eq!(fs::read_dir(store.dir.join("2")).unwrap().count(), 6);
 
     let large = BlobDigest([1; 32]);
-    assert!(matches!(store.writer(BOB, large, 9 << 20, 0).await, Err(BlobError::NoSpace { .. })));
+    assert_matches!(store.writer(BOB, large, 9 << 20, 0).await, Err(BlobError::NoSpace { .. }));
     let mut writer = store.writer(BOB, large, 7 << 20, 0).await.unwrap();
     for _ in 0..5 {
         writer.write(vec![0; 1 << 20].into()).await.unwrap();
     }
-    assert!(matches!(writer.write(vec![0; 1 << 20].into()).await, Err(BlobError::NoSpace { .. })));
+    assert_matches!(writer.write(vec![0; 1 << 20].into()).await, Err(BlobError::NoSpace { .. }));
     assert!(store.state(ALICE, kept).unwrap().complete);
 }
 

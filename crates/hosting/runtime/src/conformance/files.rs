@@ -1,5 +1,6 @@
 //! Volumes, secrets, copies.
 
+use std::assert_matches;
 use std::io::Read;
 
 use base64::Engine as _;
@@ -126,7 +127,7 @@ pub async fn copies_in_and_out(harness: &dyn Harness) {
         assert!(matches!(missing, Err(RuntimeError::NotFound(_))));
         let empty = futures::stream::empty().boxed();
         let missing = runtime.copy_in(lease, "app", None, "/nowhere", empty).await;
-        assert!(matches!(missing, Err(RuntimeError::NotFound(_))), "{missing:?}");
+        assert_matches!(missing, Err(RuntimeError::NotFound(_)));
     })
     .await;
 }

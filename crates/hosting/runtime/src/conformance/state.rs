@@ -1,5 +1,6 @@
 //! State: what a runtime finds again, keeps and removes.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use futures::StreamExt;
@@ -66,7 +67,7 @@ pub async fn keeps_manifests(harness: &dyn Harness) {
         let seen = observed(&*without_state, lease).await.expect("known by its manifest alone");
         assert!(seen.has_manifest && seen.services.is_empty());
         let large = vec![0; MAX_SEALED_MANIFEST + 1];
-        assert!(matches!(runtime.store_manifest(lease, &large).await, Err(RuntimeError::Refused(_))));
+        assert_matches!(runtime.store_manifest(lease, &large).await, Err(RuntimeError::Refused(_)));
         runtime.remove(lease).await.expect("removed");
         assert_eq!(runtime.load_manifest(lease).await.expect("asked"), None);
         assert_eq!(harness.leftovers(lease).await, Vec::<String>::new());
@@ -127,7 +128,7 @@ pub async fn keeps_logs_of_replaced_containers(harness: &dyn Harness) {
         let line = line.expect("a line").expect("readable");
         assert!(line.service == "job" && line.at > 1_600_000_000_000, "{line:?}");
         let missing = runtime.logs(lease, Some("other"), LogOptions::default()).await;
-        assert!(matches!(missing.err(), Some(RuntimeError::NotFound(_))));
+        assert_matches!(missing.err(), Some(RuntimeError::NotFound(_)));
     })
     .await;
 }
@@ -153,7 +154,7 @@ pub async fn restarts_and_reports_exits(harness: &dyn Harness) {
         assert!(after.started_at > before.started_at, "{after:?}");
         assert_eq!(router.get().await.expect("an answer"), (200, "body-a\n".to_owned()));
         let missing = runtime.restart(lease, Some("other"), &router).await;
-        assert!(matches!(missing, Err(RuntimeError::NotFound(_))));
+        assert_matches!(missing, Err(RuntimeError::NotFound(_)));
     })
     .await;
 }

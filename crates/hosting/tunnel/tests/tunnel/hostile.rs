@@ -1,5 +1,6 @@
 //! Malicious or broken peers and visitors: their resources are limited, and others are still served.
 
+use std::assert_matches;
 use std::io::ErrorKind;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -144,7 +145,7 @@ async fn a_client_that_floods_connections_gets_no_more_than_its_share() {
     for _ in 0..20 {
         let said = tokio::time::timeout(common::TEST_TIMEOUT, goodbyes.join_next()).await;
         let said = said.expect("more than its share").unwrap().unwrap();
-        assert!(matches!(said, Ok(Message::Goodbye { .. })));
+        assert_matches!(said, Ok(Message::Goodbye { .. }));
     }
     let another = tokio::time::timeout(Duration::from_millis(500), goodbyes.join_next()).await;
     assert!(another.is_err(), "less than its share");

@@ -1,6 +1,7 @@
 //! Behaviour of streams: complete data in order, half-close in both directions, resets, reuse of data connections,
 //! traffic counters, messages, and version negotiation.
 
+use std::assert_matches;
 use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
@@ -310,7 +311,7 @@ async fn a_flow_without_answers_keeps_its_port() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_light_node_that_crashed_was_reachable_until_then() {
     let mut pair = Pair::new(echo().await, limits()).await;
-    assert!(matches!(pair.events.recv().await, Some(Event::Connected { .. })));
+    assert_matches!(pair.events.recv().await, Some(Event::Connected { .. }));
     drop(pair.client);
     let Some(Event::Disconnected { unreachable_for, .. }) = pair.events.recv().await else {
         panic!("no loss")
@@ -328,7 +329,7 @@ async fn daemons_talk_to_each_other() {
     assert_eq!(pair.messages.recv().await.unwrap(), "will you run it?");
     assert!(pair.client.send(vec![0; 16_385].into()).is_err());
     pair.client.drain(common::TEST_TIMEOUT).await;
-    assert!(matches!(pair.events.recv().await, Some(Event::Disconnected { pin: lost, .. }) if lost == pin));
+    assert_matches!(pair.events.recv().await, Some(Event::Disconnected { pin: lost, .. }) if lost == pin);
     assert!(pair.session.send("anybody?".into()).is_err());
 }
 

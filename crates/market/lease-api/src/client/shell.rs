@@ -209,6 +209,8 @@ fn payload(bytes: &Bytes) -> Bytes {
 #[cfg(test)]
 #[allow(clippy::unwrap_used)]
 mod tests {
+    use std::assert_matches;
+
     use tokio_tungstenite::tungstenite::protocol::Role;
 
     use super::*;
@@ -231,7 +233,7 @@ mod tests {
             sink.send(Message::Text(exit.into())).await.unwrap();
         });
         for _ in 0..10 {
-            assert!(matches!(source.next().await, Some(Ok(Message::Pong(_)))));
+            assert_matches!(source.next().await, Some(Ok(Message::Pong(_))));
         }
         assert!(!dump.is_finished(), "the output waits for its reader");
         let mut size = 0;

@@ -1,6 +1,7 @@
 //! The client against the server: all routes, error messages, streams that end when access ends, limits, and
 //! draining.
 
+use std::assert_matches;
 use std::num::NonZeroU32;
 use std::time::Duration;
 
@@ -254,10 +255,10 @@ async fn only_the_pinned_server_is_trusted() {
     let other = Pin::of_spki(b"another key");
     let client = Client::new(&world.endpoint, vec![other], Some(&identity)).unwrap();
     let error = client.status(LEASE).await.unwrap_err();
-    assert!(matches!(error, ClientError::WrongServer { .. }), "{error:?}");
+    assert_matches!(error, ClientError::WrongServer { .. });
     assert!(error.to_string().contains(&world.pin.to_string()), "{error}");
     let error = client.shell(LEASE, &shell(&["sh"])).await.err().unwrap();
-    assert!(matches!(error, ClientError::WrongServer { .. }), "{error:?}");
+    assert_matches!(error, ClientError::WrongServer { .. });
     // During a key rotation the registry has two pins.
     let client = Client::new(&world.endpoint, vec![other, world.pin], Some(&identity)).unwrap();
     client.status(LEASE).await.unwrap();
@@ -286,7 +287,7 @@ async fn a_rotated_key_breaks_no_connection() {
     old.provider().await.unwrap();
     both.provider().await.unwrap();
     let late = Client::new(&world.endpoint, vec![world.pin], None).unwrap();
-    assert!(matches!(late.provider().await, Err(ClientError::WrongServer { .. })));
+    assert_matches!(late.provider().await, Err(ClientError::WrongServer { .. }));
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -380,5 +381,5 @@ async fn silent_connections_are_closed() {
     let mut buffer = [0; 16];
     // It has to end before the default timeout, which shows that the configured one was used.
     let read = timeout(Limits::default().header_timeout, silent.read(&mut buffer)).await.unwrap();
-    assert!(matches!(read, Ok(0) | Err(_)));
+    assert_matches!(read, Ok(0) | Err(_));
 }

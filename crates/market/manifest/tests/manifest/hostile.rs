@@ -1,6 +1,8 @@
 //! Untrusted input: arbitrary text and bytes never cause a panic, an accepted manifest has one canonical form, and
 //! secrets never appear in messages.
 
+use std::assert_matches;
+
 use iono_manifest::{DecodeError, LeaseManifest, MAX_MANIFEST_BYTES, Salt, hash, parse, resolve};
 use proptest::prelude::*;
 
@@ -120,7 +122,7 @@ fn decoding_applies_the_rules_of_parsing() {
     }
     let mut volumes = manifest(3);
     volumes.services[0].volumes[0].mount = "/sys/fs".into();
-    assert!(matches!(LeaseManifest::decode(&volumes.canonical()), Err(DecodeError::Invalid(_))));
+    assert_matches!(LeaseManifest::decode(&volumes.canonical()), Err(DecodeError::Invalid(_)));
 }
 
 #[test]

@@ -239,6 +239,7 @@ impl TenantAction {
 
 #[cfg(test)]
 mod tests {
+
     use super::*;
 
     #[test]

@@ -111,6 +111,8 @@ fn addresses(entrance: &mut Entrance) -> Vec<&mut SocketAddr> {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     fn listening_at(address: &str) -> EntranceOptions {
@@ -155,6 +157,6 @@ mod tests {
         entrance.add_api_key("two words").unwrap_err();
         entrance.remove_api_key("other").unwrap_err();
         entrance.remove_api_key("ci").unwrap();
-        assert!(matches!(entrance.access(), iono_gateway::Access::Keys(keys) if keys.is_empty()));
+        assert_matches!(entrance.access(), iono_gateway::Access::Keys(keys) if keys.is_empty());
     }
 }

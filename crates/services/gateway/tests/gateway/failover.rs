@@ -1,5 +1,6 @@
 //! Requests at replicas that die, hang or fail.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use http::Method;
@@ -118,7 +119,7 @@ async fn a_slow_answer_is_not_cut_even_if_its_replica_counts_as_failed() {
     // The GET goes to the other replica too. The POST is never sent twice.
     service.until_visits(3).await;
     let health = service.status(0).health;
-    assert!(matches!(&health, Health::FailsProbes { reason } if reason.contains("--drain")), "{health:?}");
+    assert_matches!(&health, Health::FailsProbes { reason } if reason.contains("--drain"));
 
     service.backends[0].releases.add_permits(2);
     assert_eq!(post.await.unwrap(), (200, "0".to_owned()));

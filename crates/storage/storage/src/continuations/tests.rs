@@ -1,3 +1,4 @@
+use std::assert_matches;
 use std::path::Path;
 
 use alloy::primitives::{Address, U256};
@@ -132,7 +133,7 @@ async fn continuations_stay_while_an_upload_or_any_copy_of_their_object_needs_th
     }
 
     let late_copy = change(Change::Put(name("late"), record.clone())).await;
-    assert!(matches!(late_copy, Err(WriteError::Freed)), "nothing may need an orphan again");
+    assert_matches!(late_copy, Err(WriteError::Freed), "nothing may need an orphan again");
     for orphan in orphans_of(&index).await {
         change(Change::Delete(orphan)).await.unwrap();
     }

@@ -1,3 +1,5 @@
+use std::assert_matches;
+
 use super::*;
 
 #[tokio::test]
@@ -15,7 +17,7 @@ async fn on_a_full_disk_nothing_is_written_and_the_error_says_so() {
     let big = "x".repeat(100_000);
     let changes = [Change::put("n", "small", &2).unwrap(), Change::put("n", "big", &big).unwrap()];
     let error = small.change(&changes).await.unwrap_err();
-    assert!(matches!(error, StoreError::DiskFull(_)), "{error}");
+    assert_matches!(error, StoreError::DiskFull(_));
     assert!(error.to_string().contains("disk is full"), "{error}");
 
     // A change that needs no space can still be written, over the same connections.
@@ -39,6 +41,6 @@ async fn a_newer_schema_is_refused() {
     .await
     .unwrap();
     let error = SqliteStore::open(path.to_str().unwrap()).await.err().unwrap();
-    assert!(matches!(error, StoreError::NewerSchema(9999)), "{error}");
+    assert_matches!(error, StoreError::NewerSchema(9999));
     assert!(error.to_string().contains("newer than this program"), "{error}");
 }

@@ -1,3 +1,5 @@
+use std::assert_matches;
+
 use futures::FutureExt as _;
 
 use super::*;
@@ -27,7 +29,7 @@ fn orders_that_follow_each_other_all_go_to_the_best_provider() {
     let bookings = Bookings::default();
     for _ in 0..3 {
         let destination = bookings.book(&candidates(&[3, 3]));
-        assert!(matches!(destination, Destination::Direct(booking) if booking.provider() == 1));
+        assert_matches!(destination, Destination::Direct(booking) if booking.provider() == 1);
     }
 }
 
@@ -35,12 +37,12 @@ fn orders_that_follow_each_other_all_go_to_the_best_provider() {
 fn an_order_without_room_waits_for_the_open_ones() {
     let bookings = Bookings::default();
     let booked = book_all(&bookings, &candidates(&[1, 1]));
-    assert!(matches!(bookings.book(&candidates(&[1, 1])), Destination::AfterOpenOrders));
+    assert_matches!(bookings.book(&candidates(&[1, 1])), Destination::AfterOpenOrders);
     assert_eq!(bookings.wait_for_open_orders().now_or_never(), None);
 
     drop(booked);
     assert_eq!(bookings.wait_for_open_orders().now_or_never(), Some(()));
-    assert!(matches!(bookings.book(&[]), Destination::Auction));
+    assert_matches!(bookings.book(&[]), Destination::Auction);
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! The choice of images, against registries that give the same answer to every request.
 
+use std::assert_matches;
 use std::sync::Arc;
 
 use iono_image_registry::OwnAccess;
@@ -97,10 +98,10 @@ async fn only_a_shared_tag_without_a_login_needs_no_word_of_the_registry() {
         by_digest,
     ] {
         let chosen = first_choice_sharing(&registries, &["*"], &service).await;
-        assert!(matches!(chosen, Err(RuntimeError::RegistryUnavailable { .. })), "{service:?}: {chosen:?}");
+        assert_matches!(chosen, Err(RuntimeError::RegistryUnavailable { .. }), "{service:?}: {chosen:?}");
     }
     let by_id = Service { pull: PullPolicy::Never, ..Service::new("app", "sha256:aa") };
-    assert!(matches!(first_choice(&registries, &by_id).await, Err(RuntimeError::ImageUnavailable { .. })));
+    assert_matches!(first_choice(&registries, &by_id).await, Err(RuntimeError::ImageUnavailable { .. }));
 }
 
 #[tokio::test]
@@ -115,7 +116,7 @@ async fn a_public_image_comes_from_the_mirror_until_that_fails() {
     // The mirror goes on answering the provider, but no node can pull from it.
     let broken = registries(&host, &mirror);
     let error = explain_failed_pull(&broken, &service, &existing, "not found".to_owned()).await;
-    assert!(matches!(error, RuntimeError::RegistryUnavailable { .. }), "{error}");
+    assert_matches!(error, RuntimeError::RegistryUnavailable { .. });
     let mut pod = waiting("ImagePullBackOff", "");
     pod.metadata.labels = Some(service_label("app"));
     let failing = ClusterSnapshot { pods: vec![Arc::new(pod)], ..ClusterSnapshot::default() };

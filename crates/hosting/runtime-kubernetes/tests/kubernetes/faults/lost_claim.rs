@@ -1,5 +1,7 @@
 //! A claim that somebody has deleted, which the cluster must not replace by an empty one.
 
+use std::assert_matches;
+
 use iono_runtime::api::NoEndpointUpdater;
 use iono_runtime::conformance::support::{eventually, replicas, shell, workload};
 use iono_runtime::conformance::{Harness, with_lease};
@@ -60,7 +62,7 @@ async fn a_lease_without_its_volume_waits_for_the_owner() {
         let problem = eventually("the loss is found", async || runtime.problems().await.unwrap().pop()).await;
         assert!(problem.leases == [lease] && problem.message.contains(CLAIM), "{problem:?}");
         let applied = cluster.without_state().apply(&desired, &NoEndpointUpdater).await;
-        assert!(matches!(applied, Err(RuntimeError::DataMissing(_))), "{applied:?}");
+        assert_matches!(applied, Err(RuntimeError::DataMissing(_)));
         let is_stopped = async || replicas(&*runtime, lease, "db").await.is_empty().then_some(());
         eventually("nothing runs on an empty volume", is_stopped).await;
 

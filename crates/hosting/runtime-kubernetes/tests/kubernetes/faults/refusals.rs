@@ -1,5 +1,7 @@
 //! Replicas with volumes that the cluster does not admit, by its owner's rules or through the tenant's doing.
 
+use std::assert_matches;
+
 use iono_runtime::api::NoEndpointUpdater;
 use iono_runtime::conformance::support::workload;
 use iono_runtime::conformance::{Harness, with_lease};
@@ -20,7 +22,7 @@ async fn refused_by_the_owner(cluster: &Cluster, resource: &str) {
         let desired = workload(lease, vec![database(cluster)]);
         let applied = runtime.apply(&desired, &NoEndpointUpdater).await;
         let cause = format!("owners, requested: {resource}");
-        assert!(matches!(&applied, Err(RuntimeError::Engine(why)) if why.contains(&cause)), "{applied:?}");
+        assert_matches!(&applied, Err(RuntimeError::Engine(why)) if why.contains(&cause));
 
         kubectl(&["delete", "quota", "owners", "-n", &namespace]);
         runtime.apply(&desired, &NoEndpointUpdater).await.unwrap();

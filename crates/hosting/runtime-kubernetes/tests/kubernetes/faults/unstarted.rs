@@ -1,5 +1,7 @@
 //! A container that the node cannot start, and the trial pod that tells whose fault that is.
 
+use std::assert_matches;
+
 use iono_runtime::api::NoEndpointUpdater;
 use iono_runtime::conformance::support::{job, replicas, workload};
 use iono_runtime::conformance::{Harness, with_lease};
@@ -18,7 +20,7 @@ async fn a_job_that_cannot_start_is_tried_again_and_its_node_is_cleared() {
         runtime.store_manifest(lease, b"sealed").await.unwrap();
         let attempt = async || {
             let applied = runtime.apply(&desired, &NoEndpointUpdater).await;
-            assert!(matches!(applied, Err(RuntimeError::CannotStart { .. })), "{applied:?}");
+            assert_matches!(applied, Err(RuntimeError::CannotStart { .. }));
             let replica = replicas(&*runtime, lease, "app").await.remove(0);
             assert_eq!(replica.state, ReplicaState::Created, "{replica:?}");
             replica.id
