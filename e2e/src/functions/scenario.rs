@@ -7,7 +7,7 @@ use anyhow::{Context as _, Result, ensure};
 use iono_bindings::IFunctionBook::{self, BudgetChanged, CallsSettled, Published};
 use iono_bindings::IFunctionJudge::NodeSlashed;
 use iono_bindings::{BudgetKey, IEscrow};
-use iono_rounds::{Answer, Body, Domain, Reveal, Signed, sign};
+use iono_rounds::{Body, Domain, NodeResult, Reveal, Signed, sign};
 use iono_testkit::balances;
 use serde::Serialize;
 
@@ -130,7 +130,7 @@ async fn reveal_falsely(net: &FunctionNetwork, function: B256, call: B256) -> Re
     let (book, liar) = (&net.network.book, &net.providers[LIAR]);
     let at = book.function_book.context("no FunctionBook")?;
     let answer =
-        Answer { is_error: false, output: B256::from(U256::from(PRICE)).0.into(), units: 1, requests: 1 };
+        NodeResult { is_error: false, output: B256::from(U256::from(PRICE)).0.into(), units: 1, requests: 1 };
     let salt = B256::random();
     let body = Body::Reveal(Reveal {
         commitment: B256::random(),

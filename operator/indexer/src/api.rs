@@ -9,8 +9,8 @@ use axum::routing::{get, post};
 use axum::{Extension, Router};
 use iono_storage_api::server::{Caller, Record};
 use iono_storage_api::{
-    Acknowledgements, IndexerInfo, KnownUndoTime, MAX_BODY_BYTES, Notice, PiecesByProvider, Pinning, Refusal,
-    SliceCount, Snapshots, VaultState,
+    Acknowledgements, IndexerInfo, KnownUndoTime, MAX_BODY_BYTES, Notice, PiecesByProvider, Pinning,
+    ServiceError, SliceCount, Snapshots, VaultState,
 };
 use iono_vault::{Signed, SignedDescriptor, SignedUndoTime, Snapshot};
 use serde::Deserialize;
@@ -19,7 +19,7 @@ use crate::node::Node;
 use crate::undo;
 
 type Shared = State<Arc<Node>>;
-type Answer<T> = Result<Record<T>, Refusal>;
+type HandlerResult<T> = Result<Record<T>, ServiceError>;
 
 #[derive(Deserialize)]
 struct Asker {
@@ -59,7 +59,7 @@ async fn register(
     Extension(caller): Extension<Caller>,
     Path(id): Path<B256>,
     Record(signed): Record<SignedDescriptor>,
-) -> Answer<()> {
+) -> HandlerResult<()> {
     node.register(caller, id, signed).await.map(Record)
 }
 
@@ -67,7 +67,7 @@ async fn state(
     State(node): Shared,
     Extension(caller): Extension<Caller>,
     Path(id): Path<B256>,
-) -> Answer<VaultState> {
+) -> HandlerResult<VaultState> {
     node.find_for(caller, id)?.state().await.map(Record)
 }
 
@@ -75,7 +75,7 @@ async fn slices(
     State(node): Shared,
     Extension(caller): Extension<Caller>,
     Path(id): Path<B256>,
-) -> Answer<SliceCount> {
+) -> HandlerResult<SliceCount> {
     let managed = node.find_for(caller, id)?;
     managed.vault.index.pieces.count_slices().await.map(Record)
 }
@@ -85,7 +85,7 @@ async fn promises(
     Extension(caller): Extension<Caller>,
     Path(id): Path<B256>,
     body: Body,
-) -> Answer<PiecesByProvider> {
+) -> HandlerResult<PiecesByProvider> {
     let managed = node.find_for(caller, id)?;
     let commit = Record::read(body, MAX_BODY_BYTES).await?;
     managed.journal.promises(commit).await.map(Record)
@@ -95,7 +95,7 @@ async fn snapshots(
     State(node): Shared,
     Extension(caller): Extension<Caller>,
     Path(id): Path<B256>,
-) -> Answer<Snapshots> {
+) -> HandlerResult<Snapshots> {
     let managed = node.find_for(caller, id)?;
     managed.vault.index.snapshots.get().await.map(Record)
 }
@@ -105,7 +105,7 @@ async fn add_snapshot(
     Extension(caller): Extension<Caller>,
     Path(id): Path<B256>,
     Record(signed): Record<Signed<Snapshot>>,
-) -> Answer<()> {
+) -> HandlerResult<()> {
     let managed = node.find_for(caller, id)?;
     managed.journal.add_snapshot(&signed).await.map(Record)
 }
@@ -114,7 +114,7 @@ async fn undo_time(
     State(node): Shared,
     Extension(caller): Extension<Caller>,
     Path(id): Path<B256>,
-) -> Answer<KnownUndoTime> {
+) -> HandlerResult<KnownUndoTime> {
     let managed = node.find_for(caller, id)?;
     Ok(Record(KnownUndoTime { signed: managed.vault.index.undo.signed_time().await? }))
 }
@@ -124,7 +124,7 @@ async fn take_undo_time(
     Extension(caller): Extension<Caller>,
     Path(id): Path<B256>,
     Record(signed): Record<SignedUndoTime>,
-) -> Answer<()> {
+) -> HandlerResult<()> {
     let managed = node.find_for(caller, id)?;
     undo::take(&managed.vault, &signed).await.map(Record)
 }
@@ -133,7 +133,7 @@ async fn pinning(
     State(node): Shared,
     Extension(caller): Extension<Caller>,
     Path(id): Path<B256>,
-) -> Answer<Pinning> {
+) -> HandlerResult<Pinning> {
     let managed = node.find_for(caller, id)?;
     Ok(Record(Pinning { is_active: managed.vault.index.undo.time().await?.is_locked }))
 }
@@ -143,7 +143,7 @@ async fn notices(
     Extension(caller): Extension<Caller>,
     Path(id): Path<B256>,
     Query(page): Query<After>,
-) -> Answer<Vec<Notice>> {
+) -> HandlerResult<Vec<Notice>> {
     let managed = node.find_for(caller, id)?;
     managed.vault.index.undo.notices(page.after).await.map(Record)
 }
@@ -153,7 +153,7 @@ async fn change_notices(
     Extension(caller): Extension<Caller>,
     Path(id): Path<B256>,
     body: Body,
-) -> Answer<()> {
+) -> HandlerResult<()> {
     let managed = node.find_for(caller, id)?;
     let change = Record::read(body, MAX_BODY_BYTES).await?;
     managed.vault.index.undo.change_notices(&change).await.map(Record)
@@ -164,7 +164,7 @@ async fn skip_silent(
     Extension(caller): Extension<Caller>,
     Path(id): Path<B256>,
     Record(()): Record<()>,
-) -> Answer<()> {
+) -> HandlerResult<()> {
     let managed = node.find_for(caller, id)?;
     managed.vault.index.commits.allow_skipping_silent(true).await.map(Record)
 }
@@ -174,7 +174,7 @@ async fn append(
     Extension(caller): Extension<Caller>,
     Path(id): Path<B256>,
     body: Body,
-) -> Answer<Acknowledgements> {
+) -> HandlerResult<Acknowledgements> {
     // The caller is checked before the body is read, since a commit can be large.
     let managed = node.find_for(caller, id)?;
     let commit = Record::read(body, MAX_BODY_BYTES).await?;

@@ -14,10 +14,10 @@ use std::time::{Duration, Instant};
 use alloy::primitives::B256;
 use futures::future::join_all;
 use futures::{StreamExt as _, stream};
-use iono_storage_api::{Holder, HolderState, Refusal};
+use iono_storage_api::{Holder, HolderState, ServiceError};
 use iono_storage_rules::holders::audit::{Push, is_audit_due};
 use iono_storage_rules::holders::questions::{OpenAudit, Questions};
-use iono_storage_rules::holders::{Verdict, Visit, silence};
+use iono_storage_rules::holders::{AuditResult, Visit, silence};
 use iono_storage_rules::payroll::terms;
 use iono_time::unix_now;
 use iono_vault::{Head, Piece};
@@ -44,8 +44,8 @@ struct Subject<'a> {
 
 impl Subject<'_> {
     /// Asks for the block that the questions choose in a piece.
-    async fn prove(self, piece: Piece) -> Verdict {
-        Verdict::of_answer(&self.holder.audit(piece, self.questions.byte_in(piece)).await)
+    async fn prove(self, piece: Piece) -> AuditResult {
+        AuditResult::of_answer(&self.holder.audit(piece, self.questions.byte_in(piece)).await)
     }
 
     /// Checks pieces that the holder lists, and that the index does not know there. They can be millions, so all are
@@ -53,19 +53,20 @@ impl Subject<'_> {
     async fn check_listed(self, pieces: &[Piece]) -> Believed {
         let sample = self.questions.sample_of(pieces);
         let verdicts = join_all(sample.into_iter().map(|piece| self.prove(piece))).await;
-        let verdict = verdicts.into_iter().max().unwrap_or(Verdict::Passed);
+        let verdict = verdicts.into_iter().max().unwrap_or(AuditResult::Passed);
         let roots = match verdict {
-            Verdict::Passed => pieces.iter().map(|piece| piece.root).collect(),
-            Verdict::Unanswered => BTreeSet::new(),
-            Verdict::Failed => self.prove_each(pieces.to_vec()).await,
+            AuditResult::Passed => pieces.iter().map(|piece| piece.root).collect(),
+            AuditResult::Unanswered => BTreeSet::new(),
+            AuditResult::Failed => self.prove_each(pieces.to_vec()).await,
         };
         Believed { roots, verdict }
     }
 
     /// The roots of those pieces that are proven in time.
     async fn prove_each(self, pieces: Vec<Piece>) -> BTreeSet<B256> {
-        let prove =
-            |piece: Piece| async move { (self.prove(piece).await == Verdict::Passed).then_some(piece.root) };
+        let prove = |piece: Piece| async move {
+            (self.prove(piece).await == AuditResult::Passed).then_some(piece.root)
+        };
         let in_time = stream::iter(pieces).take_until(tokio::time::sleep(MAX_PAGE_TIME));
         let proven: Vec<_> = in_time.map(prove).buffer_unordered(PROOFS_AT_ONCE).collect().await;
         proven.into_iter().flatten().collect()
@@ -75,7 +76,7 @@ impl Subject<'_> {
 /// The listed pieces that a holder is taken to have.
 struct Believed {
     roots: BTreeSet<B256>,
-    verdict: Verdict,
+    verdict: AuditResult,
 }
 
 /// The state of the index that a round's audits go by.
@@ -93,7 +94,7 @@ pub(crate) async fn visit_all(
     states: &heartbeat::States,
     basis: Basis,
     is_audit_round: bool,
-) -> Result<Vec<Visit>, Refusal> {
+) -> Result<Vec<Visit>, ServiceError> {
     let visiting =
         states.iter().map(|(provider, state)| visit(vault, *provider, state, basis, is_audit_round));
     let visits: Vec<Visit> = join_all(visiting).await.into_iter().collect::<Result<_, _>>()?;
@@ -108,7 +109,7 @@ async fn visit(
     state: &HolderState,
     Basis { head, clearings }: Basis,
     is_audit_round: bool,
-) -> Result<Visit, Refusal> {
+) -> Result<Visit, ServiceError> {
     let holder = vault.members.holder(provider)?;
     let member = vault.members.get(provider).unwrap_or_default();
     let exchanged = journal::exchange(vault, &holder, state.head, head).await;
@@ -128,7 +129,7 @@ async fn visit(
         None => Questions::from_seed(B256::random(), audited_head.number),
     };
     let proofs = if push == Push::Unanswered {
-        Verdict::Unanswered
+        AuditResult::Unanswered
     } else {
         Attempt::new(Subject { vault, provider, holder: &holder, questions }, audited_head).run().await?
     };
@@ -146,19 +147,19 @@ async fn visit(
     if let Some(verdict) = visit.verdict {
         report(vault, provider, verdict);
         let attempt = OpenAudit::after_attempt(questions, began_at.elapsed().as_secs(), unix_now());
-        vault.members.update(provider, |member| member.note_verdict(verdict, attempt)).await?;
+        vault.members.update(provider, |member| member.note_audit_result(verdict, attempt)).await?;
     }
     Ok(visit)
 }
 
-fn report(vault: &Vault, provider: u32, verdict: Verdict) {
-    match verdict {
-        Verdict::Passed => {}
-        Verdict::Unanswered => {
+fn report(vault: &Vault, provider: u32, result: AuditResult) {
+    match result {
+        AuditResult::Passed => {}
+        AuditResult::Unanswered => {
             tracing::warn!(vault = %vault.id, provider, "an audit got no answer, and will be repeated");
             metrics::counter!("iono_indexer_unanswered_audits_total").increment(1);
         }
-        Verdict::Failed => {
+        AuditResult::Failed => {
             tracing::warn!(vault = %vault.id, provider, "an audit failed");
             metrics::counter!("iono_indexer_failed_audits_total").increment(1);
         }

@@ -7,7 +7,7 @@ use alloy::primitives::aliases::U160;
 use alloy::primitives::{U256, keccak256};
 use alloy::sol_types::SolCall;
 use iono_bindings::IUsageBook;
-use iono_storage_api::{Code, FundView, PreciseAmount, Refusal, TokenUnits, is_lasting};
+use iono_storage_api::{Code, FundView, PreciseAmount, ServiceError, TokenUnits, is_lasting};
 use iono_storage_rules::money::channels::{self as rules, Ending, MIN_RESERVE_CENTS, Reserve};
 use iono_storage_rules::money::earnings::Account;
 use iono_storage_rules::money::shortage::{self, Need};
@@ -51,7 +51,7 @@ impl<'a> Channels<'a> {
         view: &mut FundView,
         payee: U160,
         min_limit: TokenUnits,
-    ) -> Result<Channel, Refusal> {
+    ) -> Result<Channel, ServiceError> {
         let signer = self.vault.parts.sender.address();
         if let Some(own) = rules::lasting_channel(view, payee, signer) {
             return Ok(own.clone());
@@ -70,7 +70,7 @@ impl<'a> Channels<'a> {
     }
 
     /// Raises the lasting channels that run low, as far as the money goes. It tries all, and returns the first failure.
-    pub(crate) async fn raise_low(self, view: &mut FundView, payees: &[Payee]) -> Result<(), Refusal> {
+    pub(crate) async fn raise_low(self, view: &mut FundView, payees: &[Payee]) -> Result<(), ServiceError> {
         let mut keys = Vec::new();
         let mut needs = Vec::new();
         for Payee { key, earned, reserve } in payees {
@@ -92,7 +92,7 @@ impl<'a> Channels<'a> {
         view: &mut FundView,
         key: &ChannelKey,
         wanted: TokenUnits,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), ServiceError> {
         let amount = rules::reserve(view, wanted);
         let channel = view.channels.iter_mut().find(|channel| channel.key == *key);
         if let Some(channel) = channel
@@ -111,7 +111,7 @@ impl<'a> Channels<'a> {
         view: &FundView,
         payee: U160,
         account: &Account,
-    ) -> Result<SignedVoucher, Refusal> {
+    ) -> Result<SignedVoucher, ServiceError> {
         let parts = &self.vault.parts;
         let total = account.signed.saturating_to();
         let traffic = view.units(account.traffic).min(account.signed).saturating_to();
@@ -120,7 +120,12 @@ impl<'a> Channels<'a> {
     }
 
     /// Has the contract pay out the account's signed total.
-    pub(crate) async fn redeem(self, view: &FundView, payee: U160, account: &Account) -> Result<(), Refusal> {
+    pub(crate) async fn redeem(
+        self,
+        view: &FundView,
+        payee: U160,
+        account: &Account,
+    ) -> Result<(), ServiceError> {
         let voucher = self.voucher(view, payee, account).await?;
         self.submit(IUsageBook::redeemCall { vouchers: vec![voucher] }).await
     }
@@ -131,7 +136,7 @@ impl<'a> Channels<'a> {
         view: &FundView,
         provider: u32,
         account: &Account,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), ServiceError> {
         let channel = view.channel(&self.holder_key(provider, account));
         if channel.is_some_and(|channel| !channel.closed && channel.paid < account.signed) {
             self.redeem(view, U160::from(provider), account).await?;
@@ -140,7 +145,7 @@ impl<'a> Channels<'a> {
     }
 
     /// Gives each member a channel. It tries all of them, and returns the last failure.
-    pub(crate) async fn open_for_members(self, view: &mut FundView) -> Result<(), Refusal> {
+    pub(crate) async fn open_for_members(self, view: &mut FundView) -> Result<(), ServiceError> {
         let members = &self.vault.members;
         let mut outcome = Ok(());
         for provider in iono_storage_rules::holders::roster::by_seniority(&members.all()) {
@@ -148,14 +153,14 @@ impl<'a> Channels<'a> {
                 Ok(channel) => {
                     members.update(provider, |member| follow_channel(member, &channel, view)).await?
                 }
-                Err(refusal) => outcome = Err(refusal),
+                Err(error) => outcome = Err(error),
             }
         }
         outcome
     }
 
     /// Gives notice to the channels of former indexers, and closes all whose notice has ended.
-    pub(crate) async fn end_old(self, view: &FundView) -> Result<(), Refusal> {
+    pub(crate) async fn end_old(self, view: &FundView) -> Result<(), ServiceError> {
         let manager = self.vault.parts.sender.address();
         let holders = self.vault.members.providers();
         let unheard = self.vault.members.providers_where(|member| !member.has_taken_vault());
@@ -171,13 +176,13 @@ impl<'a> Channels<'a> {
     }
 
     /// Sends a transaction to `UsageBook`, and waits for it.
-    pub(crate) async fn submit<C: SolCall>(self, call: C) -> Result<(), Refusal> {
+    pub(crate) async fn submit<C: SolCall>(self, call: C) -> Result<(), ServiceError> {
         let function = C::SIGNATURE.split('(').next().unwrap_or_default();
         let data = call.abi_encode();
         self.submit_encoded(function, data).await
     }
 
-    async fn submit_encoded(self, function: &str, data: Vec<u8>) -> Result<(), Refusal> {
+    async fn submit_encoded(self, function: &str, data: Vec<u8>) -> Result<(), ServiceError> {
         let parts = &self.vault.parts;
         let usage_book = parts.market.usage_book_address();
         let intent = format!("{function}:{}", keccak256(&data));
@@ -191,7 +196,7 @@ impl<'a> Channels<'a> {
 }
 
 /// Says why the indexer cannot reserve enough.
-pub(crate) fn shortage_of(view: &FundView) -> Refusal {
+pub(crate) fn shortage_of(view: &FundView) -> ServiceError {
     if !shortage::is_bound_by_limit(view) {
         return Code::Unpaid
             .because("the fund does not cover what has to be reserved: `iono usage top-up` adds money");

@@ -11,7 +11,7 @@ use iono_daemon::settings::Settings as _;
 use iono_database::any::{self, VersionTable};
 use iono_database::sqlite::{Durability, Options};
 use iono_database::{FileError, OpenError, Schema};
-use iono_storage_api::{Code, Refusal};
+use iono_storage_api::{Code, ServiceError};
 use sqlx::{Any, AnyPool, Transaction};
 
 use crate::config::Config;
@@ -79,7 +79,7 @@ pub(crate) async fn postgres_has_index(config: &Config) -> anyhow::Result<bool> 
     Ok(found.is_some())
 }
 
-pub(crate) async fn open(config: &Config) -> Result<AnyPool, Refusal> {
+pub(crate) async fn open(config: &Config) -> Result<AnyPool, ServiceError> {
     let file = folder(config).map(|folder| folder.path.join(DATABASE_FILE));
     let explain = |error: sqlx::Error| match &file {
         Some(file) => Code::Unavailable.because(FileError::new(file, &error)),
@@ -105,6 +105,6 @@ pub(crate) async fn open(config: &Config) -> Result<AnyPool, Refusal> {
 }
 
 /// Begins a transaction. In SQLite it waits until other writers have ended theirs.
-pub(crate) async fn write(pool: &AnyPool) -> Result<Transaction<'static, Any>, Refusal> {
+pub(crate) async fn write(pool: &AnyPool) -> Result<Transaction<'static, Any>, ServiceError> {
     Ok(any::begin_write(pool).await?)
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use futures::future::join_all;
-use iono_storage_api::{Attach, Code, HolderState, Refusal, STORAGE};
+use iono_storage_api::{Attach, Code, HolderState, STORAGE, ServiceError};
 use iono_storage_rules::holders::silence;
 
 use crate::channels::Channels;
@@ -13,7 +13,7 @@ use crate::vault::Vault;
 pub(crate) type States = BTreeMap<u32, HolderState>;
 
 /// Sends all members a heartbeat. In an audit round, each of them owes an audit from then on, whether it answers or not.
-pub(crate) async fn send_all(vault: &Vault, is_audit_round: bool) -> Result<States, Refusal> {
+pub(crate) async fn send_all(vault: &Vault, is_audit_round: bool) -> Result<States, ServiceError> {
     let providers = vault.members.providers();
     let answers = join_all(providers.iter().map(|provider| send(vault, *provider, is_audit_round))).await;
     let mut states = States::new();
@@ -34,7 +34,11 @@ pub(crate) async fn send_all(vault: &Vault, is_audit_round: bool) -> Result<Stat
 }
 
 /// Returns `None` if the holder does not answer. An error is a fault of the indexer itself.
-async fn send(vault: &Vault, provider: u32, is_audit_round: bool) -> Result<Option<HolderState>, Refusal> {
+async fn send(
+    vault: &Vault,
+    provider: u32,
+    is_audit_round: bool,
+) -> Result<Option<HolderState>, ServiceError> {
     let mut answer = ask(vault, provider).await;
     // The holder may have moved. Only its provider knows, and finding that takes a reading of the chain.
     if answer.is_err()
@@ -52,7 +56,7 @@ async fn send(vault: &Vault, provider: u32, is_audit_round: bool) -> Result<Opti
 }
 
 /// Gets a holder's state, and first has it take the vault or a newer descriptor if it needs to.
-async fn ask(vault: &Vault, provider: u32) -> Result<HolderState, Refusal> {
+async fn ask(vault: &Vault, provider: u32) -> Result<HolderState, ServiceError> {
     let holder = vault.members.holder(provider)?;
     let signed = vault.signed_descriptor();
     let member = vault.members.get(provider).unwrap_or_default();
@@ -64,7 +68,7 @@ async fn ask(vault: &Vault, provider: u32) -> Result<HolderState, Refusal> {
                 return Ok(state);
             }
         }
-        Err(refusal) if refusal.code == Code::Unavailable => return Err(refusal),
+        Err(error) if error.code == Code::Unavailable => return Err(error),
         Err(_) => {}
     }
     let channel = Channels::of(vault).holder_key(provider, &member.account);

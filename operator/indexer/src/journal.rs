@@ -9,7 +9,7 @@ mod unsent;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use iono_storage_api::{Acknowledgements, Code, HolderState, PiecesByProvider, Refusal};
+use iono_storage_api::{Acknowledgements, Code, HolderState, PiecesByProvider, ServiceError};
 use iono_storage_rules::journal::Place;
 use iono_telemetry::fail_point;
 use iono_vault::{Commit, Head, Signed, Snapshot};
@@ -40,7 +40,7 @@ impl Journal {
     }
 
     /// The journal's last commit, after the index has taken from the holders what it lacks.
-    pub(crate) async fn current_head(&self) -> Result<Head, Refusal> {
+    pub(crate) async fn current_head(&self) -> Result<Head, ServiceError> {
         let mut is_caught_up = self.is_caught_up.lock().await;
         if !*is_caught_up {
             catch_up(&self.vault).await?;
@@ -55,7 +55,7 @@ impl Journal {
         signed: Signed<Commit>,
         commit: &Commit,
         head: Head,
-    ) -> Result<Acknowledgements, Refusal> {
+    ) -> Result<Acknowledgements, ServiceError> {
         let commits = &self.vault.index.commits;
         let mut is_caught_up = self.is_caught_up.lock().await;
         if !*is_caught_up || commit.previous.number > commits.head().await?.number {
@@ -67,12 +67,12 @@ impl Journal {
         drop(is_caught_up);
         let awaited = match stored {
             Ok(keepers) => keepers,
-            Err(refusal) => {
-                if refusal.code == Code::Conflict {
+            Err(error) => {
+                if error.code == Code::Conflict {
                     // The client reads the other commit from the holders, so they must have it.
                     replicate(&self.vault, commits.head().await?, BTreeSet::new()).await?;
                 }
-                return Err(refusal);
+                return Err(error);
             }
         };
         fail_point("indexer.after_commit");
@@ -83,7 +83,7 @@ impl Journal {
     }
 
     /// What the holders promise for the next commit. It tells a client which copies the commit waits for.
-    pub(crate) async fn promises(&self, signed: Signed<Commit>) -> Result<PiecesByProvider, Refusal> {
+    pub(crate) async fn promises(&self, signed: Signed<Commit>) -> Result<PiecesByProvider, ServiceError> {
         let (commit, _) = signed.check(&self.vault.descriptor().key)?;
         if commit.previous != self.current_head().await? {
             return Err(Code::Conflict.because("it is not the next commit"));
@@ -92,13 +92,17 @@ impl Journal {
     }
 
     /// Takes a finished snapshot, and passes it on. A holder that misses it gets it in the next audit round.
-    pub(crate) async fn add_snapshot(&self, signed: &Signed<Snapshot>) -> Result<(), Refusal> {
+    pub(crate) async fn add_snapshot(&self, signed: &Signed<Snapshot>) -> Result<(), ServiceError> {
         snapshots::add(&self.vault, signed).await?;
         snapshots::share(&self.vault, &self.vault.members.counted()).await.map(drop)
     }
 
     /// Gives the holders that have answered an audit round the snapshots, and deletes the commits whose time has come.
-    pub(crate) async fn trim(&self, states: &BTreeMap<u32, HolderState>, now: u64) -> Result<(), Refusal> {
+    pub(crate) async fn trim(
+        &self,
+        states: &BTreeMap<u32, HolderState>,
+        now: u64,
+    ) -> Result<(), ServiceError> {
         let vault = &self.vault;
         vault.index.snapshots.begin_delays(now).await?;
         let answering: Vec<u32> = states.keys().copied().collect();
@@ -113,7 +117,7 @@ impl Journal {
     }
 
     /// Stores a commit once its pieces are promised. Returns the holders that should have those pieces.
-    async fn store(&self, signed: Signed<Commit>, commit: &Commit) -> Result<BTreeSet<u32>, Refusal> {
+    async fn store(&self, signed: Signed<Commit>, commit: &Commit) -> Result<BTreeSet<u32>, ServiceError> {
         let vault = &self.vault;
         let commits = &vault.index.commits;
         let head = commits.head().await?;

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use iono_storage_api::{Acknowledgements, Code, HolderInfo, Refusal, VaultState};
+use iono_storage_api::{Acknowledgements, Code, HolderInfo, ServiceError, VaultState};
 use iono_storage_rules::holders::Member;
 use iono_vault::{Commit, Signed, SignedDescriptor};
 
@@ -22,7 +22,7 @@ pub(crate) struct ManagedVault {
 }
 
 impl ManagedVault {
-    pub(crate) async fn load(parts: Arc<Parts>, signed: SignedDescriptor) -> Result<Self, Refusal> {
+    pub(crate) async fn load(parts: Arc<Parts>, signed: SignedDescriptor) -> Result<Self, ServiceError> {
         let vault = Arc::new(Vault::load(parts, signed).await?);
         Ok(Self {
             mandate: Mandate::new(Arc::clone(&vault)),
@@ -43,7 +43,7 @@ impl ManagedVault {
     }
 
     /// Appends a commit of the owner.
-    pub(crate) async fn append(&self, signed: Signed<Commit>) -> Result<Acknowledgements, Refusal> {
+    pub(crate) async fn append(&self, signed: Signed<Commit>) -> Result<Acknowledgements, ServiceError> {
         let (commit, head) = signed.check(&self.vault.descriptor().key)?;
         if self.mandate.is_dismissed() {
             return Err(Code::Forbidden.because("it does not manage the vault's fund"));
@@ -58,7 +58,7 @@ impl ManagedVault {
         self.journal.append(signed, &commit, head).await
     }
 
-    pub(crate) async fn state(&self) -> Result<VaultState, Refusal> {
+    pub(crate) async fn state(&self) -> Result<VaultState, ServiceError> {
         // This is read first, so that a settled state has the holders that the round has found.
         let is_settled = self.progress.is_settled();
         let members = self.vault.members.all();

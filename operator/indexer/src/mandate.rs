@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering::SeqCst;
 
 use alloy::primitives::Address;
 use iono_bindings::IUsageBook;
-use iono_storage_api::{FundView, Refusal};
+use iono_storage_api::{FundView, ServiceError};
 use iono_storage_rules::standby::{Role, is_newly_named};
 
 use crate::channels::Channels;
@@ -30,7 +30,7 @@ impl Mandate {
     }
 
     /// Learns the indexer's role from the fund. As its standby, it first takes the fund over if it may.
-    pub(crate) async fn renew(&self, view: &mut FundView, journal: &Journal) -> Result<Role, Refusal> {
+    pub(crate) async fn renew(&self, view: &mut FundView, journal: &Journal) -> Result<Role, ServiceError> {
         let vault = &self.vault;
         let account = vault.parts.sender.address();
         let role_so_far = Role::of(account, view);

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use alloy::primitives::B256;
-use iono_storage_api::{Code, Dialer, Holder, HolderHealth, Refusal, Sources};
+use iono_storage_api::{Code, Dialer, Holder, HolderHealth, ServiceError, Sources};
 use iono_storage_rules::holders::{Member, MemberMap};
 use iono_vault::encode;
 use parking_lot::Mutex;
@@ -22,7 +22,7 @@ pub(crate) struct Members {
     failing: Mutex<BTreeSet<u32>>,
 }
 
-pub(crate) async fn read_records(database: &AnyPool, vault: B256) -> Result<MemberMap, Refusal> {
+pub(crate) async fn read_records(database: &AnyPool, vault: B256) -> Result<MemberMap, ServiceError> {
     let rows: Vec<(i64, Vec<u8>)> =
         sqlx::query_as("SELECT provider, record FROM index_holders WHERE vault = $1")
             .bind(&vault[..])
@@ -41,7 +41,7 @@ fn standing(health: HolderHealth) -> i64 {
 }
 
 impl Members {
-    pub(crate) async fn load(vault: B256, database: AnyPool, dialer: Dialer) -> Result<Self, Refusal> {
+    pub(crate) async fn load(vault: B256, database: AnyPool, dialer: Dialer) -> Result<Self, ServiceError> {
         let records = read_records(&database, vault).await?;
         Ok(Self {
             vault,
@@ -82,7 +82,7 @@ impl Members {
         &self,
         provider: u32,
         change: impl FnOnce(&mut Member),
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), ServiceError> {
         let before = self.get(provider);
         let mut member = before.clone().unwrap_or_default();
         change(&mut member);
@@ -93,7 +93,10 @@ impl Members {
     }
 
     /// Lets a rule change any members, and writes those that it has changed.
-    pub(crate) async fn update_all<T>(&self, rule: impl FnOnce(&mut MemberMap) -> T) -> Result<T, Refusal> {
+    pub(crate) async fn update_all<T>(
+        &self,
+        rule: impl FnOnce(&mut MemberMap) -> T,
+    ) -> Result<T, ServiceError> {
         let before = self.all();
         let mut members = before.clone();
         let answer = rule(&mut members);
@@ -105,7 +108,7 @@ impl Members {
     }
 
     /// Writes members, all or none.
-    pub(crate) async fn save(&self, changed: MemberMap) -> Result<(), Refusal> {
+    pub(crate) async fn save(&self, changed: MemberMap) -> Result<(), ServiceError> {
         let writing = database::write(&self.database).await?;
         self.save_and_commit(writing, changed).await
     }
@@ -115,7 +118,7 @@ impl Members {
         &self,
         mut writing: Transaction<'static, Any>,
         changed: MemberMap,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), ServiceError> {
         for (provider, member) in &changed {
             sqlx::query(
                 "INSERT INTO index_holders VALUES ($1, $2, $3, $4)
@@ -134,7 +137,7 @@ impl Members {
     }
 
     /// Forgets a holder and its copies, both or neither.
-    pub(crate) async fn remove(&self, provider: u32) -> Result<(), Refusal> {
+    pub(crate) async fn remove(&self, provider: u32) -> Result<(), ServiceError> {
         let mut writing = database::write(&self.database).await?;
         for statement in [
             "DELETE FROM index_copies WHERE vault = $1 AND provider = $2",
@@ -153,7 +156,7 @@ impl Members {
     }
 
     /// The connection to a member's holder.
-    pub(crate) fn holder(&self, provider: u32) -> Result<Holder, Refusal> {
+    pub(crate) fn holder(&self, provider: u32) -> Result<Holder, ServiceError> {
         let endpoint = self.records.lock().get(&provider).and_then(|member| member.endpoint.clone());
         let Some(endpoint) = endpoint else {
             return Err(Code::Unavailable.because("its provider has not said where it is"));

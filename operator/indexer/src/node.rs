@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use alloy::primitives::B256;
 use iono_storage_api::server::Caller;
-use iono_storage_api::{Code, Refusal};
+use iono_storage_api::{Code, ServiceError};
 use iono_storage_rules::money::earnings::Account;
 use iono_telemetry::Shutdown;
 use iono_vault::{Descriptor, SignedDescriptor, decode, encode};
@@ -29,7 +29,7 @@ pub(crate) struct Node {
 }
 
 /// The descriptors of all vaults in the database.
-pub(crate) async fn read_descriptors(database: &AnyPool) -> Result<Vec<SignedDescriptor>, Refusal> {
+pub(crate) async fn read_descriptors(database: &AnyPool) -> Result<Vec<SignedDescriptor>, ServiceError> {
     let rows: Vec<Vec<u8>> =
         sqlx::query_scalar("SELECT descriptor FROM index_vaults").fetch_all(database).await?;
     rows.iter().map(|row| Ok(decode(row)?)).collect()
@@ -40,7 +40,7 @@ fn may_replace(new: &Descriptor, old: &Descriptor) -> bool {
 }
 
 impl Node {
-    pub(crate) async fn start(parts: Parts, shutdown: Shutdown) -> Result<Self, Refusal> {
+    pub(crate) async fn start(parts: Parts, shutdown: Shutdown) -> Result<Self, ServiceError> {
         let node = Self {
             parts: Arc::new(parts),
             shutdown,
@@ -53,13 +53,13 @@ impl Node {
         Ok(node)
     }
 
-    pub(crate) fn find(&self, id: B256) -> Result<Arc<ManagedVault>, Refusal> {
+    pub(crate) fn find(&self, id: B256) -> Result<Arc<ManagedVault>, ServiceError> {
         let found = self.vaults.lock().get(&id).cloned();
         found.ok_or_else(|| Code::UnknownVault.because("the indexer has no such vault"))
     }
 
     /// Finds a vault for a caller, which has to have the vault's own key.
-    pub(crate) fn find_for(&self, caller: Caller, id: B256) -> Result<Arc<ManagedVault>, Refusal> {
+    pub(crate) fn find_for(&self, caller: Caller, id: B256) -> Result<Arc<ManagedVault>, ServiceError> {
         let managed = self.find(id)?;
         caller.require(&[managed.vault.descriptor().key])?;
         Ok(managed)
@@ -71,7 +71,7 @@ impl Node {
         caller: Caller,
         id: B256,
         signed: SignedDescriptor,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), ServiceError> {
         let parts = &self.parts;
         let descriptor = &signed.descriptor;
         caller.require(&[descriptor.key])?;
@@ -101,7 +101,7 @@ impl Node {
         Ok(())
     }
 
-    async fn save_descriptor(&self, id: B256, signed: &SignedDescriptor) -> Result<(), Refusal> {
+    async fn save_descriptor(&self, id: B256, signed: &SignedDescriptor) -> Result<(), ServiceError> {
         sqlx::query(
             "INSERT INTO index_vaults (vault, descriptor, fee) VALUES ($1, $2, $3)
              ON CONFLICT (vault) DO UPDATE SET descriptor = $2",
@@ -115,7 +115,7 @@ impl Node {
     }
 
     /// Loads a vault from the database, and starts its rounds.
-    async fn manage(&self, signed: SignedDescriptor) -> Result<(), Refusal> {
+    async fn manage(&self, signed: SignedDescriptor) -> Result<(), ServiceError> {
         let managed = Arc::new(ManagedVault::load(Arc::clone(&self.parts), signed).await?);
         self.vaults.lock().insert(managed.vault.id, Arc::clone(&managed));
         metrics::gauge!("iono_indexer_vaults").increment(1);

@@ -21,7 +21,7 @@ mod traffic;
 
 use std::sync::Arc;
 
-use iono_storage_api::{FundView, Refusal};
+use iono_storage_api::{FundView, ServiceError};
 use iono_storage_rules::holders::Visit;
 
 use self::collateral::Collateral;
@@ -39,7 +39,7 @@ pub(crate) struct Payments {
 }
 
 impl Payments {
-    pub(crate) async fn load(vault: Arc<Vault>) -> Result<Self, Refusal> {
+    pub(crate) async fn load(vault: Arc<Vault>) -> Result<Self, ServiceError> {
         Ok(Self {
             fee: IndexerFee::load(Arc::clone(&vault)).await?,
             collateral: Collateral::new(Arc::clone(&vault)),
@@ -54,7 +54,7 @@ impl Payments {
         states: &States,
         visits: &[Visit],
         offered_commit: u64,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), ServiceError> {
         // An indexer that reaches nobody earns no fee, and does not keep its standby from taking over.
         if states.is_empty() {
             return Ok(());
@@ -73,7 +73,7 @@ impl Payments {
         &self,
         visits: &[Visit],
         offered_commit: u64,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), ServiceError> {
         if !visits.iter().any(Visit::has_answered_audit) {
             return Ok(());
         }
@@ -84,7 +84,7 @@ impl Payments {
     }
 
     /// Pays traffic in a cycle between two audit rounds. Without new traffic it does not read the chain.
-    pub(crate) async fn settle_traffic(&self, states: &States) -> Result<(), Refusal> {
+    pub(crate) async fn settle_traffic(&self, states: &States) -> Result<(), ServiceError> {
         let senders = traffic::senders(&self.vault, states);
         if senders.is_empty() {
             return Ok(());
@@ -100,16 +100,16 @@ impl Payments {
         states: &States,
         senders: &[u32],
         rent: Counted,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), ServiceError> {
         let mut outcome = Ok(());
         let mut earned_by_holders = rent.total;
         let mut up_to_date = rent.proven;
         for provider in senders {
             match traffic::count(&self.vault, view, *provider, &states[provider]).await {
                 Ok(amount) => earned_by_holders += amount,
-                Err(refusal) => {
+                Err(error) => {
                     up_to_date.retain(|other| other != provider);
-                    outcome = outcome.and(Err(refusal));
+                    outcome = outcome.and(Err(error));
                 }
             }
         }

@@ -1,7 +1,7 @@
 //! Has the index follow a vault's lock: freed slices are pinned while it lasts, and freed again at its end.
 
 use futures::future::join_all;
-use iono_storage_api::Refusal;
+use iono_storage_api::ServiceError;
 use iono_storage_rules::pins::has_been_locked;
 use iono_vault::UndoTime;
 
@@ -9,7 +9,7 @@ use crate::index::pins::Search;
 use crate::vault::Vault;
 
 /// Does an audit round's work for a lock. It precedes the audits, which find the copies. `providers` have answered.
-pub(crate) async fn follow_lock(vault: &Vault, providers: &[u32]) -> Result<(), Refusal> {
+pub(crate) async fn follow_lock(vault: &Vault, providers: &[u32]) -> Result<(), ServiceError> {
     let time = time_in_effect(vault).await?;
     if has_been_locked(time) && !vault.index.pins.has_followed(time.revision).await? {
         renew_freed_copies(vault, time.revision).await?;
@@ -25,14 +25,14 @@ pub(crate) async fn follow_lock(vault: &Vault, providers: &[u32]) -> Result<(), 
 /// Holders bill freed copies during a lock and for a week after it, also if the indexer has missed all of it. So the rent
 /// of the copies that it knows goes on, and each holder may show those that it has forgotten. Only the owner makes a new
 /// revision, so no holder renews its own time.
-async fn renew_freed_copies(vault: &Vault, revision: u64) -> Result<(), Refusal> {
+async fn renew_freed_copies(vault: &Vault, revision: u64) -> Result<(), ServiceError> {
     for provider in vault.members.providers() {
         vault.members.update(provider, |member| member.notes.freed_checked_commit = 0).await?;
     }
     vault.index.pins.renew_freed_copies(revision).await
 }
 
-async fn pin_if_locked(vault: &Vault) -> Result<(), Refusal> {
+async fn pin_if_locked(vault: &Vault) -> Result<(), ServiceError> {
     let pins = &vault.index.pins;
     let _changing = pins.changing.lock().await;
     if !is_lock_followed(vault).await? {
@@ -51,7 +51,7 @@ async fn pin_if_locked(vault: &Vault) -> Result<(), Refusal> {
 
 /// Frees the slices that were pinned under an earlier record. A new lock ends them too: holders may have seen an unlock
 /// in between, and let their copies expire.
-pub(crate) async fn unpin_outdated(vault: &Vault) -> Result<(), Refusal> {
+pub(crate) async fn unpin_outdated(vault: &Vault) -> Result<(), ServiceError> {
     let pins = &vault.index.pins;
     // An audit must not wait for the pinning under the present record.
     if is_lock_followed(vault).await? {
@@ -66,7 +66,7 @@ pub(crate) async fn unpin_outdated(vault: &Vault) -> Result<(), Refusal> {
 }
 
 /// The index's undo time, once nothing is pinned under an earlier record.
-pub(crate) async fn time_in_effect(vault: &Vault) -> Result<UndoTime, Refusal> {
+pub(crate) async fn time_in_effect(vault: &Vault) -> Result<UndoTime, ServiceError> {
     let time = vault.index.undo.time().await?;
     if has_been_locked(time) {
         unpin_outdated(vault).await?;
@@ -75,7 +75,7 @@ pub(crate) async fn time_in_effect(vault: &Vault) -> Result<UndoTime, Refusal> {
 }
 
 /// Whether a lock needs copies that the index has not counted yet. No holder is released then.
-pub(crate) async fn awaits_holders(vault: &Vault) -> Result<bool, Refusal> {
+pub(crate) async fn awaits_holders(vault: &Vault) -> Result<bool, ServiceError> {
     if !vault.index.undo.time().await?.is_locked {
         return Ok(false);
     }
@@ -83,13 +83,13 @@ pub(crate) async fn awaits_holders(vault: &Vault) -> Result<bool, Refusal> {
 }
 
 /// Whether the vault is locked, and an audit round has seen that record.
-async fn is_lock_followed(vault: &Vault) -> Result<bool, Refusal> {
+async fn is_lock_followed(vault: &Vault) -> Result<bool, ServiceError> {
     let time = vault.index.undo.time().await?;
     Ok(time.is_locked && vault.index.pins.has_followed(time.revision).await?)
 }
 
 /// Only the commit that has added a slice says which pieces belong to it.
-async fn search_journal(vault: &Vault) -> Result<(), Refusal> {
+async fn search_journal(vault: &Vault) -> Result<(), ServiceError> {
     let index = &vault.index;
     let key = vault.descriptor().key;
     let last_commit = index.commits.head().await?.number;

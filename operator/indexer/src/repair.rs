@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use alloy::primitives::B256;
 use bytes::Bytes;
-use iono_storage_api::{Code, Refusal, Sources as _, read_piece};
+use iono_storage_api::{Code, ServiceError, Sources as _, read_piece};
 use iono_storage_rules::holders::repair::{missing_copies, targets, wanted_copies};
 use iono_storage_rules::pins::occupied_holders;
 use iono_telemetry::fail_point;
@@ -20,7 +20,7 @@ use crate::vault::Vault;
 const MAX_REPAIR_TIME: Duration = Duration::from_secs(600);
 
 /// Begins a pass, or goes on with it. It fails if any slice is left with too few copies.
-pub(crate) async fn repair(vault: &Vault, pass: &mut Pass) -> Result<(), Refusal> {
+pub(crate) async fn repair(vault: &Vault, pass: &mut Pass) -> Result<(), ServiceError> {
     let pieces = &vault.index.pieces;
     if !pass.is_paused() {
         pieces.give_up_vanished_temporary().await?;
@@ -29,12 +29,12 @@ pub(crate) async fn repair(vault: &Vault, pass: &mut Pass) -> Result<(), Refusal
     pass.run(pieces, counted_holders, MAX_REPAIR_TIME, |root| repair_slice(vault, root)).await
 }
 
-async fn repair_slice(vault: &Vault, root: B256) -> Result<(), Refusal> {
+async fn repair_slice(vault: &Vault, root: B256) -> Result<(), ServiceError> {
     let slice = match vault.index.pieces.slice(root).await {
         Ok(slice) => slice,
         // It has been freed meanwhile.
-        Err(refusal) if refusal.code == Code::UnknownPiece => return Ok(()),
-        Err(refusal) => return Err(refusal),
+        Err(error) if error.code == Code::UnknownPiece => return Ok(()),
+        Err(error) => return Err(error),
     };
     let copies = vault.index.copies.of_slice(&slice).await?;
     let members = vault.members.all();
@@ -84,7 +84,7 @@ async fn copy_piece(
     piece_number: usize,
     mut missing: usize,
     targets: &mut Vec<u32>,
-) -> Result<(), Refusal> {
+) -> Result<(), ServiceError> {
     let mut last_refusal = pass::no_other_holder();
     if targets.is_empty() {
         return Err(last_refusal);
@@ -103,7 +103,7 @@ async fn copy_piece(
                 continue;
             }
             Ok(_) => "it signed nothing".to_owned(),
-            Err(refusal) => refusal.message,
+            Err(error) => error.message,
         };
         vault.members.note_failure(provider);
         last_refusal = Code::Unavailable.because(format_args!("provider {provider} takes no copy: {reason}"));
@@ -111,7 +111,7 @@ async fn copy_piece(
     if missing == 0 { Ok(()) } else { Err(last_refusal) }
 }
 
-async fn read_whole_piece(vault: &Vault, slice: &Slice, piece_number: usize) -> Result<Bytes, Refusal> {
+async fn read_whole_piece(vault: &Vault, slice: &Slice, piece_number: usize) -> Result<Bytes, ServiceError> {
     let piece = slice.pieces()[piece_number];
     let data = read_piece(&vault.members, slice, piece_number, 0..piece.size).await?;
     // A shard may have been computed from the others, and nothing proves that the owner coded them rightly.

@@ -7,7 +7,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use iono_storage_api::{Code, FundView, Refusal};
+use iono_storage_api::{Code, FundView, ServiceError};
 use iono_storage_rules::holders::schedule::{self, Schedule};
 use iono_storage_rules::holders::{Member, Visit};
 use iono_storage_rules::standby::Role;
@@ -65,7 +65,7 @@ impl Rounds {
     }
 
     /// Does all that it can, and returns the first failure.
-    async fn round(&mut self, are_audits_due: bool) -> Result<(), Refusal> {
+    async fn round(&mut self, are_audits_due: bool) -> Result<(), ServiceError> {
         let managed = Arc::clone(&self.managed);
         let vault = &managed.vault;
         let registration = managed.progress.registration();
@@ -76,7 +76,7 @@ impl Rounds {
         if are_audits_due {
             match vault.read_fund().await {
                 Ok(fund) => view = Some(fund),
-                Err(refusal) => outcome = Err(refusal),
+                Err(error) => outcome = Err(error),
             }
         }
         let is_audit_round = view.is_some();
@@ -94,7 +94,7 @@ impl Rounds {
         let mut states = self.send_heartbeats(view.as_ref()).await?;
         let head = match managed.journal.current_head().await {
             Ok(head) => head,
-            Err(refusal) => return outcome.and(Err(refusal)),
+            Err(error) => return outcome.and(Err(error)),
         };
         let basis = audit::Basis { head, clearings: vault.index.commits.clearings() };
         if vault.index.commits.must_forget_terms().await? {
@@ -155,7 +155,7 @@ impl Rounds {
     }
 
     /// Whether the indexer manages the fund. A standby gets false, and an indexer that is neither gets an error.
-    async fn is_manager(&mut self, view: &mut FundView) -> Result<bool, Refusal> {
+    async fn is_manager(&mut self, view: &mut FundView) -> Result<bool, ServiceError> {
         let managed = &self.managed;
         roster::step_back(&managed.vault, view, &managed.journal).await?;
         let answer = match managed.mandate.renew(view, &managed.journal).await {
@@ -164,7 +164,7 @@ impl Rounds {
             Ok(Role::Outsider) => Err(Code::Forbidden.because(
                 "the fund has another manager, or none: `iono storage --vault NAME init` names one",
             )),
-            Err(refusal) => Err(refusal),
+            Err(error) => Err(error),
         };
         if managed.progress.time_since_registration() > RPC_LAG {
             self.schedule.note_audits(Instant::now());
@@ -173,7 +173,7 @@ impl Rounds {
     }
 
     /// Brings the members and their channels up to date.
-    async fn choose_holders(&self, view: &mut FundView) -> Result<(), Refusal> {
+    async fn choose_holders(&self, view: &mut FundView) -> Result<(), ServiceError> {
         let vault = self.vault();
         let channels = Channels::of(vault);
         roster::follow_chain(vault, view, &self.managed.journal).await?;
@@ -188,7 +188,7 @@ impl Rounds {
     }
 
     /// Asks the holders for their states. In an audit round it also learns their terms from the answers.
-    async fn send_heartbeats(&self, view: Option<&FundView>) -> Result<States, Refusal> {
+    async fn send_heartbeats(&self, view: Option<&FundView>) -> Result<States, ServiceError> {
         let vault = self.vault();
         let is_audit_round = view.is_some();
         let mut states = heartbeat::send_all(vault, is_audit_round).await?;
@@ -205,7 +205,7 @@ impl Rounds {
 
     /// Passes the undo time on, and has the index follow it. A holder that may have missed a lock leaves `states`: it
     /// deletes expired pieces as soon as their rent is paid, so it has to hear of the lock first.
-    async fn follow_undo_time(&self, states: &mut States, now: u64) -> Result<(), Refusal> {
+    async fn follow_undo_time(&self, states: &mut States, now: u64) -> Result<(), ServiceError> {
         let vault = self.vault();
         let answering: Vec<u32> = states.keys().copied().collect();
         let uninformed = undo::spread(vault, &answering).await?;
@@ -214,7 +214,7 @@ impl Rounds {
         vault.index.undo.age_notices(now).await
     }
 
-    async fn repair(&mut self, counted_holders: Vec<u32>) -> Result<(), Refusal> {
+    async fn repair(&mut self, counted_holders: Vec<u32>) -> Result<(), ServiceError> {
         let outcome = repair::repair(&self.managed.vault, &mut self.repair_pass).await;
         let is_degraded = outcome.is_err();
         let change = f64::from(is_degraded) - f64::from(self.is_degraded);
@@ -228,7 +228,7 @@ impl Rounds {
         &self,
         view: Option<FundView>,
         visits: &[Visit],
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), ServiceError> {
         let vault = self.vault();
         let view = match view {
             Some(view) => view,
@@ -240,13 +240,13 @@ impl Rounds {
     }
 
     /// Shows the owner a round's failure. Only a round with audits tries everything, so no other clears the problem.
-    fn report(&self, outcome: Result<(), Refusal>, were_audits_due: bool) {
+    fn report(&self, outcome: Result<(), ServiceError>, were_audits_due: bool) {
         let progress = &self.managed.progress;
         match outcome {
             Ok(()) if were_audits_due => progress.set_problem(None),
             Ok(()) => {}
-            Err(refusal) => {
-                let problem = Some(refusal.message);
+            Err(error) => {
+                let problem = Some(error.message);
                 if problem != progress.problem() {
                     tracing::warn!(vault = %self.vault().id, problem, "a round was not complete");
                 }

@@ -18,7 +18,7 @@ use bytes::Bytes;
 use iono_sharing::{Id, Link, LinkStatus, Overview, Site, SiteName};
 use iono_sharing_server::{Removed, Settings, Sharing, Slices};
 use iono_storage_api::server::{Caller, Record};
-use iono_storage_api::{Refusal, read_slice};
+use iono_storage_api::{ServiceError, read_slice};
 use iono_storage_rules::undo::require_unlocked;
 use iono_telemetry::Shutdown;
 use serde::Serialize;
@@ -30,7 +30,7 @@ use crate::node::Node;
 use crate::surplus;
 
 type Shared = State<(Arc<Node>, Arc<Sharing>)>;
-type Answer<T> = Result<Record<T>, Refusal>;
+type HandlerResult<T> = Result<Record<T>, ServiceError>;
 
 /// What `indexer remove` takes down.
 #[derive(Debug, clap::Args)]
@@ -52,18 +52,18 @@ pub(crate) enum Outcome {
 
 #[async_trait]
 impl Slices for Node {
-    async fn read(&self, vault: B256, root: B256, range: Range<u32>) -> Result<Bytes, Refusal> {
+    async fn read(&self, vault: B256, root: B256, range: Range<u32>) -> Result<Bytes, ServiceError> {
         let managed = self.find(vault)?;
         self.require_unlocked(vault).await?;
         let slice = managed.vault.index.pieces.slice(root).await?;
         read_slice(&managed.vault.members, &slice, range).await
     }
 
-    async fn require_unlocked(&self, vault: B256) -> Result<(), Refusal> {
+    async fn require_unlocked(&self, vault: B256) -> Result<(), ServiceError> {
         require_unlocked(self.find(vault)?.vault.index.undo.time().await?)
     }
 
-    async fn delete(&self, vault: B256, roots: &[B256]) -> Result<(), Refusal> {
+    async fn delete(&self, vault: B256, roots: &[B256]) -> Result<(), ServiceError> {
         let managed = self.find(vault)?;
         surplus::delete_temporary(&managed.vault, roots).await
     }
@@ -117,7 +117,7 @@ async fn overview(
     State((node, sharing)): Shared,
     Extension(caller): Extension<Caller>,
     Path(vault): Path<B256>,
-) -> Answer<Overview> {
+) -> HandlerResult<Overview> {
     node.find_for(caller, vault)?;
     sharing.overview(vault).await.map(Record)
 }
@@ -127,7 +127,7 @@ async fn add_link(
     Extension(caller): Extension<Caller>,
     Path(vault): Path<B256>,
     body: Body,
-) -> Answer<LinkStatus> {
+) -> HandlerResult<LinkStatus> {
     node.find_for(caller, vault)?;
     let link = Record::read(body, Link::MAX_BYTES).await?;
     sharing.add_link(vault, &link).await.map(Record)
@@ -138,7 +138,7 @@ async fn revoke_link(
     Extension(caller): Extension<Caller>,
     Path(vault): Path<B256>,
     Record(id): Record<Id>,
-) -> Answer<()> {
+) -> HandlerResult<()> {
     node.find_for(caller, vault)?;
     sharing.revoke_link(vault, id).await.map(Record)
 }
@@ -148,7 +148,7 @@ async fn publish_site(
     Extension(caller): Extension<Caller>,
     Path(vault): Path<B256>,
     body: Body,
-) -> Answer<()> {
+) -> HandlerResult<()> {
     node.find_for(caller, vault)?;
     let site = Record::read(body, Site::MAX_BYTES).await?;
     sharing.publish_site(vault, &site).await.map(Record)
@@ -159,7 +159,7 @@ async fn delete_site(
     Extension(caller): Extension<Caller>,
     Path(vault): Path<B256>,
     Record(name): Record<SiteName>,
-) -> Answer<()> {
+) -> HandlerResult<()> {
     node.find_for(caller, vault)?;
     sharing.delete_site(vault, &name).await.map(Record)
 }

@@ -4,7 +4,7 @@
 use alloy::primitives::aliases::U160;
 use futures::future::join_all;
 use iono_bindings::IUsageBook;
-use iono_storage_api::{FundView, Holder, Refusal, STORAGE};
+use iono_storage_api::{FundView, Holder, STORAGE, ServiceError};
 use iono_storage_rules::money::channels::fullest_channel;
 use iono_storage_rules::standby::{self, RentSurvey, is_takeover_near};
 
@@ -12,7 +12,7 @@ use crate::channels::Channels;
 use crate::vault::Vault;
 
 /// As the manager, keeps the standby from taking over.
-pub(crate) async fn prevent_takeover(vault: &Vault, view: &FundView) -> Result<(), Refusal> {
+pub(crate) async fn prevent_takeover(vault: &Vault, view: &FundView) -> Result<(), ServiceError> {
     if view.fund.settings.standby.is_zero() || !is_takeover_near(view.fund.takeOverAt, view.now) {
         return Ok(());
     }
@@ -41,7 +41,7 @@ pub(crate) struct RentWatch {
 
 impl RentWatch {
     /// Asks the manager on the chain for rent if the holders miss theirs. If it does not pay, the standby may take over.
-    pub(crate) async fn check(&mut self, vault: &Vault, view: &FundView) -> Result<(), Refusal> {
+    pub(crate) async fn check(&mut self, vault: &Vault, view: &FundView) -> Result<(), ServiceError> {
         let asking = view.providers().into_iter().map(|provider| misses_rent(vault, view, provider));
         let answers = join_all(asking).await;
         let survey = RentSurvey {

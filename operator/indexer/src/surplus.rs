@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use alloy::primitives::B256;
 use futures::{StreamExt as _, stream};
-use iono_storage_api::Refusal;
+use iono_storage_api::ServiceError;
 use iono_storage_rules::holders::repair::{Surplus, surplus};
 use iono_storage_rules::holders::roster::Size;
 use iono_time::unix_now;
@@ -19,7 +19,7 @@ const PIECES_AT_ONCE: usize = 8;
 const MAX_RELEASE_TIME: Duration = Duration::from_secs(300);
 
 /// Has holders delete those of the slices that are temporary. One that does not answer does so after its next audit.
-pub(crate) async fn delete_temporary(vault: &Vault, slice_roots: &[B256]) -> Result<(), Refusal> {
+pub(crate) async fn delete_temporary(vault: &Vault, slice_roots: &[B256]) -> Result<(), ServiceError> {
     for root in slice_roots {
         let is_temporary = vault.index.pieces.give_up_if_temporary(*root).await?;
         if !is_temporary {
@@ -34,7 +34,7 @@ pub(crate) async fn delete_temporary(vault: &Vault, slice_roots: &[B256]) -> Res
 }
 
 /// Releases surplus copies, after the holders that keep theirs have proven the piece.
-pub(crate) async fn release_copies(vault: &Vault) -> Result<(), Refusal> {
+pub(crate) async fn release_copies(vault: &Vault) -> Result<(), ServiceError> {
     let pieces = vault.index.pieces.with_surplus().await?;
     let deadline = Instant::now() + MAX_RELEASE_TIME;
     let releases = stream::iter(pieces).map(|piece| release_copies_of(vault, piece));
@@ -43,7 +43,7 @@ pub(crate) async fn release_copies(vault: &Vault) -> Result<(), Refusal> {
     outcomes.into_iter().collect()
 }
 
-async fn release_copies_of(vault: &Vault, surplus_piece: SurplusPiece) -> Result<(), Refusal> {
+async fn release_copies_of(vault: &Vault, surplus_piece: SurplusPiece) -> Result<(), ServiceError> {
     let SurplusPiece { piece, wanted_copies, is_temporary } = surplus_piece;
     let holders = vault.index.copies.holders_of(piece.root).await?;
     let size = Size::of(&vault.descriptor());
@@ -62,7 +62,12 @@ async fn release_copies_of(vault: &Vault, surplus_piece: SurplusPiece) -> Result
 }
 
 /// Tells a holder that its copy is not needed. If the holder does not hear that, its next audit finds the copy again.
-async fn release_copy(vault: &Vault, provider: u32, root: B256, is_temporary: bool) -> Result<(), Refusal> {
+async fn release_copy(
+    vault: &Vault,
+    provider: u32,
+    root: B256,
+    is_temporary: bool,
+) -> Result<(), ServiceError> {
     let Ok(holder) = vault.members.holder(provider) else { return Ok(()) };
     // The index comes first. Otherwise the copy would count as lost if only the holder's answer is.
     if !is_temporary {

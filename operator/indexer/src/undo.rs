@@ -1,7 +1,7 @@
 //! Enforces a vault's undo time, and keeps its record at all holders, where the next indexer finds it.
 
 use futures::future::join_all;
-use iono_storage_api::{Code, KnownUndoTime, Refusal};
+use iono_storage_api::{Code, KnownUndoTime, ServiceError};
 use iono_storage_rules::pins::has_been_locked;
 use iono_storage_rules::undo::{needs_notices, newest, require_unlocked};
 use iono_vault::{Commit, Signed, SignedUndoTime, UndoTime};
@@ -10,7 +10,7 @@ use crate::pins;
 use crate::vault::Vault;
 
 /// Takes the owner's record, and passes it on. A holder that misses it gets it in the next audit round.
-pub(crate) async fn take(vault: &Vault, signed: &SignedUndoTime) -> Result<(), Refusal> {
+pub(crate) async fn take(vault: &Vault, signed: &SignedUndoTime) -> Result<(), ServiceError> {
     signed.verify(&vault.signed_descriptor(), vault.parts.market.book)?;
     vault.index.undo.keep_time(signed).await?;
     spread(vault, &vault.members.providers_where(|member| !member.is_silent)).await.map(drop)
@@ -18,7 +18,7 @@ pub(crate) async fn take(vault: &Vault, signed: &SignedUndoTime) -> Result<(), R
 
 /// Gives the index and these holders the latest record that any of them has. Returns those that may have missed a lock
 /// or its end.
-pub(crate) async fn spread(vault: &Vault, providers: &[u32]) -> Result<Vec<u32>, Refusal> {
+pub(crate) async fn spread(vault: &Vault, providers: &[u32]) -> Result<Vec<u32>, ServiceError> {
     let answers = join_all(providers.iter().map(|provider| ask(vault, *provider))).await;
     let shown = answers.iter().filter_map(|answer| answer.as_ref().ok()?.as_ref()?.signed.clone());
     learn(vault, shown.collect()).await?;
@@ -50,7 +50,7 @@ pub(crate) async fn may_disagree(vault: &Vault, provider: u32, time: UndoTime) -
 }
 
 /// Keeps the latest of the records that holders have shown, if it is later than the index's own.
-pub(crate) async fn learn(vault: &Vault, mut shown: Vec<SignedUndoTime>) -> Result<(), Refusal> {
+pub(crate) async fn learn(vault: &Vault, mut shown: Vec<SignedUndoTime>) -> Result<(), ServiceError> {
     let own_revision = vault.index.undo.time().await?.revision;
     shown.retain(|signed| signed.time.revision > own_revision);
     if let Some(later) = newest(shown, &vault.signed_descriptor(), vault.parts.market.book) {
@@ -61,7 +61,7 @@ pub(crate) async fn learn(vault: &Vault, mut shown: Vec<SignedUndoTime>) -> Resu
 }
 
 /// Fails with [`Code::Forbidden`] if the vault is locked, or the commit breaks the undo time.
-pub(crate) async fn admit(vault: &Vault, commit: &Commit) -> Result<(), Refusal> {
+pub(crate) async fn admit(vault: &Vault, commit: &Commit) -> Result<(), ServiceError> {
     let Some(SignedUndoTime { time, .. }) = vault.index.undo.signed_time().await? else { return Ok(()) };
     require_unlocked(time)?;
     refuse_freed(vault, commit).await?;
@@ -81,7 +81,7 @@ pub(crate) async fn admit(vault: &Vault, commit: &Commit) -> Result<(), Refusal>
 }
 
 /// [`admit`] for commits that a holder shows. A holder of 0.3.0, or a dishonest one, takes them without the indexer.
-pub(crate) async fn admit_page(vault: &Vault, page: &[Signed<Commit>]) -> Result<(), Refusal> {
+pub(crate) async fn admit_page(vault: &Vault, page: &[Signed<Commit>]) -> Result<(), ServiceError> {
     for signed in page {
         let (commit, head) = signed.check(&vault.descriptor().key)?;
         if !vault.index.commits.contains(head).await? {
@@ -93,7 +93,7 @@ pub(crate) async fn admit_page(vault: &Vault, page: &[Signed<Commit>]) -> Result
 
 /// Fails with [`Code::Forbidden`] if the commit adds what the journal has freed. A thief could otherwise give a freed
 /// slice a false record, in whose place no lock could pin the true one.
-async fn refuse_freed(vault: &Vault, commit: &Commit) -> Result<(), Refusal> {
+async fn refuse_freed(vault: &Vault, commit: &Commit) -> Result<(), ServiceError> {
     for slice in vault.index.commits.new_slices(commit).await? {
         if vault.index.pins.overlaps_freed(&slice).await? {
             return Err(Code::Forbidden.because("the commit adds a slice that has been freed"));
@@ -103,16 +103,16 @@ async fn refuse_freed(vault: &Vault, commit: &Commit) -> Result<(), Refusal> {
 }
 
 /// A holder of 0.3.0 knows no undo times, and answers `None`.
-async fn ask(vault: &Vault, provider: u32) -> Result<Option<KnownUndoTime>, Refusal> {
+async fn ask(vault: &Vault, provider: u32) -> Result<Option<KnownUndoTime>, ServiceError> {
     vault.members.holder(provider)?.undo_time().await
 }
 
 async fn give_if_lacking(
     vault: &Vault,
     provider: u32,
-    answer: Result<Option<KnownUndoTime>, Refusal>,
+    answer: Result<Option<KnownUndoTime>, ServiceError>,
     latest: &SignedUndoTime,
-) -> Result<(), Refusal> {
+) -> Result<(), ServiceError> {
     match answer? {
         Some(known) if known.signed.as_ref() != Some(latest) => {
             vault.members.holder(provider)?.give_undo_time(latest).await

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use alloy::primitives::B256;
-use iono_storage_api::{FundView, Refusal};
+use iono_storage_api::{FundView, ServiceError};
 use iono_vault::{Descriptor, SignedDescriptor};
 use parking_lot::Mutex;
 
@@ -21,7 +21,7 @@ pub(crate) struct Vault {
 }
 
 impl Vault {
-    pub(crate) async fn load(parts: Arc<Parts>, signed: SignedDescriptor) -> Result<Self, Refusal> {
+    pub(crate) async fn load(parts: Arc<Parts>, signed: SignedDescriptor) -> Result<Self, ServiceError> {
         let id = signed.descriptor.vault;
         Ok(Self {
             id,
@@ -45,7 +45,7 @@ impl Vault {
     }
 
     /// Reads the vault's fund and its channels from the chain.
-    pub(crate) async fn read_fund(&self) -> Result<FundView, Refusal> {
+    pub(crate) async fn read_fund(&self) -> Result<FundView, ServiceError> {
         Ok(self.parts.market.fund(self.id).await?)
     }
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use iono_daemon::peers::{Answer, Peers, is_temporary};
+use iono_daemon::peers::{PeerResponse, Peers, is_temporary};
 use iono_quorum::{ShareResult, SignedShare};
 use iono_time::Backoff;
 use tokio::time::Instant;
@@ -27,17 +27,17 @@ pub(crate) async fn send_share(
     let mut retries = RETRY.start();
     while Instant::now() < end {
         let reason = match peers.post(endpoint, "/v1/shares", &share).await {
-            Ok(Answer::Taken(_)) => {
+            Ok(PeerResponse::Taken(_)) => {
                 metrics::counter!("iono_matchmaker_shares_sent_total").increment(1);
                 return;
             }
-            Ok(Answer::Refused { error, .. }) if error == "other_root" && share.results.is_empty() => {
+            Ok(PeerResponse::Refused { error, .. }) if error == "other_root" && share.results.is_empty() => {
                 share.results.clone_from(&results);
                 continue;
             }
             // It may not have the block yet, or be overloaded.
-            Ok(Answer::Refused { status, error }) if is_temporary(status) => error,
-            Ok(Answer::Refused { status, error }) => {
+            Ok(PeerResponse::Refused { status, error }) if is_temporary(status) => error,
+            Ok(PeerResponse::Refused { status, error }) => {
                 tracing::warn!(aggregator, %status, error, "refused our share");
                 return;
             }

@@ -11,7 +11,7 @@ use iono_host::order::Decision;
 use iono_host::pricing::{MAX_SCRIPT_TIME, PriceRequest};
 use iono_host::program::lost_order::mark_lost;
 use iono_host::reason::Reason;
-use iono_host::subnet::{Answer, LightNodeMessage, LightNodeOffer};
+use iono_host::subnet::{LightNodeMessage, LightNodeOffer, OfferResponse};
 use iono_host::traffic;
 use iono_primitives::OrderId;
 use iono_time::unix_now;
@@ -50,11 +50,11 @@ pub async fn answer(
 ) {
     let answer = match decide(&node, &activity, order).await {
         Ok(answer) => answer,
-        Err(reason) => Answer::No(reason),
+        Err(reason) => OfferResponse::No(reason),
     };
     match &answer {
-        Answer::Rate(rate) => tracing::info!(%order, %rate, "reserved; the gateway may bid"),
-        Answer::No(reason) => tracing::info!(%order, %reason, "not taken"),
+        OfferResponse::Rate(rate) => tracing::info!(%order, %rate, "reserved; the gateway may bid"),
+        OfferResponse::No(reason) => tracing::info!(%order, %reason, "not taken"),
     }
     if !client.send(&LightNodeMessage::Answer { order, answer }) {
         release(&node, order, "the gateway did not hear the answer").await;
@@ -62,7 +62,7 @@ pub async fn answer(
 }
 
 /// Decides on an order and reserves capacity. A pricing script runs between two attempts, without the lock.
-async fn decide(node: &HostNode, activity: &OwnerActivity, order: OrderId) -> Result<Answer, Reason> {
+async fn decide(node: &HostNode, activity: &OwnerActivity, order: OrderId) -> Result<OfferResponse, Reason> {
     let seen = async {
         while !node.market().orders().contains_key(&order) {
             node.head_needed.notify_waiters();
@@ -87,7 +87,7 @@ async fn decide(node: &HostNode, activity: &OwnerActivity, order: OrderId) -> Re
         })? {
             node.save().await.map_err(|error| Reason::new("provider", error.to_string()))?;
             return match verdict {
-                Decision::Bid { rate } => Ok(Answer::Rate(rate)),
+                Decision::Bid { rate } => Ok(OfferResponse::Rate(rate)),
                 Decision::Decline { reason } => Err(reason),
             };
         }

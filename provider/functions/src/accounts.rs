@@ -18,7 +18,7 @@ use iono_lease_api::ApiError;
 use iono_rounds::{Account, Call, Report, recover};
 use parking_lot::Mutex;
 
-pub(crate) use self::admission::Refusal;
+pub(crate) use self::admission::AdmissionError;
 use self::admission::{Application, Source};
 use self::budget::Budget;
 use self::budgets::Budgets;
@@ -94,7 +94,7 @@ impl Accounts {
         let budget = self.budgets.get(call).await.map_err(unreachable)?;
         let admission = self.admit(call, &budget, Source::Signed { cap: U256::from(highest_cap) })?;
         if !self.has_fee_or_credit(call.account, &budget).await.map_err(unreachable)? {
-            return Err(Refusal::KeyFeeOwed.into());
+            return Err(AdmissionError::KeyFeeOwed.into());
         }
         let cap = Cap { amount: signed.cap, signature: signed.signature };
         self.ledgers.change(call, self.version.state().node_count(), |ledger| ledger.note_cap(*call, cap));
@@ -112,13 +112,13 @@ impl Accounts {
     }
 
     /// Admits or refuses a trigger. Fails if the chain cannot be read.
-    pub(crate) async fn admit_trigger(&self, call: &Call) -> Result<Result<Admission, Refusal>> {
+    pub(crate) async fn admit_trigger(&self, call: &Call) -> Result<Result<Admission, AdmissionError>> {
         let price = self.version.call_reserve().await?;
         let budget = self.budgets.get(call).await?;
         Ok(self.admit(call, &budget, Source::Trigger { price }))
     }
 
-    fn admit(&self, call: &Call, budget: &Budget, source: Source) -> Result<Admission, Refusal> {
+    fn admit(&self, call: &Call, budget: &Budget, source: Source) -> Result<Admission, AdmissionError> {
         let state = self.version.state();
 
         // An ending call is counted before it ceases to be open. The totals are read under this lock, so such a

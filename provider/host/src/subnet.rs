@@ -44,7 +44,7 @@ pub enum LightNodeMessage {
         /// The order.
         order: OrderId,
         /// The rate for which capacity was reserved, or a refusal.
-        answer: Answer,
+        answer: OfferResponse,
     },
     /// One ingress of a lease. Each revision lists all of them, one per message.
     Route {
@@ -123,7 +123,7 @@ impl LightNodeOffer {
 /// A light node's answer to an order.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Answer {
+pub enum OfferResponse {
     /// Capacity is reserved at this rate.
     Rate(#[serde(with = "crate::stored::rate")] Rate),
     /// The order is refused.
@@ -273,7 +273,7 @@ mod tests {
 
     #[test]
     fn messages_survive_serialization() {
-        let said = LightNodeMessage::Answer { order: OrderId(3), answer: Answer::Rate(Rate(1 << 79)) };
+        let said = LightNodeMessage::Answer { order: OrderId(3), answer: OfferResponse::Rate(Rate(1 << 79)) };
         let text = serde_json::to_string(&said).unwrap();
         assert_eq!(text, r#"{"say":"answer","order":3,"answer":{"rate":"604462909807314587353088"}}"#);
         assert_eq!(serde_json::from_str::<LightNodeMessage>(&text).unwrap(), said);

@@ -36,7 +36,7 @@ use crate::{check, pins};
 /// Challenges in the status.
 const SHOWN_CHALLENGES: usize = 5;
 
-type Answer<T> = Result<Json<T>, ErrorResponse>;
+type HandlerResult<T> = Result<Json<T>, ErrorResponse>;
 
 /// Path of the socket.
 #[must_use]
@@ -128,25 +128,33 @@ async fn checks(State(control): State<Control>) -> Json<Vec<CheckResult>> {
     Json(checks)
 }
 
-async fn handle_request(State(control): State<Control>, Json(request): Json<Request>) -> Answer<Value> {
+async fn handle_request(
+    State(control): State<Control>,
+    Json(request): Json<Request>,
+) -> HandlerResult<Value> {
     let done = carry_out(&control, request).await;
     done.map(Json).map_err(|error| ErrorResponse::text(StatusCode::BAD_GATEWAY, error.to_string()))
 }
 
 /// In a task of its own, so that a cut is completed even if the command ends early.
-async fn handle_abuse(State(control): State<Control>, Json(request): Json<AbuseRequest>) -> Answer<Value> {
+async fn handle_abuse(
+    State(control): State<Control>,
+    Json(request): Json<AbuseRequest>,
+) -> HandlerResult<Value> {
     let done = tokio::spawn(async move { control.abuse_desk.carry_out(request).await });
     let done = done.await.unwrap_or_else(|error| Err(error.into()));
     done.map(Json).map_err(|error| ErrorResponse::text(StatusCode::BAD_GATEWAY, format!("{error:#}")))
 }
 
-async fn run_trial(State(control): State<Control>, Json(percent): Json<u8>) -> Answer<TrialReport> {
+async fn run_trial(State(control): State<Control>, Json(percent): Json<u8>) -> HandlerResult<TrialReport> {
     let shown = trial::run_beside_leases(&control.node, &*control.challenge_engine, percent).await;
     shown.map(Json).map_err(|error| ErrorResponse::text(StatusCode::BAD_GATEWAY, format!("{error:#}")))
 }
 
 /// In a task of its own, so that the containers are removed even if the command ends early.
-async fn run_gpu_trial(State(Control { node, challenge_engine, .. }): State<Control>) -> Answer<GpuTrial> {
+async fn run_gpu_trial(
+    State(Control { node, challenge_engine, .. }): State<Control>,
+) -> HandlerResult<GpuTrial> {
     let shown = tokio::spawn(async move {
         let (runtime, free) = (challenge_engine.open().await?, || node.free_beside_leases());
         gpu_trial::run(node.host_id.provider, &node.config(), &*runtime, &node.gpu_room, free).await

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use http::uri::Authority;
 use http::{Request, header};
 use http_body_util::{BodyExt, Full};
-use iono_runner_api::{Answer, Call, Caller, Failure};
+use iono_runner_api::{Call, CallResponse, Caller, Failure};
 use parking_lot::Mutex;
 use tokio::net::TcpStream;
 use tokio::time::{Instant, sleep, timeout};
@@ -77,7 +77,7 @@ impl Container {
         Ok(stream)
     }
 
-    pub(crate) async fn call(&self, call: Call, caller: Option<Caller>) -> anyhow::Result<Answer> {
+    pub(crate) async fn call(&self, call: Call, caller: Option<Caller>) -> anyhow::Result<CallResponse> {
         let stream = self.connect().await;
         let stream = stream.with_context(|| format!("cannot reach the container at {}", self.address))?;
         let mut request = Request::post("/")

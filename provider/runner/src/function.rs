@@ -9,7 +9,8 @@ use std::time::Duration;
 use anyhow::{Context, bail, ensure};
 use iono_runner_api::wire::is_hash;
 use iono_runner_api::{
-    Answer, CHUNK_BYTES, Call, Caller, Checkpoint, Engine, Failure, File, MAX_BYTES, Outcome, Setup, Status,
+    CHUNK_BYTES, Call, CallResponse, Caller, Checkpoint, Engine, Failure, File, MAX_BYTES, Outcome, Setup,
+    Status,
 };
 use tokio::sync::{Notify, Semaphore};
 use tokio::time::timeout;
@@ -230,10 +231,12 @@ impl Function {
         tokio::spawn(async move {
             let outcome = self.queue(call, caller).await;
             match outcome.as_ref().map(|outcome| &outcome.answer) {
-                Ok(Answer { output: Ok(output), units, .. }) => {
+                Ok(CallResponse { output: Ok(output), units, .. }) => {
                     log!("call {id}: {units} units, {} bytes", output.len());
                 }
-                Ok(Answer { output: Err(failure), units, .. }) => log!("call {id}: {units} units, {failure}"),
+                Ok(CallResponse { output: Err(failure), units, .. }) => {
+                    log!("call {id}: {units} units, {failure}")
+                }
                 Err(error) => log!("call {id}: refused, {error:#}"),
             }
             outcome

@@ -9,7 +9,7 @@ use http::{Request, Response, Uri};
 use hyper::body::{Body, Incoming};
 use hyper_util::rt::TokioIo;
 use iono_runner_api::Duplex;
-use iono_runner_api::wire::{self, Target, Verdict};
+use iono_runner_api::wire::{self, ConnectResult, Target};
 use parking_lot::Mutex;
 use tokio::net::TcpStream;
 use tokio::sync::Notify;
@@ -56,7 +56,7 @@ impl Outbound {
             if wire::send(&mut stream, target).await.is_err() {
                 continue;
             }
-            match wire::receive::<Verdict>(&mut stream).await {
+            match wire::receive::<ConnectResult>(&mut stream).await {
                 Ok(Ok(())) => return Ok(stream),
                 Ok(Err(refusal)) => return Err(io::Error::new(io::ErrorKind::PermissionDenied, refusal)),
                 // The relay has closed this one while it waited.

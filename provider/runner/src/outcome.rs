@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use iono_runner_api::{Answer, Failure, Setup};
+use iono_runner_api::{CallResponse, Failure, Setup};
 
 /// Most bytes of a function's own error message.
 pub(crate) const MAX_MESSAGE_BYTES: usize = 1_024;
@@ -32,12 +32,12 @@ impl Limits {
     }
 
     /// A timeout costs all units, so that it is the same on nodes that got further or less far.
-    pub(crate) fn answer(&self, output: Output, units: u64, requests: u32) -> Answer {
+    pub(crate) fn answer(&self, output: Output, units: u64, requests: u32) -> CallResponse {
         let units = match output {
             Err(Failure::Timeout) => self.units,
             _ => u32::try_from(units).unwrap_or(u32::MAX).clamp(1, self.units),
         };
-        Answer { output, units, requests }
+        CallResponse { output, units, requests }
     }
 }
 

@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use alloy::primitives::B256;
 use alloy::primitives::aliases::U160;
-use iono_storage_api::{Code, PAGE_ITEMS, Refusal, is_lasting};
+use iono_storage_api::{Code, PAGE_ITEMS, ServiceError, is_lasting};
 use iono_storage_rules::money::ledger::Account;
 use iono_usage::Channel;
 use iono_vault::{Endpoint, Grant, MAX_CLOCK_SKEW, PROOF_BLOCK_BYTES, Piece, Prices, PublicKey, Receipt};
@@ -35,7 +35,7 @@ pub(crate) fn admit_vault(
     application: &Application<'_>,
     provider: u32,
     prices: Prices,
-) -> Result<(), Refusal> {
+) -> Result<(), ServiceError> {
     let can_pay = |channel: &Channel| {
         let is_ours = channel.key.fund == application.vault && channel.key.payee == U160::from(provider);
         is_ours && is_lasting(channel) && channel.paid < channel.limit
@@ -49,7 +49,7 @@ pub(crate) fn admit_vault(
     Ok(())
 }
 
-pub(crate) fn require_room(free_bytes: u64, piece_bytes: u32) -> Result<(), Refusal> {
+pub(crate) fn require_room(free_bytes: u64, piece_bytes: u32) -> Result<(), ServiceError> {
     if free_bytes < u64::from(piece_bytes) {
         return Err(Code::Full.because("the holder is full"));
     }
@@ -57,7 +57,7 @@ pub(crate) fn require_room(free_bytes: u64, piece_bytes: u32) -> Result<(), Refu
 }
 
 /// Pieces and commits are taken only while the vault is paid.
-pub(crate) fn require_paid(account: &Account) -> Result<(), Refusal> {
+pub(crate) fn require_paid(account: &Account) -> Result<(), ServiceError> {
     if account.is_unpaid() {
         return Err(Code::Unpaid.because("the vault owes rent, or its channel is closed"));
     }
@@ -70,7 +70,7 @@ pub(crate) fn admit_grant(
     vault: B256,
     own_key: PublicKey,
     unix_now: u64,
-) -> Result<&[Endpoint], Refusal> {
+) -> Result<&[Endpoint], ServiceError> {
     require_recent(grant.signed_at, unix_now)?;
     let invalid = || Code::Invalid.because("the grant is not for this holder and vault, or too large");
     if grant.vault != vault || !grant.piece.is_valid() || grant.holders.len() > Grant::MAX_HOLDERS {
@@ -91,7 +91,7 @@ pub(crate) fn has_too_many_uncommitted(pieces: u64, bytes: u64) -> bool {
 }
 
 /// Commits may use the room that the provider keeps for itself, so that a full holder still learns what is freed.
-pub(crate) fn require_room_for_commits(disk_bytes: u64, commits: usize) -> Result<(), Refusal> {
+pub(crate) fn require_room_for_commits(disk_bytes: u64, commits: usize) -> Result<(), ServiceError> {
     if disk_bytes < MIN_DISK_BYTES_FOR_COMMITS || commits > PAGE_ITEMS {
         return Err(Code::Full.because("the holder has no room for the commits"));
     }
@@ -145,7 +145,7 @@ pub(crate) fn admit_read(
     reader: Reader,
     piece: Piece,
     account: &Account,
-) -> Result<Charge, Refusal> {
+) -> Result<Charge, ServiceError> {
     if !piece.contains(&read.range) {
         return Err(Code::Invalid.because("the range is outside the piece"));
     }
@@ -164,7 +164,7 @@ pub(crate) fn admit_receipt(
     vault: B256,
     own_key: PublicKey,
     unix_now: u64,
-) -> Result<(), Refusal> {
+) -> Result<(), ServiceError> {
     if receipt.vault != vault || receipt.holder != own_key || receipt.bytes >= MAX_RECEIPT_BYTES {
         return Err(Code::Invalid.because("the receipt is not for this holder and vault, or too large"));
     }
@@ -172,7 +172,7 @@ pub(crate) fn admit_receipt(
 }
 
 /// Refuses the time of a grant or a receipt if it is too far from the holder's clock.
-fn require_recent(time: u64, unix_now: u64) -> Result<(), Refusal> {
+fn require_recent(time: u64, unix_now: u64) -> Result<(), ServiceError> {
     let seconds_apart = time.abs_diff(unix_now);
     if seconds_apart > MAX_CLOCK_SKEW {
         let message = format!("the clocks are {} minutes apart: set the time", seconds_apart / 60);

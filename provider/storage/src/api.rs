@@ -12,7 +12,7 @@ use iono_metered::DrainState;
 use iono_storage_api::server::{Caller, Record};
 use iono_storage_api::{
     Attach, Bill, Code, GRANT_HEADER, HolderState, KnownUndoTime, MAX_BODY_BYTES, Offer, PAGE_ITEMS, Pinning,
-    Promise, Refusal, SignedStatement, Snapshots, read_grant,
+    Promise, ServiceError, SignedStatement, Snapshots, read_grant,
 };
 use iono_storage_rules::money::ledger::Payment;
 use iono_time::unix_now;
@@ -30,7 +30,7 @@ use crate::{attach, expiry, journal, receipts, undo};
 const MAX_RELEASE_BYTES: usize = 64 * PAGE_ITEMS;
 
 type Shared = State<Arc<Node>>;
-type Answer<T> = Result<Record<T>, Refusal>;
+type HandlerResult<T> = Result<Record<T>, ServiceError>;
 
 #[derive(Deserialize)]
 struct After {
@@ -75,11 +75,11 @@ pub(crate) fn routes(node: Arc<Node>) -> Router {
         .with_state(node)
 }
 
-async fn offer(State(node): Shared) -> Answer<Offer> {
+async fn offer(State(node): Shared) -> HandlerResult<Offer> {
     node.parts.offer().map(Record)
 }
 
-async fn drain(State(node): Shared) -> Result<Json<DrainState>, Refusal> {
+async fn drain(State(node): Shared) -> Result<Json<DrainState>, ServiceError> {
     let vaults = Vault::all_ids(&node.parts.database).await?;
     Ok(Json(node.parts.drain.state(&vaults)))
 }
@@ -89,7 +89,7 @@ async fn attach(
     Extension(caller): Extension<Caller>,
     Path(id): Path<B256>,
     Record(request): Record<Attach>,
-) -> Answer<HolderState> {
+) -> HandlerResult<HolderState> {
     attach::attach(&node.parts, &node.ledger, caller, id, request).await.map(Record)
 }
 
@@ -97,7 +97,7 @@ async fn state(
     State(node): Shared,
     Extension(caller): Extension<Caller>,
     Path(id): Path<B256>,
-) -> Answer<HolderState> {
+) -> HandlerResult<HolderState> {
     let vault = Vault::load(&node.parts.database, id).await?;
     // The standby may ask too, since it watches whether rent is paid.
     vault.require_access(caller).or_else(|_| caller.require(&vault.descriptor().keys()))?;
@@ -109,7 +109,7 @@ async fn commits(
     Extension(caller): Extension<Caller>,
     Path(id): Path<B256>,
     Query(page): Query<After>,
-) -> Answer<Vec<Signed<Commit>>> {
+) -> HandlerResult<Vec<Signed<Commit>>> {
     Vault::load_for(&node.parts.database, caller, id).await?;
     journal::page(&node.parts.database, id, page.after, PAGE_ITEMS).await.map(Record)
 }
@@ -118,7 +118,7 @@ async fn commit(
     State(node): Shared,
     Extension(caller): Extension<Caller>,
     Path((id, number)): Path<(B256, u64)>,
-) -> Answer<Signed<Commit>> {
+) -> HandlerResult<Signed<Commit>> {
     Vault::load_for(&node.parts.database, caller, id).await?;
     let found = journal::page(&node.parts.database, id, number.saturating_sub(1), 1).await?.pop();
     found.map(Record).ok_or_else(|| Code::Behind.because("the journal ends before that commit"))
@@ -129,7 +129,7 @@ async fn append(
     Extension(caller): Extension<Caller>,
     Path(id): Path<B256>,
     body: Body,
-) -> Answer<Signed<Custody>> {
+) -> HandlerResult<Signed<Custody>> {
     let vault = Vault::load_for(&node.parts.database, caller, id).await?;
     undo::require_unrestricted(&vault, caller)?;
     let commits = Record::read(body, MAX_BODY_BYTES).await?;
@@ -143,7 +143,7 @@ async fn promise(
     Extension(caller): Extension<Caller>,
     Path(id): Path<B256>,
     body: Body,
-) -> Answer<Vec<Piece>> {
+) -> HandlerResult<Vec<Piece>> {
     let vault = Vault::load_for(&node.parts.database, caller, id).await?;
     let asker = if caller.is(&vault.descriptor().key) { Asker::Vault } else { Asker::Indexer };
     let promise: Promise = Record::read(body, MAX_BODY_BYTES).await?;
@@ -154,7 +154,7 @@ async fn snapshots(
     State(node): Shared,
     Extension(caller): Extension<Caller>,
     Path(id): Path<B256>,
-) -> Answer<Snapshots> {
+) -> HandlerResult<Snapshots> {
     Vault::load_for(&node.parts.database, caller, id).await?;
     journal::snapshots::read(&node.parts.database, id).await.map(Record)
 }
@@ -164,7 +164,7 @@ async fn take_snapshots(
     Extension(caller): Extension<Caller>,
     Path(id): Path<B256>,
     Record(offered): Record<Snapshots>,
-) -> Answer<()> {
+) -> HandlerResult<()> {
     let vault = Vault::load_for(&node.parts.database, caller, id).await?;
     if offered.latest.is_some() || offered.origin.is_some() {
         undo::require_unrestricted(&vault, caller)?;
@@ -176,7 +176,7 @@ async fn undo_time(
     State(node): Shared,
     Extension(caller): Extension<Caller>,
     Path(id): Path<B256>,
-) -> Answer<KnownUndoTime> {
+) -> HandlerResult<KnownUndoTime> {
     let vault = Vault::load_for(&node.parts.database, caller, id).await?;
     Ok(Record(KnownUndoTime { signed: vault.signed_undo_time }))
 }
@@ -186,7 +186,7 @@ async fn take_undo_time(
     Extension(caller): Extension<Caller>,
     Path(id): Path<B256>,
     Record(offered): Record<SignedUndoTime>,
-) -> Answer<()> {
+) -> HandlerResult<()> {
     let vault = Vault::load_for(&node.parts.database, caller, id).await?;
     undo::take(&node.parts, &vault, offered).await?;
     expiry::start_retention(&node.parts, id, vault.account.estimated_now(unix_now())).await.map(Record)
@@ -196,7 +196,7 @@ async fn pinning(
     State(node): Shared,
     Extension(caller): Extension<Caller>,
     Path(id): Path<B256>,
-) -> Answer<Pinning> {
+) -> HandlerResult<Pinning> {
     let vault = Vault::load_for(&node.parts.database, caller, id).await?;
     Ok(Record(Pinning { is_active: vault.undo_time().is_locked }))
 }
@@ -206,7 +206,7 @@ async fn roots(
     Extension(caller): Extension<Caller>,
     Path(id): Path<B256>,
     Query(page): Query<Roots>,
-) -> Answer<Vec<B256>> {
+) -> HandlerResult<Vec<B256>> {
     Vault::load_for(&node.parts.database, caller, id).await?;
     node.downloads.roots(id, page.after, page.unused).await.map(Record)
 }
@@ -217,7 +217,7 @@ async fn upload(
     Path(id): Path<B256>,
     headers: HeaderMap,
     body: Body,
-) -> Answer<Vec<Signed<Custody>>> {
+) -> HandlerResult<Vec<Signed<Custody>>> {
     let header =
         headers.get(GRANT_HEADER).ok_or_else(|| Code::Forbidden.because("an upload needs a grant"))?;
     let grant = read_grant(header.as_bytes())?;
@@ -230,7 +230,7 @@ async fn read(
     Extension(caller): Extension<Caller>,
     Path((id, root)): Path<(B256, B256)>,
     Query(Wanted { start, end, audit, unchecked }): Query<Wanted>,
-) -> Result<Bytes, Refusal> {
+) -> Result<Bytes, ServiceError> {
     let read = Read { root, range: start..end, is_audit: audit, is_unchecked: unchecked };
     node.downloads.read(caller, id, read).await
 }
@@ -240,7 +240,7 @@ async fn receipts(
     Extension(caller): Extension<Caller>,
     Path(id): Path<B256>,
     Query(page): Query<After>,
-) -> Answer<Vec<Signed<Receipt>>> {
+) -> HandlerResult<Vec<Signed<Receipt>>> {
     Vault::load_for(&node.parts.database, caller, id).await?;
     receipts::page(&node.parts.database, id, Session(page.after)).await.map(Record)
 }
@@ -250,7 +250,7 @@ async fn take_receipt(
     Extension(caller): Extension<Caller>,
     Path(id): Path<B256>,
     Record(receipt): Record<Signed<Receipt>>,
-) -> Answer<()> {
+) -> HandlerResult<()> {
     let vault = Vault::load_for(&node.parts.database, caller, id).await?;
     node.downloads.take_receipt(caller, &vault, receipt).await.map(Record)
 }
@@ -260,7 +260,7 @@ async fn release(
     Extension(caller): Extension<Caller>,
     Path(id): Path<B256>,
     body: Body,
-) -> Answer<()> {
+) -> HandlerResult<()> {
     let vault = Vault::load_for(&node.parts.database, caller, id).await?;
     undo::require_unrestricted(&vault, caller)?;
     let roots = Record::read(body, MAX_RELEASE_BYTES).await?;
@@ -273,7 +273,7 @@ async fn pay(
     Extension(caller): Extension<Caller>,
     Path(id): Path<B256>,
     Record(voucher): Record<SignedVoucher>,
-) -> Answer<()> {
+) -> HandlerResult<()> {
     Vault::load_for(&node.parts.database, caller, id).await?;
     node.ledger.take_payment(id, Payment::Voucher(voucher)).await.map(Record)
 }
@@ -282,7 +282,7 @@ async fn bill(
     State(node): Shared,
     Extension(caller): Extension<Caller>,
     Path(id): Path<B256>,
-) -> Answer<Bill> {
+) -> HandlerResult<Bill> {
     let vault = Vault::load_for(&node.parts.database, caller, id).await?;
     node.ledger.note_presence(&vault).await;
     Ok(Record(vault.account.bill()))
@@ -293,7 +293,7 @@ async fn take_statement(
     Extension(caller): Extension<Caller>,
     Path(id): Path<B256>,
     Record(signed): Record<SignedStatement>,
-) -> Answer<()> {
+) -> HandlerResult<()> {
     Vault::load_for(&node.parts.database, caller, id).await?;
     node.ledger.take_payment(id, Payment::Statement(signed)).await.map(Record)
 }

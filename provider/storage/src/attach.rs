@@ -5,7 +5,7 @@ use std::time::Instant;
 use alloy::primitives::B256;
 use iono_storage_api::database::integer;
 use iono_storage_api::server::Caller;
-use iono_storage_api::{Attach, Code, HolderState, Refusal};
+use iono_storage_api::{Attach, Code, HolderState, ServiceError};
 use iono_storage_rules::money::ledger::Account;
 use iono_vault::{MAX_PIECE_BYTES, encode};
 
@@ -22,7 +22,7 @@ pub(crate) async fn attach(
     caller: Caller,
     id: B256,
     request: Attach,
-) -> Result<HolderState, Refusal> {
+) -> Result<HolderState, ServiceError> {
     let descriptor = &request.descriptor.descriptor;
     caller.require(&descriptor.keys())?;
     parts.wait_for_chain_turn().await;
@@ -41,14 +41,14 @@ pub(crate) async fn attach(
             let view = parts.market.fund(id).await?;
             ledger.count(id, &view, read_at, None).await?;
         }
-        Err(refusal) if refusal.code == Code::UnknownVault => {
+        Err(error) if error.code == Code::UnknownVault => {
             let channel = usage_book.channel(&request.channel).await?;
             let application =
                 Application { vault: id, channel: channel.as_ref(), ceiling: descriptor.ceiling };
             admission::admit_vault(&application, parts.settings.provider, parts.prices)?;
             admission::require_room(parts.free_bytes()?, MAX_PIECE_BYTES)?;
         }
-        Err(refusal) => return Err(refusal),
+        Err(error) => return Err(error),
     }
 
     sqlx::query(
@@ -69,7 +69,7 @@ pub(crate) async fn attach(
     state(parts, id).await
 }
 
-pub(crate) async fn state(parts: &Parts, id: B256) -> Result<HolderState, Refusal> {
+pub(crate) async fn state(parts: &Parts, id: B256) -> Result<HolderState, ServiceError> {
     // In one transaction, the number of pieces fits the journal's head. An audit compares both.
     let mut reading = parts.database.begin().await?;
     let vault = Vault::load(&mut *reading, id).await?;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use alloy::primitives::B256;
 use bytes::Bytes;
 use iono_storage_api::server::Caller;
-use iono_storage_api::{Code, PAGE_ITEMS, Refusal, database};
+use iono_storage_api::{Code, PAGE_ITEMS, ServiceError, database};
 use iono_storage_rules::undo::require_unlocked;
 use iono_time::unix_now;
 use iono_vault::{Piece, Receipt, Recycled, Signed};
@@ -41,7 +41,7 @@ impl Downloads {
     }
 
     /// Returns a range with its proof.
-    pub(crate) async fn read(&self, caller: Caller, id: B256, read: Read) -> Result<Bytes, Refusal> {
+    pub(crate) async fn read(&self, caller: Caller, id: B256, read: Read) -> Result<Bytes, ServiceError> {
         let (vault, piece) =
             Vault::load_with_piece(&self.parts.database, id, read.root, read.has_form_of_audit()).await?;
         vault.require_access(caller)?;
@@ -66,7 +66,7 @@ impl Downloads {
         caller: Caller,
         vault: &Vault,
         signed: Signed<Receipt>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), ServiceError> {
         let reader = reader_of(caller, vault)?;
         let readers_key = match reader {
             Reader::Vault => vault.readers_key(),
@@ -92,7 +92,7 @@ impl Downloads {
         vault: B256,
         after: B256,
         is_unused: bool,
-    ) -> Result<Vec<B256>, Refusal> {
+    ) -> Result<Vec<B256>, ServiceError> {
         let roots: Vec<Vec<u8>> = sqlx::query_scalar(
             "SELECT root FROM pieces WHERE vault = ? AND root > ? AND is_committed AND NOT is_damaged AND is_live <> ?
              ORDER BY root LIMIT ?",
@@ -108,14 +108,19 @@ impl Downloads {
 }
 
 /// Tells the two callers apart that have access to a vault.
-fn reader_of(caller: Caller, vault: &Vault) -> Result<Reader, Refusal> {
+fn reader_of(caller: Caller, vault: &Vault) -> Result<Reader, ServiceError> {
     if caller.is(&vault.descriptor().key) {
         require_unlocked(vault.undo_time())?;
     }
     Ok(if caller.is(&vault.readers_key()) { Reader::Vault } else { Reader::Indexer })
 }
 
-async fn prove_as_asked(parts: Arc<Parts>, vault: B256, piece: Piece, read: Read) -> Result<Bytes, Refusal> {
+async fn prove_as_asked(
+    parts: Arc<Parts>,
+    vault: B256,
+    piece: Piece,
+    read: Read,
+) -> Result<Bytes, ServiceError> {
     if read.is_unchecked {
         let files = parts.files.clone();
         let range = read.range.clone();
@@ -134,7 +139,7 @@ pub(crate) async fn prove_or_mark_damaged(
     vault: B256,
     piece: Piece,
     range: Range<u32>,
-) -> Result<Bytes, Refusal> {
+) -> Result<Bytes, ServiceError> {
     let files = parts.files.clone();
     let proof = tokio::task::spawn_blocking(move || files.prove(vault, piece, &range)).await??;
     if let Some(proof) = proof {

@@ -1,7 +1,7 @@
 //! Everything that deletes. [`UnusedPiece::fate`] is the rule for pieces.
 
 use alloy::primitives::B256;
-use iono_storage_api::{Code, FundView, Refusal, database};
+use iono_storage_api::{Code, FundView, ServiceError, database};
 use iono_storage_rules::expiry::{Disuse, Fate, Marks, UnusedPiece};
 use sqlx::SqliteConnection;
 
@@ -22,7 +22,7 @@ struct UnusedRow {
 }
 
 /// Starts the time of a vault's newly unused pieces, and marks or removes those that have expired.
-pub(crate) async fn remove_expired(parts: &Parts, vault: B256, view: &FundView) -> Result<(), Refusal> {
+pub(crate) async fn remove_expired(parts: &Parts, vault: B256, view: &FundView) -> Result<(), ServiceError> {
     let now = view.now;
     let Vault { account, prices, billed_bytes, .. } = Vault::load(&parts.database, vault).await?;
     let settled_until = account.settled_until(prices.storage, billed_bytes, view);
@@ -55,7 +55,7 @@ pub(crate) async fn remove_expired(parts: &Parts, vault: B256, view: &FundView) 
     }
 }
 
-async fn mark_expired(writing: &mut SqliteConnection, vault: B256, root: B256) -> Result<(), Refusal> {
+async fn mark_expired(writing: &mut SqliteConnection, vault: B256, root: B256) -> Result<(), ServiceError> {
     sqlx::query("UPDATE pieces SET is_expired = 1 WHERE vault = ? AND root = ?")
         .bind(&vault[..])
         .bind(&root[..])
@@ -66,7 +66,7 @@ async fn mark_expired(writing: &mut SqliteConnection, vault: B256, root: B256) -
 
 /// Starts the time of pieces that have just been freed or released. The indexer pays for them from about now on, so a
 /// holder that left this to a round after an outage would bill days that nobody pays.
-pub(crate) async fn start_retention(parts: &Parts, vault: B256, now: u64) -> Result<(), Refusal> {
+pub(crate) async fn start_retention(parts: &Parts, vault: B256, now: u64) -> Result<(), ServiceError> {
     sqlx::query(
         "UPDATE pieces INDEXED BY newly_unused_pieces SET unused_since = ?
          WHERE vault = ? AND unused_since IS NULL AND (is_freed OR is_released)",
@@ -83,7 +83,7 @@ async fn read_unused(
     writing: &mut SqliteConnection,
     vault: B256,
     after: Option<B256>,
-) -> Result<Vec<UnusedRow>, Refusal> {
+) -> Result<Vec<UnusedRow>, ServiceError> {
     type Row = (Vec<u8>, Option<u64>, bool, bool, bool, bool, bool);
     let rows: Vec<Row> = sqlx::query_as(
         "SELECT root, unused_since, is_expired, is_freed, is_released, promised_commit IS NOT NULL,
@@ -109,7 +109,7 @@ async fn read_unused(
 
 /// Makes room among the pieces that no commit names, by removing some that an earlier round has seen. Promised ones
 /// stay.
-pub(crate) async fn remove_oldest_uncommitted(parts: &Parts, vault: B256) -> Result<(), Refusal> {
+pub(crate) async fn remove_oldest_uncommitted(parts: &Parts, vault: B256) -> Result<(), ServiceError> {
     let mut writing = database::write(&parts.database).await?;
     let roots: Vec<Vec<u8>> = sqlx::query_scalar(
         "SELECT root FROM pieces INDEXED BY uncommitted_pieces WHERE vault = ? AND NOT is_committed
@@ -130,7 +130,7 @@ pub(crate) async fn remove_oldest_uncommitted(parts: &Parts, vault: B256) -> Res
 
 /// Takes the word that pieces are not needed here. Those of temporary slices are deleted at once. The others stay
 /// readable and billed until they expire.
-pub(crate) async fn release(parts: &Parts, vault: B256, roots: Vec<B256>) -> Result<(), Refusal> {
+pub(crate) async fn release(parts: &Parts, vault: B256, roots: Vec<B256>) -> Result<(), ServiceError> {
     let mut writing = database::write(&parts.database).await?;
     for root in roots {
         let is_temporary =
@@ -154,7 +154,7 @@ pub(crate) async fn release(parts: &Parts, vault: B256, roots: Vec<B256>) -> Res
 }
 
 /// Removes all of a vault. The files go first, so that the next round finishes what a crash has interrupted.
-pub(crate) async fn remove_vault(parts: &Parts, vault: B256) -> Result<(), Refusal> {
+pub(crate) async fn remove_vault(parts: &Parts, vault: B256) -> Result<(), ServiceError> {
     let files = parts.files.clone();
     tokio::task::spawn_blocking(move || files.remove_vault(vault)).await??;
     let mut writing = database::write(&parts.database).await?;
@@ -171,7 +171,7 @@ pub(crate) async fn remove_vault(parts: &Parts, vault: B256) -> Result<(), Refus
 }
 
 /// Removes what a crash has left of uploads. It runs before the holder serves requests.
-pub(crate) async fn remove_interrupted(parts: &Parts) -> Result<(), Refusal> {
+pub(crate) async fn remove_interrupted(parts: &Parts) -> Result<(), ServiceError> {
     for upload in parts.files.interrupted()? {
         let row = sqlx::query("SELECT 1 FROM pieces WHERE vault = ? AND root = ?")
             .bind(&upload.vault[..])
@@ -192,7 +192,7 @@ async fn remove_piece(
     writing: &mut SqliteConnection,
     vault: B256,
     root: B256,
-) -> Result<(), Refusal> {
+) -> Result<(), ServiceError> {
     tokio::task::block_in_place(|| parts.files.remove(vault, root))?;
     sqlx::query("DELETE FROM pieces WHERE vault = ? AND root = ?")
         .bind(&vault[..])

@@ -6,7 +6,7 @@ pub(crate) mod snapshots;
 use alloy::primitives::B256;
 use futures::TryStreamExt as _;
 use iono_storage_api::database::{self, integer};
-use iono_storage_api::{Code, PAGE_BYTES, Promise, Refusal, Snapshots};
+use iono_storage_api::{Code, PAGE_BYTES, Promise, ServiceError, Snapshots};
 use iono_storage_rules::journal::Place;
 use iono_telemetry::fail_point;
 use iono_vault::{Commit, Custody, Head, Piece, PublicKey, Signed, Slice, decode, encode};
@@ -26,7 +26,7 @@ struct CheckedCommit {
 }
 
 impl CheckedCommit {
-    fn new(signed: Signed<Commit>, key: &PublicKey) -> Result<Self, Refusal> {
+    fn new(signed: Signed<Commit>, key: &PublicKey) -> Result<Self, ServiceError> {
         let (commit, head) = signed.check(key)?;
         Ok(Self { signed, commit, head })
     }
@@ -38,7 +38,7 @@ pub(crate) async fn promise(
     vault: B256,
     asker: Asker,
     promise: &Promise,
-) -> Result<Vec<Piece>, Refusal> {
+) -> Result<Vec<Piece>, ServiceError> {
     fail_point("storage.before_promise");
     let mut writing = database::write(&parts.database).await?;
     let mut pieces = promises::make(&mut writing, vault, asker, promise).await?;
@@ -48,7 +48,11 @@ pub(crate) async fn promise(
 }
 
 /// Takes the indexer's snapshots, or the vault's rollback.
-pub(crate) async fn take_snapshots(parts: &Parts, vault: &Vault, offered: Snapshots) -> Result<(), Refusal> {
+pub(crate) async fn take_snapshots(
+    parts: &Parts,
+    vault: &Vault,
+    offered: Snapshots,
+) -> Result<(), ServiceError> {
     // The indexer sends them in every audit round, and they seldom change.
     let kept = snapshots::read(&parts.database, vault.id).await?;
     let has_rollbacks = offered.rollbacks.iter().all(|rollback| kept.rollbacks.contains(rollback));
@@ -65,7 +69,7 @@ pub(crate) async fn append(
     parts: &Parts,
     vault: &Vault,
     commits: Vec<Signed<Commit>>,
-) -> Result<Signed<Custody>, Refusal> {
+) -> Result<Signed<Custody>, ServiceError> {
     admission::require_paid(&vault.account)?;
     admission::require_room_for_commits(parts.files.available()?, commits.len())?;
     let mut checked = Vec::new();
@@ -100,7 +104,7 @@ async fn store(
     writing: &mut SqliteConnection,
     vault: B256,
     commits: &[CheckedCommit],
-) -> Result<(), Refusal> {
+) -> Result<(), ServiceError> {
     let mut present = head(writing, vault).await?;
     for next in commits {
         match Place::of(next.commit.previous, present) {
@@ -126,7 +130,7 @@ async fn store(
 }
 
 /// The journal's last commit.
-pub(crate) async fn head(connection: &mut SqliteConnection, vault: B256) -> Result<Head, Refusal> {
+pub(crate) async fn head(connection: &mut SqliteConnection, vault: B256) -> Result<Head, ServiceError> {
     let last: Option<(u64, Vec<u8>)> =
         sqlx::query_as("SELECT number, hash FROM commits WHERE vault = ? ORDER BY number DESC LIMIT 1")
             .bind(&vault[..])
@@ -144,7 +148,7 @@ pub(crate) async fn page(
     vault: B256,
     after: u64,
     count: usize,
-) -> Result<Vec<Signed<Commit>>, Refusal> {
+) -> Result<Vec<Signed<Commit>>, ServiceError> {
     let mut rows = sqlx::query_scalar::<_, Vec<u8>>(
         "SELECT body FROM commits WHERE vault = ? AND number > ? ORDER BY number LIMIT ?",
     )
@@ -168,7 +172,7 @@ pub(crate) async fn page(
     Ok(page)
 }
 
-async fn contains(writing: &mut SqliteConnection, vault: B256, head: Head) -> Result<bool, Refusal> {
+async fn contains(writing: &mut SqliteConnection, vault: B256, head: Head) -> Result<bool, ServiceError> {
     let row = sqlx::query("SELECT 1 FROM commits WHERE vault = ? AND number = ? AND hash = ?")
         .bind(&vault[..])
         .bind(integer(head.number))
@@ -183,7 +187,7 @@ async fn insert(
     vault: B256,
     signed: &Signed<Commit>,
     head: Head,
-) -> Result<(), Refusal> {
+) -> Result<(), ServiceError> {
     let body = encode(signed);
     sqlx::query("UPDATE vaults SET journal_bytes = journal_bytes + ? WHERE vault = ?")
         .bind(body.len() as i64)
@@ -205,7 +209,7 @@ async fn name_and_free_pieces(
     writing: &mut SqliteConnection,
     vault: B256,
     CheckedCommit { commit, head, .. }: &CheckedCommit,
-) -> Result<(), Refusal> {
+) -> Result<(), ServiceError> {
     for slice in &commit.added {
         for piece in slice.pieces() {
             sqlx::query(
@@ -236,7 +240,11 @@ async fn name_and_free_pieces(
 }
 
 /// Whether the database has a piece as committed and not damaged.
-async fn has_intact_row(writing: &mut SqliteConnection, vault: B256, root: B256) -> Result<bool, Refusal> {
+async fn has_intact_row(
+    writing: &mut SqliteConnection,
+    vault: B256,
+    root: B256,
+) -> Result<bool, ServiceError> {
     let row =
         sqlx::query("SELECT 1 FROM pieces WHERE vault = ? AND root = ? AND is_committed AND NOT is_damaged")
             .bind(&vault[..])

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use iono_chain::Sender;
-use iono_storage_api::{Dialer, Market, Offer, Refusal};
+use iono_storage_api::{Dialer, Market, Offer, ServiceError};
 use iono_vault::{Prices, SigningKey};
 use sqlx::SqlitePool;
 use tokio::sync::Mutex;
@@ -35,23 +35,23 @@ pub(crate) struct Parts {
 
 impl Parts {
     /// The room for new vaults. A holder that drains has none, which programs of every release understand.
-    pub(crate) fn free_bytes(&self) -> Result<u64, Refusal> {
+    pub(crate) fn free_bytes(&self) -> Result<u64, ServiceError> {
         if self.drain.is_on() { Ok(0) } else { self.unreserved_bytes() }
     }
 
     /// The room that the holder states to the vaults that it has.
-    pub(crate) fn stated_bytes(&self) -> Result<u64, Refusal> {
+    pub(crate) fn stated_bytes(&self) -> Result<u64, ServiceError> {
         let bytes = self.unreserved_bytes()?;
         Ok(if self.drain.is_on() { bytes.min(DRAINING_ROOM_BYTES) } else { bytes })
     }
 
     /// The room on the disk beyond what the provider keeps for itself.
-    pub(crate) fn unreserved_bytes(&self) -> Result<u64, Refusal> {
+    pub(crate) fn unreserved_bytes(&self) -> Result<u64, ServiceError> {
         let reserved_bytes = self.settings.reserve_mib.saturating_mul(MIB);
         Ok(self.files.available()?.saturating_sub(reserved_bytes))
     }
 
-    pub(crate) fn offer(&self) -> Result<Offer, Refusal> {
+    pub(crate) fn offer(&self) -> Result<Offer, ServiceError> {
         Ok(Offer { provider: self.settings.provider, prices: self.prices, free: self.free_bytes()? })
     }
 

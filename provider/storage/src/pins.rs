@@ -3,14 +3,14 @@
 //! A piece is pinned if it is freed in the table `named_pieces`, and not in the table `pieces`.
 
 use alloy::primitives::B256;
-use iono_storage_api::{Refusal, database};
+use iono_storage_api::{ServiceError, database};
 use iono_storage_rules::pins::pins_freed_after;
 use sqlx::{SqliteConnection, SqlitePool};
 
 use crate::vault::Vault;
 
 /// Pins the freed pieces, if the vault is locked. The transaction keeps the lock from ending meanwhile.
-pub(crate) async fn pin_if_locked(writing: &mut SqliteConnection, vault: B256) -> Result<(), Refusal> {
+pub(crate) async fn pin_if_locked(writing: &mut SqliteConnection, vault: B256) -> Result<(), ServiceError> {
     let undo_time = Vault::load(&mut *writing, vault).await?.undo_time();
     match pins_freed_after(undo_time) {
         Some(freed_after) => pin(writing, vault, freed_after).await,
@@ -23,7 +23,7 @@ pub(crate) async fn pin(
     writing: &mut SqliteConnection,
     vault: B256,
     freed_after: u64,
-) -> Result<(), Refusal> {
+) -> Result<(), ServiceError> {
     // A copy that was released before it was freed may be the last one now.
     sqlx::query(
         "UPDATE pieces SET is_freed = 0, is_released = 0, is_expired = 0, unused_since = NULL
@@ -39,7 +39,7 @@ pub(crate) async fn pin(
 }
 
 /// Pins a piece that a repair has just brought, unless the lock has ended meanwhile.
-pub(crate) async fn pin_repaired(pool: &SqlitePool, vault: B256, root: B256) -> Result<(), Refusal> {
+pub(crate) async fn pin_repaired(pool: &SqlitePool, vault: B256, root: B256) -> Result<(), ServiceError> {
     let mut writing = database::write(pool).await?;
     if Vault::load(&mut *writing, vault).await?.undo_time().is_locked {
         sqlx::query(
@@ -55,7 +55,7 @@ pub(crate) async fn pin_repaired(pool: &SqlitePool, vault: B256, root: B256) -> 
 }
 
 /// Frees the pinned pieces again. Their seven days begin anew.
-pub(crate) async fn unpin(writing: &mut SqliteConnection, vault: B256) -> Result<(), Refusal> {
+pub(crate) async fn unpin(writing: &mut SqliteConnection, vault: B256) -> Result<(), ServiceError> {
     sqlx::query(
         "UPDATE pieces SET is_freed = 1, unused_since = NULL WHERE vault = ?1 AND NOT is_freed
          AND EXISTS (SELECT 1 FROM named_pieces WHERE vault = ?1 AND root = pieces.root AND is_freed)",

@@ -2,7 +2,7 @@
 
 use alloy::primitives::B256;
 use iono_storage_api::database::{self, integer};
-use iono_storage_api::{Code, PAGE_ITEMS, Refusal};
+use iono_storage_api::{Code, PAGE_ITEMS, ServiceError};
 use iono_time::unix_now;
 use iono_vault::{GRACE, MAX_CLOCK_SKEW, Receipt, Session, Signed, decode, encode};
 use sqlx::{SqliteConnection, SqlitePool};
@@ -19,7 +19,7 @@ pub(crate) async fn keep(
     receipt: &Receipt,
     signed: &Signed<Receipt>,
     limit: Option<&Signable>,
-) -> Result<u64, Refusal> {
+) -> Result<u64, ServiceError> {
     let vault = receipt.vault;
     let session = integer(receipt.session.0);
     let mut writing = database::write(database).await?;
@@ -56,7 +56,7 @@ pub(crate) async fn page(
     database: &SqlitePool,
     vault: B256,
     after: Session,
-) -> Result<Vec<Signed<Receipt>>, Refusal> {
+) -> Result<Vec<Signed<Receipt>>, ServiceError> {
     let bodies: Vec<Vec<u8>> = sqlx::query_scalar(
         "SELECT body FROM receipts WHERE vault = ? AND session > ? ORDER BY session LIMIT ?",
     )
@@ -69,7 +69,7 @@ pub(crate) async fn page(
 }
 
 /// Removes the receipts of all vaults that are older than [`GRACE`].
-pub(crate) async fn remove_old(database: &SqlitePool) -> Result<(), Refusal> {
+pub(crate) async fn remove_old(database: &SqlitePool) -> Result<(), ServiceError> {
     let first_kept = Session::first_at(unix_now().saturating_sub(GRACE));
     sqlx::query("DELETE FROM receipts WHERE session < ?")
         .bind(integer(first_kept.0))
@@ -78,7 +78,7 @@ pub(crate) async fn remove_old(database: &SqlitePool) -> Result<(), Refusal> {
     Ok(())
 }
 
-async fn count_recent_sessions(writing: &mut SqliteConnection, vault: B256) -> Result<u64, Refusal> {
+async fn count_recent_sessions(writing: &mut SqliteConnection, vault: B256) -> Result<u64, ServiceError> {
     let oldest = Session::first_at(unix_now() - MAX_CLOCK_SKEW);
     let count = sqlx::query_scalar("SELECT COUNT(*) FROM receipts WHERE vault = ? AND session > ?")
         .bind(&vault[..])

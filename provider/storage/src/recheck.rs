@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use alloy::primitives::B256;
-use iono_storage_api::{Refusal, database};
+use iono_storage_api::{ServiceError, database};
 use iono_time::{HOUR, Periodic};
 use iono_vault::Piece;
 use sqlx::SqlitePool;
@@ -34,7 +34,7 @@ pub(crate) async fn run(parts: Arc<Parts>) {
     }
 }
 
-async fn unmark_intact(pool: &SqlitePool, files: &PieceFiles) -> Result<(), Refusal> {
+async fn unmark_intact(pool: &SqlitePool, files: &PieceFiles) -> Result<(), ServiceError> {
     let mut after = None;
     loop {
         let batch = read_marked(pool, after).await?;
@@ -50,7 +50,10 @@ async fn unmark_intact(pool: &SqlitePool, files: &PieceFiles) -> Result<(), Refu
 
 /// A batch of the marked pieces that follow `after`. Freed ones are left to expire: the indexer may have struck off
 /// such a copy, and would not pay the rent that the holder then counted for it.
-async fn read_marked(pool: &SqlitePool, after: Option<MarkedPiece>) -> Result<Vec<MarkedPiece>, Refusal> {
+async fn read_marked(
+    pool: &SqlitePool,
+    after: Option<MarkedPiece>,
+) -> Result<Vec<MarkedPiece>, ServiceError> {
     let rows: Vec<(Vec<u8>, Vec<u8>, u32)> = sqlx::query_as(
         "SELECT vault, root, size FROM pieces WHERE (vault, root) > (?, ?) AND is_damaged AND NOT is_freed
          ORDER BY vault, root LIMIT ?",
@@ -74,7 +77,7 @@ async fn is_intact(files: PieceFiles, MarkedPiece { vault, piece }: MarkedPiece)
     matches!(proof, Ok(Ok(Some(_))))
 }
 
-async fn unmark(pool: &SqlitePool, MarkedPiece { vault, piece }: MarkedPiece) -> Result<(), Refusal> {
+async fn unmark(pool: &SqlitePool, MarkedPiece { vault, piece }: MarkedPiece) -> Result<(), ServiceError> {
     sqlx::query("UPDATE pieces SET is_damaged = 0 WHERE vault = ? AND root = ? AND NOT is_freed")
         .bind(&vault[..])
         .bind(&piece.root[..])

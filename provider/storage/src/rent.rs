@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use alloy::primitives::{B256, U256};
 use alloy::sol_types::SolCall as _;
 use iono_bindings::IUsageBook;
-use iono_storage_api::{Code, FundView, Refusal};
+use iono_storage_api::{Code, FundView, ServiceError};
 use iono_storage_rules::money::ledger::{Account, Payment, Redemption, Usage};
 use iono_storage_rules::money::rent::Presence;
 use iono_time::{Backoff, unix_now};
@@ -56,14 +56,14 @@ impl Ledger {
     }
 
     /// Takes a payment whose voucher the contract would pay.
-    pub(crate) async fn take_payment(&self, id: B256, payment: Payment) -> Result<(), Refusal> {
+    pub(crate) async fn take_payment(&self, id: B256, payment: Payment) -> Result<(), ServiceError> {
         let reading = read_until_covered(RAISE_WAIT, || self.check_voucher(id, payment.voucher())).await?;
         self.count(id, &reading.view, reading.read_at, Some(payment)).await?;
         Ok(())
     }
 
     /// Reads the fund, and checks the voucher's channel and signature by it.
-    async fn check_voucher(&self, id: B256, voucher: &SignedVoucher) -> Result<FundReading, Refusal> {
+    async fn check_voucher(&self, id: B256, voucher: &SignedVoucher) -> Result<FundReading, ServiceError> {
         let parts = &self.parts;
         parts.wait_for_chain_turn().await;
         let read_at = Instant::now();
@@ -88,16 +88,16 @@ impl Ledger {
         view: &FundView,
         read_at: Instant,
         payment: Option<Payment>,
-    ) -> Result<Account, Refusal> {
+    ) -> Result<Account, ServiceError> {
         let mut counted = self.counted.lock().await;
         let vault = Vault::load(&self.parts.database, id).await?;
         let mut account = vault.account;
         let presence = Presence::new(self.parts.settings.round_seconds.get());
         let last = counted.entry(id).or_insert(LastCount { read_at, presence, is_being_removed: false });
         if last.is_being_removed {
-            let refusal =
+            let error =
                 Code::UnknownVault.because("the vault has been unpaid for too long, and is being deleted");
-            return if payment.is_some() { Err(refusal) } else { Ok(account) };
+            return if payment.is_some() { Err(error) } else { Ok(account) };
         }
         // An older view may lack the raised limit of a voucher that has come since. The vault would then count as unpaid
         // until the next round.
@@ -128,7 +128,7 @@ impl Ledger {
 
     /// The vault's present account, if that is given up. No payment is then taken until [`Self::end_removal`], since it
     /// would be accepted and deleted with the vault.
-    pub(crate) async fn begin_removal(&self, id: B256) -> Result<Option<Account>, Refusal> {
+    pub(crate) async fn begin_removal(&self, id: B256) -> Result<Option<Account>, ServiceError> {
         let mut counted = self.counted.lock().await;
         let account = Vault::load(&self.parts.database, id).await?.account;
         if !account.is_given_up() {
@@ -167,10 +167,10 @@ impl Ledger {
 
 /// A payer sends its voucher as soon as it has raised the channel, and the holder may still read an earlier block. The
 /// part above the old limit would then count as unpaid, and the owner would pay it twice.
-async fn read_until_covered<Read: Future<Output = Result<FundReading, Refusal>>>(
+async fn read_until_covered<Read: Future<Output = Result<FundReading, ServiceError>>>(
     backoff: Backoff,
     mut read: impl FnMut() -> Read,
-) -> Result<FundReading, Refusal> {
+) -> Result<FundReading, ServiceError> {
     let mut retries = backoff.start();
     loop {
         let reading = read().await?;

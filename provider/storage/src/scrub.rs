@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use alloy::primitives::B256;
 use iono_storage_api::database::{hash, integer};
-use iono_storage_api::{Code, PAGE_ITEMS, Refusal};
+use iono_storage_api::{Code, PAGE_ITEMS, ServiceError};
 use iono_storage_rules::scrub::next_step;
 use iono_time::{MINUTE, Periodic, unix_now};
 use iono_vault::Piece;
@@ -27,7 +27,7 @@ pub(crate) async fn run(parts: Arc<Parts>) {
     }
 }
 
-async fn take_step(parts: &Arc<Parts>) -> Result<(), Refusal> {
+async fn take_step(parts: &Arc<Parts>) -> Result<(), ServiceError> {
     let database = &parts.database;
     let scrubbed_until: u64 =
         sqlx::query_scalar("SELECT scrubbed_until FROM scrub").fetch_one(database).await?;
@@ -41,7 +41,7 @@ async fn take_step(parts: &Arc<Parts>) -> Result<(), Refusal> {
 }
 
 /// Reads one piece at a time, which leaves most of the disk to readers.
-async fn scrub_vault(parts: &Arc<Parts>, vault: B256, roots: &Range<B256>) -> Result<(), Refusal> {
+async fn scrub_vault(parts: &Arc<Parts>, vault: B256, roots: &Range<B256>) -> Result<(), ServiceError> {
     let mut after = roots.start;
     loop {
         let rows: Vec<(Vec<u8>, u32)> = sqlx::query_as(

@@ -3,7 +3,7 @@
 //! The indexer enforces that time. So a vault that has one may not go around its indexer.
 
 use iono_storage_api::server::Caller;
-use iono_storage_api::{Code, Refusal, database};
+use iono_storage_api::{Code, ServiceError, database};
 use iono_vault::{SignedUndoTime, encode};
 
 use crate::parts::Parts;
@@ -11,7 +11,7 @@ use crate::pins;
 use crate::vault::Vault;
 
 /// Keeps the record if it is later than the holder's own.
-pub(crate) async fn take(parts: &Parts, vault: &Vault, offered: SignedUndoTime) -> Result<(), Refusal> {
+pub(crate) async fn take(parts: &Parts, vault: &Vault, offered: SignedUndoTime) -> Result<(), ServiceError> {
     offered.verify(&vault.signed, parts.market.book)?;
     let mut writing = database::write(&parts.database).await?;
     let kept = Vault::load(&mut *writing, vault.id).await?.signed_undo_time;
@@ -37,7 +37,7 @@ pub(crate) fn is_restricted(vault: &Vault, caller: Caller) -> bool {
 }
 
 /// Guards the requests that can lead to the deletion of pieces or commits.
-pub(crate) fn require_unrestricted(vault: &Vault, caller: Caller) -> Result<(), Refusal> {
+pub(crate) fn require_unrestricted(vault: &Vault, caller: Caller) -> Result<(), ServiceError> {
     if is_restricted(vault, caller) {
         return Err(
             Code::Forbidden.because("the vault has an undo time, so only its indexer may ask for that")

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use alloy::primitives::B256;
-use iono_storage_api::{Code, Refusal};
+use iono_storage_api::{Code, ServiceError};
 use iono_vault::UNRECEIPTED_BYTES;
 use parking_lot::Mutex;
 
@@ -40,7 +40,7 @@ impl Unreceipted {
     }
 
     /// Takes bytes from an allowance, or asks for a receipt if it has too few.
-    pub(crate) fn take(&self, vault: B256, allowance: Allowance, bytes: u64) -> Result<(), Refusal> {
+    pub(crate) fn take(&self, vault: B256, allowance: Allowance, bytes: u64) -> Result<(), ServiceError> {
         let mut used_bytes = self.used_bytes.lock();
         let used = used_bytes.entry((vault, allowance)).or_default();
         if *used + bytes > allowance.bytes() {

@@ -8,7 +8,7 @@ use alloy::primitives::B256;
 use axum::body::Body;
 use bytes::{Buf as _, Bytes};
 use futures::{StreamExt as _, stream};
-use iono_storage_api::{Code, Holder, Refusal};
+use iono_storage_api::{Code, Holder, ServiceError};
 use iono_storage_rules::undo::require_unlocked;
 use iono_telemetry::fail_point;
 use iono_time::unix_now;
@@ -51,7 +51,7 @@ impl Uploads {
         id: B256,
         signed: Signed<Grant>,
         body: Body,
-    ) -> Result<Vec<Signed<Custody>>, Refusal> {
+    ) -> Result<Vec<Signed<Custody>>, ServiceError> {
         let parts = &self.parts;
         let vault = Vault::load(&parts.database, id).await?;
         let vaults_grant = signed.verify(&vault.descriptor().key);
@@ -87,7 +87,7 @@ impl Uploads {
 
     /// Makes room if the vault has too many pieces that no commit names. Uploads that were never finished must not stop
     /// it until they expire.
-    async fn limit_uncommitted(&self, vault: B256) -> Result<(), Refusal> {
+    async fn limit_uncommitted(&self, vault: B256) -> Result<(), ServiceError> {
         let (pieces, bytes) = sqlx::query_as(
             "SELECT COUNT(*), COALESCE(SUM(size), 0) FROM pieces INDEXED BY uncommitted_pieces
              WHERE vault = ? AND NOT is_committed AND promised_commit IS NULL",
@@ -108,7 +108,7 @@ impl Uploads {
         piece: Piece,
         body: Body,
         to_next: mpsc::Sender<Bytes>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), ServiceError> {
         let (to_disk, for_disk) = mpsc::channel(QUEUED_CHUNKS);
         let files = self.parts.files.clone();
         let chunks = ChunkReader { queue: for_disk, chunk: Bytes::new() };
@@ -154,7 +154,7 @@ impl Uploads {
 
     /// Notes a piece whose file is on the disk. A repair brings one that the journal names already, and puts a released
     /// or damaged one back into use.
-    async fn add_row(&self, vault: B256, piece: Piece) -> Result<(), Refusal> {
+    async fn add_row(&self, vault: B256, piece: Piece) -> Result<(), ServiceError> {
         sqlx::query(
             "INSERT INTO pieces (vault, root, size, is_committed, is_freed)
              SELECT ?1, ?2, ?3, COUNT(*), COALESCE(MAX(is_freed), 0) FROM named_pieces

@@ -5,7 +5,7 @@ use std::path::Path;
 use alloy::primitives::{Address, B256};
 use iono_storage_api::database::{self, Schema};
 use iono_storage_api::server::Caller;
-use iono_storage_api::{Code, Refusal};
+use iono_storage_api::{Code, ServiceError};
 use iono_storage_rules::money::ledger::Account;
 use iono_vault::{Descriptor, Piece, Prices, PublicKey, SignedDescriptor, SignedUndoTime, UndoTime, decode};
 use sqlx::{SqliteExecutor, SqlitePool};
@@ -23,7 +23,7 @@ const SCHEMA: Schema = Schema {
     ],
 };
 
-pub(crate) async fn open_database(data_dir: &Path) -> Result<SqlitePool, Refusal> {
+pub(crate) async fn open_database(data_dir: &Path) -> Result<SqlitePool, ServiceError> {
     database::open(&data_dir.join(DATABASE_FILE), SCHEMA).await
 }
 
@@ -46,18 +46,22 @@ pub(crate) struct Vault {
 }
 
 impl Vault {
-    pub(crate) async fn all_ids(database: &SqlitePool) -> Result<Vec<B256>, Refusal> {
+    pub(crate) async fn all_ids(database: &SqlitePool) -> Result<Vec<B256>, ServiceError> {
         let ids: Vec<Vec<u8>> = sqlx::query_scalar("SELECT vault FROM vaults").fetch_all(database).await?;
         ids.iter().map(|id| database::hash(id)).collect()
     }
 
-    pub(crate) async fn load(database: impl SqliteExecutor<'_>, id: B256) -> Result<Self, Refusal> {
+    pub(crate) async fn load(database: impl SqliteExecutor<'_>, id: B256) -> Result<Self, ServiceError> {
         let (vault, _no_piece) = Self::load_with_piece(database, id, B256::ZERO, false).await?;
         Ok(vault)
     }
 
     /// Loads a vault for a caller, which has to be the vault itself or its indexer.
-    pub(crate) async fn load_for(database: &SqlitePool, caller: Caller, id: B256) -> Result<Self, Refusal> {
+    pub(crate) async fn load_for(
+        database: &SqlitePool,
+        caller: Caller,
+        id: B256,
+    ) -> Result<Self, ServiceError> {
         let vault = Self::load(database, id).await?;
         vault.require_access(caller)?;
         Ok(vault)
@@ -70,7 +74,7 @@ impl Vault {
         id: B256,
         root: B256,
         is_audit: bool,
-    ) -> Result<(Self, Option<Piece>), Refusal> {
+    ) -> Result<(Self, Option<Piece>), ServiceError> {
         type Row = (Vec<u8>, Vec<u8>, Vec<u8>, Vec<u8>, u64, u64, u64, Option<Vec<u8>>, Option<u32>);
         let row: Option<Row> = sqlx::query_as(
             "SELECT descriptor, prices, manager, account, journal_bytes + piece_bytes, live_pieces, sent, undo_time,
@@ -129,7 +133,7 @@ impl Vault {
     }
 
     /// Refuses all but the vault itself, its owner's reader and its indexer.
-    pub(crate) fn require_access(&self, caller: Caller) -> Result<(), Refusal> {
+    pub(crate) fn require_access(&self, caller: Caller) -> Result<(), ServiceError> {
         caller.require(&[self.descriptor().key, self.readers_key(), self.indexer_key()])
     }
 }

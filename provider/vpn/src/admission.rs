@@ -5,7 +5,7 @@ mod tests;
 
 use alloy::primitives::{B256, U256};
 use iono_client::token::Token;
-use iono_metered::{Code, Refusal, cents, is_lasting};
+use iono_metered::{Code, ServiceError, cents, is_lasting};
 use iono_usage::Channel;
 
 use crate::config::ExitSettings;
@@ -80,7 +80,7 @@ pub(crate) fn admit(
     Ok(Admission::Serve)
 }
 
-impl From<Rejection> for Refusal {
+impl From<Rejection> for ServiceError {
     fn from(rejection: Rejection) -> Self {
         match rejection {
             Rejection::OtherTerms => Code::Invalid.because("the channel was not opened for these terms"),

@@ -11,7 +11,7 @@ use axum::extract::{Path, State};
 use axum::routing::{delete, get, post, put};
 use axum::{Extension, Json, Router};
 use iono_metered::server::{Caller, JsonBody};
-use iono_metered::{Code, Refusal};
+use iono_metered::{Code, ServiceError};
 use iono_time::unix_now;
 use iono_usage::{Channel, SignedVoucher};
 use iono_vpn::wire::{LocatedOffer, Offer, Usage};
@@ -29,7 +29,7 @@ use crate::record::Record;
 /// The least time between two requests that make the exit read the chain, since strangers can send them.
 const CHAIN_PAUSE: Duration = Duration::from_millis(50);
 
-type Answer<T> = Result<Json<T>, Refusal>;
+type HandlerResult<T> = Result<Json<T>, ServiceError>;
 
 struct Api {
     exit: Arc<Exit>,
@@ -73,7 +73,7 @@ pub(crate) fn routes(exit: Arc<Exit>, proxy: Arc<Proxy>) -> Routes {
 }
 
 /// A device that disconnected itself would get no answer, and could no longer reach the chain to take its money back.
-async fn refuse_to_disconnect() -> Answer<()> {
+async fn refuse_to_disconnect() -> HandlerResult<()> {
     Err(Code::Conflict
         .because("this machine is in its tunnel, which that could cut: disconnect, and run this again"))
 }
@@ -97,7 +97,7 @@ async fn usage(
     State(api): State<Arc<Api>>,
     Extension(caller): Extension<Caller>,
     Path(id): Path<B256>,
-) -> Answer<Usage> {
+) -> HandlerResult<Usage> {
     let pass = api.own_pass(caller, id)?;
     Ok(Json(api.exit.usage(&pass)))
 }
@@ -107,7 +107,7 @@ async fn open(
     Extension(caller): Extension<Caller>,
     Path(id): Path<B256>,
     JsonBody(terms): JsonBody<Terms>,
-) -> Answer<Usage> {
+) -> HandlerResult<Usage> {
     let pass = api.read_pass(caller, id, terms, Purpose::Use).await?;
     api.commit(&pass).await?;
     Ok(Json(api.exit.usage(&pass)))
@@ -121,7 +121,7 @@ async fn free_rpc(
     Extension(caller): Extension<Caller>,
     Path(id): Path<B256>,
     JsonBody(addresses): JsonBody<Vec<IpAddr>>,
-) -> Answer<()> {
+) -> HandlerResult<()> {
     let pass = api.own_pass(caller, id)?;
     if pass.remaining_bytes() != 0 {
         return Err(Code::Conflict.because("the pass is not at its limit"));
@@ -136,7 +136,7 @@ async fn take_voucher(
     Extension(caller): Extension<Caller>,
     Path(id): Path<B256>,
     JsonBody(voucher): JsonBody<SignedVoucher>,
-) -> Answer<Usage> {
+) -> HandlerResult<Usage> {
     let pass = api.own_pass(caller, id)?;
     let signer = pass.record().signer;
     let owner = pass.record().owner;
@@ -155,7 +155,7 @@ async fn close(
     Extension(caller): Extension<Caller>,
     Path(id): Path<B256>,
     JsonBody(terms): JsonBody<Terms>,
-) -> Answer<()> {
+) -> HandlerResult<()> {
     let pass = api.read_pass(caller, id, terms, Purpose::Close).await?;
     pass.end();
     // A task of its own goes on if the user hangs up meanwhile.
@@ -166,7 +166,7 @@ async fn close(
 
 impl Api {
     /// Finds a pass of the caller. Another user's pass is refused like one that does not exist.
-    fn own_pass(&self, caller: Caller, id: B256) -> Result<Arc<Pass>, Refusal> {
+    fn own_pass(&self, caller: Caller, id: B256) -> Result<Arc<Pass>, ServiceError> {
         let pass = self.exit.pass(id).filter(|pass| caller.is(&pass.terms.key));
         pass.ok_or_else(|| Code::UnknownPass.because("it has no such pass"))
     }
@@ -178,7 +178,7 @@ impl Api {
         id: B256,
         terms: Terms,
         purpose: Purpose,
-    ) -> Result<Arc<Pass>, Refusal> {
+    ) -> Result<Arc<Pass>, ServiceError> {
         if !caller.is(&terms.key) || terms.exit != self.exit.key.address() {
             return Err(Code::Forbidden.because("the terms are those of another user or another exit"));
         }
@@ -215,7 +215,7 @@ impl Api {
         tokio::time::sleep(CHAIN_PAUSE).await;
     }
 
-    async fn add_pass(&self, id: B256, record: Record) -> Result<Arc<Pass>, Refusal> {
+    async fn add_pass(&self, id: B256, record: Record) -> Result<Arc<Pass>, ServiceError> {
         let _turn = self.adding.lock().await;
         if let Some(added_meanwhile) = self.exit.pass(id) {
             return Ok(added_meanwhile);
@@ -231,7 +231,7 @@ impl Api {
     }
 
     /// Saves a changed pass, and applies it to the tunnels.
-    async fn commit(&self, pass: &Arc<Pass>) -> Result<(), Refusal> {
+    async fn commit(&self, pass: &Arc<Pass>) -> Result<(), ServiceError> {
         let exit = Arc::clone(&self.exit);
         let passes = [Arc::clone(pass)];
         // A task of its own does not stop halfway if the request is cancelled.
@@ -243,7 +243,7 @@ impl Api {
 }
 
 /// Refuses a request for a fault of the exit. The cause stays in the log, since it may have the URL of an RPC.
-fn unavailable(doing: &str, error: &anyhow::Error) -> Refusal {
+fn unavailable(doing: &str, error: &anyhow::Error) -> ServiceError {
     tracing::warn!("cannot {doing}: {error:#}");
     Code::Unavailable.because(format_args!("it cannot {doing} now"))
 }

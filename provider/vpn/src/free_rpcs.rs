@@ -7,7 +7,7 @@ mod tests;
 
 use std::net::IpAddr;
 
-use iono_metered::{Code, Refusal};
+use iono_metered::{Code, ServiceError};
 use iono_vpn::wire::MAX_RPC_ADDRESSES;
 
 const GRANT_SECONDS: u64 = 15 * 60;
@@ -22,7 +22,7 @@ pub(crate) struct FreeRpcs {
 }
 
 impl FreeRpcs {
-    pub(crate) fn grant(&mut self, addresses: &[IpAddr], now: u64) -> Result<(), Refusal> {
+    pub(crate) fn grant(&mut self, addresses: &[IpAddr], now: u64) -> Result<(), ServiceError> {
         if addresses.len() > MAX_RPC_ADDRESSES {
             return Err(Code::Invalid.because(format_args!("it takes {MAX_RPC_ADDRESSES} addresses at most")));
         }

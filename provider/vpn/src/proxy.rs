@@ -11,7 +11,7 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use alloy::primitives::B256;
 use anyhow::{Context as _, Result};
-use iono_metered::{Code, Refusal};
+use iono_metered::{Code, ServiceError};
 use iono_net::{Counts, Permit};
 use iono_vpn::wire::{Cipher, Credential};
 use rand::seq::SliceRandom as _;
@@ -71,7 +71,7 @@ impl Proxy {
     }
 
     /// Gives the pass a port if it has none.
-    pub(crate) fn port_for(self: &Arc<Self>, pass: &Arc<Pass>) -> Result<u16, Refusal> {
+    pub(crate) fn port_for(self: &Arc<Self>, pass: &Arc<Pass>) -> Result<u16, ServiceError> {
         if let Some(port) = pass.record().port {
             return Ok(port);
         }

@@ -13,8 +13,8 @@ use iono_challenge::{RequestSignature, Route};
 use iono_net::client_of;
 use iono_slots::now;
 
+use crate::handler_error::HandlerError;
 use crate::node::Node;
-use crate::refusal::Refusal;
 use crate::slot::{ActiveSlot, Use};
 
 /// Longest body that anybody may send.
@@ -35,14 +35,14 @@ pub(crate) struct Caller {
 
 impl Caller {
     /// Checks the head of a request; `None` if it has no signature.
-    pub(crate) fn of(node: &Node, request: &Request) -> Result<Option<Self>, Refusal> {
+    pub(crate) fn of(node: &Node, request: &Request) -> Result<Option<Self>, HandlerError> {
         let Some(header) = request.headers().get(RequestSignature::HEADER) else { return Ok(None) };
         let signed = header.to_str().ok().and_then(RequestSignature::parse);
         let signed =
             signed.ok_or_else(|| unauthorised("the signature in the request's head is malformed"))?;
         let slot = node.slots.find(signed.slot, signed.seed)?;
-        let member = slot.set.member(signed.sender).ok_or_else(Refusal::not_member)?;
-        let receiver = node.number().ok_or_else(Refusal::unknown_slot)?;
+        let member = slot.set.member(signed.sender).ok_or_else(HandlerError::not_member)?;
+        let receiver = node.number().ok_or_else(HandlerError::unknown_slot)?;
         let route = Route { domain: &node.deployment.domain, receiver, path: request.uri().path() };
         if !signed.is_valid(&member.key, route) {
             return Err(unauthorised("the request is not signed by its sender for this operator"));
@@ -51,20 +51,24 @@ impl Caller {
     }
 
     /// [`Caller::of`] for routes that need the signature.
-    pub(crate) fn required(node: &Node, request: &Request) -> Result<Self, Refusal> {
+    pub(crate) fn required(node: &Node, request: &Request) -> Result<Self, HandlerError> {
         Self::of(node, request)?.ok_or_else(|| unauthorised("only operators may ask this: sign the request"))
     }
 
     /// Counts something that it may do only a few times.
-    pub(crate) fn spend(&self, what: Use) -> Result<(), Refusal> {
+    pub(crate) fn spend(&self, what: Use) -> Result<(), HandlerError> {
         if self.slot.spend(self.operator, what) {
             return Ok(());
         }
-        Err(Refusal::new(StatusCode::TOO_MANY_REQUESTS, "too_many", "this operator has asked that too often"))
+        Err(HandlerError::new(
+            StatusCode::TOO_MANY_REQUESTS,
+            "too_many",
+            "this operator has asked that too often",
+        ))
     }
 
     /// Reads the body that it has signed.
-    pub(crate) async fn read(&self, request: Request, limit: usize) -> Result<Bytes, Refusal> {
+    pub(crate) async fn read(&self, request: Request, limit: usize) -> Result<Bytes, HandlerError> {
         self.spend(Use::Upload { turn: self.slot.turn_at(now()) })?;
         let body = read(request, limit).await?;
         if keccak256(&body) == self.body { Ok(body) } else { Err(unauthorised("another body was signed")) }
@@ -76,7 +80,7 @@ pub(crate) async fn read_unsigned(
     node: &Node,
     request: Request,
     needs: fn(&ActiveSlot) -> usize,
-) -> Result<Bytes, Refusal> {
+) -> Result<Bytes, HandlerError> {
     if request.body().size_hint().upper().is_some_and(|length| length <= SHORT_BODY as u64) {
         return read(request, SHORT_BODY).await;
     }
@@ -84,7 +88,7 @@ pub(crate) async fn read_unsigned(
     let mut open = node.slots.all();
     open.retain(|slot| slot.present_turns(now()).is_some() && !is_reported(slot));
     if open.is_empty() {
-        return Err(Refusal::unknown_slot());
+        return Err(HandlerError::unknown_slot());
     }
     let limit = open.iter().filter(|slot| !slot.has_rules_3()).map(|slot| needs(slot)).max();
     let limit = limit.ok_or_else(|| unauthorised("a long body needs an operator's signature in the head"))?;
@@ -92,7 +96,11 @@ pub(crate) async fn read_unsigned(
     let client = peer.map(|ConnectInfo(peer)| client_of(peer.ip()));
     let bodies = &node.limits.unsigned_bodies;
     let busy = || {
-        Refusal::new(StatusCode::TOO_MANY_REQUESTS, "too_many", "other long bodies are being read; try again")
+        HandlerError::new(
+            StatusCode::TOO_MANY_REQUESTS,
+            "too_many",
+            "other long bodies are being read; try again",
+        )
     };
     let _of_client = bodies.acquire(client, MAX_UNSIGNED_BODIES_PER_CLIENT).ok_or_else(busy)?;
     let _of_all = bodies.acquire(None, MAX_UNSIGNED_BODIES).ok_or_else(busy)?;
@@ -100,9 +108,9 @@ pub(crate) async fn read_unsigned(
 }
 
 /// Reads a body of at most `limit` bytes; nothing of one that says that it is longer.
-pub(crate) async fn read(request: Request, limit: usize) -> Result<Bytes, Refusal> {
+pub(crate) async fn read(request: Request, limit: usize) -> Result<Bytes, HandlerError> {
     let too_long = || {
-        Refusal::new(
+        HandlerError::new(
             StatusCode::PAYLOAD_TOO_LARGE,
             "too_long",
             "longer than the present slots need, or broken off",
@@ -113,11 +121,12 @@ pub(crate) async fn read(request: Request, limit: usize) -> Result<Bytes, Refusa
         return Err(too_long());
     }
     let read = tokio::time::timeout(READ_TIMEOUT, axum::body::to_bytes(body, limit)).await;
-    let body =
-        read.map_err(|_| Refusal::new(StatusCode::REQUEST_TIMEOUT, "too_slow", "the body came too slowly"))?;
+    let body = read.map_err(|_| {
+        HandlerError::new(StatusCode::REQUEST_TIMEOUT, "too_slow", "the body came too slowly")
+    })?;
     body.map_err(|_| too_long())
 }
 
-fn unauthorised(message: &str) -> Refusal {
-    Refusal::new(StatusCode::UNAUTHORIZED, "not_signed_by_operator", message)
+fn unauthorised(message: &str) -> HandlerError {
+    HandlerError::new(StatusCode::UNAUTHORIZED, "not_signed_by_operator", message)
 }

@@ -17,10 +17,10 @@ use iono_telemetry::Shutdown;
 use serde_json::json;
 
 use crate::admission::read;
+use crate::handler_error::{HandlerError, parse};
 use crate::measurements::{self, Rounds};
 use crate::node::{Node, PROPOSAL_TIMEOUT};
 use crate::proposal::ReportShare;
-use crate::refusal::{Refusal, parse};
 use crate::voting;
 
 const LIMITS: Limits = Limits { body_bytes: 4096, request_timeout: PROPOSAL_TIMEOUT };
@@ -38,11 +38,14 @@ pub(crate) fn serve(listen: SocketAddr, node: Arc<Node>, rounds: Rounds, shutdow
 }
 
 /// Anybody gets the signature of the summary that follows from the chain's logs.
-async fn sign_era(State(node): State<Arc<Node>>, request: Request) -> Result<Json<ReportShare>, Refusal> {
+async fn sign_era(
+    State(node): State<Arc<Node>>,
+    request: Request,
+) -> Result<Json<ReportShare>, HandlerError> {
     let summary: EraSummary = parse(&read(request, LIMITS.body_bytes).await?)?;
     let due = node.eras.borrow().due.clone().filter(|due| due.records.summary == summary);
     let due = due.ok_or_else(|| {
-        Refusal::new(
+        HandlerError::new(
             StatusCode::NOT_FOUND,
             "unknown_era",
             "this is not the summary of the era that is due here",
@@ -51,10 +54,10 @@ async fn sign_era(State(node): State<Arc<Node>>, request: Request) -> Result<Jso
     Ok(Json(ReportShare { signature: due.signature(&node.key).to_bytes().into() }))
 }
 
-async fn latest_era(State(node): State<Arc<Node>>) -> Result<Response, Refusal> {
+async fn latest_era(State(node): State<Arc<Node>>) -> Result<Response, HandlerError> {
     let closed = node.eras.borrow().closed.clone();
     let closed = closed.ok_or_else(|| {
-        Refusal::new(StatusCode::NOT_FOUND, "unknown_era", "the records of no closed era are known here")
+        HandlerError::new(StatusCode::NOT_FOUND, "unknown_era", "the records of no closed era are known here")
     })?;
     Ok(([(header::CONTENT_TYPE, "application/json")], closed.json.clone()).into_response())
 }
@@ -71,7 +74,7 @@ async fn slot_status(State(node): State<Arc<Node>>, Path(slot): Path<u64>) -> Re
         Some(slot) => Json(slot.status(now())).into_response(),
         None => {
             let message = "only the present slot and the last are here";
-            Refusal::new(StatusCode::NOT_FOUND, "unknown_slot", message).into_response()
+            HandlerError::new(StatusCode::NOT_FOUND, "unknown_slot", message).into_response()
         }
     }
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use alloy::primitives::Bytes;
 use anyhow::Result;
 use iono_challenge::{Ballot, SlotPlan};
-use iono_daemon::peers::{Answer, is_temporary};
+use iono_daemon::peers::{PeerResponse, is_temporary};
 use iono_time::Backoff;
 
 use crate::node::Node;
@@ -55,14 +55,14 @@ pub(crate) async fn send_ballot(node: &Node, slot: &ActiveSlot, turn: u64, ballo
     let mut retries = RETRY.start();
     loop {
         match request.send(node, slot, submitter).await {
-            Ok(Answer::Taken(_)) => {
+            Ok(PeerResponse::Taken(_)) => {
                 metrics::counter!("iono_slark_ballots_sent_total").increment(1);
                 return slot.set_delivered(turn);
             }
-            Ok(Answer::Refused { status, error }) if !is_temporary(status) => {
+            Ok(PeerResponse::Refused { status, error }) if !is_temporary(status) => {
                 return tracing::info!(submitter, %status, error, "did not take our ballot");
             }
-            Ok(Answer::Refused { error, .. }) => tracing::debug!(submitter, error, "not yet"),
+            Ok(PeerResponse::Refused { error, .. }) => tracing::debug!(submitter, error, "not yet"),
             Err(error) => tracing::debug!(submitter, error = format!("{error:#}"), "cannot be reached"),
         }
         retries.wait().await;

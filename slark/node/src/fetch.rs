@@ -8,7 +8,7 @@ use anyhow::{Context as _, Result, bail, ensure};
 use futures::future::join_all;
 use futures::stream::{self, StreamExt as _, TryStreamExt as _};
 use iono_challenge::{Ballot, BallotName};
-use iono_daemon::peers::Answer;
+use iono_daemon::peers::PeerResponse;
 
 use crate::node::{Node, PEER_TIMEOUT};
 use crate::peer_request::PeerRequest;
@@ -79,8 +79,8 @@ async fn fetch_from(
     let limit = Ballot::max_compact_bytes(slot.duties(author).providers);
     let request = PeerRequest::get(format!("/v2/ballots/{author}"), limit).within(timeout);
     let bytes = match request.send(node, slot, source).await? {
-        Answer::Taken(bytes) => bytes,
-        Answer::Refused { error, .. } => bail!("it answers {error}"),
+        PeerResponse::Taken(bytes) => bytes,
+        PeerResponse::Refused { error, .. } => bail!("it answers {error}"),
     };
     let ballot = Ballot::from_compact(&bytes).context("its answer is no ballot")?;
     ensure!(ballot.operator == author, "it sends the ballot of another operator");

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use alloy::primitives::B256;
 use iono_challenge::{ListedProvider, Network, SlotPlan, Step, Target, is_secret};
-use iono_puzzle::{Answer, Commitment, Puzzle, PuzzleError, Size, missing, verify};
+use iono_puzzle::{Commitment, Puzzle, PuzzleError, PuzzleResponse, Size, missing, verify};
 use serde::{Deserialize, Serialize};
 
 /// Result of the questions about a provider's solution.
@@ -43,7 +43,7 @@ pub(crate) enum Attempt {
 
 /// An answer with the times that it took.
 pub(crate) struct TimedAnswer {
-    /// An [`Answer`] as JSON.
+    /// An [`PuzzleResponse`] as JSON.
     pub(crate) text: String,
     /// The question.
     pub(crate) nonce: B256,
@@ -56,7 +56,9 @@ pub(crate) struct TimedAnswer {
 /// Judges an answer; takes up to some seconds of a processor core.
 pub(crate) fn judge(puzzle: &Puzzle, commitment: &Commitment, answer: TimedAnswer) -> Judgement {
     let TimedAnswer { text, nonce, response, round_trip } = answer;
-    let Ok(answer) = serde_json::from_str::<Answer>(&text) else { return Judgement::failed(&puzzle.size) };
+    let Ok(answer) = serde_json::from_str::<PuzzleResponse>(&text) else {
+        return Judgement::failed(&puzzle.size);
+    };
     match verify(puzzle, commitment, nonce.0, &answer) {
         Ok(findings) => match missing(&findings, response, round_trip) {
             0 => Judgement::Passed,

@@ -8,7 +8,7 @@ use axum::body::Bytes;
 use axum::http::Method;
 use axum::http::header::CONTENT_TYPE;
 use iono_challenge::{RequestSignature, Route};
-use iono_daemon::peers::{Answer, MAX_ANSWER_BYTES};
+use iono_daemon::peers::{MAX_ANSWER_BYTES, PeerResponse};
 use serde::Serialize;
 
 use crate::node::{Node, PEER_TIMEOUT};
@@ -52,7 +52,7 @@ impl PeerRequest {
     }
 
     /// Sends it once; an error when the operator cannot be reached.
-    pub(crate) async fn send(&self, node: &Node, slot: &ActiveSlot, receiver: u32) -> Result<Answer> {
+    pub(crate) async fn send(&self, node: &Node, slot: &ActiveSlot, receiver: u32) -> Result<PeerResponse> {
         let endpoint = node.endpoint_of(receiver).context("it has no endpoint")?;
         let sender = node.number().context("this node is no operator")?;
         let route = Route { domain: &node.deployment.domain, receiver, path: &self.path };

@@ -8,7 +8,7 @@ use axum::body::Bytes;
 use futures::stream::{FuturesUnordered, StreamExt as _};
 use iono_bindings::Quorum;
 use iono_bls::Signature;
-use iono_daemon::peers::{Answer, is_temporary};
+use iono_daemon::peers::{PeerResponse, is_temporary};
 use iono_quorum::{OperatorSet, SharePool};
 use iono_time::Backoff;
 
@@ -45,7 +45,7 @@ pub(crate) async fn collect(
 }
 
 /// [`collect`] with a function that sends the request to an operator. `turn` is in seconds.
-pub(crate) async fn collect_with<F: Future<Output = Result<Answer>>>(
+pub(crate) async fn collect_with<F: Future<Output = Result<PeerResponse>>>(
     node: &Node,
     set: &OperatorSet,
     own: Option<(u32, Signature)>,
@@ -87,20 +87,20 @@ fn is_excluded(node: &Node, operator: u32, era: u32) -> bool {
 }
 
 /// Asks an operator to sign; `None` when it does not.
-async fn ask<F: Future<Output = Result<Answer>>>(
+async fn ask<F: Future<Output = Result<PeerResponse>>>(
     operator: u32,
     send: &impl Fn(u32) -> F,
 ) -> Option<(u32, Signature)> {
     let mut retries = RETRY.start();
     loop {
         match send(operator).await {
-            Ok(Answer::Taken(body)) => {
+            Ok(PeerResponse::Taken(body)) => {
                 let share: ReportShare = serde_json::from_slice(&body).ok()?;
                 return Some((operator, Signature::from_bytes(&share.signature).ok()?));
             }
             // It may not have the newest block yet.
-            Ok(Answer::Refused { status, .. }) if is_temporary(status) => {}
-            Ok(Answer::Refused { status, error }) => {
+            Ok(PeerResponse::Refused { status, .. }) if is_temporary(status) => {}
+            Ok(PeerResponse::Refused { status, error }) => {
                 tracing::info!(operator, %status, error, "did not sign");
                 return None;
             }

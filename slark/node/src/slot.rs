@@ -12,7 +12,7 @@ use parking_lot::{Mutex, RwLock};
 use serde::Serialize;
 use tokio_util::sync::CancellationToken;
 
-use crate::refusal::Refusal;
+use crate::handler_error::HandlerError;
 
 /// JSON of a ballot without its entries, and of an entry.
 const BALLOT_BYTES: (usize, usize) = (2_048, MAX_ENTRY_BYTES);
@@ -246,8 +246,8 @@ impl ActiveSlots {
     }
 
     /// The slot, if it has the same seed here.
-    pub(crate) fn find(&self, slot: u64, seed: B256) -> Result<Arc<ActiveSlot>, Refusal> {
-        self.get(slot).filter(|slot| slot.plan.seed == seed).ok_or_else(Refusal::unknown_slot)
+    pub(crate) fn find(&self, slot: u64, seed: B256) -> Result<Arc<ActiveSlot>, HandlerError> {
+        self.get(slot).filter(|slot| slot.plan.seed == seed).ok_or_else(HandlerError::unknown_slot)
     }
 
     pub(crate) fn all(&self) -> Vec<Arc<ActiveSlot>> {

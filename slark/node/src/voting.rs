@@ -15,9 +15,9 @@ use serde_json::json;
 
 use crate::admission::{Caller, read_unsigned};
 use crate::fetch::{fetch_ballots, find_omitted};
+use crate::handler_error::{HandlerError, parse};
 use crate::node::Node;
 use crate::proposal::{Proposal, ReportShare};
-use crate::refusal::{Refusal, parse};
 use crate::signing::sign_report;
 use crate::slot::{ActiveSlot, Use};
 
@@ -26,7 +26,7 @@ const NAME_BYTES: usize = 256;
 /// Turns in which a proposal has to name every ballot that a signer can get. Later an author can delay the report no more.
 const COMPLETE_TURNS: u64 = 6;
 
-type Reply<T = Response> = Result<T, Refusal>;
+type Reply<T = Response> = Result<T, HandlerError>;
 
 pub(crate) fn routes() -> Router<Arc<Node>> {
     Router::new()
@@ -49,25 +49,25 @@ async fn receive_compact_ballot(State(node): State<Arc<Node>>, request: Request)
     let caller = Caller::required(&node, &request)?;
     let limit = Ballot::max_compact_bytes(caller.slot.duties(caller.operator).providers);
     let ballot = Ballot::from_compact(&caller.read(request, limit).await?);
-    take_ballot(&node, ballot.ok_or_else(|| Refusal::bad_body("it is no compact ballot"))?).await
+    take_ballot(&node, ballot.ok_or_else(|| HandlerError::bad_body("it is no compact ballot"))?).await
 }
 
 async fn take_ballot(node: &Node, ballot: Ballot) -> Reply {
     let slot = node.slots.find(ballot.slot, ballot.seed)?;
-    slot.set.member(ballot.operator).ok_or_else(Refusal::not_member)?;
+    slot.set.member(ballot.operator).ok_or_else(HandlerError::not_member)?;
     // Other operators would not read it from this one.
     if ballot.entries.len() > slot.duties(ballot.operator).providers {
-        return Err(Refusal::bad_body("the ballot has more entries than its operator has providers"));
+        return Err(HandlerError::bad_body("the ballot has more entries than its operator has providers"));
     }
     let ballot = slot.verify(node.deployment.domain, ballot).await;
-    let ballot =
-        ballot.map_err(|error| Refusal::new(StatusCode::BAD_REQUEST, "bad_ballot", error.to_string()))?;
+    let ballot = ballot
+        .map_err(|error| HandlerError::new(StatusCode::BAD_REQUEST, "bad_ballot", error.to_string()))?;
     tracing::debug!(slot = slot.plan.slot, operator = ballot.operator, "has voted");
     if slot.add_ballot(ballot, slot.turn_at(now())) {
         return Ok((StatusCode::ACCEPTED, Json(json!({ "state": "taken" }))).into_response());
     }
     let message = "the ballots of this turn are counted; the next one counts it";
-    Err(Refusal::new(StatusCode::CONFLICT, "too_late", message))
+    Err(HandlerError::new(StatusCode::CONFLICT, "too_late", message))
 }
 
 async fn send_compact_ballot(
@@ -76,7 +76,7 @@ async fn send_compact_ballot(
     request: Request,
 ) -> Reply<Vec<u8>> {
     let caller = Caller::required(&node, &request)?;
-    let unknown = || Refusal::new(StatusCode::NOT_FOUND, "unknown_ballot", "this ballot is not here");
+    let unknown = || HandlerError::new(StatusCode::NOT_FOUND, "unknown_ballot", "this ballot is not here");
     let ballot = caller.slot.ballot(author).ok_or_else(unknown)?;
     caller.spend(Use::Download { author })?;
     let bytes = ballot.to_compact();
@@ -96,7 +96,7 @@ async fn receive_proposal(State(node): State<Arc<Node>>, request: Request) -> Re
     let proposal: Proposal = parse(&body)?;
     let (slot, domain) = (node.slots.find(proposal.slot, proposal.seed)?, node.deployment.domain);
     if slot.has_rules_3() {
-        return Err(Refusal::bad_body("from rules 3 on a proposal names its ballots: use /v2/reports"));
+        return Err(HandlerError::bad_body("from rules 3 on a proposal names its ballots: use /v2/reports"));
     }
     let submitter = slot.set.member(present_submitter(&slot, proposal.turn)?);
     submitter.filter(|member| proposal.is_signed_by(&domain, &member.key)).ok_or_else(not_your_turn)?;
@@ -116,17 +116,19 @@ async fn receive_list(State(node): State<Arc<Node>>, request: Request) -> Reply<
     }
     let are_members = list.ballots.iter().all(|name| slot.set.member(name.operator).is_some());
     if !are_members || !list.ballots.is_sorted_by(|name, next| name.operator < next.operator) {
-        return Err(Refusal::bad_body("the ballots must be of members, one of each, sorted by operator"));
+        return Err(HandlerError::bad_body(
+            "the ballots must be of members, one of each, sorted by operator",
+        ));
     }
     // Seats without a ballot lower their operator's accuracy and earnings.
     if list.turn < COMPLETE_TURNS
         && let Some(author) = find_omitted(&node, slot, &list.ballots).await
     {
         let message = format!("operator {author} has a ballot, which you do not count");
-        return Err(Refusal::new(StatusCode::CONFLICT, "ballot_missing", message));
+        return Err(HandlerError::new(StatusCode::CONFLICT, "ballot_missing", message));
     }
     let ballots = fetch_ballots(&node, slot, caller.operator, &list.ballots).await.map_err(|error| {
-        Refusal::new(StatusCode::SERVICE_UNAVAILABLE, "ballot_unavailable", format!("{error:#}"))
+        HandlerError::new(StatusCode::SERVICE_UNAVAILABLE, "ballot_unavailable", format!("{error:#}"))
     })?;
     sign(&node, slot, list.turn, ballots).await
 }
@@ -147,21 +149,21 @@ async fn sign(
     let voters: BTreeSet<u32> = ballots.iter().map(|ballot| ballot.operator).collect();
     if slot.was_delivered(turn) && node.number().is_none_or(|own| !voters.contains(&own)) {
         let message = "you took our ballot, but do not count it";
-        return Err(Refusal::new(StatusCode::CONFLICT, "ballot_missing", message));
+        return Err(HandlerError::new(StatusCode::CONFLICT, "ballot_missing", message));
     }
     if !slot.network.has_enough_ballots(&slot.set, &voters) {
         let message =
             "a report needs ballots of more than two thirds of the weight; can others reach your endpoint?";
-        return Err(Refusal::new(StatusCode::CONFLICT, "too_few_ballots", message));
+        return Err(HandlerError::new(StatusCode::CONFLICT, "too_few_ballots", message));
     }
     let signed = sign_report(node, slot, turn, ballots).await.map_err(|error| {
         let error = format!("{error:#}");
         tracing::warn!(slot = slot.plan.slot, turn, error, "not signed");
-        Refusal::new(StatusCode::CONFLICT, "not_signed", error)
+        HandlerError::new(StatusCode::CONFLICT, "not_signed", error)
     })?;
     Ok(Json(ReportShare { signature: signed.signature.to_bytes().into() }))
 }
 
-fn not_your_turn() -> Refusal {
-    Refusal::new(StatusCode::FORBIDDEN, "not_your_turn", "another operator may submit the report now")
+fn not_your_turn() -> HandlerError {
+    HandlerError::new(StatusCode::FORBIDDEN, "not_your_turn", "another operator may submit the report now")
 }

@@ -21,7 +21,7 @@ pub(crate) struct Probe {
     provider: DynProvider,
     interests: Mutex<Vec<Weak<Interest>>>,
     /// Locked by the follower that waits.
-    last_answer: tokio::sync::Mutex<Option<Answer>>,
+    last_answer: tokio::sync::Mutex<Option<LogsResponse>>,
 }
 
 /// The logs that would end one follower's rest.
@@ -30,7 +30,7 @@ struct Interest {
     from: u64,
 }
 
-struct Answer {
+struct LogsResponse {
     requested_at: Instant,
     logs: Vec<StoredLog>,
 }
@@ -57,7 +57,7 @@ impl Probe {
         Watcher { probe: self, interest, seen_until: Instant::now() }
     }
 
-    async fn request(&self) -> Result<Answer, TransportError> {
+    async fn request(&self) -> Result<LogsResponse, TransportError> {
         let requested_at = Instant::now();
         let interests: Vec<Arc<Interest>> = self.interests.lock().iter().filter_map(Weak::upgrade).collect();
         let from = interests.iter().map(|interest| interest.from).min().unwrap_or_default();
@@ -66,7 +66,7 @@ impl Probe {
         let range = filter.from_block(from).to_block(BlockNumberOrTag::Latest);
         let logs: Vec<RpcLog> = self.provider.raw_request("eth_getLogs".into(), (range,)).await?;
         let logs = logs.into_iter().map(RpcLog::into_stored).collect::<Result<_, _>>()?;
-        Ok(Answer { requested_at, logs })
+        Ok(LogsResponse { requested_at, logs })
     }
 }
 

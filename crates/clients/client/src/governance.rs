@@ -18,7 +18,7 @@ pub use self::changes::one_line;
 use self::changes::{Changes, PRESENT};
 pub use self::economy_changes::{COUNCIL_ROLES, describe_split};
 pub use self::proposals::{Call, State};
-use self::proposals::{Proposal, Standing, governor};
+use self::proposals::{Proposal, ProposalStatus, governor};
 use crate::chain::Chain;
 use crate::spon::Spon;
 use crate::staking::StakingPools;
@@ -216,15 +216,15 @@ impl Governance {
         let chain = self.client.chain();
         let calls: Vec<Call> = proposals.iter().flat_map(Proposal::calls).collect();
         let (changes, (_, now)) = tokio::try_join!(Changes::load(chain, &calls), chain.head())?;
-        let standings = Standing::of(chain, &proposals, now).await?;
-        let read = |(proposal, standing)| NetworkProposal::new(proposal, standing, &changes, now);
+        let standings = ProposalStatus::of(chain, &proposals, now).await?;
+        let read = |(proposal, status)| NetworkProposal::new(proposal, status, &changes, now);
         Ok(proposals.iter().zip(standings).map(read).collect())
     }
 }
 
 impl NetworkProposal {
-    fn new(proposal: &Proposal, standing: Standing, changes: &Changes, now: u64) -> Self {
-        let (Standing { state, until, votes, quorum }, created) = (standing, &proposal.created);
+    fn new(proposal: &Proposal, standing: ProposalStatus, changes: &Changes, now: u64) -> Self {
+        let (ProposalStatus { state, until, votes, quorum }, created) = (standing, &proposal.created);
         let left = format_span(until.unwrap_or(now).saturating_sub(now));
         let (status, block) = match state {
             State::Pending => (format!("the vote begins in {left}"), PRESENT),

@@ -3,7 +3,7 @@
 use alloy::primitives::{Address, B256, U256};
 use iono_bindings::IProviderRegistry::{accountOfCall, nextPinCall, ownerOfCall, profileCall, recordCall};
 use iono_bindings::{IRewardRules, ProfileWord, ProviderRecord, profile_flags};
-use iono_matching::eligibility::{self, MachineKind, Standing};
+use iono_matching::eligibility::{self, BlockingStatus, MachineKind};
 use iono_primitives::{Attributes, GpuModel, Region, Resources};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -121,12 +121,12 @@ impl Provider {
     pub fn state(&self) -> &'static str {
         match eligibility::standing(&self.profile, MachineKind::Own) {
             None => "open",
-            Some(Standing::Inactive) => "inactive",
-            Some(Standing::Understaked) => "understaked",
-            Some(Standing::Barred) => "barred",
-            Some(Standing::Suspended) => "suspended",
-            Some(Standing::Draining) => "draining",
-            Some(Standing::NoMachines | Standing::NoGateway) => "gateway",
+            Some(BlockingStatus::Inactive) => "inactive",
+            Some(BlockingStatus::Understaked) => "understaked",
+            Some(BlockingStatus::Barred) => "barred",
+            Some(BlockingStatus::Suspended) => "suspended",
+            Some(BlockingStatus::Draining) => "draining",
+            Some(BlockingStatus::NoMachines | BlockingStatus::NoGateway) => "gateway",
         }
     }
 

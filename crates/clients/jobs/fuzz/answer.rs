@@ -1,12 +1,12 @@
 //! Reads arbitrary bytes as a container's answer. Nothing may panic, and an answer ends with its logs.
 #![no_main]
 
-#[path = "../src/answer.rs"]
-mod answer;
+#[path = "../src/follower_response.rs"]
+mod follower_response;
 
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
-    if let Ok(Some(read)) = answer::parse(bytes) {
+    if let Ok(Some(read)) = follower_response::parse(bytes) {
         assert!(bytes.ends_with(&[read.stdout, read.stderr].concat()));
-        assert_eq!(answer::parse(&bytes[..bytes.len() - 1]), Ok(None));
+        assert_eq!(follower_response::parse(&bytes[..bytes.len() - 1]), Ok(None));
     }
 });

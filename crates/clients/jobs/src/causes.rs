@@ -7,7 +7,7 @@ use futures::{StreamExt as _, TryStreamExt as _};
 use iono_client::Lease;
 use iono_client::lease::LeaseEvent;
 
-use crate::answer::Cause;
+use crate::follower_response::Cause;
 use crate::journal::TaskResult;
 use crate::spec::JobSpec;
 

@@ -7,8 +7,8 @@ use iono_client::size::format_bytes;
 use iono_client::{Error, ErrorKind, Result};
 use serde::{Deserialize, Serialize};
 
-use crate::answer::Cause;
 use crate::causes::Ending;
+use crate::follower_response::Cause;
 use crate::job_path::{JobPath, WORK_FOLDER};
 use crate::merge;
 use crate::spec::JobSpec;

@@ -7,11 +7,11 @@ use iono_client::lease::Status;
 use iono_client::{Error, ErrorContext as _, ErrorKind, Lease, Result};
 use iono_primitives::CloseReason;
 
-use crate::answer::Cause;
 use crate::billing;
 use crate::causes::Ending;
 use crate::context::Context;
 use crate::event::{JobEvent, Stream};
+use crate::follower_response::Cause;
 use crate::journal::Attempt;
 use crate::manifest::file_path;
 use crate::outcome::is_missing;

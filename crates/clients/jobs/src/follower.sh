@@ -23,14 +23,14 @@
 #   With the argument `onlooker`, this script starts no run and changes no file.
 #   If the image lacks a program that a job needs, the only answer is the line `lacks PROGRAM`.
 #
-#   node.rs writes the requests, and answer.rs reads the answers.
+#   node.rs writes the requests, and follower_response.rs reads the answers.
 #
 # Rules for this file
 #   It runs in the tenant's image, so it is POSIX sh and uses only what both coreutils and BusyBox have.
 #   It has to work with the runner.sh of every release.
 #   scripts.rs removes comment lines and indentation, so no quoted text may span lines.
 
-# The most bytes of each log in one answer. answer.rs refuses more.
+# The most bytes of each log in one answer. follower_response.rs refuses more.
 max_log_bytes=262144
 role=$1
 

@@ -62,7 +62,6 @@ mod rental;
 mod waiting;
 
 // The containers, and the data that goes in and out.
-mod answer;
 mod buckets;
 mod causes;
 mod checkpoint;
@@ -70,6 +69,7 @@ mod checkpoint_store;
 mod checkpoint_transfer;
 mod ended;
 mod ended_elsewhere;
+mod follower_response;
 mod inputs;
 mod merge;
 mod node;

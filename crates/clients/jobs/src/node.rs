@@ -7,10 +7,10 @@ use futures::TryStreamExt as _;
 use iono_client::lease::{ShellInput, ShellOutput, ShellSession};
 use iono_client::{Error, ErrorKind, Lease, Result};
 
-use crate::answer::{Answer, Cause, Invalid, parse};
 use crate::causes::{self, Kill};
 use crate::context::Context;
 use crate::event::JobEvent;
+use crate::follower_response::{Cause, FollowerResponse, Invalid, parse};
 use crate::manifest::SERVICE;
 use crate::task_range::JOIN_TASK;
 use crate::{billing, scripts};
@@ -81,7 +81,7 @@ impl Node {
     }
 
     /// Sends a request once.
-    pub(crate) async fn look(&mut self, lease: &Lease, request: RunRequest<'_>) -> Result<Answer> {
+    pub(crate) async fn look(&mut self, lease: &Lease, request: RunRequest<'_>) -> Result<FollowerResponse> {
         in_time(Box::pin(self.ask_once(lease, &Request::Run(request)))).await
     }
 
@@ -92,7 +92,7 @@ impl Node {
         context: &Context,
         lease: &Lease,
         request: Request<'_>,
-    ) -> Result<Answer, Interruption> {
+    ) -> Result<FollowerResponse, Interruption> {
         let provider_timeout = Duration::from_secs(context.spec().provider_timeout.into());
         let mut silent_since: Option<Instant> = None;
         let mut is_explained = false;
@@ -121,7 +121,7 @@ impl Node {
     }
 
     /// The session is kept only after a whole answer, so the call may be cancelled.
-    async fn ask_once(&mut self, lease: &Lease, request: &Request<'_>) -> Result<Answer> {
+    async fn ask_once(&mut self, lease: &Lease, request: &Request<'_>) -> Result<FollowerResponse> {
         let mut session = match self.session.take() {
             Some(session) => session,
             None => shell(lease, self.rank, (self.script)()).await?,

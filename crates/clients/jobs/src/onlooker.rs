@@ -8,9 +8,9 @@ use std::time::{Duration, Instant};
 use iono_client::{Client, Error, ErrorContext as _, ErrorKind, Lease, Result};
 use iono_time::Backoff;
 
-use crate::answer::RunState;
 use crate::description::Description;
 use crate::event::{Observer, Stream};
+use crate::follower_response::RunState;
 use crate::log_copies::{self, LogCopies, LogId};
 use crate::node::{Node, RunRequest};
 use crate::outcome::is_missing;

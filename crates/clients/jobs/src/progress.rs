@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::answer::RunState;
+use crate::follower_response::RunState;
 
 /// The exit code of a task that has exceeded its time limit, as with timeout(1).
 const TIMEOUT_CODE: u8 = 124;

@@ -19,7 +19,7 @@ use crate::offer::{Offer, order_options};
 use crate::outcome::Outcome;
 use crate::queue::WaitingTasks;
 use crate::supply::{Consequence, Obstacle, OrderPlan, Stage, Supply};
-use crate::tasks::{Retry, Tasks, Verdict};
+use crate::tasks::{AttemptDecision, Retry, Tasks};
 use crate::waiting::Wait;
 use crate::worker::Worker;
 use crate::{ended_elsewhere, inputs, payment, rental, task_log};
@@ -409,18 +409,18 @@ impl Scheduler {
         let job = &self.context.job;
         let entry = Entry::Finished { rental, is_check: attempt.is_check, result: result.clone() };
         job.lock_journal().append(entry)?;
-        let verdict = self.tasks.finish(job.description(), &job.state(), attempt, &result);
-        let is_final = !matches!(verdict, Verdict::Failed { retry: Retry::Queued | Retry::Held });
+        let decision = self.tasks.finish(job.description(), &job.state(), attempt, &result);
+        let is_final = !matches!(decision, AttemptDecision::Failed { retry: Retry::Queued | Retry::Held });
         if is_final && !attempt.is_check {
             self.context.options.observer.task_ended(&result);
         }
-        match verdict {
-            Verdict::Good => {}
-            Verdict::Differs { first_provider } => {
+        match decision {
+            AttemptDecision::Good => {}
+            AttemptDecision::Differs { first_provider } => {
                 let providers = [first_provider, result.provider];
                 self.context.emit(JobEvent::Differs { task: attempt.task, providers });
             }
-            Verdict::Failed { retry } => {
+            AttemptDecision::Failed { retry } => {
                 let is_retried = retry == Retry::Queued;
                 let log = Some(task_log::path(&self.context, attempt)).filter(|log| log.exists());
                 self.context.emit(JobEvent::TaskFailed { result, is_retried, log });

@@ -21,7 +21,7 @@ fn retries_after(job: &Description, result: &TaskResult) -> u32 {
 
 /// What the result of an attempt means to the tenant.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Verdict {
+pub(crate) enum AttemptDecision {
     /// The task has succeeded, or its check agrees.
     Good,
     /// A check has another result than the task had.
@@ -122,23 +122,23 @@ impl Tasks {
         state: &State,
         attempt: Attempt,
         result: &TaskResult,
-    ) -> Verdict {
+    ) -> AttemptDecision {
         let Attempt { task, is_check, .. } = attempt;
         let may_retry_now = self.hold_or_release(job, state, result);
         // For a check this is the result that it repeats, and otherwise `result` itself.
         let first = state.results.get(&task).cloned().unwrap_or_default();
         if is_check && result.exit_code.is_some() {
             if result.agrees_with(&first) {
-                return Verdict::Good;
+                return AttemptDecision::Good;
             }
-            return Verdict::Differs { first_provider: first.provider };
+            return AttemptDecision::Differs { first_provider: first.provider };
         }
         if result.is_success() {
             self.count_success(result);
             if self.may_start && job.verified_tasks.contains(&task) {
                 self.queue.push(Item::check(task), vec![result.provider]);
             }
-            return Verdict::Good;
+            return AttemptDecision::Good;
         }
 
         let item = Item { task, is_check };
@@ -162,7 +162,7 @@ impl Tasks {
         if job.spec.is_spread {
             self.has_ended_early = true;
         }
-        Verdict::Failed { retry }
+        AttemptDecision::Failed { retry }
     }
 
     /// Holds back the waiting tasks while all results are the same failure. Tasks that run go on, and any other result

@@ -8,11 +8,11 @@ use iono_client::network::NetworkRequest;
 use iono_client::{Error, ErrorKind, Lease, Result};
 use tokio::task::JoinSet;
 
-use crate::answer::{Answer, Cause, RunState};
 use crate::causes::Ending;
 use crate::checkpoint_transfer::{self, Saver, has_recent_copy};
 use crate::context::Context;
 use crate::event::{JobEvent, Stream};
+use crate::follower_response::{Cause, FollowerResponse, RunState};
 use crate::journal::{Attempt, Rental, TaskResult};
 use crate::manifest::SERVICE;
 use crate::node::{Interruption, Node, Request, RunRequest};
@@ -433,7 +433,7 @@ impl Worker {
         &mut self,
         context: &Context,
         attempt: Attempt,
-        answers_by_rank: &[Answer],
+        answers_by_rank: &[FollowerResponse],
     ) -> Result<(), Interruption> {
         let mut uploads = Vec::new();
         for (rank, answer) in (0..).zip(answers_by_rank) {

@@ -8,7 +8,7 @@ use iono_telemetry::Check;
 use iono_time::Periodic;
 use serde_json::Value;
 
-use crate::peers::{Answer, MAX_ANSWER_BYTES, Peers};
+use crate::peers::{MAX_ANSWER_BYTES, PeerResponse, Peers};
 
 /// The time between two tries of the endpoint. The first comes after it too, when the daemon has read the chain.
 const PAUSE: Duration = Duration::from_secs(30);
@@ -36,8 +36,8 @@ impl Announced {
         );
         let status =
             match answer.with_context(|| format!("{endpoint} cannot be reached from here: {advice}"))? {
-                Answer::Taken(body) => serde_json::from_slice::<Value>(&body).unwrap_or_default(),
-                Answer::Refused { status, .. } => bail!("{endpoint} answers {status}: {advice}"),
+                PeerResponse::Taken(body) => serde_json::from_slice::<Value>(&body).unwrap_or_default(),
+                PeerResponse::Refused { status, .. } => bail!("{endpoint} answers {status}: {advice}"),
             };
         ensure!(
             status["operator"] == *number,

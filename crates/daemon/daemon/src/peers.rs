@@ -32,7 +32,7 @@ struct PublicOnly {
 
 /// An operator's answer.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Answer {
+pub enum PeerResponse {
     /// It took the request; with the answer's body, which is empty when it is too long.
     Taken(Vec<u8>),
     /// It refused the request.
@@ -45,7 +45,7 @@ pub enum Answer {
 }
 
 #[derive(Deserialize)]
-struct Refusal {
+struct PeerErrorBody {
     error: String,
 }
 
@@ -75,7 +75,7 @@ impl Peers {
     ///
     /// # Errors
     /// When the operator cannot be reached; the error does not name its URL.
-    pub async fn post(&self, endpoint: &str, path: &str, body: &impl Serialize) -> Result<Answer> {
+    pub async fn post(&self, endpoint: &str, path: &str, body: &impl Serialize) -> Result<PeerResponse> {
         self.post_json(endpoint, path, serde_json::to_vec(body)?).await
     }
 
@@ -83,7 +83,7 @@ impl Peers {
     ///
     /// # Errors
     /// As [`Peers::post`].
-    pub async fn post_json(&self, endpoint: &str, path: &str, json: impl Into<Body>) -> Result<Answer> {
+    pub async fn post_json(&self, endpoint: &str, path: &str, json: impl Into<Body>) -> Result<PeerResponse> {
         let post =
             |client: &Client, url| client.post(url).header(CONTENT_TYPE, "application/json").body(json);
         self.send(endpoint, path, MAX_ANSWER_BYTES, post).await
@@ -99,7 +99,7 @@ impl Peers {
         path: &str,
         limit: usize,
         request: impl FnOnce(&Client, url::Url) -> RequestBuilder,
-    ) -> Result<Answer> {
+    ) -> Result<PeerResponse> {
         let url =
             format!("{}{path}", endpoint.trim_end_matches('/')).parse().context("its endpoint is no URL")?;
         let request = request(self.client_for(&url).await?, url);
@@ -107,11 +107,11 @@ impl Peers {
         let status = response.status();
         let body = read_body(response, limit.max(MAX_ANSWER_BYTES)).await.ok().flatten().unwrap_or_default();
         if status.is_success() {
-            return Ok(Answer::Taken(body));
+            return Ok(PeerResponse::Taken(body));
         }
-        let refusal = serde_json::from_slice::<Refusal>(&body);
+        let refusal = serde_json::from_slice::<PeerErrorBody>(&body);
         let error = refusal.map_or_else(|_| status.to_string(), |refusal| refusal.error);
-        Ok(Answer::Refused { status, error })
+        Ok(PeerResponse::Refused { status, error })
     }
 
     async fn client_for(&self, url: &url::Url) -> Result<&Client> {

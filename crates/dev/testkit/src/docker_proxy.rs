@@ -142,7 +142,7 @@ impl State {
         if let Some(message) = self.refusal(&head) {
             // Unread input would reset the connection before the client has the answer.
             head.read_body(&mut client).await?;
-            return Answer::failure(message).send(&mut client).await;
+            return DockerResponse::failure(message).send(&mut client).await;
         }
         if head.path().ends_with("/containers/create") {
             let body = head.read_body(&mut client).await?;
@@ -150,7 +150,7 @@ impl State {
             return answer.send(&mut client).await;
         }
         if head.path().ends_with("/info") {
-            let mut answer = Answer::of_engine("GET", head.target(), "").await?;
+            let mut answer = DockerResponse::of_engine("GET", head.target(), "").await?;
             answer.body.as_object_mut().context("no object")?.extend(self.info.lock().clone());
             return answer.send(&mut client).await;
         }
@@ -165,10 +165,10 @@ impl State {
         Ok(())
     }
 
-    async fn create(&self, head: &Head, mut body: Value) -> Result<Answer> {
+    async fn create(&self, head: &Head, mut body: Value) -> Result<DockerResponse> {
         self.creations.lock().push(body.clone());
         let cards = body["HostConfig"]["DeviceRequests"].take();
-        let answer = Answer::of_engine("POST", head.target(), &body.to_string()).await?;
+        let answer = DockerResponse::of_engine("POST", head.target(), &body.to_string()).await?;
         if !cards.is_null() {
             self.with_cards.lock().extend(answer.body["Id"].as_str().map(str::to_owned));
         }
@@ -240,12 +240,12 @@ impl Head {
     }
 }
 
-struct Answer {
+struct DockerResponse {
     status: u16,
     body: Value,
 }
 
-impl Answer {
+impl DockerResponse {
     fn failure(message: &str) -> Self {
         Self { status: 500, body: json!({"message": message}) }
     }

@@ -19,7 +19,7 @@ pub(crate) struct Status {
     pub(crate) supervisor: Option<Process>,
     pub(crate) anvil: Option<Process>,
     pub(crate) daemons: BTreeMap<String, DaemonStatus>,
-    pub(crate) answer: Answer,
+    pub(crate) answer: SupervisorResponse,
     /// Why the supervisor has ended, unless it was told to.
     pub(crate) failure: Option<Failure>,
 }
@@ -34,7 +34,7 @@ pub(crate) struct DaemonStatus {
 
 /// The answer to the latest request.
 #[derive(Debug, Default, Serialize, Deserialize)]
-pub(crate) struct Answer {
+pub(crate) struct SupervisorResponse {
     pub(crate) request: Option<u64>,
     /// The steps that have begun, in words for the user.
     pub(crate) steps: Vec<String>,

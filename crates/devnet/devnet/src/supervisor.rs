@@ -19,7 +19,7 @@ use crate::network::Network;
 use crate::process::Process;
 use crate::request::{Request, Services};
 use crate::state::State;
-use crate::status::{Answer, Failure, StatusFile, log};
+use crate::status::{Failure, StatusFile, SupervisorResponse, log};
 use crate::{image, json_file, keys, providers, services, staged_launch, tenant};
 
 const MATCHMAKER: &str = "matchmaker";
@@ -141,8 +141,10 @@ impl Market {
         let mut answered_id = first.id;
         loop {
             let request = self.next_request(answered_id).await?;
-            self.status
-                .update(|status| status.answer = Answer { request: Some(request.id), ..Answer::default() });
+            self.status.update(|status| {
+                status.answer =
+                    SupervisorResponse { request: Some(request.id), ..SupervisorResponse::default() }
+            });
             let outcome = self.provide(&request.services).await.map_err(Failure::from);
             self.status.update(|status| status.answer.outcome = Some(outcome));
             answered_id = request.id;

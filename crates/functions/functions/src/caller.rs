@@ -45,7 +45,7 @@ pub struct Caller {
 }
 
 /// Why one node has given no report.
-struct Refusal {
+struct NodeCallError {
     provider: u32,
     error: ClientError,
 }
@@ -91,7 +91,11 @@ impl Caller {
         }
     }
 
-    async fn call_in(&self, session: &Session, signed: &SignedCall) -> Result<CallResult, Vec<Refusal>> {
+    async fn call_in(
+        &self,
+        session: &Session,
+        signed: &SignedCall,
+    ) -> Result<CallResult, Vec<NodeCallError>> {
         let version = &session.version;
         let call = signed.call;
         let first_sent_at = Instant::now();
@@ -109,7 +113,7 @@ impl Caller {
     }
 
     /// Sends the same call to one node after the other, until one has a valid report.
-    async fn send(&self, session: &Session, signed: &SignedCall) -> Result<Outcome, Vec<Refusal>> {
+    async fn send(&self, session: &Session, signed: &SignedCall) -> Result<Outcome, Vec<NodeCallError>> {
         let node_count = session.nodes.len();
         let first = session.preferred_node.load(Ordering::Relaxed);
         let ask = async |node: usize| (node, self.ask(session, node, signed).await);
@@ -128,7 +132,7 @@ impl Caller {
                     session.preferred_node.store(node, Ordering::Relaxed);
                     return Ok(outcome);
                 }
-                Err(error) => refusals.push(Refusal { provider: session.nodes[node].provider, error }),
+                Err(error) => refusals.push(NodeCallError { provider: session.nodes[node].provider, error }),
             }
         }
         Err(refusals)
@@ -165,19 +169,20 @@ impl Caller {
 }
 
 /// Whether the same call is sent again. `refusals` has one of each node.
-fn should_resend(refusals: &[Refusal], age: Duration) -> bool {
+fn should_resend(refusals: &[NodeCallError], age: Duration) -> bool {
     let busy = refusals.iter().filter(|refusal| refusal.error.code() == Some(wire::BUSY)).count();
     busy > tolerated(refusals.len()) && age < RESEND_WITHIN
 }
 
 /// A lack of budget explains a failure best, then any other refusal, then a node that does not answer.
-fn most_useful_error(refusals: Vec<Refusal>) -> Error {
-    let rank = |refusal: &Refusal| match refusal.error.code() {
+fn most_useful_error(refusals: Vec<NodeCallError>) -> Error {
+    let rank = |refusal: &NodeCallError| match refusal.error.code() {
         Some(wire::NO_BUDGET) => 0,
         Some(_) => 1,
         None => 2,
     };
-    let Refusal { provider, error } = refusals.into_iter().min_by_key(rank).expect("a version has a node");
+    let NodeCallError { provider, error } =
+        refusals.into_iter().min_by_key(rank).expect("a version has a node");
     let ClientError::Refused { body, .. } = &error else {
         return Error::new(ErrorKind::Provider, format!("no node answers; provider {provider}: {error}"));
     };
@@ -192,9 +197,12 @@ mod tests {
 
     use super::*;
 
-    fn refusal(code: &'static str) -> Refusal {
+    fn refusal(code: &'static str) -> NodeCallError {
         let answer = ApiError::unavailable(code, "the node takes no call", 1);
-        Refusal { provider: 1, error: ClientError::Refused { status: answer.status, body: answer.body } }
+        NodeCallError {
+            provider: 1,
+            error: ClientError::Refused { status: answer.status, body: answer.body },
+        }
     }
 
     #[test]

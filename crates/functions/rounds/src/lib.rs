@@ -1,7 +1,7 @@
 //! The round in which the nodes of a function agree on a result (SS-1, SS-2, SS-5). It has no I/O and no clock.
 //! `docs/concepts/rounds.md` describes the protocol.
 //!
-//! A node makes a [`Round`] from the [`Setup`] of a version. It gives the round its own [`Answer`] and every
+//! A node makes a [`Round`] from the [`Setup`] of a version. It gives the round its own [`NodeResult`] and every
 //! [`Packet`] that arrives, calls [`Round::advance`] with the time, and carries out the [`Action`]s that it gets,
 //! until the round has an [`Outcome`].
 //!
@@ -16,10 +16,10 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 pub mod amount;
-mod answer;
 mod call;
 mod deviation;
 mod message;
+mod node_result;
 mod nodes;
 mod output;
 mod report;
@@ -32,10 +32,10 @@ mod tally;
 mod tolerance;
 mod votes;
 
-pub use answer::Answer;
 pub use call::{Account, Call, Kind};
 pub use deviation::Deviation;
 pub use message::{Body, Commit, Packet, Reveal, Salt, Signed};
+pub use node_result::NodeResult;
 pub use nodes::{MAX_NODES, NodeSet, quorum, tolerated};
 pub use output::{Field, FieldType, OutputTypes};
 pub use report::{Outcome, Report, Signatures, Status};

@@ -3,7 +3,7 @@
 use alloy::primitives::{Address, B256, keccak256};
 use serde::{Deserialize, Serialize};
 
-use crate::answer::Answer;
+use crate::node_result::NodeResult;
 use crate::report::{Outcome, Report};
 use crate::rules::Setup;
 use crate::signing::{Domain, Signature, hash};
@@ -41,7 +41,7 @@ pub struct Commit {
 impl Commit {
     /// The commit of this key to an answer.
     #[must_use]
-    pub fn new(key: Address, app_salt: B256, node_salt: B256, answer: &Answer) -> Self {
+    pub fn new(key: Address, app_salt: B256, node_salt: B256, answer: &NodeResult) -> Self {
         let commitment = hash(&[key.into_word(), app_salt, node_salt, answer.hash()]);
         Self { app_salt: keccak256(app_salt), node_salt: keccak256(node_salt), commitment }
     }
@@ -63,7 +63,7 @@ pub struct Reveal {
     /// The node's salt.
     pub node_salt: B256,
     /// The answer.
-    pub answer: Answer,
+    pub answer: NodeResult,
     /// Each node's [`Commit::entry`] when this one closed its list; zero for none.
     pub list: Vec<B256>,
 }

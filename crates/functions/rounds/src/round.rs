@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use alloy::primitives::B256;
 
-use crate::answer::Answer;
 use crate::message::{Body, Packet, Salt, Signed};
+use crate::node_result::NodeResult;
 use crate::nodes::NodeSet;
 use crate::report::Outcome;
 use crate::reveals::{Checked, Reveals};
@@ -38,7 +38,7 @@ pub struct Round {
     false_leaders: NodeSet,
     has_led: bool,
     app_salt: Option<B256>,
-    answer: Option<Answer>,
+    answer: Option<NodeResult>,
     /// Each node's first commit, as its entry; zero for none.
     commits: Vec<B256>,
     committed: NodeSet,
@@ -105,7 +105,7 @@ impl Round {
     }
 
     /// Gives what this node has computed. Only the first answer counts. An output above the limit becomes an error.
-    pub fn answer(&mut self, answer: Answer) {
+    pub fn answer(&mut self, answer: NodeResult) {
         self.answer.get_or_insert_with(|| self.setup.fit(answer));
     }
 

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use alloy::primitives::Address;
 
-use crate::answer::Answer;
 use crate::deviation::Deviation;
+use crate::node_result::NodeResult;
 use crate::output::OutputTypes;
 use crate::signing::{Domain, Scheme};
 
@@ -50,7 +50,7 @@ pub struct Rules {
 
 impl Rules {
     /// Most bytes of this answer's output.
-    pub(crate) fn limit(&self, answer: &Answer) -> usize {
+    pub(crate) fn limit(&self, answer: &NodeResult) -> usize {
         if answer.is_error { MAX_ERROR_BYTES } else { self.max_output }
     }
 
@@ -81,7 +81,7 @@ pub struct Setup {
 impl Setup {
     /// The answer as the other nodes accept it. An output that is too long or has other types becomes an error, and a
     /// long error is cut.
-    pub(crate) fn fit(&self, mut answer: Answer) -> Answer {
+    pub(crate) fn fit(&self, mut answer: NodeResult) -> NodeResult {
         if !answer.is_error
             && let Err(text) = self.check_output(&answer.output)
         {

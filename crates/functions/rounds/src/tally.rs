@@ -2,9 +2,9 @@
 
 use alloy::primitives::{B256, Bytes, keccak256};
 
-use crate::answer::Answer;
 use crate::deviation::lower_median;
 use crate::message::Reveal;
+use crate::node_result::NodeResult;
 use crate::nodes::{quorum, tolerated};
 use crate::report::{Report, Status};
 use crate::rules::Setup;
@@ -22,7 +22,7 @@ pub(crate) struct Revealed<'a> {
 }
 
 /// The result of a call, before it is billed.
-struct Verdict<'a> {
+struct TallyResult<'a> {
     status: Status,
     output: Bytes,
     /// The reveals that share the result. After a disagreement, all do.
@@ -34,8 +34,8 @@ pub(crate) fn tally(setup: &Setup, reveals: &[Revealed<'_>], expected: usize) ->
     let rules = &setup.rules;
     let nodes = setup.keys.len();
     let tolerance = Tolerance::of(rules.deviation, setup.output.as_ref());
-    let Verdict { status, output, agreeing } = verdict(tolerance, nodes, reveals, expected)?;
-    let median = |usage: fn(&Answer) -> u32| {
+    let TallyResult { status, output, agreeing } = verdict(tolerance, nodes, reveals, expected)?;
+    let median = |usage: fn(&NodeResult) -> u32| {
         lower_median(agreeing.iter().map(|one| usage(&one.reveal.answer)).collect())
     };
     // Before the first honest reveal, more honest nodes than this have closed their lists. So a copy is
@@ -59,7 +59,7 @@ fn verdict<'a>(
     nodes: usize,
     reveals: &[Revealed<'a>],
     expected: usize,
-) -> Option<Verdict<'a>> {
+) -> Option<TallyResult<'a>> {
     if reveals.len() < quorum(nodes) {
         return None;
     }
@@ -73,7 +73,7 @@ fn verdict<'a>(
     if equal.len() >= quorum(nodes) {
         let answer = &equal[0].reveal.answer;
         let status = if answer.is_error { Status::Failed } else { Status::Ok };
-        return Some(Verdict { status, output: answer.output.clone(), agreeing: equal });
+        return Some(TallyResult { status, output: answer.output.clone(), agreeing: equal });
     }
     // With a deviation, any further reveal can move the median to where a quorum is near it.
     let could_reach_quorum = tolerance.is_some() || equal.len() + expected >= quorum(nodes);
@@ -81,22 +81,22 @@ fn verdict<'a>(
         return None;
     }
     // Fewer than a third cannot cause this, so the function does, and its caller pays.
-    Some(Verdict { status: Status::Disagreed, output: Bytes::new(), agreeing: reveals.to_vec() })
+    Some(TallyResult { status: Status::Disagreed, output: Bytes::new(), agreeing: reveals.to_vec() })
 }
 
 /// The median of the outputs, with the reveals that are near it, however few they are.
-fn near_median<'a>(tolerance: Tolerance<'_>, reveals: &[Revealed<'a>]) -> Option<Verdict<'a>> {
+fn near_median<'a>(tolerance: Tolerance<'_>, reveals: &[Revealed<'a>]) -> Option<TallyResult<'a>> {
     let succeeded = reveals.iter().filter(|one| !one.reveal.answer.is_error);
     let outputs: Vec<&[u8]> = succeeded.clone().map(|one| &one.reveal.answer.output[..]).collect();
     let median = tolerance.median(&outputs)?;
     let near =
         succeeded.filter(|one| tolerance.allows(&median, &one.reveal.answer.output)).copied().collect();
-    Some(Verdict { status: Status::Ok, output: median.into(), agreeing: near })
+    Some(TallyResult { status: Status::Ok, output: median.into(), agreeing: near })
 }
 
 fn largest_equal_group<'a>(reveals: &[Revealed<'a>]) -> Vec<Revealed<'a>> {
     let group = |first: &Revealed<'a>| {
-        let Answer { is_error, output, .. } = &first.reveal.answer;
+        let NodeResult { is_error, output, .. } = &first.reveal.answer;
         let is_equal = |one: &&Revealed<'a>| {
             one.reveal.answer.is_error == *is_error && one.reveal.answer.output == *output
         };

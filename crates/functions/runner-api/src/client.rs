@@ -13,7 +13,9 @@ use tokio::time::timeout;
 
 use crate::connection::Link;
 use crate::wire::{CODE_HEADER, CallFrom, MAX_BODY_BYTES, is_hash};
-use crate::{Answer, Call, Caller, Checkpoint, Connector, File, Gate, MAX_BYTES, Outcome, Status, relay};
+use crate::{
+    Answer, Call, CallResponse, Caller, Checkpoint, Connector, File, Gate, MAX_BYTES, Outcome, Status, relay,
+};
 
 /// Most bytes of a file in one request.
 pub const CHUNK_BYTES: usize = 1 << 20;
@@ -86,7 +88,7 @@ impl Runner {
     }
 
     /// Runs a call by the rules of a definition's format 2: the code sees its caller, a retry keeps its idempotency
-    /// key, and an error names the [rule](crate::Refusal) that a request has broken.
+    /// key, and an error names the [rule](crate::EgressError) that a request has broken.
     ///
     /// # Errors
     /// As [`Runner::call`].
@@ -189,7 +191,7 @@ impl Runner {
     }
 }
 
-fn check_output(call: &Call, answer: &Answer) -> Result<(), RunnerError> {
+fn check_output(call: &Call, answer: &CallResponse) -> Result<(), RunnerError> {
     // A repeated write gets its stored answer, whatever the limit is now.
     if call.write.is_none() && answer.output.as_ref().is_ok_and(|output| output.len() > call.max_output) {
         return Err(RunnerError::Unreachable("its output is above the call's limit".into()));

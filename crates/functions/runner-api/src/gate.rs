@@ -11,7 +11,7 @@ use parking_lot::Mutex;
 use tokio::net::{TcpStream, lookup_host};
 use tokio::time::{Instant, timeout};
 
-use crate::refusal::{RATE_LIMIT, UNDECLARED};
+use crate::egress_error::{RATE_LIMIT, UNDECLARED};
 
 const MINUTE: Duration = Duration::from_secs(60);
 /// How long each address of a host has to accept a connection.

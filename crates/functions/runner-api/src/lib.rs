@@ -5,14 +5,14 @@
 
 mod client;
 mod connection;
+mod egress_error;
 mod gate;
-mod refusal;
 mod relay;
 mod types;
 pub mod wire;
 
 pub use client::{CHUNK_BYTES, Runner, RunnerError};
 pub use connection::{Connection, Connector, Duplex};
+pub use egress_error::EgressError;
 pub use gate::{Allowance, Gate, HostGate};
-pub use refusal::Refusal;
 pub use types::*;

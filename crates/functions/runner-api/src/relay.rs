@@ -9,7 +9,7 @@ use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
 use crate::connection::Link;
-use crate::wire::{self, RELAY_GREETING, Target, Verdict};
+use crate::wire::{self, ConnectResult, RELAY_GREETING, Target};
 use crate::{Connection, Gate};
 
 /// How many idle connections wait at the runner for a target.
@@ -76,8 +76,8 @@ async fn carry(mut connection: Connection, target: Target, gate: Arc<dyn Gate>) 
         let opened = timeout(GATE_TIME, gate.open(&host, port)).await;
         opened.unwrap_or_else(|_| Err(format!("{host}:{port} did not accept a connection in time")))
     };
-    let verdict: Verdict = opened.as_ref().map(drop).map_err(String::clone);
-    wire::send(&mut connection, &verdict).await?;
+    let result: ConnectResult = opened.as_ref().map(drop).map_err(String::clone);
+    wire::send(&mut connection, &result).await?;
     let Ok(mut remote) = opened else { return connection.shutdown().await };
     remote.set_nodelay(true)?;
     let (from_runner, to_runner) = tokio::io::split(connection);

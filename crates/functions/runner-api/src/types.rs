@@ -132,7 +132,7 @@ impl fmt::Display for Failure {
 
 /// The end of a call.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Answer {
+pub struct CallResponse {
     /// The output.
     pub output: Result<Vec<u8>, Failure>,
     /// The time that is billed, in units of about a millisecond: a million units of fuel, a container's millisecond, or
@@ -142,6 +142,9 @@ pub struct Answer {
     pub requests: u32,
 }
 
+/// The released name of [`CallResponse`].
+pub type Answer = CallResponse;
+
 /// The account or contract that makes a call. It is zero for a trigger.
 pub type Caller = [u8; 20];
 
@@ -149,13 +152,13 @@ pub type Caller = [u8; 20];
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Outcome {
     /// The answer.
-    pub answer: Answer,
+    pub answer: CallResponse,
     /// Each attempt of a write. The runner sees them only for WebAssembly.
     pub writes: Vec<OutboundWrite>,
 }
 
-impl From<Answer> for Outcome {
-    fn from(answer: Answer) -> Self {
+impl From<CallResponse> for Outcome {
+    fn from(answer: CallResponse) -> Self {
         Self { answer, writes: Vec::new() }
     }
 }

@@ -1,7 +1,7 @@
 //! What only the runner and its client need to agree on.
 //!
 //! The runner's port takes two kinds of connections. Requests use HTTP/2 with prior knowledge. A relay's connection
-//! starts with [`RELAY_GREETING`]; the runner sends a [`Target`], the relay a [`Verdict`], and raw bytes follow.
+//! starts with [`RELAY_GREETING`]; the runner sends a [`Target`], the relay a [`ConnectResult`], and raw bytes follow.
 
 use std::io;
 
@@ -43,7 +43,7 @@ pub struct Target {
 }
 
 /// Whether the relay has connected, or why not.
-pub type Verdict = Result<(), String>;
+pub type ConnectResult = Result<(), String>;
 
 /// Sends a message after its length.
 ///

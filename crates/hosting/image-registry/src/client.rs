@@ -108,7 +108,7 @@ pub(super) struct Login<'a> {
 
 /// A registry's answer.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Answer {
+pub(super) enum RegistryResponse {
     /// The image's digest.
     Digest(String),
     /// The image does not exist, or not for this login: the registry's message.
@@ -119,7 +119,7 @@ pub(super) enum Answer {
     Outage { reason: String, retry_after: Option<Duration> },
 }
 
-impl Answer {
+impl RegistryResponse {
     /// Reads a response that neither grants nor refuses the image. `server` names its sender.
     fn inconclusive(server: &str, response: &Response) -> Self {
         let reason = format!("{server} says {}", response.status());
@@ -174,7 +174,7 @@ impl<'a> Registry<'a> {
         Ok(Self { client: client.build()?, reference, login, allowed })
     }
 
-    pub(super) async fn ask(&self, method: Method) -> reqwest::Result<Answer> {
+    pub(super) async fn ask(&self, method: Method) -> reqwest::Result<RegistryResponse> {
         match self.log_in(method).await? {
             Ok(admitted) => self.read_answer(admitted.response, &admitted.authorization).await,
             Err(answer) => Ok(answer),
@@ -188,7 +188,7 @@ impl<'a> Registry<'a> {
     }
 
     /// Requests the manifest, and once more with a login or a token if the registry asks for one.
-    async fn log_in(&self, method: Method) -> reqwest::Result<Result<Admitted<'a>, Answer>> {
+    async fn log_in(&self, method: Method) -> reqwest::Result<Result<Admitted<'a>, RegistryResponse>> {
         let address = Url::parse(&format!("https://{}/", self.reference.host));
         if let Some(answer) = address.ok().and_then(|url| self.refuse_address(&url)) {
             return Ok(Err(answer));
@@ -204,17 +204,21 @@ impl<'a> Registry<'a> {
                 Ok(token) => Authorization::Bearer(token),
                 Err(answer) => return Ok(Err(answer)),
             },
-            None => return Ok(Err(Answer::Refused("it asks for a login of an unknown kind".to_owned()))),
+            None => {
+                return Ok(Err(RegistryResponse::Refused(
+                    "it asks for a login of an unknown kind".to_owned(),
+                )));
+            }
         };
         let second = self.send(method, &authorization).await?;
         Ok(Ok(Admitted { response: second, authorization }))
     }
 
-    fn refuse_address(&self, url: &Url) -> Option<Answer> {
+    fn refuse_address(&self, url: &Url) -> Option<RegistryResponse> {
         match self.allowed {
             AllowedAddresses::Any => None,
             AllowedAddresses::Public => {
-                refuse_private(url).err().map(|private| Answer::Refused(private.to_string()))
+                refuse_private(url).err().map(|private| RegistryResponse::Refused(private.to_string()))
             }
         }
     }
@@ -241,24 +245,28 @@ impl<'a> Registry<'a> {
         &self,
         answer: Response,
         authorization: &Authorization<'_>,
-    ) -> reqwest::Result<Answer> {
+    ) -> reqwest::Result<RegistryResponse> {
         match answer.status() {
             StatusCode::OK => Ok(match digest(answer.headers()) {
-                Some(digest) => Answer::Digest(digest),
-                None => Answer::Unknown("the registry tells no digest".to_owned()),
+                Some(digest) => RegistryResponse::Digest(digest),
+                None => RegistryResponse::Unknown("the registry tells no digest".to_owned()),
             }),
             status @ (StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN | StatusCode::NOT_FOUND) => {
                 // The response to a `HEAD` has no body.
                 let message = error_message(self.send(Method::GET, authorization).await?).await?;
-                Ok(Answer::Refused(format!("the registry says {status}{message}")))
+                Ok(RegistryResponse::Refused(format!("the registry says {status}{message}")))
             }
-            _ => Ok(Answer::inconclusive("the registry", &answer)),
+            _ => Ok(RegistryResponse::inconclusive("the registry", &answer)),
         }
     }
 
     /// A token for pulling from the registry's token server, or that server's refusal.
-    async fn token(&self, realm: &str, service: Option<&str>) -> reqwest::Result<Result<String, Answer>> {
-        let unknown = |why: &str| Ok(Err(Answer::Unknown(why.to_owned())));
+    async fn token(
+        &self,
+        realm: &str,
+        service: Option<&str>,
+    ) -> reqwest::Result<Result<String, RegistryResponse>> {
+        let unknown = |why: &str| Ok(Err(RegistryResponse::Unknown(why.to_owned())));
         let Ok(mut url) = Url::parse(realm) else {
             return unknown("the registry's token server has no address that makes sense");
         };
@@ -285,9 +293,11 @@ impl<'a> Registry<'a> {
             }
             status @ (StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN) => {
                 let message = error_message(answer).await?;
-                Ok(Err(Answer::Refused(format!("the registry's token server says {status}{message}"))))
+                Ok(Err(RegistryResponse::Refused(format!(
+                    "the registry's token server says {status}{message}"
+                ))))
             }
-            _ => Ok(Err(Answer::inconclusive("the registry's token server", &answer))),
+            _ => Ok(Err(RegistryResponse::inconclusive("the registry's token server", &answer))),
         }
     }
 }

@@ -20,7 +20,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use allowed_addresses::{AllowedAddresses, PrivateAddress};
-use client::{Answer, Login, Reference, Registry};
+use client::{Login, Reference, Registry, RegistryResponse};
 use http::Method;
 use iono_runtime::error::with_causes;
 use iono_runtime::{Credentials, RuntimeError};
@@ -83,26 +83,30 @@ async fn ask(
     reference: &Reference,
     login: Option<&Credentials>,
     allowed: AllowedAddresses,
-) -> Answer {
+) -> RegistryResponse {
     let registry = match Registry::new(reference, login_at(reference, login), allowed) {
         Ok(registry) => registry,
-        Err(error) => return Answer::Unknown(error.to_string()),
+        Err(error) => return RegistryResponse::Unknown(error.to_string()),
     };
     match tokio::time::timeout(REGISTRY_TIMEOUT, registry.ask(method)).await {
         Ok(Ok(answer)) => answer,
         Ok(Err(error)) => match PrivateAddress::cause_of(&error) {
-            Some(reason) => Answer::Refused(reason),
-            None => Answer::Unknown(with_causes(&error)),
+            Some(reason) => RegistryResponse::Refused(reason),
+            None => RegistryResponse::Unknown(with_causes(&error)),
         },
-        Err(_) => Answer::Unknown(format!("no answer within {} s", REGISTRY_TIMEOUT.as_secs())),
+        Err(_) => RegistryResponse::Unknown(format!("no answer within {} s", REGISTRY_TIMEOUT.as_secs())),
     }
 }
 
-fn to_lookup(image: &str, answer: Answer) -> Result<DigestLookup, RuntimeError> {
+fn to_lookup(image: &str, answer: RegistryResponse) -> Result<DigestLookup, RuntimeError> {
     match answer {
-        Answer::Digest(digest) => Ok(DigestLookup::Digest(digest)),
-        Answer::Refused(reason) => Err(RuntimeError::ImageUnavailable { image: image.to_owned(), reason }),
-        Answer::Unknown(reason) | Answer::Outage { reason, .. } => Ok(DigestLookup::Unknown(reason)),
+        RegistryResponse::Digest(digest) => Ok(DigestLookup::Digest(digest)),
+        RegistryResponse::Refused(reason) => {
+            Err(RuntimeError::ImageUnavailable { image: image.to_owned(), reason })
+        }
+        RegistryResponse::Unknown(reason) | RegistryResponse::Outage { reason, .. } => {
+            Ok(DigestLookup::Unknown(reason))
+        }
     }
 }
 

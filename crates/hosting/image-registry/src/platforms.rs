@@ -10,7 +10,7 @@ use tokio::time::timeout;
 
 use crate::allowed_addresses::AllowedAddresses;
 use crate::client::documents::Documents;
-use crate::client::{Answer, Login, Reference, Registry};
+use crate::client::{Login, Reference, Registry, RegistryResponse};
 
 /// An order waits this long for a registry that does not answer.
 const MANIFEST_TIMEOUT: Duration = Duration::from_secs(2);
@@ -89,8 +89,8 @@ impl<'a> ImageQuery<'a> {
     pub async fn resolve(&self) -> Resolution {
         let Ok(registry) = self.registry() else { return Resolution::Unknown };
         match timeout(PATIENT_TIMEOUT, registry.ask(Method::HEAD)).await {
-            Ok(Ok(Answer::Digest(digest))) => Resolution::Digest(digest),
-            Ok(Ok(Answer::Refused(reason))) => Resolution::Refused(reason),
+            Ok(Ok(RegistryResponse::Digest(digest))) => Resolution::Digest(digest),
+            Ok(Ok(RegistryResponse::Refused(reason))) => Resolution::Refused(reason),
             _ => Resolution::Unknown,
         }
     }

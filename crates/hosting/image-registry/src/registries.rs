@@ -10,7 +10,7 @@ use http::Method;
 use iono_runtime::{Credentials, RuntimeError};
 
 use crate::allowed_addresses::AllowedAddresses;
-use crate::client::{Answer, Reference};
+use crate::client::{Reference, RegistryResponse};
 use crate::outage::is_outage_message;
 use crate::parts::RemoteImage;
 use crate::waits::{Request, Waits};
@@ -63,9 +63,10 @@ impl Registries {
         let is_named =
             |own: &&OwnAccess| own.mirror.as_ref().is_some_and(|mirror| reference.is_below(mirror));
         let answer = match self.own.iter().find(is_named) {
-            Some(own) => {
-                Answer::Refused(format!("that is this provider's mirror; name the image at {}", own.host))
-            }
+            Some(own) => RegistryResponse::Refused(format!(
+                "that is this provider's mirror; name the image at {}",
+                own.host
+            )),
             None => self.ask(Method::HEAD, tenants, allowed_addresses_of(&reference, &self.private)).await,
         };
         to_lookup(&tenants.image, answer)
@@ -80,7 +81,7 @@ impl Registries {
                 continue;
             }
             match self.ask(Method::HEAD, &source, AllowedAddresses::Any).await {
-                Answer::Digest(_) => serving.push(source),
+                RegistryResponse::Digest(_) => serving.push(source),
                 answer => tracing::warn!(
                     image = source.image,
                     ?answer,
@@ -140,7 +141,7 @@ impl Registries {
         // Engines drop `Retry-After` and often the status, so the first request of the pull is repeated to see them.
         let allowed = allowed_addresses_of(&Reference::of(&source.image), &self.private);
         let answer = self.ask(Method::GET, source, allowed).await;
-        if matches!(answer, Answer::Outage { .. }) || is_outage_message(&message) {
+        if matches!(answer, RegistryResponse::Outage { .. }) || is_outage_message(&message) {
             return self.unavailable(source, message);
         }
         RuntimeError::ImageUnavailable { image: source.image.clone(), reason: message }
@@ -163,13 +164,13 @@ impl Registries {
         methods.filter_map(|method| self.waits.remaining(&source.request(method))).max()
     }
 
-    async fn ask(&self, method: Method, source: &Source, allowed: AllowedAddresses) -> Answer {
+    async fn ask(&self, method: Method, source: &Source, allowed: AllowedAddresses) -> RegistryResponse {
         let request = source.request(method.clone());
         if let Some(wait) = self.waits.remaining(&request) {
-            return Answer::Outage { reason: asked_to_wait(wait), retry_after: Some(wait) };
+            return RegistryResponse::Outage { reason: asked_to_wait(wait), retry_after: Some(wait) };
         }
         let answer = ask(method, &Reference::of(&source.image), source.login.as_ref(), allowed).await;
-        if let Answer::Outage { retry_after: Some(wait), .. } = answer {
+        if let RegistryResponse::Outage { retry_after: Some(wait), .. } = answer {
             self.waits.add(request, wait);
         }
         answer

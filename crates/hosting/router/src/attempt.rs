@@ -13,7 +13,7 @@ use iono_proxy::request_body::RequestBody;
 use crate::backend::InFlight;
 use crate::config::{HttpOptions, RetryCase};
 use crate::connection_pool::{ConnectionMode, ConnectionPool, PooledConnection, SendError};
-use crate::refusal::Refusal;
+use crate::routing_error::RoutingError;
 use crate::table::Target;
 
 /// Why an attempt got no response.
@@ -73,7 +73,7 @@ impl From<SendError> for Failure {
     }
 }
 
-impl From<Failure> for Refusal {
+impl From<Failure> for RoutingError {
     fn from(failure: Failure) -> Self {
         match failure {
             Failure::Connect(why) => {

@@ -17,8 +17,8 @@ use tokio::sync::OwnedSemaphorePermit;
 use crate::attempt::{Failure, attempt};
 use crate::backend::Search;
 use crate::connection_pool::{ConnectionMode, ConnectionPool};
-use crate::refusal::{Refusal, refuse};
 use crate::response_body::{ResponseBody, ResponseGuard};
+use crate::routing_error::{RoutingError, refuse};
 use crate::table::{RoutingTable, Target};
 use crate::takeover::Takeover;
 use crate::{HttpLimit, LimitHit, Limits};
@@ -52,7 +52,7 @@ impl Handler for Proxy {
     }
 
     async fn serve(&self, request: Request<Incoming>, peer: &Peer) -> Response<ResponseBody> {
-        let answer = self.forward(request, peer).await.unwrap_or_else(Refusal::into_response);
+        let answer = self.forward(request, peer).await.unwrap_or_else(RoutingError::into_response);
         let class = usize::from(answer.status().as_u16() / 100);
         self.responses.get(class).unwrap_or(&self.responses[0]).increment(1);
         answer
@@ -77,7 +77,7 @@ impl Proxy {
         &self,
         request: Request<Incoming>,
         peer: &Peer,
-    ) -> Result<Response<ResponseBody>, Refusal> {
+    ) -> Result<Response<ResponseBody>, RoutingError> {
         let host = headers::host_of(&request).or_else(|reason| refuse(StatusCode::BAD_REQUEST, reason))?;
         if let Some(Some(name)) = &peer.tls
             && *name != host
@@ -126,7 +126,7 @@ impl Proxy {
         host: &str,
         target: &Target,
         permit: OwnedSemaphorePermit,
-    ) -> Result<Response<ResponseBody>, Refusal> {
+    ) -> Result<Response<ResponseBody>, RoutingError> {
         let options = &target.options;
         let upgrade =
             headers::upgrade_of(request.headers()).filter(|_| request.version() == Version::HTTP_11);
@@ -144,7 +144,7 @@ impl Proxy {
             RequestBody::new(body, options.max_body_size, Duration::from_millis(options.send_timeout));
         let mut search = Search::new(self.limits.replica_timeout);
         let mut last_error =
-            Refusal(StatusCode::SERVICE_UNAVAILABLE, "the service has no replica ready".into());
+            RoutingError(StatusCode::SERVICE_UNAVAILABLE, "the service has no replica ready".into());
         loop {
             let Some(replica) = search.next(&target.pool).await else { return Err(last_error) };
             let may_repeat = head.method.is_idempotent() && !upload.started();
@@ -163,7 +163,7 @@ impl Proxy {
                         && !upload.started()
                         && options.retries_on_status(answer.status().as_u16()) =>
                 {
-                    last_error = Refusal(answer.status(), "every replica answered with an error".into());
+                    last_error = RoutingError(answer.status(), "every replica answered with an error".into());
                 }
                 Ok((answer, connection)) => {
                     let guard = ResponseGuard { _replica: replica, _permit: permit, _connection: connection };
@@ -196,14 +196,14 @@ impl Proxy {
     }
 
     /// The answer to a request that exceeds a limit; the tenant is told too.
-    fn over_limit(&self, host: &str, target: &Target, limit: HttpLimit) -> Refusal {
+    fn over_limit(&self, host: &str, target: &Target, limit: HttpLimit) -> RoutingError {
         // Nobody may be listening.
         drop(self.table.limit_hits.send(LimitHit { lease: target.lease, host: host.to_owned(), limit }));
         let status = match limit {
             HttpLimit::BodySize(_) => StatusCode::PAYLOAD_TOO_LARGE,
             HttpLimit::ReadTimeout(_) => StatusCode::GATEWAY_TIMEOUT,
         };
-        Refusal(status, limit.to_string().into())
+        RoutingError(status, limit.to_string().into())
     }
 
     /// Replaces the headers that concern the client's connection by those for the replica's.
@@ -214,7 +214,7 @@ impl Proxy {
         host: &str,
         upgrade: Option<HeaderValue>,
         is_grpc: bool,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), RoutingError> {
         let forwarded = (!self.trust_forwarded).then_some(&peer.forwarded);
         headers::prepare_for_replica(head, forwarded, upgrade);
         if is_grpc {
@@ -237,10 +237,10 @@ impl Proxy {
     ) -> Response<ResponseBody> {
         if answer.status() == StatusCode::SWITCHING_PROTOCOLS {
             let Some(client_side) = client_side else {
-                let mut refusal =
+                let mut error =
                     Response::new(ResponseBody::text("the service changed protocols unasked\n".to_owned()));
-                *refusal.status_mut() = StatusCode::BAD_GATEWAY;
-                return refusal;
+                *error.status_mut() = StatusCode::BAD_GATEWAY;
+                return error;
             };
             let replica_side = hyper::upgrade::on(&mut answer);
             let idle = self.limits.idle_timeout;

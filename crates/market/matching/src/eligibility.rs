@@ -9,7 +9,7 @@ use iono_bindings::{OrderWords, ProfileWord};
 use iono_primitives::attributes::{ORDINAL, VERIFIED_SHIFT};
 use iono_primitives::{Attributes, Region};
 
-pub use reason::{Ineligible, MachineKind, Standing};
+pub use reason::{BlockingStatus, Ineligible, MachineKind};
 
 /// Why the order book would reject a bid of this provider; `None` if it would accept it. `provider_list` is the
 /// allow or deny list of the order.
@@ -34,29 +34,29 @@ pub fn why_not_any(order: &OrderWords, provider_list: &[u32], profile: &ProfileW
     let light = why_not(order, provider_list, profile, MachineKind::LightNode)?;
     Some(match own {
         // If the order does not accept own machines, or there are none, the reason for light nodes helps more.
-        Ineligible::Mode(_) | Ineligible::Standing(Standing::NoMachines) => light,
+        Ineligible::Mode(_) | Ineligible::Standing(BlockingStatus::NoMachines) => light,
         own => own,
     })
 }
 
 /// Why a provider may not bid at present with this kind of machine; `None` if it may.
 #[must_use]
-pub fn standing(profile: &ProfileWord, machine: MachineKind) -> Option<Standing> {
+pub fn standing(profile: &ProfileWord, machine: MachineKind) -> Option<BlockingStatus> {
     let has = |bit| profile.flags & bit != 0;
     let (kind, lacking) = match machine {
-        MachineKind::Own => (profile_flags::PROVIDER, Standing::NoMachines),
-        MachineKind::LightNode => (profile_flags::FIZZ, Standing::NoGateway),
+        MachineKind::Own => (profile_flags::PROVIDER, BlockingStatus::NoMachines),
+        MachineKind::LightNode => (profile_flags::FIZZ, BlockingStatus::NoGateway),
     };
     if !has(profile_flags::ACTIVE) {
-        Some(Standing::Inactive)
+        Some(BlockingStatus::Inactive)
     } else if !has(profile_flags::STAKED) {
-        Some(Standing::Understaked)
+        Some(BlockingStatus::Understaked)
     } else if has(profile_flags::BARRED) {
-        Some(Standing::Barred)
+        Some(BlockingStatus::Barred)
     } else if has(profile_flags::SUSPENDED) {
-        Some(Standing::Suspended)
+        Some(BlockingStatus::Suspended)
     } else if has(profile_flags::DRAINING) {
-        Some(Standing::Draining)
+        Some(BlockingStatus::Draining)
     } else {
         (!has(kind)).then_some(lacking)
     }
@@ -248,20 +248,20 @@ mod tests {
         use profile_flags::{ACTIVE, BARRED, DRAINING, FIZZ, PROVIDER, STAKED, SUSPENDED};
         let by = |flags, machine| standing(&ProfileWord { flags, ..profile() }, machine);
         let of = |flags| by(flags, MachineKind::Own);
-        assert_eq!(of(STAKED), Some(Standing::Inactive));
-        assert_eq!(of(ACTIVE), Some(Standing::Understaked));
-        assert_eq!(of(ACTIVE | STAKED | BARRED | DRAINING | PROVIDER), Some(Standing::Barred));
-        assert_eq!(of(ACTIVE | STAKED | SUSPENDED | DRAINING | PROVIDER), Some(Standing::Suspended));
-        assert_eq!(of(ACTIVE | STAKED | DRAINING | PROVIDER), Some(Standing::Draining));
-        assert_eq!(of(ACTIVE | STAKED), Some(Standing::NoMachines));
+        assert_eq!(of(STAKED), Some(BlockingStatus::Inactive));
+        assert_eq!(of(ACTIVE), Some(BlockingStatus::Understaked));
+        assert_eq!(of(ACTIVE | STAKED | BARRED | DRAINING | PROVIDER), Some(BlockingStatus::Barred));
+        assert_eq!(of(ACTIVE | STAKED | SUSPENDED | DRAINING | PROVIDER), Some(BlockingStatus::Suspended));
+        assert_eq!(of(ACTIVE | STAKED | DRAINING | PROVIDER), Some(BlockingStatus::Draining));
+        assert_eq!(of(ACTIVE | STAKED), Some(BlockingStatus::NoMachines));
         assert_eq!(of(ACTIVE | STAKED | PROVIDER), None);
-        assert_eq!(by(ACTIVE | STAKED | PROVIDER, MachineKind::LightNode), Some(Standing::NoGateway));
+        assert_eq!(by(ACTIVE | STAKED | PROVIDER, MachineKind::LightNode), Some(BlockingStatus::NoGateway));
         assert_eq!(by(ACTIVE | STAKED | FIZZ, MachineKind::LightNode), None);
         let barred = ProfileWord { flags: ACTIVE | STAKED | BARRED | PROVIDER, ..profile() };
         let impossible = OrderWords { token: 2, ..order() };
         assert_eq!(
             why_not(&impossible, &[], &barred, MachineKind::Own),
-            Some(Ineligible::Standing(Standing::Barred))
+            Some(Ineligible::Standing(BlockingStatus::Barred))
         );
     }
 

@@ -8,9 +8,9 @@
 // The futures of its handlers nest deeper than the compiler follows by default.
 #![recursion_limit = "256"]
 
+mod handler_error;
 mod job_files;
 mod listener;
 pub mod page;
-mod refusal;
 pub mod rest;
 mod schemas;

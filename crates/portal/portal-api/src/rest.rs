@@ -20,8 +20,8 @@ use iono_portal::Sessions;
 
 use self::bearer::BearerToken;
 use self::repeats::Repeats;
+use crate::handler_error::HandlerError;
 use crate::listener::LocalListener;
-use crate::refusal::Refusal;
 
 /// Where the bearer token of a [`RestServer`] is.
 pub enum TokenPlace {
@@ -94,7 +94,7 @@ fn router(operations: &Arc<Operations>, repeats: &Arc<Repeats>, bearer: BearerTo
     let api = routes::all();
     let description = ([(header::CONTENT_TYPE, "application/json")], api.description().to_string());
     let refuse = |status, kind, why: &str| {
-        Refusal::new(status, Error::new(kind, why).hint("/v1/openapi.json has all"))
+        HandlerError::new(status, Error::new(kind, why).hint("/v1/openapi.json has all"))
     };
     api.into_router(operations, repeats)
         .route_layer(middleware::from_fn_with_state(bearer, bearer::authorise))

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use iono_puzzle::{Answer, Commitment, Done, Puzzle, Samples, Size, verify_samples};
+use iono_puzzle::{Commitment, Done, Puzzle, PuzzleResponse, Samples, Size, verify_samples};
 use rand::distr::weighted::WeightedIndex;
 use rand::prelude::Distribution as _;
 use serde::{Deserialize, Serialize};
@@ -27,17 +27,19 @@ pub struct Claim {
 pub struct RoundAnswer {
     /// A [`Claim`] of each, as JSON.
     pub claims: String,
-    /// The [`Answer`] of each, as JSON.
+    /// The [`PuzzleResponse`] of each, as JSON.
     pub proofs: Vec<String>,
 }
 
 impl RoundAnswer {
     /// The claims and proofs of these answers.
     #[must_use]
-    pub fn new(answers: &[Answer]) -> Self {
+    pub fn new(answers: &[PuzzleResponse]) -> Self {
         let proofs: Vec<String> = answers.iter().map(to_json).collect();
-        let claim =
-            |(answer, proof): (&Answer, &String)| Claim { done: answer.claimed(), proof: digest(proof) };
+        let claim = |(answer, proof): (&PuzzleResponse, &String)| Claim {
+            done: answer.claimed(),
+            proof: digest(proof),
+        };
         Self { claims: to_json(&answers.iter().zip(&proofs).map(claim).collect::<Vec<_>>()), proofs }
     }
 }
@@ -47,7 +49,7 @@ impl Claim {
     /// processor core, without it a fifth.
     #[must_use]
     pub fn is_proven(&self, puzzle: &Puzzle, nonce: [u8; 32], proof: &str, with_disk: bool) -> bool {
-        let Ok(answer) = serde_json::from_str::<Answer>(proof) else { return false };
+        let Ok(answer) = serde_json::from_str::<PuzzleResponse>(proof) else { return false };
         let is_claimed = digest(proof) == self.proof && answer.claimed() == self.done;
         is_claimed
             && is_right(
@@ -61,7 +63,7 @@ impl Claim {
 
 /// Whether an answer proves all that it claims, for each of these nonces.
 #[must_use]
-pub fn is_right(puzzle: &Puzzle, nonces: &[[u8; 32]], answer: &Answer, samples: Samples) -> bool {
+pub fn is_right(puzzle: &Puzzle, nonces: &[[u8; 32]], answer: &PuzzleResponse, samples: Samples) -> bool {
     let is_proven = |nonce: &[u8; 32]| {
         verify_samples(puzzle, &Commitment { write_speed: 0 }, *nonce, answer, samples)
             .is_ok_and(|found| found.done() == answer.claimed())

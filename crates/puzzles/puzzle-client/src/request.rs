@@ -3,7 +3,9 @@
 use std::net::IpAddr;
 use std::time::Duration;
 
-use iono_puzzle::{Answer, Commitment, Puzzle, PuzzleError, RUNNER_PORT, Round, RunnerReply, RunnerRequest};
+use iono_puzzle::{
+    Commitment, Puzzle, PuzzleError, PuzzleResponse, RUNNER_PORT, Round, RunnerReply, RunnerRequest,
+};
 use tokio::io::{
     AsyncBufRead, AsyncBufReadExt as _, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _, BufReader,
 };
@@ -70,7 +72,7 @@ pub async fn solve(
 pub async fn answer(
     runner: &mut (impl AsyncBufRead + AsyncWrite + Unpin),
     nonce: [u8; 32],
-) -> Result<Answer, RunnerError> {
+) -> Result<PuzzleResponse, RunnerError> {
     ask_for_answer(runner, &RunnerRequest::Answer { answer: nonce }).await
 }
 
@@ -81,14 +83,14 @@ pub async fn answer(
 pub async fn answer_round(
     runner: &mut (impl AsyncBufRead + AsyncWrite + Unpin),
     round: Round,
-) -> Result<Answer, RunnerError> {
+) -> Result<PuzzleResponse, RunnerError> {
     ask_for_answer(runner, &RunnerRequest::Round { round }).await
 }
 
 async fn ask_for_answer(
     runner: &mut (impl AsyncBufRead + AsyncWrite + Unpin),
     request: &RunnerRequest,
-) -> Result<Answer, RunnerError> {
+) -> Result<PuzzleResponse, RunnerError> {
     match ask(runner, request, ANSWER_TIMEOUT).await? {
         RunnerReply::Answer(answer) => Ok(*answer),
         _ => Err(RunnerError::Malformed("no answer".to_owned())),

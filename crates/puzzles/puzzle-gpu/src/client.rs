@@ -9,7 +9,7 @@ use tokio::io::{AsyncBufRead, AsyncBufReadExt as _, AsyncReadExt as _, AsyncWrit
 
 use crate::protocol::{Reply, Request};
 use crate::{
-    CardInfo, Commitment, Digest, Opening, Phase, Puzzle, Refusal, Speed, TimedWork, VERSION, verify,
+    CardInfo, Commitment, Digest, Opening, OpeningError, Phase, Puzzle, Speed, TimedWork, VERSION, verify,
 };
 
 /// A time limit that is enough for compiling the kernels and filling the memory of any card.
@@ -34,7 +34,7 @@ pub enum RunnerError {
     Malformed(String),
     /// The proofs are wrong.
     #[error("the card computes wrongly: {0}; test its memory, and run it at its normal clock rate")]
-    Wrong(#[from] Refusal),
+    Wrong(#[from] OpeningError),
 }
 
 /// A card whose memory is filled. After an error or a cancelled request it cannot be used any more.

@@ -25,4 +25,4 @@ pub use protocol::{CardInfo, RUNNER_PORT};
 #[cfg(feature = "prove")]
 pub use prove::{ProveError, Prover, serve};
 pub use puzzle::{Commitment, OpenedRow, Opening, PHASE_TIME, Phase, Puzzle, TimedWork, VERSION};
-pub use verify::{Refusal, Speed, verify};
+pub use verify::{OpeningError, Speed, verify};

@@ -25,7 +25,7 @@ pub struct Speed {
 
 /// Why an opening proves nothing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub enum Refusal {
+pub enum OpeningError {
     /// A commitment or the opening has another form than the puzzle asks for.
     #[error("the number of {0} is not what the puzzle asks for")]
     WrongLength(&'static str),
@@ -65,24 +65,24 @@ impl fmt::Display for Speed {
 /// by their share.
 ///
 /// # Errors
-/// [`Refusal`] when the opening proves nothing.
+/// [`OpeningError`] when the opening proves nothing.
 pub fn verify(
     puzzle: &Puzzle,
     products: &TimedWork,
     walks: &TimedWork,
     nonce: [u8; 32],
     opening: &Opening,
-) -> Result<Speed, Refusal> {
+) -> Result<Speed, OpeningError> {
     if !products.commitment.is_possible(Phase::Products) || opening.rows.len() != SAMPLES {
-        return Err(Refusal::WrongLength("rows"));
+        return Err(OpeningError::WrongLength("rows"));
     }
     if !walks.commitment.is_possible(Phase::Walks) || opening.walks.len() != SAMPLES {
-        return Err(Refusal::WrongLength("walks"));
+        return Err(OpeningError::WrongLength("walks"));
     }
     let wrong_rows = products::count_wrong(puzzle, products, &nonce, &opening.rows);
     let wrong_walks = memory::count_wrong(puzzle, walks, &nonce, &opening.walks);
     if wrong_rows + wrong_walks >= WRONG_PROOFS {
-        return Err(Refusal::WrongProofs { rows: wrong_rows, walks: wrong_walks });
+        return Err(OpeningError::WrongProofs { rows: wrong_rows, walks: wrong_walks });
     }
     Ok(Speed {
         products: per_second(products, FACTORS * COLUMNS, wrong_rows),

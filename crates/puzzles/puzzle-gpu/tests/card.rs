@@ -6,7 +6,9 @@ use std::assert_matches;
 use std::time::Duration;
 
 use iono_puzzle_gpu::client::{CardTask, RemoteCard, RunnerError};
-use iono_puzzle_gpu::{Opening, Phase, ProveError, Prover, Puzzle, Refusal, Speed, TimedWork, serve, verify};
+use iono_puzzle_gpu::{
+    Opening, OpeningError, Phase, ProveError, Prover, Puzzle, Speed, TimedWork, serve, verify,
+};
 
 const SEED: [u8; 32] = [1; 32];
 const CARD_MIB: u64 = 10;
@@ -32,7 +34,7 @@ impl Proof {
         Self { puzzle, products, walks, nonce: [4; 32], opening: prover.open([4; 32]).unwrap() }
     }
 
-    fn verify_after(&self, change: impl FnOnce(&mut Self)) -> Result<Speed, Refusal> {
+    fn verify_after(&self, change: impl FnOnce(&mut Self)) -> Result<Speed, OpeningError> {
         let mut proof = self.clone();
         change(&mut proof);
         verify(&proof.puzzle, &proof.products, &proof.walks, proof.nonce, &proof.opening)
@@ -57,14 +59,14 @@ fn speed_is_proven_work_by_the_verifiers_time() {
         two_wrong(proof);
         proof.opening.rows[0].siblings[2].0[9] ^= 4;
     };
-    assert_eq!(proof.verify_after(three_wrong), Err(Refusal::WrongProofs { rows: 2, walks: 1 }));
+    assert_eq!(proof.verify_after(three_wrong), Err(OpeningError::WrongProofs { rows: 2, walks: 1 }));
 }
 
 #[test]
 fn a_proof_is_for_one_card_its_memory_its_nonces_and_the_work_that_was_done() {
     let proof = Proof::of(Puzzle::of_card(SEED, 0, CARD_MIB), Duration::ZERO);
     let wrong = |change: fn(&mut Proof)| match proof.verify_after(change) {
-        Err(Refusal::WrongProofs { rows, walks }) => (rows, walks),
+        Err(OpeningError::WrongProofs { rows, walks }) => (rows, walks),
         other => panic!("{other:?}"),
     };
     assert_eq!(wrong(|proof| proof.puzzle = Puzzle::of_card(SEED, 1, CARD_MIB)), (32, 32), "another card");
@@ -97,7 +99,7 @@ fn a_proof_is_for_one_card_its_memory_its_nonces_and_the_work_that_was_done() {
         |proof| proof.opening.rows.truncate(31),
         |proof| proof.opening.walks.clear(),
     ] {
-        assert_matches!(proof.verify_after(change), Err(Refusal::WrongLength(_)));
+        assert_matches!(proof.verify_after(change), Err(OpeningError::WrongLength(_)));
     }
     let long = |proof: &mut Proof| proof.opening.walks.iter_mut().for_each(|walk| *walk = vec![walk[0]; 70]);
     assert_eq!(wrong(long), (0, 32));

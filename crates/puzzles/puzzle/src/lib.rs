@@ -2,7 +2,7 @@
 //!
 //! A provider solves a [`Puzzle`] of the challenged size and publishes the [`Commitment`]. Then the members of the
 //! challenge ask, each with a nonce. The machine works for [`WORK_TIME`] on what depends on all nonces, and the
-//! [`Answer`] proves how much it did: tasks on all asked cores, a walk through the asked memory, reads from the disk.
+//! [`PuzzleResponse`] proves how much it did: tasks on all asked cores, a walk through the asked memory, reads from the disk.
 //! A machine that lacks a part does less. Each member verifies the answer and looks at the time that it took.
 //!
 //! Puzzles of [`ROUNDS_VERSION`] are asked about in a [`Round`], so that several machines can prove one task together.
@@ -12,7 +12,6 @@
 // The code that builds a proof lies beside the code that verifies it, and only the solver calls it.
 #![cfg_attr(not(feature = "solve"), allow(dead_code))]
 
-mod answer;
 mod chain;
 mod chunk;
 mod compute;
@@ -24,6 +23,7 @@ mod hexadecimal;
 mod memory;
 mod proof;
 mod protocol;
+mod puzzle_response;
 pub mod resource;
 mod round;
 mod size;
@@ -36,11 +36,11 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-pub use answer::{Answer, Commitment};
 pub use error::PuzzleError;
 pub use extent::EXTENT_MIB;
 pub use proof::Samples;
 pub use protocol::{RUNNER_PORT, RunnerReply, RunnerRequest};
+pub use puzzle_response::{Commitment, PuzzleResponse};
 pub use round::{Done, MIN_SPEED, Pace, REFERENCE_SPEED, Round};
 pub use size::Size;
 #[cfg(feature = "solve")]

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::{Answer, Commitment, Puzzle, Round, hexadecimal};
+use crate::{Commitment, Puzzle, PuzzleResponse, Round, hexadecimal};
 
 /// TCP port of `slark-runner`.
 pub const RUNNER_PORT: u16 = 7_400;
@@ -38,7 +38,7 @@ pub enum RunnerReply {
     /// The puzzle is solved.
     Commitment(Commitment),
     /// The answer to a nonce.
-    Answer(Box<Answer>),
+    Answer(Box<PuzzleResponse>),
     /// What went wrong, and what to do.
     Error(String),
 }

@@ -8,13 +8,13 @@ use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 
-use crate::answer::{Answer, Commitment, salt};
 use crate::chain::{Chain, Work};
 use crate::compute::Compute;
 use crate::disk::{Disk, Reads};
 use crate::hash::{Hash, hash};
 use crate::memory::{Memory, Walk};
 use crate::proof::Proof;
+use crate::puzzle_response::{Commitment, PuzzleResponse, salt};
 use crate::round::SHORT_WALK;
 use crate::{GATHER_TIME, Puzzle, PuzzleError, Round, WORK_TIME};
 
@@ -48,7 +48,7 @@ pub struct Solver {
 #[derive(Debug, Default)]
 struct Group {
     askers: Vec<Hash>,
-    answer: Arc<OnceLock<Answer>>,
+    answer: Arc<OnceLock<PuzzleResponse>>,
 }
 
 impl Solver {
@@ -97,7 +97,7 @@ impl Solver {
     /// Works for [`WORK_TIME`] and proves it. Call it from a thread for each nonce: those who ask together wait
     /// together.
     #[must_use]
-    pub fn answer(&self, nonce: [u8; 32]) -> Answer {
+    pub fn answer(&self, nonce: [u8; 32]) -> PuzzleResponse {
         let (answer, is_first) = {
             let mut gathering = self.gathering.lock();
             let is_first = gathering.is_none();
@@ -116,7 +116,7 @@ impl Solver {
 
     /// Works for the round's time and proves it.
     #[must_use]
-    pub fn answer_round(&self, round: &Round) -> Answer {
+    pub fn answer_round(&self, round: &Round) -> PuzzleResponse {
         let askers = round.nonces.iter().map(|nonce| hash(&[nonce])).collect();
         let _working = self.working.lock();
         let size = self.puzzle.size;
@@ -128,7 +128,7 @@ impl Solver {
     }
 
     /// Each kind of work ends after the time, or after its number of steps.
-    fn work(&self, askers: Vec<Hash>, time: Duration, [tasks, steps, blocks]: [u64; 3]) -> Answer {
+    fn work(&self, askers: Vec<Hash>, time: Duration, [tasks, steps, blocks]: [u64; 3]) -> PuzzleResponse {
         let salt = salt(&self.puzzle, &askers);
         let size = self.puzzle.size;
         let (begin, walk_is_behind) = (Instant::now(), AtomicBool::new(false));
@@ -157,7 +157,7 @@ impl Solver {
             [cores, memory, disk].map(|threads| threads.into_iter().map(finish).collect::<Vec<_>>())
         });
         let busy: Duration = cores.iter().chain(&memory).chain(&disk).map(|chain| chain.busy).sum();
-        Answer {
+        PuzzleResponse {
             busy_ms: busy.as_millis() as u32,
             cores: Proof::new(&mut Compute::default(), &salt, &cores),
             memory: Proof::new(&mut Walk::new(&self.memory), &salt, &memory),

@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::answer::{Answer, Commitment, salt};
 use crate::compute::Compute;
 use crate::disk::{Disk, Reads};
 use crate::hash::{below, hash, numbers};
 use crate::memory::{Memory, Walk};
 use crate::proof::Samples;
+use crate::puzzle_response::{Commitment, PuzzleResponse, salt};
 use crate::{Done, GATHER_TIME, Puzzle, PuzzleError, Size, WORK_TIME, resource};
 
 /// How often to ask until an answer proves everything. A machine that was busy with something else for a moment does
@@ -68,7 +68,7 @@ pub fn verify(
     puzzle: &Puzzle,
     commitment: &Commitment,
     nonce: [u8; 32],
-    answer: &Answer,
+    answer: &PuzzleResponse,
 ) -> Result<Findings, PuzzleError> {
     verify_samples(puzzle, commitment, nonce, answer, Samples::Some)
 }
@@ -81,7 +81,7 @@ pub fn verify_samples(
     puzzle: &Puzzle,
     commitment: &Commitment,
     nonce: [u8; 32],
-    answer: &Answer,
+    answer: &PuzzleResponse,
     samples: Samples,
 ) -> Result<Findings, PuzzleError> {
     puzzle.check()?;

@@ -8,8 +8,8 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use iono_puzzle::{
-    Answer, Commitment, Findings, MIN_SPEED, Pace, Puzzle, PuzzleError, ROUNDS_VERSION, Round, Size, Solver,
-    VERSION, missing, resource, verify,
+    Commitment, Findings, MIN_SPEED, Pace, Puzzle, PuzzleError, PuzzleResponse, ROUNDS_VERSION, Round, Size,
+    Solver, VERSION, missing, resource, verify,
 };
 use proptest::prelude::*;
 use proptest::sample::Index;
@@ -21,7 +21,7 @@ const PUZZLE: Puzzle = Puzzle {
     size: Size { cores_tenths: 15, memory_mib: 16, disk_mib: 2, gpus: 0 },
 };
 
-static ANSWERED: LazyLock<(Commitment, Answer)> = LazyLock::new(|| {
+static ANSWERED: LazyLock<(Commitment, PuzzleResponse)> = LazyLock::new(|| {
     let solver = solve(&PUZZLE, Duration::from_secs(100)).unwrap();
     (solver.commitment().clone(), solver.answer(NONCE))
 });
@@ -30,7 +30,7 @@ fn solve(puzzle: &Puzzle, deadline: Duration) -> Result<Solver, PuzzleError> {
     Solver::solve(puzzle, &std::env::temp_dir(), deadline)
 }
 
-fn findings(answer: &Answer) -> Result<Findings, PuzzleError> {
+fn findings(answer: &PuzzleResponse) -> Result<Findings, PuzzleError> {
     verify(&PUZZLE, &ANSWERED.0, NONCE, answer)
 }
 
@@ -52,7 +52,7 @@ fn an_answer_is_short_and_survives_json() {
     let (commitment, answer) = &*ANSWERED;
     let json = serde_json::to_string(answer).unwrap();
     assert!(json.len() < 200_000, "{} bytes", json.len());
-    assert_eq!(&serde_json::from_str::<Answer>(&json).unwrap(), answer);
+    assert_eq!(&serde_json::from_str::<PuzzleResponse>(&json).unwrap(), answer);
     let json = serde_json::to_string(commitment).unwrap();
     assert_eq!(&serde_json::from_str::<Commitment>(&json).unwrap(), commitment);
 }
@@ -110,7 +110,7 @@ proptest! {
         let digits: Vec<_> = json.match_indices(|letter: char| letter.is_ascii_digit()).collect();
         let at = digits[at.index(digits.len())].0;
         json.replace_range(at..=at, &digit);
-        let changed = serde_json::from_str::<Answer>(&json).ok().filter(|answer| *answer != ANSWERED.1);
+        let changed = serde_json::from_str::<PuzzleResponse>(&json).ok().filter(|answer| *answer != ANSWERED.1);
         if let Some(found) = changed.and_then(|answer| findings(&answer).ok()) {
             let proofs = |found: &Findings| [found.tasks, found.steps, found.blocks];
             let pairs = proofs(&found).into_iter().zip(proofs(&FOUND));

@@ -36,7 +36,7 @@ use iono_service_rules::{
 };
 use iono_time::unix_now;
 
-use self::claim::{Claim, Standing};
+use self::claim::{Claim, ClaimStatus};
 use self::connection::Connection;
 use self::data::Data;
 use self::data_steps::DataOutcome;
@@ -268,7 +268,7 @@ impl Controller {
             return self.decision.as_ref().map(|decision| decision.draining.clone()).unwrap_or_default();
         }
         // Only the controller that moves the data knows which replica has it.
-        let open = self.data.open_replica().filter(|_| self.claim.standing() != Standing::Other);
+        let open = self.data.open_replica().filter(|_| self.claim.standing() != ClaimStatus::Other);
         let open = open.filter(|id| !self.decision.iter().any(|decision| decision.held.contains(id)));
         self.replicas.iter().map(|(id, _)| id).filter(|id| Some(*id) != open).collect()
     }
@@ -276,7 +276,7 @@ impl Controller {
     /// Whether it holds the claim and the key, as of the latest read.
     fn is_in_charge(&self) -> bool {
         let key = self.view.as_ref().map(|view| view.key_state(self.secret.address()));
-        self.claim.standing() == Standing::Ours && matches!(key, Some(rules::KeyState::Valid { .. }))
+        self.claim.standing() == ClaimStatus::Ours && matches!(key, Some(rules::KeyState::Valid { .. }))
     }
 
     fn is_view_current(&self) -> bool {
@@ -331,11 +331,11 @@ impl Controller {
     fn chain_view(&self, view: &View) -> Option<ChainView> {
         let key = view.key_state(self.secret.address());
         let claim = match self.claim.standing() {
-            Standing::Unclaimed if view.can_send(self.secret.address()) => return None,
+            ClaimStatus::Unclaimed if view.can_send(self.secret.address()) => return None,
             // A controller that cannot send does nothing either way, and the rules then tell why.
-            Standing::Ours | Standing::Unclaimed => rules::Claim::Ours,
-            Standing::Other => rules::Claim::Other,
-            Standing::Ended => rules::Claim::Ended,
+            ClaimStatus::Ours | ClaimStatus::Unclaimed => rules::Claim::Ours,
+            ClaimStatus::Other => rules::Claim::Other,
+            ClaimStatus::Ended => rules::Claim::Ended,
         };
 
         let reserve = self.description.terms.reserve;

@@ -10,9 +10,9 @@ use hyper::body::{Body as _, Incoming};
 use iono_proxy::body::{BodyError, root_cause};
 use iono_time::Periodic;
 
+use crate::delivery_error::DeliveryError;
 use crate::member::Member;
 use crate::pool::{Connection, WorkerId};
-use crate::refusal::Refusal;
 use crate::upload::{OutgoingBody, Upload};
 
 /// An answer of a known length up to this is read in full before the visitor gets any of it. So its request can still be
@@ -59,14 +59,14 @@ pub(crate) enum Failure {
     /// The connection broke, and the replica may have the request.
     Broken(String),
     /// The visitor's own body was at fault.
-    Visitor(Refusal),
+    Visitor(DeliveryError),
 }
 
 impl From<hyper::Error> for Failure {
     fn from(error: hyper::Error) -> Self {
         match error.source().and_then(|source| source.downcast_ref::<BodyError>()) {
-            Some(BodyError::TooLarge) => Self::Visitor(Refusal::BodyTooLarge),
-            Some(_) => Self::Visitor(Refusal::BadRequest),
+            Some(BodyError::TooLarge) => Self::Visitor(DeliveryError::BodyTooLarge),
+            Some(_) => Self::Visitor(DeliveryError::BadRequest),
             None => Self::Broken(format!("it broke the connection: {}", root_cause(&error))),
         }
     }

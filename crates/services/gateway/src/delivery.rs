@@ -13,11 +13,11 @@ use tokio::time::{Instant, sleep_until};
 
 use crate::attempt::{AnswerBody, Failure, Outgoing, attempt};
 use crate::choice::Tolerance;
+use crate::delivery_error::DeliveryError;
 use crate::evidence::Comparison;
 use crate::health::is_failure;
 use crate::load::Visit;
 use crate::member::LongRequest;
-use crate::refusal::Refusal;
 use crate::replica::ReplicaId;
 use crate::response_times::Route;
 use crate::retry::may_send_again;
@@ -36,7 +36,7 @@ const NO_ANSWER: &str = "it leaves requests without an answer";
 type AttemptResult = Result<Response<AnswerBody>, Failure>;
 
 /// A replica's response, and the request's place at that replica.
-pub(crate) struct Answer {
+pub(crate) struct ReplicaResponse {
     pub(crate) response: Response<AnswerBody>,
     pub(crate) slot: Slot,
 }
@@ -70,7 +70,7 @@ pub(crate) struct Delivery<'a> {
     /// How often a replica has had it and failed.
     failures: usize,
     /// The visitor gets the service's own error if no replica does better.
-    error_answer: Option<Box<Answer>>,
+    error_answer: Option<Box<ReplicaResponse>>,
     pauses: Option<Retries>,
 }
 
@@ -94,7 +94,7 @@ impl<'a> Delivery<'a> {
         }
     }
 
-    pub(crate) async fn run(&mut self, first: Slot) -> Result<Answer, Refusal> {
+    pub(crate) async fn run(&mut self, first: Slot) -> Result<ReplicaResponse, DeliveryError> {
         let started = self.start(first);
         let mut next_check = pin!(sleep_until(started + CHECK_INTERVAL));
         loop {
@@ -134,7 +134,11 @@ impl<'a> Delivery<'a> {
     }
 
     /// Records how an attempt has ended. Returns its answer if that has served the request.
-    fn conclude(&mut self, ended: Running<'_>, result: AttemptResult) -> Result<Option<Answer>, Refusal> {
+    fn conclude(
+        &mut self,
+        ended: Running<'_>,
+        result: AttemptResult,
+    ) -> Result<Option<ReplicaResponse>, DeliveryError> {
         match result {
             Ok(response) if !is_failure(response.status()) => {
                 // Refusals are quick on any route, and say nothing about the time of its work.
@@ -143,25 +147,25 @@ impl<'a> Delivery<'a> {
                     self.rotation.response_times.lock().record(route, ended.started.elapsed());
                 }
                 self.record_success(&ended.slot);
-                return Ok(Some(Answer { response, slot: ended.slot }));
+                return Ok(Some(ReplicaResponse { response, slot: ended.slot }));
             }
             Ok(response) => {
                 self.failures += 1;
                 self.record_failure(&ended.slot, &format!("it answers with {}", response.status()));
-                self.error_answer = Some(Box::new(Answer { response, slot: ended.slot }));
+                self.error_answer = Some(Box::new(ReplicaResponse { response, slot: ended.slot }));
             }
             Err(Failure::Broken(reason)) => {
                 self.failures += 1;
                 self.record_failure(&ended.slot, &reason);
             }
             Err(Failure::NotSent(reason)) => self.record_failure(&ended.slot, &reason),
-            Err(Failure::Visitor(refusal)) => return Err(refusal),
+            Err(Failure::Visitor(error)) => return Err(error),
         }
         Ok(None)
     }
 
     /// The replica for the next attempt after a failure, or `None` if there is to be none.
-    async fn next_slot(&mut self) -> Result<Option<Slot>, Refusal> {
+    async fn next_slot(&mut self) -> Result<Option<Slot>, DeliveryError> {
         if !may_send_again(self.request.is_repeatable, self.failures) {
             return Ok(None);
         }
@@ -171,7 +175,7 @@ impl<'a> Delivery<'a> {
             return Ok(untried);
         }
         if Instant::now() >= self.limits.deadline {
-            return Err(Refusal::NoReplica);
+            return Err(DeliveryError::NoReplica);
         }
         // No replica could be reached. One may come back, or be replaced.
         self.failed_at.clear();
@@ -180,10 +184,10 @@ impl<'a> Delivery<'a> {
     }
 
     /// Ends a request that has waited too long, or sends it elsewhere if its replicas have failed.
-    fn check_running(&mut self) -> Result<(), Refusal> {
+    fn check_running(&mut self) -> Result<(), DeliveryError> {
         let shortest_wait = self.running.iter().map(|running| running.started.elapsed()).min();
         if shortest_wait.unwrap_or_default().min(self.request.upload.idle_time()) >= self.limits.silence {
-            return Err(Refusal::ReplicaTimeout);
+            return Err(DeliveryError::ReplicaTimeout);
         }
         self.update_long_requests();
         let have_all_failed = self.running.iter().all(|running| running.slot.member.has_failed());
@@ -197,7 +201,7 @@ impl<'a> Delivery<'a> {
         let now = Instant::now();
         match self.rotation.pick(&tried, Tolerance::default(), now) {
             Some(slot) => self.start_again(slot),
-            None if now >= self.limits.deadline => return Err(Refusal::NoReplica),
+            None if now >= self.limits.deadline => return Err(DeliveryError::NoReplica),
             None => {}
         }
         Ok(())
@@ -234,13 +238,13 @@ impl<'a> Delivery<'a> {
         }
     }
 
-    fn give_up(&mut self) -> Result<Answer, Refusal> {
+    fn give_up(&mut self) -> Result<ReplicaResponse, DeliveryError> {
         if self.failures > 1 {
             for id in &self.failed_at {
                 self.rotation.record_comparison(*id, Comparison::FailedElsewhere);
             }
         }
-        self.error_answer.take().map(|answer| *answer).ok_or(Refusal::ReplicaFailed)
+        self.error_answer.take().map(|answer| *answer).ok_or(DeliveryError::ReplicaFailed)
     }
 }
 

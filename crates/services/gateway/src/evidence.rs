@@ -32,7 +32,7 @@ pub(crate) enum Comparison {
 
 /// What visitors' requests say about a replica.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Verdict {
+pub(crate) enum TrustStatus {
     Trusted,
     Suspected,
     Condemned,
@@ -60,12 +60,12 @@ pub(crate) struct Evidence {
 }
 
 impl Evidence {
-    pub(crate) fn verdict(&self, now: Instant) -> Verdict {
+    pub(crate) fn verdict(&self, now: Instant) -> TrustStatus {
         match &self.trials {
-            Some(trials) if now >= trials.next => Verdict::DueForTrial,
-            Some(_) => Verdict::Condemned,
-            None if self.failures_in_a_row >= FAILURES_UNTIL_SUSPECTED => Verdict::Suspected,
-            None => Verdict::Trusted,
+            Some(trials) if now >= trials.next => TrustStatus::DueForTrial,
+            Some(_) => TrustStatus::Condemned,
+            None if self.failures_in_a_row >= FAILURES_UNTIL_SUSPECTED => TrustStatus::Suspected,
+            None => TrustStatus::Trusted,
         }
     }
 
@@ -142,16 +142,16 @@ mod tests {
     #[test]
     fn only_fair_comparisons_condemn() {
         let cases = [
-            ("ff", Verdict::Trusted),
-            ("ffsff", Verdict::Trusted),
-            ("ffffffffffffffffffff", Verdict::Suspected),
-            ("fff HHHHHHHH HHHHHHHH", Verdict::Suspected),
-            ("fff SSSSSSSS SSSSSSSS", Verdict::Suspected),
-            ("fff HHHHHHHH SSSSSSSS", Verdict::Condemned),
-            ("fff HHHHHHHH F SSSSSSSS", Verdict::Suspected),
-            ("fff HF HHHHHHHH SSSSSSSS", Verdict::Suspected),
-            ("fff HF HHHHHHHH SSSSSSSS HS", Verdict::Condemned),
-            ("fff HHHHHHHH SSSSSSSS s", Verdict::Trusted),
+            ("ff", TrustStatus::Trusted),
+            ("ffsff", TrustStatus::Trusted),
+            ("ffffffffffffffffffff", TrustStatus::Suspected),
+            ("fff HHHHHHHH HHHHHHHH", TrustStatus::Suspected),
+            ("fff SSSSSSSS SSSSSSSS", TrustStatus::Suspected),
+            ("fff HHHHHHHH SSSSSSSS", TrustStatus::Condemned),
+            ("fff HHHHHHHH F SSSSSSSS", TrustStatus::Suspected),
+            ("fff HF HHHHHHHH SSSSSSSS", TrustStatus::Suspected),
+            ("fff HF HHHHHHHH SSSSSSSS HS", TrustStatus::Condemned),
+            ("fff HHHHHHHH SSSSSSSS s", TrustStatus::Trusted),
         ];
         let now = Instant::now();
         for (events, expected) in cases {
@@ -169,7 +169,7 @@ mod tests {
         let mut trials = Vec::new();
         for second in 0..1_000 {
             let now = start + Duration::from_secs(second);
-            if evidence.verdict(now) == Verdict::DueForTrial {
+            if evidence.verdict(now) == TrustStatus::DueForTrial {
                 evidence.begin_trial(now);
                 trials.push(second);
             }

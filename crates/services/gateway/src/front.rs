@@ -17,11 +17,11 @@ use crate::attempt::Outgoing;
 use crate::choice::Tolerance;
 use crate::config::GatewayConfig;
 use crate::delivery::{Delivery, TimeLimits};
+use crate::delivery_error::DeliveryError;
 use crate::load::LoadMeter;
 use crate::pool::WorkerId;
 use crate::preflight;
 use crate::redirect::Redirect;
-use crate::refusal::Refusal;
 use crate::response::{ResponseBody, pass_on};
 use crate::rotation::Rotation;
 use crate::upload::Upload;
@@ -62,7 +62,7 @@ impl Handler for Front {
             Some(response) => response.map(ResponseBody::from),
             None => match self.forward(request, peer, arrived).await {
                 Ok(response) => response,
-                Err(refusal) => refusal.into_response().map(ResponseBody::from),
+                Err(error) => error.into_response().map(ResponseBody::from),
             },
         };
         let class = usize::from(response.status().as_u16() / 100);
@@ -104,7 +104,7 @@ impl Front {
         mut request: Request<Incoming>,
         peer: &Peer,
         arrived: Instant,
-    ) -> Result<Response<ResponseBody>, Refusal> {
+    ) -> Result<Response<ResponseBody>, DeliveryError> {
         let Shared { config, rotation, load, .. } = &*self.shared;
         self.admit(&mut request)?;
         let protocol =
@@ -117,7 +117,7 @@ impl Front {
             (!config.trust_forwarded).then_some(&peer.forwarded),
             protocol,
         );
-        let uri = headers::replica_uri(&head.uri, None).map_err(|_| Refusal::BadRequest)?;
+        let uri = headers::replica_uri(&head.uri, None).map_err(|_| DeliveryError::BadRequest)?;
 
         // From here on the request counts as load, and can make the controller order a replica.
         let visit = load.begin_visit(arrived);
@@ -141,25 +141,25 @@ impl Front {
         pass_on(answer, visit, upgrade, config.silence_timeout)
     }
 
-    fn admit(&self, request: &mut Request<Incoming>) -> Result<(), Refusal> {
+    fn admit(&self, request: &mut Request<Incoming>) -> Result<(), DeliveryError> {
         if !self.shared.access.read().admit(request.headers_mut()) {
-            return Err(Refusal::InvalidApiKey);
+            return Err(DeliveryError::InvalidApiKey);
         }
         if request.method() == Method::CONNECT {
-            return Err(Refusal::BadRequest);
+            return Err(DeliveryError::BadRequest);
         }
         if request.body().size_hint().lower() > self.shared.config.max_body_bytes {
-            return Err(Refusal::BodyTooLarge);
+            return Err(DeliveryError::BodyTooLarge);
         }
         Ok(())
     }
 }
 
 /// HTTP/2 has the host in the URI, and replicas expect it in a header.
-fn set_host(head: &mut request::Parts) -> Result<(), Refusal> {
+fn set_host(head: &mut request::Parts) -> Result<(), DeliveryError> {
     if !head.headers.contains_key(HOST) {
         let host = head.uri.authority().and_then(|authority| HeaderValue::from_str(authority.as_str()).ok());
-        head.headers.insert(HOST, host.ok_or(Refusal::BadRequest)?);
+        head.headers.insert(HOST, host.ok_or(DeliveryError::BadRequest)?);
     }
     Ok(())
 }

@@ -25,12 +25,12 @@ use crate::error::GatewayError;
 use crate::front::{Front, Shared};
 use crate::gauges;
 use crate::load::{Load, LoadMeter};
+use crate::member_status::ReplicaStatus;
 use crate::pool::WorkerId;
 use crate::probe::Prober;
 use crate::redirect::Redirect;
 use crate::replica::{Replica, ReplicaId};
 use crate::rotation::Rotation;
-use crate::standing::ReplicaStatus;
 
 /// Maximum number of visitors' connections, over HTTP and HTTPS together.
 const MAX_CONNECTIONS: usize = 16_384;

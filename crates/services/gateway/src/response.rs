@@ -13,11 +13,11 @@ use iono_proxy::body::{BodyError, TimedBody};
 use iono_proxy::{copy, headers};
 
 use crate::attempt::AnswerBody;
-use crate::delivery::Answer;
+use crate::delivery::ReplicaResponse;
+use crate::delivery_error::DeliveryError;
 use crate::load::Visit;
 use crate::member::LongRequest;
 use crate::pool::Connection;
-use crate::refusal::Refusal;
 use crate::rotation::Slot;
 
 /// The body of a response to a visitor.
@@ -66,14 +66,14 @@ impl From<Bytes> for ResponseBody {
 
 /// The response for the visitor. `upgrade` is the visitor's side of a request to change the protocol.
 pub(crate) fn pass_on(
-    answer: Answer,
+    answer: ReplicaResponse,
     visit: Visit,
     upgrade: Option<OnUpgrade>,
     silence_timeout: Duration,
-) -> Result<Response<ResponseBody>, Refusal> {
-    let Answer { mut response, slot } = answer;
+) -> Result<Response<ResponseBody>, DeliveryError> {
+    let ReplicaResponse { mut response, slot } = answer;
     if response.status() == StatusCode::SWITCHING_PROTOCOLS {
-        let visitor_side = upgrade.ok_or(Refusal::ReplicaFailed)?;
+        let visitor_side = upgrade.ok_or(DeliveryError::ReplicaFailed)?;
         let copying = copy::upgraded(visitor_side, hyper::upgrade::on(&mut response), silence_timeout);
         tokio::spawn(async move {
             slot.member.removed.run_until_cancelled(copying).await;

@@ -11,20 +11,20 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use crate::choice::{Candidate, Rank, Tolerance, choose};
+use crate::delivery_error::DeliveryError;
 use crate::evidence::Comparison;
 use crate::health::ProbeResult;
 use crate::load::Visit;
 use crate::member::Member;
-use crate::refusal::Refusal;
+use crate::member_status::{MemberStatus, ReplicaStatus};
 use crate::replica::{Replica, ReplicaId};
 use crate::response_times::ResponseTimes;
-use crate::standing::{ReplicaStatus, Standing};
 
 const DEFAULT_BUSY_TIMEOUT: Duration = Duration::from_secs(120);
 
 #[derive(Default)]
 struct Replicas {
-    all: Vec<Standing>,
+    all: Vec<MemberStatus>,
     /// Equally busy replicas take turns.
     turn: usize,
 }
@@ -61,7 +61,7 @@ impl Drop for Slot {
 impl Slot {
     /// Records that the replica has served the request.
     pub(crate) fn record_success(&self) {
-        self.rotation.update(self.member.id(), |standing| standing.evidence.acquit());
+        self.rotation.update(self.member.id(), |status| status.evidence.acquit());
         if let Some(suspect) = self.suspect.filter(|suspect| *suspect != self.member.id()) {
             self.rotation.record_comparison(suspect, Comparison::ServedElsewhere);
         }
@@ -69,7 +69,7 @@ impl Slot {
 
     /// Records that the replica has failed the request.
     pub(crate) fn record_failure(&self, reason: &str) {
-        self.rotation.update(self.member.id(), |standing| standing.evidence.record_failure(reason));
+        self.rotation.update(self.member.id(), |status| status.evidence.record_failure(reason));
         if let Some(suspect) = self.suspect {
             let is_here = suspect == self.member.id();
             let comparison = if is_here { Comparison::FailedHere } else { Comparison::FailedElsewhere };
@@ -104,7 +104,8 @@ impl Rotation {
     /// Replaces the replicas, and returns the new ones. Those that are left out lose their connections.
     pub(crate) fn set_replicas(&self, wanted: Vec<Replica>) -> Vec<Arc<Member>> {
         let mut replicas = self.replicas.lock();
-        let is_left_out = |known: &mut Standing| wanted.iter().all(|replica| replica.id != known.member.id());
+        let is_left_out =
+            |known: &mut MemberStatus| wanted.iter().all(|replica| replica.id != known.member.id());
         for left_out in replicas.all.extract_if(.., is_left_out) {
             left_out.member.removed.cancel();
         }
@@ -115,7 +116,7 @@ impl Rotation {
                 Some(known) => known.is_draining = is_draining,
                 None => {
                     let member = Arc::new(Member::new(replica));
-                    replicas.all.push(Standing::new(Arc::clone(&member), is_draining));
+                    replicas.all.push(MemberStatus::new(Arc::clone(&member), is_draining));
                     added.push(member);
                 }
             }
@@ -125,13 +126,13 @@ impl Rotation {
     }
 
     pub(crate) fn rename(&self, new_id: impl Fn(ReplicaId) -> ReplicaId) {
-        for standing in &self.replicas.lock().all {
-            standing.member.rename(new_id(standing.member.id()));
+        for status in &self.replicas.lock().all {
+            status.member.rename(new_id(status.member.id()));
         }
     }
 
     pub(crate) fn statuses(&self) -> Vec<ReplicaStatus> {
-        self.replicas.lock().all.iter().map(Standing::status).collect()
+        self.replicas.lock().all.iter().map(MemberStatus::status).collect()
     }
 
     /// A place at the best replica that has room and was not `tried`.
@@ -145,10 +146,10 @@ impl Rotation {
         let count = replicas.all.len();
         replicas.turn = (replicas.turn + 1).checked_rem(count)?;
         let candidate = |index: usize| {
-            let standing = &replicas.all[index];
-            let in_flight = standing.member.in_flight.load(SeqCst);
-            let is_available = in_flight < self.max_in_flight && !tried.contains(&standing.member.id());
-            Some(Candidate { index, rank: standing.rank(now)?, in_flight, is_available })
+            let status = &replicas.all[index];
+            let in_flight = status.member.in_flight.load(SeqCst);
+            let is_available = in_flight < self.max_in_flight && !tried.contains(&status.member.id());
+            Some(Candidate { index, rank: status.rank(now)?, in_flight, is_available })
         };
         let in_turn = (replicas.turn..count).chain(0..replicas.turn);
         let choice = choose(in_turn.filter_map(candidate), tolerance, rand::random)?;
@@ -167,7 +168,7 @@ impl Rotation {
         self: &Arc<Self>,
         visit: &Visit,
         deadline: Instant,
-    ) -> Result<Slot, Refusal> {
+    ) -> Result<Slot, DeliveryError> {
         let mut waiting = None;
         loop {
             let mut available = pin!(self.available.notified());
@@ -176,7 +177,7 @@ impl Rotation {
                 return Ok(slot);
             }
             if waiting.is_none() {
-                let place = visit.begin_waiting(self.max_waiting).ok_or(Refusal::TooManyWaiting)?;
+                let place = visit.begin_waiting(self.max_waiting).ok_or(DeliveryError::TooManyWaiting)?;
                 if place.is_first {
                     self.changed.notify_one();
                 }
@@ -184,29 +185,29 @@ impl Rotation {
             }
             tokio::select! {
                 () = available => {}
-                () = tokio::time::sleep_until(deadline) => return Err(Refusal::NoReplica),
-                () = self.shutting_down.cancelled() => return Err(Refusal::ShuttingDown),
+                () = tokio::time::sleep_until(deadline) => return Err(DeliveryError::NoReplica),
+                () = self.shutting_down.cancelled() => return Err(DeliveryError::ShuttingDown),
             }
         }
     }
 
     /// Returns the pause before the next probe, unless the replica is gone.
     pub(crate) fn record_probe(&self, id: ReplicaId, result: ProbeResult) -> Option<Duration> {
-        self.update(id, |standing| {
-            standing.probes.record(result);
-            standing.probes.pause()
+        self.update(id, |status| {
+            status.probes.record(result);
+            status.probes.pause()
         })
     }
 
     pub(crate) fn record_comparison(&self, id: ReplicaId, comparison: Comparison) {
-        self.update(id, |standing| standing.evidence.record_comparison(comparison, Instant::now()));
+        self.update(id, |status| status.evidence.record_comparison(comparison, Instant::now()));
     }
 
-    fn update<T>(&self, id: ReplicaId, change: impl FnOnce(&mut Standing) -> T) -> Option<T> {
+    fn update<T>(&self, id: ReplicaId, change: impl FnOnce(&mut MemberStatus) -> T) -> Option<T> {
         let mut replicas = self.replicas.lock();
-        let standing = replicas.all.iter_mut().find(|standing| standing.member.id() == id)?;
-        let result = change(standing);
-        if standing.review() {
+        let status = replicas.all.iter_mut().find(|status| status.member.id() == id)?;
+        let result = change(status);
+        if status.review() {
             self.available.notify_waiters();
             self.changed.notify_one();
         }

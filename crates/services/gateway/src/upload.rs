@@ -8,7 +8,7 @@ use http_body_util::{BodyExt as _, Either, Full};
 use hyper::body::{Body as _, Incoming};
 use iono_proxy::request_body::{AttemptBody, RequestBody};
 
-use crate::refusal::Refusal;
+use crate::delivery_error::DeliveryError;
 
 /// Largest body that is kept in memory.
 const MAX_KEPT_BYTES: u64 = 1 << 20;
@@ -31,7 +31,7 @@ impl Upload {
         body.size_hint().exact().is_some_and(|bytes| bytes <= MAX_KEPT_BYTES)
     }
 
-    pub(crate) async fn receive(body: Incoming, max_bytes: u64) -> Result<Self, Refusal> {
+    pub(crate) async fn receive(body: Incoming, max_bytes: u64) -> Result<Self, DeliveryError> {
         if body.is_end_stream() {
             return Ok(Self::Kept(Bytes::new()));
         }
@@ -40,7 +40,7 @@ impl Upload {
         }
         match tokio::time::timeout(UPLOAD_TIMEOUT, body.collect()).await {
             Ok(Ok(whole)) => Ok(Self::Kept(whole.to_bytes())),
-            Ok(Err(_)) | Err(_) => Err(Refusal::BadRequest),
+            Ok(Err(_)) | Err(_) => Err(DeliveryError::BadRequest),
         }
     }
 

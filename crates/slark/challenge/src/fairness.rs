@@ -10,7 +10,7 @@ use iono_primitives::{ProviderId, Resources};
 
 use crate::draw::Draw;
 use crate::fixture::{Fixture, record, result};
-use crate::{Outcome, Standing, Target, Vote};
+use crate::{Outcome, ProviderCheckStatus, Target, Vote};
 
 const ID: ProviderId = ProviderId(1);
 const NOT_READY: Vote = Vote::Failed { missing: 0 };
@@ -92,7 +92,7 @@ impl Market {
         self.fixture.emit_provider(&RecordChanged { provider: U256::ONE, record });
     }
 
-    fn standing(&self) -> Standing {
+    fn standing(&self) -> ProviderCheckStatus {
         self.fixture.network.provider(ID).unwrap().standing
     }
 
@@ -113,7 +113,10 @@ fn not_being_ready_suspends_but_never_costs_stake() {
         market.challenges(&[LACKS_MEMORY]);
         assert!(market.is_slashed, "the third answer that shows a lack");
         market.challenges(&[Vote::Passed]);
-        assert_eq!(market.standing(), Standing { verified: true, ..Standing::default() });
+        assert_eq!(
+            market.standing(),
+            ProviderCheckStatus { verified: true, ..ProviderCheckStatus::default() }
+        );
     }
 }
 

@@ -45,7 +45,7 @@ pub use network::{Anchor, Network};
 pub use parts::{covers, part_puzzle, split};
 pub use plan::{SlotPlan, Target, Terms};
 pub use presence::Presence;
-pub use provider::{ListedProvider, Standing};
+pub use provider::{ListedProvider, ProviderCheckStatus};
 pub use request_signature::{RequestSignature, Route};
 pub use result::{OperatorVotes, Outcome, ProviderResult};
 pub use rules::{LATEST_RULES, SPEED_RULES};

@@ -18,7 +18,7 @@ const SIXTIETHS_VERSION: u32 = 3;
 
 /// What earlier slots have shown about a provider; as `ChallengeManager.standingOf`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct Standing {
+pub struct ProviderCheckStatus {
     /// Failures in a row, at most 3.
     pub failures: u8,
     /// Slots in a row, up to the latest report, in which it did not answer.
@@ -45,7 +45,7 @@ pub struct ListedProvider {
     /// Its trust tier, rating, free capacity and flags.
     pub profile: ProfileWord,
     /// What earlier slots have shown.
-    pub standing: Standing,
+    pub standing: ProviderCheckStatus,
     /// The latest slot in which it passed or failed.
     pub last_result: Option<u64>,
     /// The block in which it registered.
@@ -65,7 +65,7 @@ impl ListedProvider {
             endpoint: record.endpoint,
             capacity: read_capacity(record.capacity),
             profile: ProfileWord::default(),
-            standing: Standing::default(),
+            standing: ProviderCheckStatus::default(),
             last_result: None,
             first_block: block,
             version: 0,
@@ -88,24 +88,24 @@ impl ListedProvider {
     /// Applies the report of a slot, in which the provider may have a result. `follows` says that the slot before
     /// it is the latest that was reported.
     pub(crate) fn add_slot(&mut self, slot: u64, follows: bool, result: Option<&ProviderResult>) {
-        let standing = &mut self.standing;
-        let silent = if follows { standing.silent } else { 0 };
-        standing.silent = 0;
+        let status = &mut self.standing;
+        let silent = if follows { status.silent } else { 0 };
+        status.silent = 0;
         match result.map(|result| result.outcome) {
             None => return,
             Some(Outcome::Down) => {
-                standing.silent = (silent + 1).min(MAX_SILENT);
+                status.silent = (silent + 1).min(MAX_SILENT);
                 return;
             }
             Some(outcome @ (Outcome::Passed | Outcome::Verified)) => {
-                standing.failures = 0;
-                standing.verified |= !standing.suspended || outcome == Outcome::Verified;
+                status.failures = 0;
+                status.verified |= !status.suspended || outcome == Outcome::Verified;
             }
             Some(Outcome::Failed) => {
-                let needed = SEATS.get(usize::from(standing.failures));
+                let needed = SEATS.get(usize::from(status.failures));
                 let counts =
                     result.zip(needed).is_some_and(|(result, needed)| usize::from(result.seats) >= *needed);
-                standing.failures += u8::from(counts);
+                status.failures += u8::from(counts);
             }
         }
         self.last_result = Some(slot);
@@ -131,7 +131,7 @@ impl ListedProvider {
 
     /// Whether passing again changes nothing.
     pub(crate) fn is_clean(&self) -> bool {
-        self.standing == Standing { verified: true, ..Standing::default() }
+        self.standing == ProviderCheckStatus { verified: true, ..ProviderCheckStatus::default() }
             && self.profile.flags & profile_flags::GROWN == 0
     }
 
@@ -200,8 +200,8 @@ mod tests {
         let mut after = |slot: u64, outcome: Outcome, seats: u8| {
             fixture.report(slot, &result(outcome, seats));
             let provider = fixture.network.provider(ProviderId(1)).unwrap();
-            let standing = provider.standing;
-            (standing.failures, standing.silent, standing.verified, provider.last_result.unwrap_or_default())
+            let status = provider.standing;
+            (status.failures, status.silent, status.verified, provider.last_result.unwrap_or_default())
         };
         assert_eq!(after(1_000, Down, 5), (0, 1, false, 0));
         assert_eq!(after(1_001, Down, 5), (0, 2, false, 0));

@@ -81,8 +81,8 @@ pub(crate) fn count<'a>(
         // have, since the contract slashes for every failure of 61 seats.
         let current = listed.filter(|_| plan.rules >= SPEED_RULES);
         let deciding = current.map_or(seats.len(), |listed| listed.seats().min(seats.len()));
-        let verdict = Verdict::of(&seats[..deciding], is_challenged);
-        let agrees = |vote: &ValidVote| verdict.is_some_and(|verdict| verdict.includes(vote.entry.vote));
+        let decision = TallyDecision::of(&seats[..deciding], is_challenged);
+        let agrees = |vote: &ValidVote| decision.is_some_and(|decision| decision.includes(vote.entry.vote));
         for (operator, vote) in target.seats.iter().zip(&seats) {
             let empty = OperatorVotes { operator: *operator, seats: 0, agreeing: 0 };
             let votes = operators.entry(*operator).or_insert(empty);
@@ -92,7 +92,7 @@ pub(crate) fn count<'a>(
         let majority: Vec<&BallotEntry> =
             seats[..deciding].iter().flatten().filter(|vote| agrees(vote)).map(|vote| vote.entry).collect();
         let outcome =
-            verdict.zip(listed).and_then(|(verdict, listed)| verdict.outcome(listed, is_challenged));
+            decision.zip(listed).and_then(|(decision, listed)| decision.outcome(listed, is_challenged));
         let result = outcome.map(|outcome| result(*provider, target, deciding, outcome, &majority));
         let result = match (result, current) {
             (Some(result), Some(listed)) => limit(result, &target.seats[..deciding], listed, &votes),
@@ -108,7 +108,7 @@ pub(crate) fn count<'a>(
 
 /// What the votes about a provider prove.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Verdict {
+enum TallyDecision {
     Passed,
     /// It did not prove its hardware. Seats that could not reach it agree.
     Failed,
@@ -116,7 +116,7 @@ enum Verdict {
     Excused,
 }
 
-impl Verdict {
+impl TallyDecision {
     /// The verdict of more than half of the seats. A provider that signed for any of them was not down, whatever
     /// the others say: otherwise a few lying operators could suspend an honest provider by silence, which needs
     /// few seats.
@@ -128,8 +128,8 @@ impl Verdict {
             (true, true) => &[Self::Passed, Self::Excused, Self::Failed],
             (true, false) => &[Self::Down, Self::Excused, Self::Failed],
         };
-        let has_majority = |verdict: &Self| {
-            let agrees = |vote: &&ValidVote| verdict.includes(vote.entry.vote);
+        let has_majority = |decision: &Self| {
+            let agrees = |vote: &&ValidVote| decision.includes(vote.entry.vote);
             seats.iter().flatten().filter(agrees).count() * 2 > seats.len()
         };
         possible.iter().copied().find(has_majority)
@@ -276,7 +276,7 @@ mod tests {
         let mut fixture = Fixture::new(&[[1; 6]], 1);
         fixture.report(1_000, &crate::fixture::result(Outcome::Verified, 5));
         let outcome =
-            |fixture: &Fixture| Verdict::Passed.outcome(fixture.network.provider(ProviderId(1))?, true);
+            |fixture: &Fixture| TallyDecision::Passed.outcome(fixture.network.provider(ProviderId(1))?, true);
         assert_eq!(outcome(&fixture), Some(Outcome::Passed));
         fixture.set_profile(1, |profile| profile.flags |= profile_flags::GROWN);
         assert_eq!(outcome(&fixture), Some(Outcome::Verified));

@@ -23,6 +23,7 @@
 //! Times called `unix_now` go by the indexer's clock.
 
 pub mod audit;
+mod audit_result;
 #[cfg(test)]
 mod fixtures;
 mod member;
@@ -34,8 +35,7 @@ pub mod repair;
 pub mod roster;
 pub mod schedule;
 pub mod silence;
-mod verdict;
 
 pub use self::audit::Visit;
+pub use self::audit_result::AuditResult;
 pub use self::member::{Choice, Member, MemberMap, Notes, REPLACE_AFTER_SECONDS, Traffic};
-pub use self::verdict::Verdict;

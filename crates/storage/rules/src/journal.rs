@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use iono_storage_api::{Code, Refusal};
+use iono_storage_api::{Code, ServiceError};
 use iono_vault::{Descriptor, Head};
 
 /// So many holders can have acknowledged a write, so a journal that they share must not be passed over.
@@ -33,7 +33,7 @@ impl Place {
 }
 
 /// Turns a holder's claim of a conflict into a mere failure. Only a commit that the vault has signed shows a fork.
-pub fn unproven(refusal: Refusal) -> Refusal {
+pub fn unproven(refusal: ServiceError) -> ServiceError {
     if refusal.code == Code::Conflict { Code::Unavailable.because(refusal) } else { refusal }
 }
 
@@ -163,7 +163,7 @@ pub struct Comparison {
 
 /// What a client makes of the holders' journals.
 #[derive(Debug, PartialEq, Eq)]
-pub enum Verdict {
+pub enum JournalDecision {
     /// The longest of the agreeing journals counts.
     Accepted,
     /// Too many holders have another journal to tell which is right.
@@ -174,19 +174,19 @@ pub enum Verdict {
 
 impl Comparison {
     /// Decides whether the vault opens.
-    pub fn verdict(&self) -> Verdict {
+    pub fn verdict(&self) -> JournalDecision {
         if self.conflicting > self.agreeing_lengths.len() || self.conflicting >= SMALLEST_WRITE_QUORUM {
-            return Verdict::Forked;
+            return JournalDecision::Forked;
         }
         // Silence proves no rollback.
         if self.answered == 0 {
-            return Verdict::Accepted;
+            return JournalDecision::Accepted;
         }
         let longest = self.agreeing_lengths.iter().copied().max().unwrap_or(0);
         if longest < self.local_length || !self.has_seen_commit {
-            return Verdict::RolledBack;
+            return JournalDecision::RolledBack;
         }
-        Verdict::Accepted
+        JournalDecision::Accepted
     }
 }
 

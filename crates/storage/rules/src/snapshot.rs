@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use iono_storage_api::{Code, Refusal};
+use iono_storage_api::{Code, ServiceError};
 use iono_vault::{Head, PublicKey, Rollback, Signed, Snapshot};
 
 /// Checking a commit counts as much as replaying this many records.
@@ -42,7 +42,7 @@ pub fn add_rollbacks(
     kept: &mut Vec<Signed<Rollback>>,
     offered: Vec<Signed<Rollback>>,
     key: &PublicKey,
-) -> Result<(), Refusal> {
+) -> Result<(), ServiceError> {
     if verified_rollbacks(&offered, key).len() < offered.len() {
         return Err(Code::Invalid.because("the rollbacks are too many, or not signed by the vault"));
     }

@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 
 use alloy::primitives::{Address, B256};
-use iono_storage_api::{Code, Notice, Refusal};
+use iono_storage_api::{Code, Notice, ServiceError};
 use iono_vault::{RETENTION, SignedDescriptor, SignedUndoTime, UndoTime};
 
 use crate::pins::locked_at;
@@ -25,7 +25,7 @@ pub fn needs_notices(time: UndoTime) -> bool {
 }
 
 /// Refuses a request of the vault's own keys while its owner has locked them out.
-pub fn require_unlocked(time: UndoTime) -> Result<(), Refusal> {
+pub fn require_unlocked(time: UndoTime) -> Result<(), ServiceError> {
     if time.is_locked {
         return Err(Code::Forbidden.because("the vault is locked; only its owner reads it, with `get --at`"));
     }

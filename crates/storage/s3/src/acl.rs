@@ -10,7 +10,7 @@ use s3s::{S3Request, S3Response, S3Result, s3_error};
 use crate::headers::owner;
 use crate::names::bucket_record;
 use crate::versions::Target;
-use crate::{Answer, records};
+use crate::{HandlerResult, records};
 
 /// The names of lists that give nobody but the owner a right.
 const PRIVATE_LISTS: [&str; 3] = ["private", "bucket-owner-read", "bucket-owner-full-control"];
@@ -18,7 +18,7 @@ const PRIVATE_LISTS: [&str; 3] = ["private", "bucket-owner-read", "bucket-owner-
 pub(crate) async fn of_bucket(
     vault: &Vault,
     request: S3Request<GetBucketAclInput>,
-) -> Answer<GetBucketAclOutput> {
+) -> HandlerResult<GetBucketAclOutput> {
     records::current(vault, &bucket_record(&request.input.bucket)?).await?;
     Ok(S3Response::new(GetBucketAclOutput { grants: Some(vec![owners_grant()]), owner: Some(owner()) }))
 }
@@ -26,7 +26,7 @@ pub(crate) async fn of_bucket(
 pub(crate) async fn of_object(
     vault: &Vault,
     request: S3Request<GetObjectAclInput>,
-) -> Answer<GetObjectAclOutput> {
+) -> HandlerResult<GetObjectAclOutput> {
     let input = request.input;
     Target::new(&input.bucket, &input.key, input.version_id.as_deref())?.read(vault).await?;
     let grants = Some(vec![owners_grant()]);
@@ -37,7 +37,7 @@ pub(crate) async fn of_object(
 pub(crate) async fn set_of_bucket(
     vault: &Vault,
     request: S3Request<PutBucketAclInput>,
-) -> Answer<PutBucketAclOutput> {
+) -> HandlerResult<PutBucketAclOutput> {
     let input = request.input;
     require_private(input.acl.as_ref().map(|name| name.as_str()), input.access_control_policy.as_ref())?;
     records::current(vault, &bucket_record(&input.bucket)?).await?;
@@ -48,7 +48,7 @@ pub(crate) async fn set_of_bucket(
 pub(crate) async fn set_of_object(
     vault: &Vault,
     request: S3Request<PutObjectAclInput>,
-) -> Answer<PutObjectAclOutput> {
+) -> HandlerResult<PutObjectAclOutput> {
     let input = request.input;
     require_private(input.acl.as_ref().map(|name| name.as_str()), input.access_control_policy.as_ref())?;
     Target::new(&input.bucket, &input.key, input.version_id.as_deref())?.read(vault).await?;

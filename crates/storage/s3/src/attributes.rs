@@ -9,7 +9,7 @@ use s3s::dto::{
 };
 use s3s::{HttpResponse, S3Request, S3Response};
 
-use crate::Answer;
+use crate::HandlerResult;
 use crate::checksums::{self, Checksums};
 use crate::headers::{etag, time};
 use crate::versions::Target;
@@ -24,7 +24,7 @@ struct BareEtag;
 pub(crate) async fn get(
     vault: &Vault,
     request: S3Request<GetObjectAttributesInput>,
-) -> Answer<GetObjectAttributesOutput> {
+) -> HandlerResult<GetObjectAttributesOutput> {
     let input = request.input;
     let target = Target::new(&input.bucket, &input.key, input.version_id.as_deref())?;
     let object = target.read(vault).await?;

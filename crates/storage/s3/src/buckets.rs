@@ -11,7 +11,7 @@ use s3s::dto::{
 };
 use s3s::{S3Request, S3Response, s3_error};
 
-use crate::Answer;
+use crate::HandlerResult;
 use crate::errors::{failed, not_written};
 use crate::headers::{owner, time};
 use crate::names::{PARTS, UPLOADS, bucket_record, internal_name, object_name};
@@ -25,7 +25,7 @@ const MAX_PAGE_SIZE: i32 = 10_000;
 pub(crate) async fn create(
     vault: &Arc<Vault>,
     request: S3Request<CreateBucketInput>,
-) -> Answer<CreateBucketOutput> {
+) -> HandlerResult<CreateBucketOutput> {
     let input = request.input;
     if input.object_lock_enabled_for_bucket == Some(true) {
         return Err(s3_error!(NotImplemented, "object locks are not supported"));
@@ -47,7 +47,7 @@ pub(crate) async fn create(
 pub(crate) async fn delete(
     vault: &Arc<Vault>,
     request: S3Request<DeleteBucketInput>,
-) -> Answer<DeleteBucketOutput> {
+) -> HandlerResult<DeleteBucketOutput> {
     let bucket = request.input.bucket;
     let record = bucket_record(&bucket)?;
     let mut write = write_in(record.clone());
@@ -60,18 +60,24 @@ pub(crate) async fn delete(
     Ok(S3Response::new(DeleteBucketOutput {}))
 }
 
-pub(crate) async fn head(vault: &Vault, request: S3Request<HeadBucketInput>) -> Answer<HeadBucketOutput> {
+pub(crate) async fn head(
+    vault: &Vault,
+    request: S3Request<HeadBucketInput>,
+) -> HandlerResult<HeadBucketOutput> {
     default_if_exists(vault, &request.input.bucket).await
 }
 
 pub(crate) async fn location(
     vault: &Vault,
     request: S3Request<GetBucketLocationInput>,
-) -> Answer<GetBucketLocationOutput> {
+) -> HandlerResult<GetBucketLocationOutput> {
     default_if_exists(vault, &request.input.bucket).await
 }
 
-pub(crate) async fn list(vault: &Vault, request: S3Request<ListBucketsInput>) -> Answer<ListBucketsOutput> {
+pub(crate) async fn list(
+    vault: &Vault,
+    request: S3Request<ListBucketsInput>,
+) -> HandlerResult<ListBucketsOutput> {
     let input = request.input;
     let record_of = |bucket: Option<&str>| [ObjectName::BUCKETS, bucket.unwrap_or_default()].concat();
     let bucket_of = |record: &str| record[ObjectName::BUCKETS.len()..].to_owned();
@@ -99,7 +105,7 @@ pub(crate) async fn list(vault: &Vault, request: S3Request<ListBucketsInput>) ->
 }
 
 /// A bucket has no region, so these questions get the default answer.
-async fn default_if_exists<T: Default>(vault: &Vault, bucket: &str) -> Answer<T> {
+async fn default_if_exists<T: Default>(vault: &Vault, bucket: &str) -> HandlerResult<T> {
     records::current(vault, &bucket_record(bucket)?).await?;
     Ok(S3Response::new(T::default()))
 }

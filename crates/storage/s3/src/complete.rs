@@ -17,7 +17,7 @@ use crate::names::object_name;
 use crate::records::{self, SHARING_ATTEMPTS};
 use crate::upload::Upload;
 use crate::versions::{unless_null, written_id};
-use crate::{Answer, access, keys};
+use crate::{HandlerResult, access, keys};
 
 /// An object keeps the id of its upload under this name among its headers. It is never served.
 const UPLOAD_ID: &str = "upload-id";
@@ -30,7 +30,7 @@ struct Completed {
 pub(crate) async fn complete(
     vault: &Arc<Vault>,
     request: S3Request<CompleteMultipartUploadInput>,
-) -> Answer<CompleteMultipartUploadOutput> {
+) -> HandlerResult<CompleteMultipartUploadOutput> {
     let input = &request.input;
     let Completed { object, version_id } = match commit_object(vault, &request).await {
         Ok(completed) => completed,

@@ -17,7 +17,7 @@ use self::rules::{Question, Rules};
 use crate::errors::failed;
 use crate::headers::text;
 use crate::names::bucket_record;
-use crate::{Answer, records};
+use crate::{HandlerResult, records};
 
 /// A bucket's record has its rules under this name among its headers.
 const RULES_HEADER: &str = "cors";
@@ -28,7 +28,7 @@ pub(crate) const VARY: HeaderValue =
 pub(crate) async fn get(
     vault: &Vault,
     request: S3Request<GetBucketCorsInput>,
-) -> Answer<GetBucketCorsOutput> {
+) -> HandlerResult<GetBucketCorsOutput> {
     let record = records::current(vault, &bucket_record(&request.input.bucket)?).await?;
     let rules = rules_of(&record)
         .ok_or_else(|| s3_error!(NoSuchCORSConfiguration, "the bucket has no CORS rules"))?;
@@ -38,7 +38,7 @@ pub(crate) async fn get(
 pub(crate) async fn set(
     vault: &Arc<Vault>,
     request: S3Request<PutBucketCorsInput>,
-) -> Answer<PutBucketCorsOutput> {
+) -> HandlerResult<PutBucketCorsOutput> {
     let input = request.input;
     let rules = Rules::from_s3(input.cors_configuration.cors_rules)?;
     records::set_header(vault, &bucket_record(&input.bucket)?, RULES_HEADER, Some(rules.to_json())).await?;
@@ -48,7 +48,7 @@ pub(crate) async fn set(
 pub(crate) async fn delete(
     vault: &Arc<Vault>,
     request: S3Request<DeleteBucketCorsInput>,
-) -> Answer<DeleteBucketCorsOutput> {
+) -> HandlerResult<DeleteBucketCorsOutput> {
     records::set_header(vault, &bucket_record(&request.input.bucket)?, RULES_HEADER, None).await?;
     Ok(S3Response::new(DeleteBucketCorsOutput::default()))
 }

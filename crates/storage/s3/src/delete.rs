@@ -14,7 +14,7 @@ use crate::headers::unix_seconds;
 use crate::names::bucket_record;
 use crate::records::{self, write_in};
 use crate::versions::Target;
-use crate::{Answer, keys};
+use crate::{HandlerResult, keys};
 
 /// Largest number of objects that one request removes.
 const MAX_DELETED: usize = 1_000;
@@ -22,7 +22,7 @@ const MAX_DELETED: usize = 1_000;
 pub(crate) async fn one(
     vault: &Arc<Vault>,
     request: S3Request<DeleteObjectInput>,
-) -> Answer<DeleteObjectOutput> {
+) -> HandlerResult<DeleteObjectOutput> {
     let input = request.input;
     let target = Target::new(&input.bucket, &input.key, input.version_id.as_deref())?;
     let etag = input.if_match.as_ref().and_then(|condition| condition.as_etag());
@@ -43,7 +43,7 @@ pub(crate) async fn one(
 pub(crate) async fn many(
     vault: &Arc<Vault>,
     request: S3Request<DeleteObjectsInput>,
-) -> Answer<DeleteObjectsOutput> {
+) -> HandlerResult<DeleteObjectsOutput> {
     let DeleteObjectsInput { bucket, delete, .. } = request.input;
     if delete.objects.len() > MAX_DELETED {
         return Err(s3_error!(MalformedXML, "a request removes at most 1,000 objects"));

@@ -4,7 +4,7 @@ use axum::http::StatusCode;
 use iono_client::{Error, ErrorKind};
 use iono_http::ErrorResponse;
 use iono_storage::{Condition, WriteError};
-use iono_storage_api::Refusal;
+use iono_storage_api::ServiceError;
 use iono_vault::ObjectName;
 use s3s::{S3Error, S3ErrorCode, s3_error};
 
@@ -26,7 +26,7 @@ impl Cause {
     fn of(failure: &Error) -> Self {
         match failure.kind {
             ErrorKind::Funds => Self::Unpaid,
-            ErrorKind::Provider if Refusal::is_no_room(failure) => Self::NoRoom,
+            ErrorKind::Provider if ServiceError::is_no_room(failure) => Self::NoRoom,
             ErrorKind::Provider | ErrorKind::Rpc | ErrorKind::Timeout => Self::Unavailable,
             _ => Self::Internal,
         }

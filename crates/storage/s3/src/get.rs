@@ -16,7 +16,7 @@ use crate::errors::failed;
 use crate::headers::{self, etag, time};
 use crate::names::bucket_record;
 use crate::versions::Target;
-use crate::{Answer, lifecycle, ranges, records, tags};
+use crate::{HandlerResult, lifecycle, ranges, records, tags};
 
 /// What GET and HEAD ask for. The library has a type of its own for each.
 struct Read {
@@ -36,7 +36,10 @@ struct Description {
     parts_count: Option<i32>,
 }
 
-pub(crate) async fn head(vault: &Vault, request: S3Request<HeadObjectInput>) -> Answer<HeadObjectOutput> {
+pub(crate) async fn head(
+    vault: &Vault,
+    request: S3Request<HeadObjectInput>,
+) -> HandlerResult<HeadObjectOutput> {
     let input = request.input;
     let read = Read {
         target: Target::new(&input.bucket, &input.key, input.version_id.as_deref())?,
@@ -66,7 +69,10 @@ pub(crate) async fn head(vault: &Vault, request: S3Request<HeadObjectInput>) -> 
     Ok(S3Response::with_headers(output, headers))
 }
 
-pub(crate) async fn get(vault: &Arc<Vault>, request: S3Request<GetObjectInput>) -> Answer<GetObjectOutput> {
+pub(crate) async fn get(
+    vault: &Arc<Vault>,
+    request: S3Request<GetObjectInput>,
+) -> HandlerResult<GetObjectOutput> {
     let input = request.input;
     let read = Read {
         target: Target::new(&input.bucket, &input.key, input.version_id.as_deref())?,

@@ -51,4 +51,4 @@ pub use self::settings::Settings;
 pub use self::tls::Certificate;
 
 /// What an operation of S3 returns.
-type Answer<T> = s3s::S3Result<s3s::S3Response<T>>;
+type HandlerResult<T> = s3s::S3Result<s3s::S3Response<T>>;

@@ -25,7 +25,7 @@ pub use self::expiry::expire;
 use self::rules::Rules;
 use crate::headers::{format_time, time};
 use crate::names::bucket_record;
-use crate::{Answer, records};
+use crate::{HandlerResult, records};
 
 /// A bucket's record has its rules under this name among its headers.
 const RULES_HEADER: &str = "lifecycle";
@@ -35,7 +35,7 @@ const MAX_BYTES: usize = 64 << 10;
 pub(crate) async fn get(
     vault: &Vault,
     request: S3Request<GetBucketLifecycleConfigurationInput>,
-) -> Answer<GetBucketLifecycleConfigurationOutput> {
+) -> HandlerResult<GetBucketLifecycleConfigurationOutput> {
     let record = records::current(vault, &bucket_record(&request.input.bucket)?).await?;
     let Some(xml) = record.headers.get(RULES_HEADER) else {
         return Err(s3_error!(NoSuchLifecycleConfiguration, "the bucket has no lifecycle rules"));
@@ -47,7 +47,7 @@ pub(crate) async fn get(
 pub(crate) async fn set(
     vault: &Arc<Vault>,
     request: S3Request<PutBucketLifecycleConfigurationInput>,
-) -> Answer<PutBucketLifecycleConfigurationOutput> {
+) -> HandlerResult<PutBucketLifecycleConfigurationOutput> {
     let input = request.input;
     let mut configuration = input.lifecycle_configuration.unwrap_or_default();
     for rule in &mut configuration.rules {
@@ -62,7 +62,7 @@ pub(crate) async fn set(
 pub(crate) async fn delete(
     vault: &Arc<Vault>,
     request: S3Request<DeleteBucketLifecycleInput>,
-) -> Answer<DeleteBucketLifecycleOutput> {
+) -> HandlerResult<DeleteBucketLifecycleOutput> {
     records::set_header(vault, &bucket_record(&request.input.bucket)?, RULES_HEADER, None).await?;
     Ok(S3Response::new(DeleteBucketLifecycleOutput::default()))
 }

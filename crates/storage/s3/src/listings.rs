@@ -17,7 +17,7 @@ use crate::errors::failed;
 use crate::headers::{etag, owner, time};
 use crate::names::{ID_BYTES, UPLOADS, bucket_record};
 use crate::versions::parse_id;
-use crate::{Answer, records};
+use crate::{HandlerResult, records};
 
 /// Which of a bucket's records are listed.
 #[derive(Clone, Copy)]
@@ -43,7 +43,7 @@ struct KeyEntry {
 pub(crate) async fn objects(
     vault: &Vault,
     request: S3Request<ListObjectsInput>,
-) -> Answer<ListObjectsOutput> {
+) -> HandlerResult<ListObjectsOutput> {
     let input = request.input;
     let query = Query {
         bucket: &input.bucket,
@@ -72,7 +72,7 @@ pub(crate) async fn objects(
 pub(crate) async fn objects_v2(
     vault: &Vault,
     request: S3Request<ListObjectsV2Input>,
-) -> Answer<ListObjectsV2Output> {
+) -> HandlerResult<ListObjectsV2Output> {
     let input = request.input;
     let query = Query {
         bucket: &input.bucket,
@@ -104,7 +104,7 @@ pub(crate) async fn objects_v2(
 pub(crate) async fn versions(
     vault: &Vault,
     request: S3Request<ListObjectVersionsInput>,
-) -> Answer<ListObjectVersionsOutput> {
+) -> HandlerResult<ListObjectVersionsOutput> {
     let input = request.input;
     let query = Query {
         bucket: &input.bucket,
@@ -150,7 +150,7 @@ pub(crate) async fn versions(
 pub(crate) async fn uploads(
     vault: &Vault,
     request: S3Request<ListMultipartUploadsInput>,
-) -> Answer<ListMultipartUploadsOutput> {
+) -> HandlerResult<ListMultipartUploadsOutput> {
     let input = request.input;
     let query = Query {
         bucket: &input.bucket,

@@ -24,12 +24,12 @@ use crate::names::bucket_record;
 use crate::records::{self, write_in};
 use crate::upload::{MAX_PARTS, Upload};
 use crate::versions::Target;
-use crate::{Answer, body, keys, ranges, tags};
+use crate::{HandlerResult, body, keys, ranges, tags};
 
 pub(crate) async fn create(
     vault: &Arc<Vault>,
     request: S3Request<CreateMultipartUploadInput>,
-) -> Answer<CreateMultipartUploadOutput> {
+) -> HandlerResult<CreateMultipartUploadOutput> {
     let input = request.input;
     let mut record = Object { headers: headers::kept(&request.headers)?, ..Object::empty(now()) };
     record.headers.extend(tags::kept(input.tagging.as_deref())?);
@@ -58,7 +58,7 @@ pub(crate) async fn create(
 pub(crate) async fn put_part(
     vault: &Arc<Vault>,
     mut request: S3Request<UploadPartInput>,
-) -> Answer<UploadPartOutput> {
+) -> HandlerResult<UploadPartOutput> {
     let data = request.input.body.take();
     let input = &request.input;
     let upload = Upload::new(&input.bucket, &input.key, &input.upload_id)?;
@@ -76,7 +76,7 @@ pub(crate) async fn put_part(
 pub(crate) async fn copy_part(
     vault: &Arc<Vault>,
     request: S3Request<UploadPartCopyInput>,
-) -> Answer<UploadPartCopyOutput> {
+) -> HandlerResult<UploadPartCopyOutput> {
     let input = request.input;
     let upload = Upload::new(&input.bucket, &input.key, &input.upload_id)?;
     let part_name = upload.part(input.part_number)?;
@@ -126,14 +126,17 @@ pub(crate) async fn copy_part(
 pub(crate) async fn abort(
     vault: &Arc<Vault>,
     request: S3Request<AbortMultipartUploadInput>,
-) -> Answer<AbortMultipartUploadOutput> {
+) -> HandlerResult<AbortMultipartUploadOutput> {
     let input = request.input;
     let upload = Upload::new(&input.bucket, &input.key, &input.upload_id)?;
     records::commit(vault, upload.removal()).await?;
     Ok(S3Response::new(AbortMultipartUploadOutput::default()))
 }
 
-pub(crate) async fn list_parts(vault: &Vault, request: S3Request<ListPartsInput>) -> Answer<ListPartsOutput> {
+pub(crate) async fn list_parts(
+    vault: &Vault,
+    request: S3Request<ListPartsInput>,
+) -> HandlerResult<ListPartsOutput> {
     let input = request.input;
     let upload = Upload::new(&input.bucket, &input.key, &input.upload_id)?;
     let limit = page_size(input.max_parts)?;

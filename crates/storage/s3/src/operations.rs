@@ -7,8 +7,8 @@ use s3s::dto::*;
 use s3s::{S3, S3Request};
 
 use crate::{
-    Answer, acl, attributes, buckets, complete, cors, delete, get, lifecycle, listings, multipart, put, tags,
-    versions,
+    HandlerResult, acl, attributes, buckets, complete, cors, delete, get, lifecycle, listings, multipart,
+    put, tags, versions,
 };
 
 pub(crate) struct Operations {
@@ -20,7 +20,7 @@ macro_rules! serve {
     ($($operation:ident($input:ty) -> $output:ty = $function:path;)*) => {
         #[async_trait::async_trait]
         impl S3 for Operations {
-            $(async fn $operation(&self, request: S3Request<$input>) -> Answer<$output> {
+            $(async fn $operation(&self, request: S3Request<$input>) -> HandlerResult<$output> {
                 $function(&self.vault, request).await
             })*
         }

@@ -16,12 +16,12 @@ use crate::headers::{self, etag, time};
 use crate::names::{bucket_record, object_name};
 use crate::records::{self, SHARING_ATTEMPTS, write_in};
 use crate::versions::{Target, written_id};
-use crate::{Answer, access, body, checksums, keys, lifecycle, tags};
+use crate::{HandlerResult, access, body, checksums, keys, lifecycle, tags};
 
 pub(crate) async fn put(
     vault: &Arc<Vault>,
     mut request: S3Request<PutObjectInput>,
-) -> Answer<PutObjectOutput> {
+) -> HandlerResult<PutObjectOutput> {
     let name = object_name(&request.input.bucket, &request.input.key)?;
     let bucket = bucket_record(&request.input.bucket)?;
     let mut kept = headers::kept(&request.headers)?;
@@ -53,7 +53,7 @@ pub(crate) async fn put(
 pub(crate) async fn copy(
     vault: &Arc<Vault>,
     request: S3Request<CopyObjectInput>,
-) -> Answer<CopyObjectOutput> {
+) -> HandlerResult<CopyObjectOutput> {
     let input = request.input;
     let kept = headers::kept(&request.headers)?;
     let from = Target::of_source(&input.copy_source)?;

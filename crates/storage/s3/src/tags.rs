@@ -16,7 +16,7 @@ use url::form_urlencoded;
 
 use crate::names::bucket_record;
 use crate::versions::{Target, written_id};
-use crate::{Answer, keys, records};
+use crate::{HandlerResult, keys, records};
 
 /// The header in a record, and in a request that writes an object.
 pub(crate) const HEADER: &str = "x-amz-tagging";
@@ -30,7 +30,7 @@ const MAX_VALUE_CHARACTERS: usize = 256;
 pub(crate) async fn of_object(
     vault: &Vault,
     request: S3Request<GetObjectTaggingInput>,
-) -> Answer<GetObjectTaggingOutput> {
+) -> HandlerResult<GetObjectTaggingOutput> {
     let input = request.input;
     let target = Target::new(&input.bucket, &input.key, input.version_id.as_deref())?;
     let object = target.read(vault).await?;
@@ -43,7 +43,7 @@ pub(crate) async fn of_object(
 pub(crate) async fn set_of_object(
     vault: &Arc<Vault>,
     request: S3Request<PutObjectTaggingInput>,
-) -> Answer<PutObjectTaggingOutput> {
+) -> HandlerResult<PutObjectTaggingOutput> {
     let input = request.input;
     let target = Target::new(&input.bucket, &input.key, input.version_id.as_deref())?;
     let tags = encode(input.tagging.tag_set, MAX_OBJECT_TAGS)?;
@@ -54,7 +54,7 @@ pub(crate) async fn set_of_object(
 pub(crate) async fn delete_of_object(
     vault: &Arc<Vault>,
     request: S3Request<DeleteObjectTaggingInput>,
-) -> Answer<DeleteObjectTaggingOutput> {
+) -> HandlerResult<DeleteObjectTaggingOutput> {
     let input = request.input;
     let target = Target::new(&input.bucket, &input.key, input.version_id.as_deref())?;
     let version_id = replace(vault, &request.extensions, &target, None).await?;
@@ -64,7 +64,7 @@ pub(crate) async fn delete_of_object(
 pub(crate) async fn of_bucket(
     vault: &Vault,
     request: S3Request<GetBucketTaggingInput>,
-) -> Answer<GetBucketTaggingOutput> {
+) -> HandlerResult<GetBucketTaggingOutput> {
     let tag_set = of_record(&records::current(vault, &bucket_record(&request.input.bucket)?).await?);
     if tag_set.is_empty() {
         return Err(s3_error!(NoSuchTagSet, "the bucket has no tags"));
@@ -75,7 +75,7 @@ pub(crate) async fn of_bucket(
 pub(crate) async fn set_of_bucket(
     vault: &Arc<Vault>,
     request: S3Request<PutBucketTaggingInput>,
-) -> Answer<PutBucketTaggingOutput> {
+) -> HandlerResult<PutBucketTaggingOutput> {
     let input = request.input;
     let tags = encode(input.tagging.tag_set, MAX_BUCKET_TAGS)?;
     records::set_header(vault, &bucket_record(&input.bucket)?, HEADER, tags).await?;
@@ -85,7 +85,7 @@ pub(crate) async fn set_of_bucket(
 pub(crate) async fn delete_of_bucket(
     vault: &Arc<Vault>,
     request: S3Request<DeleteBucketTaggingInput>,
-) -> Answer<DeleteBucketTaggingOutput> {
+) -> HandlerResult<DeleteBucketTaggingOutput> {
     records::set_header(vault, &bucket_record(&request.input.bucket)?, HEADER, None).await?;
     Ok(S3Response::new(DeleteBucketTaggingOutput::default()))
 }

@@ -14,12 +14,12 @@ use s3s::{S3Error, S3Request, S3Response, S3Result, s3_error};
 
 use crate::errors::{failed, missing};
 use crate::names::{bucket_record, object_name};
-use crate::{Answer, records};
+use crate::{HandlerResult, records};
 
 pub(crate) async fn get(
     vault: &Vault,
     request: S3Request<GetBucketVersioningInput>,
-) -> Answer<GetBucketVersioningOutput> {
+) -> HandlerResult<GetBucketVersioningOutput> {
     let mut record = records::current(vault, &bucket_record(&request.input.bucket)?).await?;
     let status = record.headers.remove(Versioning::HEADER).map(Into::into);
     Ok(S3Response::new(GetBucketVersioningOutput { status, mfa_delete: None }))
@@ -28,7 +28,7 @@ pub(crate) async fn get(
 pub(crate) async fn set(
     vault: &Arc<Vault>,
     request: S3Request<PutBucketVersioningInput>,
-) -> Answer<PutBucketVersioningOutput> {
+) -> HandlerResult<PutBucketVersioningOutput> {
     let PutBucketVersioningInput { bucket, versioning_configuration: wanted, .. } = request.input;
     if wanted.mfa_delete.is_some_and(|mfa| mfa.as_str() != MFADelete::DISABLED) {
         return Err(s3_error!(NotImplemented, "MFA is not supported; no limited key can remove a version"));

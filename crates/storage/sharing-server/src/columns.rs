@@ -1,7 +1,7 @@
 //! Values as the tables have them.
 
 use alloy::primitives::B256;
-use iono_storage_api::{Code, Refusal};
+use iono_storage_api::{Code, ServiceError};
 
 /// The present time in Unix seconds. The database's integers have a sign.
 pub(crate) fn now() -> i64 {
@@ -9,6 +9,6 @@ pub(crate) fn now() -> i64 {
 }
 
 /// A vault's id in the database.
-pub(crate) fn vault_id(bytes: &[u8]) -> Result<B256, Refusal> {
+pub(crate) fn vault_id(bytes: &[u8]) -> Result<B256, ServiceError> {
     B256::try_from(bytes).map_err(|_| Code::Unavailable.because("the database has a damaged id"))
 }

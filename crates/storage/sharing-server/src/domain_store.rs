@@ -2,7 +2,7 @@
 
 use alloy::primitives::B256;
 use iono_sharing::{DomainName, SiteDomain};
-use iono_storage_api::{Code, Refusal};
+use iono_storage_api::{Code, ServiceError};
 use sqlx::AnyPool;
 
 use crate::columns::vault_id;
@@ -27,7 +27,7 @@ pub(crate) struct ProvenDomain {
 }
 
 /// Repeating it changes nothing.
-pub(crate) async fn add(database: &AnyPool, vault: B256, claim: &SiteDomain) -> Result<(), Refusal> {
+pub(crate) async fn add(database: &AnyPool, vault: B256, claim: &SiteDomain) -> Result<(), ServiceError> {
     let label = claim.site.label(vault);
     let mut writing = database.begin().await?;
     // This locks the site's row, so that the site is not deleted meanwhile.
@@ -47,13 +47,13 @@ pub(crate) async fn add(database: &AnyPool, vault: B256, claim: &SiteDomain) -> 
     Ok(writing.commit().await?)
 }
 
-pub(crate) async fn delete(database: &AnyPool, vault: B256, claim: &SiteDomain) -> Result<(), Refusal> {
+pub(crate) async fn delete(database: &AnyPool, vault: B256, claim: &SiteDomain) -> Result<(), ServiceError> {
     let delete = sqlx::query("DELETE FROM index_domains WHERE domain = $1 AND label = $2");
     delete.bind(claim.domain.to_string()).bind(claim.site.label(vault)).execute(database).await?;
     Ok(())
 }
 
-pub(crate) async fn of_vault(database: &AnyPool, vault: B256) -> Result<Vec<SiteDomain>, Refusal> {
+pub(crate) async fn of_vault(database: &AnyPool, vault: B256) -> Result<Vec<SiteDomain>, ServiceError> {
     let query = sqlx::query_as(
         "SELECT name, domain FROM index_domains JOIN index_sites USING (label) WHERE vault = $1",
     );
@@ -63,13 +63,13 @@ pub(crate) async fn of_vault(database: &AnyPool, vault: B256) -> Result<Vec<Site
         .collect()
 }
 
-pub(crate) async fn all_claimed(database: &AnyPool) -> Result<Vec<DomainName>, Refusal> {
+pub(crate) async fn all_claimed(database: &AnyPool) -> Result<Vec<DomainName>, ServiceError> {
     let names: Vec<String> =
         sqlx::query_scalar("SELECT DISTINCT domain FROM index_domains").fetch_all(database).await?;
     names.iter().map(|name| Ok(name.parse()?)).collect()
 }
 
-pub(crate) async fn all_proven(database: &AnyPool) -> Result<Vec<ProvenDomain>, Refusal> {
+pub(crate) async fn all_proven(database: &AnyPool) -> Result<Vec<ProvenDomain>, ServiceError> {
     let query = sqlx::query_as(
         "SELECT domain, vault, points_here FROM index_domains JOIN index_sites USING (label) WHERE is_proven = 1",
     );
@@ -86,7 +86,7 @@ pub(crate) async fn all_proven(database: &AnyPool) -> Result<Vec<ProvenDomain>, 
 }
 
 /// The labels of the sites that claim a domain. The one that is served there comes first.
-pub(crate) async fn claimants(database: &AnyPool, domain: &DomainName) -> Result<Vec<String>, Refusal> {
+pub(crate) async fn claimants(database: &AnyPool, domain: &DomainName) -> Result<Vec<String>, ServiceError> {
     let query = sqlx::query_scalar(
         "SELECT label FROM index_domains WHERE domain = $1 ORDER BY is_proven DESC, label",
     );
@@ -94,7 +94,7 @@ pub(crate) async fn claimants(database: &AnyPool, domain: &DomainName) -> Result
 }
 
 /// The last proof of a domain, which names the site that is served there.
-pub(crate) async fn proof(database: &AnyPool, domain: &DomainName) -> Result<Option<Proof>, Refusal> {
+pub(crate) async fn proof(database: &AnyPool, domain: &DomainName) -> Result<Option<Proof>, ServiceError> {
     let query =
         sqlx::query_as("SELECT label, points_here FROM index_domains WHERE domain = $1 AND is_proven = 1");
     let row: Option<(String, i64)> = query.bind(domain.to_string()).fetch_optional(database).await?;
@@ -106,7 +106,7 @@ pub(crate) async fn set_proof(
     database: &AnyPool,
     domain: &DomainName,
     proof: Option<&Proof>,
-) -> Result<(), Refusal> {
+) -> Result<(), ServiceError> {
     sqlx::query(
         "UPDATE index_domains SET is_proven = CASE WHEN label = $1 THEN 1 ELSE 0 END,
          points_here = CASE WHEN label = $1 THEN $2 ELSE 0 END WHERE domain = $3",

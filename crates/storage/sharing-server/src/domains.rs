@@ -15,7 +15,7 @@ use alloy::primitives::B256;
 use futures::future::try_join_all;
 use futures::{StreamExt as _, stream};
 use iono_sharing::{DnsState, DomainName, DomainOverview, DomainStatus, SiteDomain};
-use iono_storage_api::{Code, Refusal};
+use iono_storage_api::{Code, ServiceError};
 use iono_time::Periodic;
 use tokio::net::TcpListener;
 use tokio::sync::Notify;
@@ -66,7 +66,7 @@ impl Domains {
     }
 
     /// Notes a claim. Repeating it changes nothing.
-    pub async fn add(&self, vault: B256, claim: &SiteDomain) -> Result<(), Refusal> {
+    pub async fn add(&self, vault: B256, claim: &SiteDomain) -> Result<(), ServiceError> {
         if self.sharing.settings.as_ref().is_some_and(|settings| settings.reserves(claim.domain.as_str())) {
             return Err(Code::Invalid.because(format_args!("{} is a name of the indexer", claim.domain)));
         }
@@ -76,18 +76,18 @@ impl Domains {
     }
 
     /// Ends a claim at once.
-    pub async fn delete(&self, vault: B256, claim: &SiteDomain) -> Result<(), Refusal> {
+    pub async fn delete(&self, vault: B256, claim: &SiteDomain) -> Result<(), ServiceError> {
         domain_store::delete(&self.sharing.database, vault, claim).await
     }
 
     /// Looks a vault's domains up now, so that its owner sees the effect of a new record.
-    pub async fn overview(&self, vault: B256) -> Result<DomainOverview, Refusal> {
+    pub async fn overview(&self, vault: B256) -> Result<DomainOverview, ServiceError> {
         let claims = domain_store::of_vault(&self.sharing.database, vault).await?;
         let domains = try_join_all(claims.into_iter().map(|claim| self.status(vault, claim))).await?;
         Ok(DomainOverview { host: self.dns.host.clone(), domains })
     }
 
-    async fn status(&self, vault: B256, claim: SiteDomain) -> Result<DomainStatus, Refusal> {
+    async fn status(&self, vault: B256, claim: SiteDomain) -> Result<DomainStatus, ServiceError> {
         let dns = self.look_up(&claim.domain).await?.state_of(&claim.site.label(vault));
         let issued = match dns {
             DnsState::Right | DnsState::Elsewhere => self.issuer.issued(&claim.domain),
@@ -99,7 +99,7 @@ impl Domains {
     }
 
     /// Asks DNS whose the domain is, and serves that site there.
-    async fn look_up(&self, domain: &DomainName) -> Result<Finding, Refusal> {
+    async fn look_up(&self, domain: &DomainName) -> Result<Finding, ServiceError> {
         let database = &self.sharing.database;
         let claimants = domain_store::claimants(database, domain).await?;
         let finding = self.dns.find(domain, claimants).await;
@@ -134,6 +134,6 @@ impl Domains {
     }
 }
 
-fn warn(refusal: &Refusal) {
+fn warn(refusal: &ServiceError) {
     tracing::warn!(%refusal, "the domains of sites cannot be checked");
 }

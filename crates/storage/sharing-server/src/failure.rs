@@ -4,7 +4,7 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use iono_http::ErrorResponse;
 use iono_sharing::LinkState;
-use iono_storage_api::Refusal;
+use iono_storage_api::ServiceError;
 use iono_vault::FormatError;
 
 /// A refusal of the public server. Strangers read its text, so its causes go only to the log.
@@ -56,8 +56,8 @@ impl IntoResponse for Failure {
     }
 }
 
-impl From<Refusal> for Failure {
-    fn from(refusal: Refusal) -> Self {
+impl From<ServiceError> for Failure {
+    fn from(refusal: ServiceError) -> Self {
         tracing::warn!(%refusal, "a link or a site cannot be served");
         Self::UNAVAILABLE
     }
@@ -65,12 +65,12 @@ impl From<Refusal> for Failure {
 
 impl From<sqlx::Error> for Failure {
     fn from(error: sqlx::Error) -> Self {
-        Refusal::from(error).into()
+        ServiceError::from(error).into()
     }
 }
 
 impl From<FormatError> for Failure {
     fn from(error: FormatError) -> Self {
-        Refusal::from(error).into()
+        ServiceError::from(error).into()
     }
 }

@@ -3,7 +3,7 @@
 use alloy::primitives::B256;
 use iono_database::integer;
 use iono_sharing::{Id, Link, LinkState, LinkStatus};
-use iono_storage_api::{Code, Refusal};
+use iono_storage_api::{Code, ServiceError};
 use iono_time::{DAY, MINUTE};
 use iono_vault::{decode, encode};
 use sqlx::any::AnyRow;
@@ -31,7 +31,7 @@ pub(crate) struct StoredLink {
 }
 
 impl StoredLink {
-    fn read(row: &AnyRow) -> Result<Self, Refusal> {
+    fn read(row: &AnyRow) -> Result<Self, ServiceError> {
         let link: Link = decode(&row.try_get::<Vec<u8>, _>("record")?)?;
         let claimed = row.try_get::<i64, _>("claimed")? as u32;
         let has_copy = row.try_get::<i64, _>("has_copy")? != 0;
@@ -65,20 +65,20 @@ impl StoredLink {
     }
 }
 
-pub(crate) async fn find(database: &AnyPool, id: Id) -> Result<Option<StoredLink>, Refusal> {
+pub(crate) async fn find(database: &AnyPool, id: Id) -> Result<Option<StoredLink>, ServiceError> {
     let query = sqlx::query("SELECT * FROM index_links WHERE id = $1").bind(id.to_string());
     let row = query.fetch_optional(database).await?;
     row.as_ref().map(StoredLink::read).transpose()
 }
 
-pub(crate) async fn of_vault(database: &AnyPool, vault: B256) -> Result<Vec<LinkStatus>, Refusal> {
+pub(crate) async fn of_vault(database: &AnyPool, vault: B256) -> Result<Vec<LinkStatus>, ServiceError> {
     let query = sqlx::query("SELECT * FROM index_links WHERE vault = $1 ORDER BY created, id");
     let rows = query.bind(vault.to_vec()).fetch_all(database).await?;
     rows.iter().map(|row| StoredLink::read(row).map(StoredLink::status)).collect()
 }
 
 /// A link that is there already stays as it is.
-pub(crate) async fn add(database: &AnyPool, vault: B256, link: &Link) -> Result<(), Refusal> {
+pub(crate) async fn add(database: &AnyPool, vault: B256, link: &Link) -> Result<(), ServiceError> {
     let mut writing = database.begin().await?;
     sqlx::query(
         "INSERT INTO index_links VALUES ($1, $2, $3, $4, 0, $5, $6, '', $6, 1, 0) ON CONFLICT DO NOTHING",
@@ -106,7 +106,11 @@ pub(crate) async fn add(database: &AnyPool, vault: B256, link: &Link) -> Result<
 }
 
 /// When the claim with this token ends or has ended.
-pub(crate) async fn claim_expiry(database: &AnyPool, id: Id, token: &str) -> Result<Option<i64>, Refusal> {
+pub(crate) async fn claim_expiry(
+    database: &AnyPool,
+    id: Id,
+    token: &str,
+) -> Result<Option<i64>, ServiceError> {
     let query = sqlx::query_scalar("SELECT expires FROM index_claims WHERE link = $1 AND token = $2");
     Ok(query.bind(id.to_string()).bind(token.to_owned()).fetch_optional(database).await?)
 }
@@ -142,7 +146,7 @@ pub(crate) async fn claim(database: &AnyPool, link: &StoredLink, token: &str) ->
 }
 
 /// Ends a claim whose download is complete.
-pub(crate) async fn finish(database: &AnyPool, id: Id, token: &str) -> Result<(), Refusal> {
+pub(crate) async fn finish(database: &AnyPool, id: Id, token: &str) -> Result<(), ServiceError> {
     let mut writing = database.begin().await?;
     // In Postgres this orders two requests, so that the later one sees both claims finished.
     let lock = sqlx::query("UPDATE index_links SET claimed = claimed WHERE id = $1");
@@ -154,7 +158,7 @@ pub(crate) async fn finish(database: &AnyPool, id: Id, token: &str) -> Result<()
 }
 
 /// A link without downloads is readable as long as one of its claims.
-async fn end_with_claims(writing: &mut AnyConnection, id: Id) -> Result<(), Refusal> {
+async fn end_with_claims(writing: &mut AnyConnection, id: Id) -> Result<(), ServiceError> {
     let end = sqlx::query(
         "UPDATE index_links SET readable_until = (SELECT MAX(expires) FROM index_claims WHERE link = $1)
          WHERE id = $1 AND claimed >= downloads
@@ -165,7 +169,7 @@ async fn end_with_claims(writing: &mut AnyConnection, id: Id) -> Result<(), Refu
 }
 
 /// Ends a link now. One that has ended already keeps its reason.
-pub(crate) async fn end(database: &AnyPool, id: Id, ending: Ending) -> Result<(), Refusal> {
+pub(crate) async fn end(database: &AnyPool, id: Id, ending: Ending) -> Result<(), ServiceError> {
     let end = sqlx::query(
         "UPDATE index_links SET ending = $1, readable_until = $2 WHERE id = $3 AND readable_until > $2",
     );
@@ -174,7 +178,7 @@ pub(crate) async fn end(database: &AnyPool, id: Id, ending: Ending) -> Result<()
 }
 
 /// Ends every link, as is needed after a backup was restored. Returns their number.
-pub async fn remove_all_links(database: &AnyPool) -> Result<u64, Refusal> {
+pub async fn remove_all_links(database: &AnyPool) -> Result<u64, ServiceError> {
     let end = sqlx::query(
         "UPDATE index_links SET ending = 'removed', readable_until = $1 WHERE readable_until > $1",
     );
@@ -182,7 +186,7 @@ pub async fn remove_all_links(database: &AnyPool) -> Result<u64, Refusal> {
 }
 
 /// Some links whose copies are to be deleted.
-pub(crate) async fn due(database: &AnyPool) -> Result<Vec<StoredLink>, Refusal> {
+pub(crate) async fn due(database: &AnyPool) -> Result<Vec<StoredLink>, ServiceError> {
     let query = sqlx::query(
         "SELECT * FROM index_links WHERE has_copy = 1 AND readable_until <= $1 AND retry_at <= $1
          ORDER BY retry_at LIMIT 100",
@@ -191,14 +195,14 @@ pub(crate) async fn due(database: &AnyPool) -> Result<Vec<StoredLink>, Refusal> 
     rows.iter().map(StoredLink::read).collect()
 }
 
-pub(crate) async fn retry_later(database: &AnyPool, id: Id) -> Result<(), Refusal> {
+pub(crate) async fn retry_later(database: &AnyPool, id: Id) -> Result<(), ServiceError> {
     let wait = sqlx::query("UPDATE index_links SET retry_at = $1 WHERE id = $2");
     wait.bind(now() + RETRY_SECONDS).bind(id.to_string()).execute(database).await?;
     Ok(())
 }
 
 /// Notes that the copy is gone, and forgets links that ended long ago.
-pub(crate) async fn note_deleted(database: &AnyPool, stored: &StoredLink) -> Result<(), Refusal> {
+pub(crate) async fn note_deleted(database: &AnyPool, stored: &StoredLink) -> Result<(), ServiceError> {
     let mut writing = database.begin().await?;
     let mut link = stored.link.clone();
     link.content.extents.clear();

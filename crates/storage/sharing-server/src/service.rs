@@ -9,7 +9,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use iono_sharing::{Content, Id, Link, LinkStatus, Origins, Overview, Site, SiteName};
-use iono_storage_api::{Code, Refusal};
+use iono_storage_api::{Code, ServiceError};
 use iono_time::Periodic;
 use iono_vault::PROOF_BLOCK_BYTES;
 use sqlx::AnyPool;
@@ -33,11 +33,11 @@ const GIB: u64 = 1 << 30;
 #[async_trait]
 pub trait Slices: Send + Sync {
     /// Reads a range of a slice, and verifies it.
-    async fn read(&self, vault: B256, root: B256, range: Range<u32>) -> Result<Bytes, Refusal>;
+    async fn read(&self, vault: B256, root: B256, range: Range<u32>) -> Result<Bytes, ServiceError>;
     /// Fails while the vault's owner has locked it. Its links and sites then give nothing, not even from the cache.
-    async fn require_unlocked(&self, vault: B256) -> Result<(), Refusal>;
+    async fn require_unlocked(&self, vault: B256) -> Result<(), ServiceError>;
     /// Has holders delete temporary slices at once. It can be repeated.
-    async fn delete(&self, vault: B256, roots: &[B256]) -> Result<(), Refusal>;
+    async fn delete(&self, vault: B256, roots: &[B256]) -> Result<(), ServiceError>;
 }
 
 /// The links and sites of all vaults. Callers have authenticated the vault that they name.
@@ -57,7 +57,7 @@ impl Sharing {
         database: AnyPool,
         settings: Option<Settings>,
         slices: Arc<dyn Slices>,
-    ) -> Result<Self, Refusal> {
+    ) -> Result<Self, ServiceError> {
         if let Some(settings) = &settings {
             settings.check().map_err(|why| Code::Invalid.because(why))?;
         }
@@ -73,7 +73,7 @@ impl Sharing {
     }
 
     /// All links and sites of a vault.
-    pub async fn overview(&self, vault: B256) -> Result<Overview, Refusal> {
+    pub async fn overview(&self, vault: B256) -> Result<Overview, ServiceError> {
         let mut sites = site_store::of_vault(&self.database, vault).await?;
         for site in &mut sites {
             let budget = Budget::daily(&site.name.label(vault), site.daily_traffic);
@@ -85,7 +85,7 @@ impl Sharing {
     }
 
     /// Opens a link. Repeating it changes nothing.
-    pub async fn add_link(&self, vault: B256, link: &Link) -> Result<LinkStatus, Refusal> {
+    pub async fn add_link(&self, vault: B256, link: &Link) -> Result<LinkStatus, ServiceError> {
         self.require_server()?;
         link.check()?;
         link_store::add(&self.database, vault, link).await?;
@@ -93,21 +93,21 @@ impl Sharing {
     }
 
     /// Ends a link, also for downloads that have begun.
-    pub async fn revoke_link(&self, vault: B256, id: Id) -> Result<(), Refusal> {
+    pub async fn revoke_link(&self, vault: B256, id: Id) -> Result<(), ServiceError> {
         let link = self.own_link(vault, id).await?;
         link_store::end(&self.database, id, Ending::Revoked).await?;
         if link.has_copy { self.delete_copy(link).await } else { Ok(()) }
     }
 
     /// Serves this version from now on, unless a later one is served.
-    pub async fn publish_site(&self, vault: B256, site: &Site) -> Result<(), Refusal> {
+    pub async fn publish_site(&self, vault: B256, site: &Site) -> Result<(), ServiceError> {
         self.require_server()?;
         site.check()?;
         site_store::publish(&self.database, vault, site).await
     }
 
     /// Stops serving a site, and forgets its keys.
-    pub async fn delete_site(&self, vault: B256, name: &SiteName) -> Result<(), Refusal> {
+    pub async fn delete_site(&self, vault: B256, name: &SiteName) -> Result<(), ServiceError> {
         site_store::delete(&self.database, &name.label(vault)).await
     }
 
@@ -132,9 +132,9 @@ impl Sharing {
         for extent in content.locate(&range) {
             match self.slices.read(vault, extent.root, extent.range).await {
                 Ok(bytes) => sealed.extend_from_slice(&bytes),
-                Err(refusal) => {
+                Err(error) => {
                     self.traffic.refund(&budgets, cost - sealed.len() as u64).await?;
-                    return Err(refusal.into());
+                    return Err(error.into());
                 }
             }
         }
@@ -170,25 +170,25 @@ impl Sharing {
         }
     }
 
-    fn require_server(&self) -> Result<(), Refusal> {
+    fn require_server(&self) -> Result<(), ServiceError> {
         if self.settings.is_none() {
             return Err(Code::Forbidden.because("it serves no links or sites"));
         }
         Ok(())
     }
 
-    async fn own_link(&self, vault: B256, id: Id) -> Result<StoredLink, Refusal> {
+    async fn own_link(&self, vault: B256, id: Id) -> Result<StoredLink, ServiceError> {
         let link = link_store::find(&self.database, id).await?.filter(|link| link.vault == vault);
         link.ok_or_else(|| Code::Invalid.because(format_args!("the vault has no link {id}")))
     }
 
-    async fn delete_due_copies(&self) -> Result<(), Refusal> {
+    async fn delete_due_copies(&self) -> Result<(), ServiceError> {
         let due = link_store::due(&self.database).await?;
         let deletions: Vec<_> = due.into_iter().map(|link| self.delete_copy(link)).collect();
         stream::iter(deletions).buffer_unordered(CONCURRENT_DELETIONS).try_collect().await
     }
 
-    async fn delete_copy(&self, stored: StoredLink) -> Result<(), Refusal> {
+    async fn delete_copy(&self, stored: StoredLink) -> Result<(), ServiceError> {
         let roots: Vec<B256> = stored.link.content.extents.iter().map(|extent| extent.root).collect();
         if let Err(refusal) = self.slices.delete(stored.vault, &roots).await {
             tracing::warn!(vault = %stored.vault, %refusal, "a link's copy cannot be deleted yet");

@@ -3,7 +3,7 @@
 use alloy::primitives::B256;
 use iono_database::integer;
 use iono_sharing::{Site, SiteFile, SiteStatus};
-use iono_storage_api::{Code, Refusal};
+use iono_storage_api::{Code, ServiceError};
 use iono_vault::{decode, encode};
 use sqlx::any::AnyRow;
 use sqlx::{AnyConnection, AnyPool, AssertSqlSafe, Row as _};
@@ -25,7 +25,7 @@ pub(crate) async fn find(
     database: &AnyPool,
     label: &str,
     paths: [&str; 5],
-) -> Result<Option<StoredSite>, Refusal> {
+) -> Result<Option<StoredSite>, ServiceError> {
     let mut query = sqlx::query(
         "SELECT vault, daily_traffic, is_removed, record FROM index_sites LEFT JOIN index_site_files
          ON index_site_files.label = index_sites.label AND path IN ($2, $3, $4, $5, $6)
@@ -53,7 +53,7 @@ pub(crate) async fn find(
 }
 
 /// The sites of a vault, without their traffic.
-pub(crate) async fn of_vault(database: &AnyPool, vault: B256) -> Result<Vec<SiteStatus>, Refusal> {
+pub(crate) async fn of_vault(database: &AnyPool, vault: B256) -> Result<Vec<SiteStatus>, ServiceError> {
     let query = sqlx::query(
         "SELECT name, version, daily_traffic, is_removed FROM index_sites WHERE vault = $1 ORDER BY name",
     );
@@ -70,12 +70,12 @@ pub(crate) async fn of_vault(database: &AnyPool, vault: B256) -> Result<Vec<Site
     Ok(sites)
 }
 
-fn unsigned(row: &AnyRow, column: &str) -> Result<u64, Refusal> {
+fn unsigned(row: &AnyRow, column: &str) -> Result<u64, ServiceError> {
     Ok(row.try_get::<i64, _>(column)?.unsigned_abs())
 }
 
 /// Changes nothing if this version or a later one is served.
-pub(crate) async fn publish(database: &AnyPool, vault: B256, site: &Site) -> Result<(), Refusal> {
+pub(crate) async fn publish(database: &AnyPool, vault: B256, site: &Site) -> Result<(), ServiceError> {
     let label = site.name.label(vault);
     let mut writing = database.begin().await?;
     let switched = sqlx::query(
@@ -109,7 +109,11 @@ pub(crate) async fn publish(database: &AnyPool, vault: B256, site: &Site) -> Res
     Ok(writing.commit().await?)
 }
 
-async fn insert_files(writing: &mut AnyConnection, label: &str, files: &[SiteFile]) -> Result<(), Refusal> {
+async fn insert_files(
+    writing: &mut AnyConnection,
+    label: &str,
+    files: &[SiteFile],
+) -> Result<(), ServiceError> {
     // The first parameter is the label, and each file has two more.
     let rows: Vec<String> =
         (1..=files.len()).map(|row| format!("($1, ${}, ${})", 2 * row, 2 * row + 1)).collect();
@@ -123,16 +127,16 @@ async fn insert_files(writing: &mut AnyConnection, label: &str, files: &[SiteFil
 }
 
 /// Deletes a site for its owner. A site that the operator has removed stays so.
-pub(crate) async fn delete(database: &AnyPool, label: &str) -> Result<(), Refusal> {
+pub(crate) async fn delete(database: &AnyPool, label: &str) -> Result<(), ServiceError> {
     change_and_empty(database, "DELETE FROM index_sites WHERE label = $1 AND is_removed = 0", label).await
 }
 
 /// Takes a site down for the operator. Its row stays, so that it cannot be published again.
-pub(crate) async fn remove(database: &AnyPool, label: &str) -> Result<(), Refusal> {
+pub(crate) async fn remove(database: &AnyPool, label: &str) -> Result<(), ServiceError> {
     change_and_empty(database, "UPDATE index_sites SET is_removed = 1 WHERE label = $1", label).await
 }
 
-async fn change_and_empty(database: &AnyPool, change: &'static str, label: &str) -> Result<(), Refusal> {
+async fn change_and_empty(database: &AnyPool, change: &'static str, label: &str) -> Result<(), ServiceError> {
     let mut writing = database.begin().await?;
     sqlx::query(change).bind(label.to_owned()).execute(&mut *writing).await?;
     let delete_domains = sqlx::query("DELETE FROM index_domains WHERE label = $1");
@@ -141,7 +145,7 @@ async fn change_and_empty(database: &AnyPool, change: &'static str, label: &str)
     Ok(writing.commit().await?)
 }
 
-async fn delete_files(writing: &mut AnyConnection, label: &str) -> Result<(), Refusal> {
+async fn delete_files(writing: &mut AnyConnection, label: &str) -> Result<(), ServiceError> {
     sqlx::query("DELETE FROM index_site_files WHERE label = $1")
         .bind(label.to_owned())
         .execute(writing)

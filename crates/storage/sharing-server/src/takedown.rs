@@ -1,7 +1,7 @@
 //! Lets an indexer's operator take a reported link or site down.
 
 use alloy::primitives::B256;
-use iono_storage_api::{Code, Refusal};
+use iono_storage_api::{Code, ServiceError};
 use serde::Serialize;
 use sqlx::AnyPool;
 use url::Url;
@@ -24,7 +24,7 @@ pub async fn remove_reported(
     database: &AnyPool,
     settings: Option<&Settings>,
     url: &Url,
-) -> Result<Removed, Refusal> {
+) -> Result<Removed, ServiceError> {
     // The site comes first, since it can have a file at the path of somebody else's link.
     let label = label_at(database, settings, url.host_str().unwrap_or_default()).await?;
     let no_files = [""; 5];
@@ -40,7 +40,11 @@ pub async fn remove_reported(
 }
 
 /// A stranger's domain can begin with the label of somebody else's site, so only its proof tells what is served there.
-async fn label_at(database: &AnyPool, settings: Option<&Settings>, host: &str) -> Result<String, Refusal> {
+async fn label_at(
+    database: &AnyPool,
+    settings: Option<&Settings>,
+    host: &str,
+) -> Result<String, ServiceError> {
     if let Ok(domain) = host.parse()
         && let Some(proof) = domain_store::proof(database, &domain).await?
     {

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use iono_database::integer;
-use iono_storage_api::Refusal;
+use iono_storage_api::ServiceError;
 use iono_time::DAY;
 use sqlx::AnyPool;
 use tokio::sync::Mutex;
@@ -63,7 +63,7 @@ impl Traffic {
     }
 
     /// Gives back the bytes that could not be read.
-    pub(crate) async fn refund(&self, budgets: &[Budget], bytes: u64) -> Result<(), Refusal> {
+    pub(crate) async fn refund(&self, budgets: &[Budget], bytes: u64) -> Result<(), ServiceError> {
         let mut unsaved = self.unsaved.lock().await;
         for budget in budgets {
             let spent_bytes = self.look_up(&unsaved, &budget.subject).await?.saturating_sub(bytes);
@@ -72,13 +72,13 @@ impl Traffic {
         Ok(())
     }
 
-    pub(crate) async fn spent_bytes(&self, budget: &Budget) -> Result<u64, Refusal> {
+    pub(crate) async fn spent_bytes(&self, budget: &Budget) -> Result<u64, ServiceError> {
         let unsaved = self.unsaved.lock().await;
         self.look_up(&unsaved, &budget.subject).await
     }
 
     /// Writes the changed counts to the database, and forgets those that have expired.
-    pub(crate) async fn save(&self) -> Result<(), Refusal> {
+    pub(crate) async fn save(&self) -> Result<(), ServiceError> {
         let mut unsaved = self.unsaved.lock().await;
         if unsaved.is_empty() {
             return Ok(());
@@ -103,7 +103,7 @@ impl Traffic {
         Ok(())
     }
 
-    async fn look_up(&self, unsaved: &Unsaved, subject: &str) -> Result<u64, Refusal> {
+    async fn look_up(&self, unsaved: &Unsaved, subject: &str) -> Result<u64, ServiceError> {
         if let Some(count) = unsaved.get(subject) {
             return Ok(count.spent_bytes);
         }

@@ -11,7 +11,7 @@ use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use futures::{Stream, StreamExt as _, stream};
 use iono_metered::peer::{Dialer, PATIENCE, Peer, read_answer, too_slow};
-use iono_metered::{Code, DrainState, Refusal};
+use iono_metered::{Code, DrainState, ServiceError};
 use iono_usage::SignedVoucher;
 use iono_vault::{
     Commit, Custody, Endpoint, Grant, Piece, Receipt, Session, Signed, SignedUndoTime, SigningKey, Verifier,
@@ -37,7 +37,7 @@ const MAX_STATEMENTS_BYTES: usize = 8 << 10;
 const MIN_UNCHECKED_BYTES: usize = 256 << 10;
 
 /// Reads the value of [`GRANT_HEADER`].
-pub fn read_grant(value: &[u8]) -> Result<Signed<Grant>, Refusal> {
+pub fn read_grant(value: &[u8]) -> Result<Signed<Grant>, ServiceError> {
     let record = STANDARD.decode(value).map_err(|_| Code::Invalid.because("the grant is no Base64"))?;
     Ok(decode(&record)?)
 }
@@ -57,7 +57,7 @@ pub struct Holder {
 
 impl Holder {
     /// Connects at the first request.
-    pub fn new(dialer: &Dialer, endpoint: Endpoint, vault: B256) -> Result<Self, Refusal> {
+    pub fn new(dialer: &Dialer, endpoint: Endpoint, vault: B256) -> Result<Self, ServiceError> {
         let peer = dialer.peer(&endpoint)?;
         let key = Arc::clone(&dialer.secret);
         let meter = Arc::new(Meter::new(peer.clone(), Arc::clone(&key), vault, endpoint.key));
@@ -65,37 +65,37 @@ impl Holder {
     }
 
     /// Asks for the holder's terms for a new vault.
-    pub async fn offer(&self) -> Result<Offer, Refusal> {
+    pub async fn offer(&self) -> Result<Offer, ServiceError> {
         self.peer.get("offer").await
     }
 
     /// Asks whether the holder wants to leave. One of 0.3.0 refuses the question.
-    pub async fn is_draining(&self) -> Result<bool, Refusal> {
+    pub async fn is_draining(&self) -> Result<bool, ServiceError> {
         Ok(DrainState::ask(&self.peer).await?.is_draining)
     }
 
     /// Has the holder keep the vault. It can be repeated.
-    pub async fn attach(&self, attach: &Attach) -> Result<HolderState, Refusal> {
+    pub async fn attach(&self, attach: &Attach) -> Result<HolderState, ServiceError> {
         self.peer.post(&self.path(""), attach, PATIENCE).await
     }
 
     /// Asks what the holder has of the vault, and what it is owed.
-    pub async fn state(&self) -> Result<HolderState, Refusal> {
+    pub async fn state(&self) -> Result<HolderState, ServiceError> {
         self.peer.get(&self.path("")).await
     }
 
     /// A page of the commits after a number; they are not checked.
-    pub async fn commits(&self, after: u64) -> Result<Vec<Signed<Commit>>, Refusal> {
+    pub async fn commits(&self, after: u64) -> Result<Vec<Signed<Commit>>, ServiceError> {
         self.peer.get(&self.path(&format!("/commits?after={after}"))).await
     }
 
     /// One commit; it is not checked.
-    pub async fn commit(&self, number: u64) -> Result<Signed<Commit>, Refusal> {
+    pub async fn commit(&self, number: u64) -> Result<Signed<Commit>, ServiceError> {
         self.peer.get(&self.path(&format!("/commits/{number}"))).await
     }
 
     /// Gives it commits that follow each other, and returns its checked statement about the last.
-    pub async fn append(&self, commits: &[Signed<Commit>]) -> Result<Signed<Custody>, Refusal> {
+    pub async fn append(&self, commits: &[Signed<Commit>]) -> Result<Signed<Custody>, ServiceError> {
         let signed: Signed<Custody> = self.peer.post(&self.path("/commits"), &commits, PATIENCE).await?;
         let custody = signed.verify(&self.endpoint.key)?;
         let acknowledged_hash = custody.head.map(|head| head.hash);
@@ -107,45 +107,45 @@ impl Holder {
     }
 
     /// Returns those of the pieces that the holder has and promises to keep, or `None` if it is one of 0.3.0.
-    pub async fn promise(&self, promise: &Promise) -> Result<Option<Vec<Piece>>, Refusal> {
+    pub async fn promise(&self, promise: &Promise) -> Result<Option<Vec<Piece>>, ServiceError> {
         let request = self.peer.request(Method::POST, &self.path("/promises")).body(encode(promise));
         optional::send(request, PATIENCE).await
     }
 
     /// The snapshots that it knows, or `None` if it is a holder of 0.3.0. They are not checked.
-    pub async fn snapshots(&self) -> Result<Option<Snapshots>, Refusal> {
+    pub async fn snapshots(&self) -> Result<Option<Snapshots>, ServiceError> {
         optional::send(self.peer.request(Method::GET, &self.path("/snapshots")), PATIENCE).await
     }
 
     /// Gives it the indexer's snapshots. Returns false if it is a holder of 0.3.0.
-    pub async fn give_snapshots(&self, snapshots: &Snapshots) -> Result<bool, Refusal> {
+    pub async fn give_snapshots(&self, snapshots: &Snapshots) -> Result<bool, ServiceError> {
         let request = self.peer.request(Method::POST, &self.path("/snapshots")).body(encode(snapshots));
         Ok(optional::send::<()>(request, PATIENCE).await?.is_some())
     }
 
     /// The undo time that it knows, or `None` if it is a holder of 0.3.0. The record is not checked.
-    pub async fn undo_time(&self) -> Result<Option<KnownUndoTime>, Refusal> {
+    pub async fn undo_time(&self) -> Result<Option<KnownUndoTime>, ServiceError> {
         optional::send(self.peer.request(Method::GET, &self.path("/undo-time")), PATIENCE).await
     }
 
     /// Gives it an undo time, which it keeps unless it has a later one.
-    pub async fn give_undo_time(&self, signed: &SignedUndoTime) -> Result<(), Refusal> {
+    pub async fn give_undo_time(&self, signed: &SignedUndoTime) -> Result<(), ServiceError> {
         self.peer.post(&self.path("/undo-time"), signed, PATIENCE).await
     }
 
     /// Whether it pins freed pieces, or `None` if it is a holder of 0.4.0, which deletes them in spite of a lock.
-    pub async fn pinning(&self) -> Result<Option<Pinning>, Refusal> {
+    pub async fn pinning(&self) -> Result<Option<Pinning>, ServiceError> {
         optional::send(self.peer.request(Method::GET, &self.path("/pinning")), PATIENCE).await
     }
 
     /// A page of the roots of its pieces that are not known to be damaged, in their order: those in use, or those that
     /// are freed or released.
-    pub async fn roots(&self, after: B256, is_unused: bool) -> Result<Vec<B256>, Refusal> {
+    pub async fn roots(&self, after: B256, is_unused: bool) -> Result<Vec<B256>, ServiceError> {
         self.peer.get(&self.path(&format!("/pieces?after={after}&unused={is_unused}"))).await
     }
 
     /// A verified range of a piece. A receipt for it follows.
-    pub async fn read(&self, piece: Piece, range: Range<u32>) -> Result<Bytes, Refusal> {
+    pub async fn read(&self, piece: Piece, range: Range<u32>) -> Result<Bytes, ServiceError> {
         let mut reading = Reading::begin(&self.meter, piece.sent_bytes(&range)).await;
         let data = self.fetch_unchecked_first(piece, range).await;
         if data.is_err() {
@@ -161,28 +161,28 @@ impl Holder {
     }
 
     /// Verifies the block with this byte. It is free for the indexer.
-    pub async fn audit(&self, piece: Piece, at: u32) -> Result<(), Refusal> {
+    pub async fn audit(&self, piece: Piece, at: u32) -> Result<(), ServiceError> {
         self.fetch(piece, at..at + 1, "&audit=true").await.map(drop)
     }
 
     /// Signs now for all that has been read.
-    pub async fn send_receipt(&self) -> Result<(), Refusal> {
+    pub async fn send_receipt(&self) -> Result<(), ServiceError> {
         self.meter.send().await
     }
 
     /// A page of the last receipts of later sessions, in their order; they are not checked.
-    pub async fn receipts(&self, after: Session) -> Result<Vec<Signed<Receipt>>, Refusal> {
+    pub async fn receipts(&self, after: Session) -> Result<Vec<Signed<Receipt>>, ServiceError> {
         self.peer.get(&self.path(&format!("/receipts?after={}", after.0))).await
     }
 
     /// Tells it that at most a page of pieces is no longer needed there.
-    pub async fn release(&self, roots: &[B256]) -> Result<(), Refusal> {
+    pub async fn release(&self, roots: &[B256]) -> Result<(), ServiceError> {
         self.peer.post(&self.path("/releases"), &roots, PATIENCE).await
     }
 
     /// Sends a piece to this holder, which passes it on to the `next`. Returns for each of them, this one first,
     /// whether it has signed that it has the piece.
-    pub async fn store(&self, next: &[Holder], piece: Piece, data: Bytes) -> Result<Vec<bool>, Refusal> {
+    pub async fn store(&self, next: &[Holder], piece: Piece, data: Bytes) -> Result<Vec<bool>, ServiceError> {
         let holders: Vec<_> = [self].into_iter().chain(next).map(|holder| holder.endpoint.clone()).collect();
         let grant =
             Grant { vault: self.vault, piece, holders: holders.clone(), signed_at: iono_time::unix_now() };
@@ -207,7 +207,7 @@ impl Holder {
         piece: Piece,
         chunks: impl Stream<Item = Bytes> + Send + 'static,
         patience: Duration,
-    ) -> Result<Vec<Signed<Custody>>, Refusal> {
+    ) -> Result<Vec<Signed<Custody>>, ServiceError> {
         let moved_at = Arc::new(Mutex::new(Instant::now()));
         let chunks = chunks.map({
             let moved_at = Arc::clone(&moved_at);
@@ -236,17 +236,17 @@ impl Holder {
     }
 
     /// Gives the holder a voucher for its rent and traffic.
-    pub async fn pay(&self, voucher: &SignedVoucher) -> Result<(), Refusal> {
+    pub async fn pay(&self, voucher: &SignedVoucher) -> Result<(), ServiceError> {
         self.peer.post(&self.path("/vouchers"), voucher, PATIENCE).await
     }
 
     /// Asks for the rent that no statement has dealt with. A holder of 0.3.0 gives no bill.
-    pub async fn bill(&self) -> Result<Option<Bill>, Refusal> {
+    pub async fn bill(&self) -> Result<Option<Bill>, ServiceError> {
         optional::send(self.peer.request(Method::GET, &self.path("/bill")), PATIENCE).await
     }
 
     /// Gives the holder the indexer's account with its voucher. One of 0.3.0 takes only the voucher.
-    pub async fn settle(&self, signed: &SignedStatement) -> Result<(), Refusal> {
+    pub async fn settle(&self, signed: &SignedStatement) -> Result<(), ServiceError> {
         let request = self.peer.request(Method::POST, &self.path("/statements")).body(encode(signed));
         match optional::send::<()>(request, PATIENCE).await? {
             Some(()) => Ok(()),
@@ -256,10 +256,10 @@ impl Holder {
 
     /// The reader verifies every range, so the holder is spared doing the same for a long one. It checks a range that has
     /// proved wrong, and so learns that its copy has to be repaired.
-    async fn fetch_unchecked_first(&self, piece: Piece, range: Range<u32>) -> Result<Bytes, Refusal> {
+    async fn fetch_unchecked_first(&self, piece: Piece, range: Range<u32>) -> Result<Bytes, ServiceError> {
         if range.len() >= MIN_UNCHECKED_BYTES && !self.has_sent_damage.load(Ordering::Relaxed) {
             let answer = self.fetch(piece, range.clone(), "&unchecked=true").await;
-            let is_wrong = answer.as_ref().is_err_and(|refusal| refusal.code == Code::Invalid);
+            let is_wrong = answer.as_ref().is_err_and(|error| error.code == Code::Invalid);
             if !is_wrong {
                 return answer;
             }
@@ -268,7 +268,12 @@ impl Holder {
         self.fetch(piece, range, "").await
     }
 
-    async fn fetch(&self, piece: Piece, range: Range<u32>, further_query: &str) -> Result<Bytes, Refusal> {
+    async fn fetch(
+        &self,
+        piece: Piece,
+        range: Range<u32>,
+        further_query: &str,
+    ) -> Result<Bytes, ServiceError> {
         let path = self
             .path(&format!("/pieces/{}?start={}&end={}{further_query}", piece.root, range.start, range.end));
         let max_bytes = Piece::max_proof_bytes(&range);

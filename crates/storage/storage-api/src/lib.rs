@@ -14,7 +14,9 @@ mod reading;
 mod types;
 
 pub use iono_metered::peer::MAX_BODY_BYTES;
-pub use iono_metered::{Code, Dialer, FundView, Market, Refusal, cents, database, is_lasting, server};
+pub use iono_metered::{
+    Code, Dialer, FundView, Market, Refusal, ServiceError, cents, database, is_lasting, server,
+};
 
 pub use self::amounts::{PreciseAmount, TokenUnits};
 pub use self::billing::{Bill, SignedStatement, Statement};

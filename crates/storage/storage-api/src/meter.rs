@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use alloy::primitives::B256;
-use iono_metered::Refusal;
+use iono_metered::ServiceError;
 use iono_metered::peer::{PATIENCE, Peer};
 use iono_time::unix_now;
 use iono_vault::{
@@ -148,7 +148,7 @@ impl Meter {
     }
 
     /// Sends a receipt for all that is counted.
-    pub(crate) async fn send(&self) -> Result<(), Refusal> {
+    pub(crate) async fn send(&self) -> Result<(), ServiceError> {
         let _sending = self.sending.lock().await;
         // These return to the window when the receipt has arrived, or has failed.
         let _permits = std::mem::take(&mut self.counts.lock().unsigned_permits);

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use iono_metered::peer::{MAX_BODY_BYTES, read_answer, too_slow};
-use iono_metered::{Code, Refusal};
+use iono_metered::{Code, ServiceError};
 use iono_vault::decode;
 use reqwest::{RequestBuilder, StatusCode};
 use serde::de::DeserializeOwned;
@@ -13,13 +13,13 @@ use tokio::time::timeout;
 pub(crate) async fn send<T: DeserializeOwned>(
     request: RequestBuilder,
     patience: Duration,
-) -> Result<Option<T>, Refusal> {
+) -> Result<Option<T>, ServiceError> {
     let response = timeout(patience, request.send()).await.map_err(|_| too_slow())?;
     let is_not_found = response.as_ref().is_ok_and(|response| response.status() == StatusCode::NOT_FOUND);
     match read_answer(response, MAX_BODY_BYTES).await {
         Ok(answer) => Ok(Some(decode(&answer)?)),
         // A missing vault has the same status, but a code of its own.
-        Err(refusal) if is_not_found && refusal.code == Code::Unavailable => Ok(None),
-        Err(refusal) => Err(refusal),
+        Err(error) if is_not_found && error.code == Code::Unavailable => Ok(None),
+        Err(error) => Err(error),
     }
 }

@@ -7,7 +7,7 @@ use futures::StreamExt as _;
 use futures::future::{BoxFuture, try_join_all};
 use futures::stream::FuturesUnordered;
 use iono_metered::peer::PATIENCE;
-use iono_metered::{Code, Refusal};
+use iono_metered::{Code, ServiceError};
 use iono_vault::{DATA_SHARDS, PROOF_BLOCK_BYTES, Piece, Slice, columns_of, restore_shard};
 use tokio::time::Instant;
 
@@ -33,7 +33,11 @@ pub trait Sources: Sync {
 }
 
 /// A verified range of a slice.
-pub async fn read_slice(sources: &dyn Sources, slice: &Slice, range: Range<u32>) -> Result<Bytes, Refusal> {
+pub async fn read_slice(
+    sources: &dyn Sources,
+    slice: &Slice,
+    range: Range<u32>,
+) -> Result<Bytes, ServiceError> {
     if !slice.piece.contains(&range) {
         return Err(Code::Invalid.because("the range is outside the slice"));
     }
@@ -51,7 +55,7 @@ pub async fn read_piece(
     slice: &Slice,
     number: usize,
     range: Range<u32>,
-) -> Result<Bytes, Refusal> {
+) -> Result<Bytes, ServiceError> {
     let quick = Search { sources, slice, effort: Effort::Quick };
     if let Ok(data) = quick.read(number, range.clone()).await {
         return Ok(data);
@@ -76,16 +80,16 @@ struct Search<'a> {
 }
 
 impl Search<'_> {
-    async fn read(&self, number: usize, range: Range<u32>) -> Result<Bytes, Refusal> {
+    async fn read(&self, number: usize, range: Range<u32>) -> Result<Bytes, ServiceError> {
         let is_coded = !self.slice.shards.is_empty();
         match self.read_any_copy(number, range.clone()).await {
-            Err(refusal) if is_coded => self.restore_from_other_shards(number, range, refusal).await,
+            Err(error) if is_coded => self.restore_from_other_shards(number, range, error).await,
             read => read,
         }
     }
 
     /// Tries the holders one after the other. The future is boxed because it calls itself for the halves of a range.
-    fn read_any_copy(&self, number: usize, range: Range<u32>) -> BoxFuture<'_, Result<Bytes, Refusal>> {
+    fn read_any_copy(&self, number: usize, range: Range<u32>) -> BoxFuture<'_, Result<Bytes, ServiceError>> {
         Box::pin(async move {
             let piece = self.slice.pieces()[number];
             let mut reasons = String::new();
@@ -94,15 +98,15 @@ impl Search<'_> {
                 if self.effort == Effort::Quick && self.sources.is_failing(provider) {
                     continue;
                 }
-                let refusal = match self.read_unless_hung(provider, &holder, piece, &range).await {
+                let error = match self.read_unless_hung(provider, &holder, piece, &range).await {
                     Ok(data) => return Ok(data),
-                    Err(refusal) => refusal,
+                    Err(error) => error,
                 };
-                if matches!(refusal.code, Code::Unavailable | Code::Invalid) {
+                if matches!(error.code, Code::Unavailable | Code::Invalid) {
                     self.sources.note_failure(provider);
                 }
-                codes.push(refusal.code);
-                reasons += &format!("; provider {provider}: {refusal}");
+                codes.push(error.code);
+                reasons += &format!("; provider {provider}: {error}");
             }
             // Copies are seldom damaged in the same block, so each half may be intact at some holder.
             if self.effort == Effort::Thorough
@@ -123,7 +127,7 @@ impl Search<'_> {
         holder: &Holder,
         piece: Piece,
         range: &Range<u32>,
-    ) -> Result<Bytes, Refusal> {
+    ) -> Result<Bytes, ServiceError> {
         if self.sources.is_hung(provider) {
             return Err(Code::Unavailable.because("it has stopped answering"));
         }
@@ -131,7 +135,7 @@ impl Search<'_> {
         let answer = self.read_from(holder, piece, range).await;
         match &answer {
             Ok(_) => self.sources.note_success(provider),
-            Err(refusal) if refusal.code == Code::Unavailable && start.elapsed() >= PATIENCE => {
+            Err(error) if error.code == Code::Unavailable && start.elapsed() >= PATIENCE => {
                 self.sources.note_timeout(provider);
             }
             Err(_) => {}
@@ -140,7 +144,12 @@ impl Search<'_> {
     }
 
     /// Reads from one holder, and gives it the receipt that it may ask for first.
-    async fn read_from(&self, holder: &Holder, piece: Piece, range: &Range<u32>) -> Result<Bytes, Refusal> {
+    async fn read_from(
+        &self,
+        holder: &Holder,
+        piece: Piece,
+        range: &Range<u32>,
+    ) -> Result<Bytes, ServiceError> {
         let mut answer = holder.read(piece, range.clone()).await;
         if asks_for_receipt(&answer) {
             holder.send_receipt().await?;
@@ -160,8 +169,8 @@ impl Search<'_> {
         &self,
         number: usize,
         range: Range<u32>,
-        mut last_refusal: Refusal,
-    ) -> Result<Bytes, Refusal> {
+        mut last_refusal: ServiceError,
+    ) -> Result<Bytes, ServiceError> {
         let columns = columns_of(&range);
         let fetch = async |other: usize| (other, self.read_any_copy(other, columns.clone()).await);
         let mut untried = (0..self.slice.shards.len()).filter(|other| *other != number);
@@ -174,7 +183,7 @@ impl Search<'_> {
             }
             match reading.next().await {
                 Some((other, Ok(data))) => found.push((other, data)),
-                Some((_, Err(refusal))) => last_refusal = refusal,
+                Some((_, Err(error))) => last_refusal = error,
                 None => {
                     let message = format!("{} of six shards can be read; {last_refusal}", found.len());
                     return Err(last_refusal.code.because(message));
@@ -203,8 +212,8 @@ fn common_cause(codes: &[Code]) -> Code {
     }
 }
 
-fn asks_for_receipt(answer: &Result<Bytes, Refusal>) -> bool {
-    answer.as_ref().is_err_and(|refusal| refusal.code == Code::ReceiptNeeded)
+fn asks_for_receipt(answer: &Result<Bytes, ServiceError>) -> bool {
+    answer.as_ref().is_err_and(|error| error.code == Code::ReceiptNeeded)
 }
 
 /// A boundary between two proof blocks near the middle of a range, or `None` if the range lies within one block.

@@ -16,7 +16,7 @@ use serde::Serialize;
 use tokio::time::timeout;
 
 use crate::access::{Access, Found};
-use crate::holders::Answer;
+use crate::holders::HolderResponse;
 use crate::journal::{Journal, Synced};
 
 /// A holder that takes longer to name its date must not hold up the command.
@@ -64,7 +64,7 @@ impl Alarm {
     }
 
     /// It sends requests only to holders that call the vault unpaid.
-    pub(crate) async fn of(id: B256, view: &FundView, answers: &[Answer]) -> Option<Self> {
+    pub(crate) async fn of(id: B256, view: &FundView, answers: &[HolderResponse]) -> Option<Self> {
         let mut asking = Vec::new();
         for answer in answers {
             asking.push(creditor(answer, view));
@@ -95,7 +95,7 @@ pub(crate) fn hint_without_holders(view: &FundView, synced: &Synced) -> &'static
     }
 }
 
-async fn creditor(answer: &Answer, view: &FundView) -> Creditor {
+async fn creditor(answer: &HolderResponse, view: &FundView) -> Creditor {
     let state = &answer.state;
     let mut outstanding = view.units(state.debt);
     if let Some(voucher) = &state.voucher

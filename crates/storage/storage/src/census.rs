@@ -7,7 +7,7 @@ use std::time::Duration;
 use alloy::primitives::B256;
 use futures::TryStreamExt as _;
 use futures::future::join_all;
-use iono_storage_api::{Holder, PAGE_ITEMS, Refusal};
+use iono_storage_api::{Holder, PAGE_ITEMS, ServiceError};
 use iono_storage_rules::census::{Census, ShortRoot};
 use iono_storage_rules::holders::repair::wanted_copies;
 use iono_vault::{DATA_SHARDS, Slice, decode};
@@ -77,7 +77,7 @@ pub(crate) struct Verification {
     pub(crate) weakest: Option<Copies>,
 }
 
-pub(crate) async fn verify(vault: &Vault, effort: Effort) -> Result<Verification, Refusal> {
+pub(crate) async fn verify(vault: &Vault, effort: Effort) -> Result<Verification, ServiceError> {
     let slices = vault.index().live_slices().await?;
     if slices == 0 || (effort == Effort::Quick && slices > MAX_QUICK_SLICES) {
         return Ok(Verification::default());
@@ -110,7 +110,7 @@ pub(crate) async fn verify(vault: &Vault, effort: Effort) -> Result<Verification
     Ok(Verification { problem: Some(message), weakest: second.weakest })
 }
 
-async fn compare(vault: &Vault, effort: Effort, max_pages: u64) -> Result<Finding, Refusal> {
+async fn compare(vault: &Vault, effort: Effort, max_pages: u64) -> Result<Finding, ServiceError> {
     let holders = holders_to_ask(vault, effort).await?;
     let listing_time = match effort {
         Effort::Quick => QUICK_LISTING_TIME,
@@ -157,7 +157,7 @@ async fn compare(vault: &Vault, effort: Effort, max_pages: u64) -> Result<Findin
 }
 
 /// The holders whose lists are read, by provider.
-async fn holders_to_ask(vault: &Vault, effort: Effort) -> Result<BTreeMap<u32, Holder>, Refusal> {
+async fn holders_to_ask(vault: &Vault, effort: Effort) -> Result<BTreeMap<u32, Holder>, ServiceError> {
     let holders = &vault.journal.holders;
     let last_commit = vault.index().head().await?.number;
     // This also finds the holders that have moved.

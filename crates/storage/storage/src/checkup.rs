@@ -14,7 +14,7 @@ use self::obstacles::Facts;
 pub use self::obstacles::Obstacle;
 use crate::census::{Copies, Effort};
 use crate::damage::{self, Damage, Watch};
-use crate::holders::Answer;
+use crate::holders::HolderResponse;
 use crate::pay;
 use crate::runs::{self, Overdue, Run};
 use crate::status::{self, Status};
@@ -75,7 +75,7 @@ pub(crate) async fn check(vault: &Vault, effort: Effort) -> Result<Checkup> {
     let nominal_price = holders.market.nominal_prices().await?.storage;
     let accounts: Vec<_> = answers.iter().map(|answer| account_of(answer, nominal_price, fund)).collect();
     let top_up = TopUp::of(&accounts, fund.fund.free, fund.cents(1));
-    let unpaid: Vec<&Answer> = answers.iter().filter(|answer| answer.state.is_unpaid).collect();
+    let unpaid: Vec<&HolderResponse> = answers.iter().filter(|answer| answer.state.is_unpaid).collect();
     let debts = unpaid.iter().map(|answer| pay::asked_amount(answer, fund));
     let debt = debts.reduce(U256::saturating_add);
     let facts = Facts {
@@ -106,7 +106,7 @@ pub(crate) async fn check(vault: &Vault, effort: Effort) -> Result<Checkup> {
     })
 }
 
-fn account_of(answer: &Answer, nominal_price: Price, fund: &FundView) -> HolderAccount {
+fn account_of(answer: &HolderResponse, nominal_price: Price, fund: &FundView) -> HolderAccount {
     let state = &answer.state;
     let channel = fund.channels_of(answer.provider).rfind(|channel| is_lasting(channel));
     let unpromised = channel.map_or(U256::ZERO, |channel| {

@@ -16,7 +16,7 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use iono_client::{Error, ErrorKind, Result};
-use iono_storage_api::{Code, Refusal};
+use iono_storage_api::{Code, ServiceError};
 use iono_storage_rules::custody::Custodies;
 use iono_time::DAY;
 use iono_vault::{Commit, Signed, Slice};
@@ -160,9 +160,9 @@ impl Committer {
 
             let mut failures_by_root = BTreeMap::new();
             for slice in &added {
-                if let Err(refusal) = self.restore_missing_copies(slice, &custodies).await {
+                if let Err(error) = self.restore_missing_copies(slice, &custodies).await {
                     let message =
-                        format!("the change is in the journal, but a slice has too few copies: {refusal}");
+                        format!("the change is in the journal, but a slice has too few copies: {error}");
                     let failure = Error::new(ErrorKind::Provider, message).hint(
                         "write it again, with --resend for `put`, or wait until the indexer has repaired it",
                     );
@@ -282,17 +282,17 @@ impl Committer {
         let mut deadline = Instant::now() + COMMIT_TIMEOUT;
         let mut longest_pause = FIRST_PAUSE;
         loop {
-            let refusal = match self.send_to_active_indexer(commit).await {
+            let error = match self.send_to_active_indexer(commit).await {
                 Ok(custodies) => return Ok(Some(custodies)),
-                Err(refusal) => refusal,
+                Err(error) => error,
             };
-            if refusal.code == Code::Forbidden {
+            if error.code == Code::Forbidden {
                 require_unlocked_at(&self.terms.indexer()).await?;
             }
-            let may_pass = matches!(refusal.code, Code::Conflict | Code::Unavailable);
+            let may_pass = matches!(error.code, Code::Conflict | Code::Unavailable);
             if !may_pass || Instant::now() > deadline {
-                let is_explained = refusal.code != Code::Unavailable;
-                let failure = self.terms.indexer_failure(refusal);
+                let is_explained = error.code != Code::Unavailable;
+                let failure = self.terms.indexer_failure(error);
                 if is_explained && failure.hint.is_some() {
                     return Err(failure);
                 }
@@ -301,7 +301,7 @@ impl Committer {
                 ));
             }
             let may_copy =
-                refusal.code == Code::Unavailable && !uploaded.is_empty() && copy_rounds < MAX_COPY_ROUNDS;
+                error.code == Code::Unavailable && !uploaded.is_empty() && copy_rounds < MAX_COPY_ROUNDS;
             if may_copy && self.copy_unpromised(commit, uploaded).await {
                 copy_rounds += 1;
                 deadline = Instant::now() + COMMIT_TIMEOUT;
@@ -309,7 +309,7 @@ impl Committer {
             // The pause is random, so that two clients do not collide again.
             tokio::time::sleep(longest_pause.mul_f64(rand::random())).await;
             longest_pause = (longest_pause * 2).min(LONGEST_PAUSE);
-            if refusal.code == Code::Conflict && self.is_overtaken(draft).await? {
+            if error.code == Code::Conflict && self.is_overtaken(draft).await? {
                 return Ok(None);
             }
         }
@@ -343,29 +343,29 @@ impl Committer {
         Ok(index.head().await? != draft.base && !index.has(draft.head()).await?)
     }
 
-    async fn send_to_active_indexer(&self, commit: &Signed<Commit>) -> Result<Custodies, Refusal> {
-        let refusal = match self.send(commit).await {
+    async fn send_to_active_indexer(&self, commit: &Signed<Commit>) -> Result<Custodies, ServiceError> {
+        let error = match self.send(commit).await {
             Ok(custodies) => return Ok(custodies),
-            Err(refusal) => refusal,
+            Err(error) => error,
         };
         // The standby may have taken over.
-        if matches!(refusal.code, Code::Forbidden | Code::Unavailable)
+        if matches!(error.code, Code::Forbidden | Code::Unavailable)
             && self.terms.reload_after_failure().await
         {
             return self.send(commit).await;
         }
-        Err(refusal)
+        Err(error)
     }
 
     /// Has the indexer order a commit, and checks that enough holders have synced it.
-    async fn send(&self, commit: &Signed<Commit>) -> Result<Custodies, Refusal> {
+    async fn send(&self, commit: &Signed<Commit>) -> Result<Custodies, ServiceError> {
         let acknowledgements = self.terms.indexer().append(commit).await?;
         let write_quorum = self.terms.descriptor().write_quorum();
         require_majority(&self.journal.holders, commit, acknowledgements, write_quorum).await
     }
 
     /// A holder can fail between the upload and the commit. What it has not confirmed is stored at another holder.
-    async fn restore_missing_copies(&self, slice: &Slice, custodies: &Custodies) -> Result<(), Refusal> {
+    async fn restore_missing_copies(&self, slice: &Slice, custodies: &Custodies) -> Result<(), ServiceError> {
         let replicas = self.terms.descriptor().replicas;
         let mut candidates = custodies.providers_without(slice);
         for (number, missing) in custodies.missing_copies(slice, replicas).into_iter().enumerate() {

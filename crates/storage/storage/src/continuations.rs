@@ -16,7 +16,7 @@ use bytes::Bytes;
 use futures::stream::BoxStream;
 use futures::{StreamExt as _, TryFutureExt as _};
 use iono_client::{Error, ErrorKind, Result};
-use iono_storage_api::Refusal;
+use iono_storage_api::ServiceError;
 use iono_vault::{Extent, Object, ObjectName, Part, PartCipher};
 
 use crate::index::Index;
@@ -134,7 +134,7 @@ pub(crate) async fn orphans(index: &Index, checkpoints_prefix: &str) -> Result<V
                                  WHERE root = ?2 AND SUBSTR(name, 1, LENGTH(?3)) = ?3)";
         let query =
             sqlx::query_scalar(select).bind(&hash[..]).bind(&anchor[..]).bind(checkpoints_prefix.as_bytes());
-        let is_needed: bool = query.fetch_one(&index.pool).await.map_err(Refusal::from)?;
+        let is_needed: bool = query.fetch_one(&index.pool).await.map_err(ServiceError::from)?;
         if !is_needed {
             orphans.push(name);
         }

@@ -8,13 +8,13 @@ mod store;
 mod watch;
 
 use iono_client::{ErrorContext as _, ErrorKind, Result};
-use iono_storage_api::{Code, Refusal};
+use iono_storage_api::{Code, ServiceError};
 use iono_vault::{UndoTime, VaultKeys};
 
 use self::store::{Progress, Store};
 pub use self::watch::Damage;
 pub(crate) use self::watch::Watch;
-use crate::holders::Answer;
+use crate::holders::HolderResponse;
 use crate::past::{commits, longest_journals_first, no_journal};
 use crate::stage::now;
 use crate::vault::Vault;
@@ -27,7 +27,7 @@ pub(crate) async fn follow(vault: &Vault, undo_time: UndoTime) -> Result<Watch> 
     for answer in longest_journals_first(vault).await? {
         match follow_holder(&store, &answer, &vault.index().keys).await {
             Ok(()) => return Ok(store.change(|watch| watch.note_check(undo_time, checked_at)).await?),
-            Err(refusal) => failure = answer.blame(&refusal),
+            Err(error) => failure = answer.blame(&error),
         }
     }
     Err(no_journal(&failure).hint("check this machine's network, and try again"))
@@ -49,7 +49,7 @@ async fn open(vault: &Vault) -> Result<Store> {
     )
 }
 
-async fn follow_holder(store: &Store, source: &Answer, keys: &VaultKeys) -> Result<(), Refusal> {
+async fn follow_holder(store: &Store, source: &HolderResponse, keys: &VaultKeys) -> Result<(), ServiceError> {
     let base = commits::origin(&source.holder, keys).await?.map(|origin| origin.base).unwrap_or_default();
     let last_commit = source.state.head.number;
     let mut has_begun_anew = false;
@@ -81,6 +81,6 @@ async fn follow_holder(store: &Store, source: &Answer, keys: &VaultKeys) -> Resu
 }
 
 /// Whether the holder's answer is merely older than what another command of this machine has read since.
-async fn is_behind(source: &Answer, store: &Store) -> Result<bool, Refusal> {
+async fn is_behind(source: &HolderResponse, store: &Store) -> Result<bool, ServiceError> {
     Ok(source.holder.state().await?.head.number >= store.head().await?.number)
 }

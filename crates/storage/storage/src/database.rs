@@ -9,7 +9,7 @@ use std::time::Duration;
 use alloy::primitives::B256;
 use iono_database::sqlite::{self, Durability, Options};
 use iono_database::{OpenError, Schema};
-use iono_storage_api::{Code, Refusal};
+use iono_storage_api::{Code, ServiceError};
 use sqlx::sqlite::SqliteRow;
 use sqlx::{AssertSqlSafe, SqliteConnection, SqlitePool};
 
@@ -39,7 +39,7 @@ impl Cell {
 }
 
 /// The pool stays with this file, also if it is deleted.
-pub(crate) async fn open(path: &Path) -> Result<SqlitePool, Refusal> {
+pub(crate) async fn open(path: &Path) -> Result<SqlitePool, ServiceError> {
     let locked = LockedPath::wait_for(path).await.map_err(|error| Code::Unavailable.because(error))?;
     locked.delete_orphaned_log().map_err(|error| Code::Unavailable.because(error))?;
     let pool = sqlite::open(path, OPTIONS, SCHEMA).await.map_err(|error| match error {
@@ -61,7 +61,7 @@ pub(crate) async fn with_rows<const N: usize>(
     database: &mut SqliteConnection,
     statement: &'static str,
     rows: Vec<[Cell; N]>,
-) -> Result<Vec<SqliteRow>, Refusal> {
+) -> Result<Vec<SqliteRow>, ServiceError> {
     let placeholders = format!("({})", ["?"; N].join(","));
     let mut found = Vec::new();
     for rows in rows.chunks(ROWS_PER_STATEMENT) {
@@ -79,12 +79,12 @@ pub(crate) async fn with_rows<const N: usize>(
 }
 
 /// A hash that was stored as a blob.
-pub(crate) fn hash(bytes: &[u8]) -> Result<B256, Refusal> {
+pub(crate) fn hash(bytes: &[u8]) -> Result<B256, ServiceError> {
     B256::try_from(bytes).map_err(|_| Code::Unavailable.because("the index has a damaged hash"))
 }
 
 /// A name that was stored as a blob.
-pub(crate) fn text(bytes: Vec<u8>) -> Result<String, Refusal> {
+pub(crate) fn text(bytes: Vec<u8>) -> Result<String, ServiceError> {
     String::from_utf8(bytes).map_err(|_| Code::Unavailable.because("the index has a damaged name"))
 }
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use alloy::primitives::B256;
 use iono_database::integer;
-use iono_storage_api::Refusal;
+use iono_storage_api::ServiceError;
 use iono_vault::{Change, Commit, Head, Move, Object, ObjectName, Slice, VaultKeys, decode, encode};
 use sqlx::{Row as _, SqliteConnection};
 
@@ -73,7 +73,7 @@ impl Draft {
         &mut self,
         database: &mut SqliteConnection,
         names: Vec<String>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), ServiceError> {
         let mut wanted = Vec::new();
         for name in names {
             if let Entry::Vacant(unloaded) = self.objects.entry(name) {
@@ -101,7 +101,7 @@ impl Draft {
         database: &mut SqliteConnection,
         prefix: &str,
         enough: u32,
-    ) -> Result<Vec<String>, Refusal> {
+    ) -> Result<Vec<String>, ServiceError> {
         // Each loaded name may be one that the draft has removed, so as many more are read.
         let query =
             sqlx::query_scalar("SELECT name FROM objects WHERE name >= ? AND name < ? ORDER BY name LIMIT ?")
@@ -121,7 +121,7 @@ impl Draft {
         &mut self,
         database: &mut SqliteConnection,
         root: B256,
-    ) -> Result<Vec<(&String, &Object)>, Refusal> {
+    ) -> Result<Vec<(&String, &Object)>, ServiceError> {
         let query = sqlx::query_scalar("SELECT name FROM users WHERE root = ?").bind(&root[..]);
         let stored: Vec<Vec<u8>> = query.fetch_all(&mut *database).await?;
         let mut names = stored.into_iter().map(database::text).collect::<Result<BTreeSet<_>, _>>()?;
@@ -142,7 +142,7 @@ impl Draft {
         &mut self,
         database: &mut SqliteConnection,
         changes: &[Change],
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), ServiceError> {
         self.load(database, names_in(changes)).await?;
         for change in changes {
             match change {
@@ -177,7 +177,7 @@ impl Draft {
     }
 
     /// Writes the draft into the index.
-    pub(crate) async fn store(mut self, writing: &mut SqliteConnection) -> Result<(), Refusal> {
+    pub(crate) async fn store(mut self, writing: &mut SqliteConnection) -> Result<(), ServiceError> {
         self.store_objects(writing).await?;
         self.store_slices(writing).await?;
         let mut hashes = Vec::new();
@@ -192,7 +192,7 @@ impl Draft {
         Ok(())
     }
 
-    async fn store_objects(&self, writing: &mut SqliteConnection) -> Result<(), Refusal> {
+    async fn store_objects(&self, writing: &mut SqliteConnection) -> Result<(), ServiceError> {
         let mut deleted = Vec::new();
         let mut put = Vec::new();
         let mut users = Vec::new();
@@ -218,7 +218,7 @@ impl Draft {
         Ok(())
     }
 
-    async fn store_slices(&mut self, writing: &mut SqliteConnection) -> Result<(), Refusal> {
+    async fn store_slices(&mut self, writing: &mut SqliteConnection) -> Result<(), ServiceError> {
         let mut added = Vec::new();
         for slice in &self.added {
             let used_bytes = self.growth.remove(&slice.piece.root).unwrap_or(0);
@@ -246,7 +246,7 @@ impl Draft {
     }
 
     /// Has the objects that use the copied ranges use the new slice.
-    async fn relocate(&mut self, database: &mut SqliteConnection, copied: &Move) -> Result<(), Refusal> {
+    async fn relocate(&mut self, database: &mut SqliteConnection, copied: &Move) -> Result<(), ServiceError> {
         let users = self.users(database, copied.from).await?;
         let users: Vec<_> = users.into_iter().map(|(name, object)| (name.clone(), object.clone())).collect();
         for (name, mut object) in users {

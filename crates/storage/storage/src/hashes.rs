@@ -4,7 +4,7 @@ use alloy::primitives::B256;
 use fastbloom::BloomFilter;
 use futures::TryStreamExt as _;
 use iono_client::Result;
-use iono_storage_api::Refusal;
+use iono_storage_api::ServiceError;
 use iono_vault::{Head, Object, ObjectName};
 use tokio::sync::Mutex;
 
@@ -39,7 +39,7 @@ impl Hashes {
         Ok(vault.object(&name).await?.filter(|object| object.hash == hash))
     }
 
-    async fn may_have(&self, index: &Index, hash: B256) -> Result<bool, Refusal> {
+    async fn may_have(&self, index: &Index, hash: B256) -> Result<bool, ServiceError> {
         let mut kept = self.0.lock().await;
         let head = index.head().await?;
         let filter = match &mut *kept {
@@ -64,7 +64,7 @@ impl Filter {
         Self { bloom, room: capacity, seen_head: Head::default(), seen_id: 0 }
     }
 
-    async fn add_new_objects(&mut self, index: &Index) -> Result<(), Refusal> {
+    async fn add_new_objects(&mut self, index: &Index) -> Result<(), ServiceError> {
         // The condition on the name leaves out internal objects.
         let query = sqlx::query_as::<_, (i64, Vec<u8>)>(
             "SELECT id, hash FROM objects WHERE id > ? AND +name >= x'30' ORDER BY id",
@@ -79,7 +79,7 @@ impl Filter {
     }
 }
 
-async fn name_of(index: &Index, hash: B256) -> Result<Option<ObjectName>, Refusal> {
+async fn name_of(index: &Index, hash: B256) -> Result<Option<ObjectName>, ServiceError> {
     let query = sqlx::query_scalar("SELECT name FROM objects WHERE hash = ? AND +name >= x'30' LIMIT 1");
     let Some(name) = query.bind(&hash[..]).fetch_optional(&index.pool).await? else { return Ok(None) };
     Ok(Some(database::text(name)?.parse()?))

@@ -9,12 +9,12 @@ use alloy::primitives::B256;
 use futures::StreamExt as _;
 use futures::future::join_all;
 use futures::stream::{self, FuturesUnordered};
-use iono_storage_api::{Code, Dialer, FundView, Holder, HolderState, Market, Refusal, STORAGE, Sources};
+use iono_storage_api::{Code, Dialer, FundView, Holder, HolderState, Market, STORAGE, ServiceError, Sources};
 use iono_vault::Endpoint;
 use parking_lot::Mutex;
 use tokio::time::{Instant, timeout, timeout_at};
 
-use self::ranking::Standing;
+use self::ranking::RankingStatus;
 use crate::index::Index;
 use crate::silence::{Hang, Silence};
 
@@ -42,21 +42,21 @@ pub(crate) struct Holders {
 struct Known {
     /// `None` until the provider's holder has been found.
     holder: Option<Holder>,
-    standing: Standing,
+    standing: RankingStatus,
     /// Counts the requests for its state.
     silence: Silence,
     hang: Hang,
 }
 
 impl Known {
-    fn standing_now(&self) -> Standing {
+    fn standing_now(&self) -> RankingStatus {
         let running_reads = self.holder.as_ref().map_or(0, Holder::running_reads);
-        Standing { running_reads, ..self.standing }
+        RankingStatus { running_reads, ..self.standing }
     }
 }
 
 /// A holder that has told its state.
-pub(crate) struct Answer {
+pub(crate) struct HolderResponse {
     pub(crate) provider: u32,
     pub(crate) holder: Holder,
     pub(crate) state: HolderState,
@@ -65,13 +65,13 @@ pub(crate) struct Answer {
 /// Why a holder does not count.
 pub(crate) struct Refused {
     pub(crate) provider: u32,
-    pub(crate) refusal: Refusal,
+    pub(crate) refusal: ServiceError,
 }
 
-impl Answer {
+impl HolderResponse {
     /// The refusal, with the name of the provider that it is about.
-    pub(crate) fn blame(&self, refusal: &Refusal) -> Refusal {
-        refusal.code.because(format_args!("provider {}: {refusal}", self.provider))
+    pub(crate) fn blame(&self, error: &ServiceError) -> ServiceError {
+        error.code.because(format_args!("provider {}: {error}", self.provider))
     }
 }
 
@@ -84,7 +84,7 @@ impl Refused {
 /// What the present holders said when they were asked for their state.
 #[derive(Default)]
 pub(crate) struct Replies {
-    pub(crate) answers: Vec<Answer>,
+    pub(crate) answers: Vec<HolderResponse>,
     pub(crate) refusals: Vec<Refused>,
 }
 
@@ -103,11 +103,11 @@ impl Holders {
     }
 
     pub(crate) fn present_providers(&self) -> BTreeSet<u32> {
-        self.providers_with(|standing| !standing.is_former)
+        self.providers_with(|status| !status.is_former)
     }
 
     pub(crate) fn former_providers(&self) -> BTreeSet<u32> {
-        self.providers_with(|standing| standing.is_former)
+        self.providers_with(|status| status.is_former)
     }
 
     /// The provider's holder, if it has been found and has not left.
@@ -209,7 +209,7 @@ impl Holders {
     }
 
     /// Asks these former holders for their state, and returns the answers that come in time.
-    pub(crate) async fn ask_former(&self, index: &Index, providers: BTreeSet<u32>) -> Vec<Answer> {
+    pub(crate) async fn ask_former(&self, index: &Index, providers: BTreeSet<u32>) -> Vec<HolderResponse> {
         let ask = |provider| timeout(FORMER_TIMEOUT, self.ask(index, provider));
         let requests: Vec<_> = providers.into_iter().map(ask).collect();
         let mut replies = stream::iter(requests).buffer_unordered(CONCURRENT_FORMER_REQUESTS);
@@ -222,7 +222,7 @@ impl Holders {
         answers
     }
 
-    async fn ask(&self, index: &Index, provider: u32) -> Result<Answer, Refusal> {
+    async fn ask(&self, index: &Index, provider: u32) -> Result<HolderResponse, ServiceError> {
         let Some(cached) = self.cached_holder(index, provider).await? else {
             let endpoint = self.market.find_service(provider, STORAGE).await;
             let endpoint = endpoint.map_err(|error| Code::Unavailable.because(error.message))?;
@@ -242,7 +242,7 @@ impl Holders {
     }
 
     /// The holder where this process, or an earlier one, has found it.
-    async fn cached_holder(&self, index: &Index, provider: u32) -> Result<Option<Holder>, Refusal> {
+    async fn cached_holder(&self, index: &Index, provider: u32) -> Result<Option<Holder>, ServiceError> {
         let in_memory = self.by_provider.lock().get(&provider).and_then(|known| known.holder.clone());
         if in_memory.is_some() {
             return Ok(in_memory);
@@ -256,13 +256,13 @@ impl Holders {
         index: &Index,
         provider: u32,
         endpoint: Endpoint,
-    ) -> Result<Answer, Refusal> {
+    ) -> Result<HolderResponse, ServiceError> {
         index.keep_endpoint(provider, &endpoint).await?;
         let holder = Holder::new(&self.dialer, endpoint, self.vault)?;
         self.read_state(provider, holder).await
     }
 
-    async fn read_state(&self, provider: u32, holder: Holder) -> Result<Answer, Refusal> {
+    async fn read_state(&self, provider: u32, holder: Holder) -> Result<HolderResponse, ServiceError> {
         // The holder is noted first, so that it is tried later even if this request is given up.
         self.by_provider.lock().entry(provider).or_default().holder = Some(holder.clone());
         let start = Instant::now();
@@ -274,17 +274,17 @@ impl Holders {
             known.silence.end();
             known.hang.note_state(Instant::now());
         }
-        Ok(Answer { provider, holder, state })
+        Ok(HolderResponse { provider, holder, state })
     }
 
-    fn providers_with(&self, is_wanted: fn(&Standing) -> bool) -> BTreeSet<u32> {
+    fn providers_with(&self, is_wanted: fn(&RankingStatus) -> bool) -> BTreeSet<u32> {
         let by_provider = self.by_provider.lock();
         let wanted = by_provider.iter().filter(|(_, known)| is_wanted(&known.standing));
         wanted.map(|(provider, _)| *provider).collect()
     }
 
     /// The holders that have been found, in the order that `rank` gives their providers.
-    fn ranked(&self, rank: impl FnOnce(&BTreeMap<u32, Standing>) -> Vec<u32>) -> Vec<(u32, Holder)> {
+    fn ranked(&self, rank: impl FnOnce(&BTreeMap<u32, RankingStatus>) -> Vec<u32>) -> Vec<(u32, Holder)> {
         let by_provider = self.by_provider.lock();
         let standings =
             by_provider.iter().map(|(provider, known)| (*provider, known.standing_now())).collect();

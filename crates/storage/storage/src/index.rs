@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use alloy::primitives::B256;
 use iono_database::sqlite::begin_write;
-use iono_storage_api::{Code, Refusal};
+use iono_storage_api::{Code, ServiceError};
 use iono_storage_rules::journal::Place;
 use iono_vault::{Commit, Endpoint, Head, Object, ObjectName, Signed, Slice, VaultKeys, decode};
 use lru::LruCache;
@@ -56,7 +56,7 @@ pub(crate) struct Totals {
 }
 
 impl Index {
-    pub(crate) async fn open(folder: &Path, keys: Arc<VaultKeys>) -> Result<Self, Refusal> {
+    pub(crate) async fn open(folder: &Path, keys: Arc<VaultKeys>) -> Result<Self, ServiceError> {
         let pool = database::open(&folder.join(database::FILE_NAME)).await?;
         // No other process may write between the first count of the totals and the creation of their triggers.
         let mut writing = begin_write(&pool).await?;
@@ -72,17 +72,17 @@ impl Index {
         })
     }
 
-    pub(crate) async fn head(&self) -> Result<Head, Refusal> {
+    pub(crate) async fn head(&self) -> Result<Head, ServiceError> {
         head(&self.pool).await
     }
 
     /// Whether the journal has this commit. An index that begins at a snapshot says so of all before it.
-    pub(crate) async fn has(&self, head: Head) -> Result<bool, Refusal> {
+    pub(crate) async fn has(&self, head: Head) -> Result<bool, ServiceError> {
         has(&self.pool, head).await
     }
 
     /// Whether a journal that ends here has nothing to fetch: the commit is applied, or this process is sending it.
-    pub(crate) async fn knows(&self, head: Head) -> Result<bool, Refusal> {
+    pub(crate) async fn knows(&self, head: Head) -> Result<bool, ServiceError> {
         let sent = *self.sent.lock();
         if head == sent.head_before || head == sent.head_after || *self.found.lock() == head {
             return Ok(true);
@@ -104,12 +104,12 @@ impl Index {
     }
 
     /// An empty draft on the head that this transaction sees.
-    pub(crate) async fn new_draft(&self, transaction: &mut SqliteConnection) -> Result<Draft, Refusal> {
+    pub(crate) async fn new_draft(&self, transaction: &mut SqliteConnection) -> Result<Draft, ServiceError> {
         Ok(Draft::new(Arc::clone(&self.keys), head(transaction).await?))
     }
 
     /// Applies those of the commits that are new, all or none. Returns the head of the last one.
-    pub(crate) async fn apply(&self, commits: &[Signed<Commit>]) -> Result<Head, Refusal> {
+    pub(crate) async fn apply(&self, commits: &[Signed<Commit>]) -> Result<Head, ServiceError> {
         let page = self.check(commits)?;
         let last = page.last().map(|checked| checked.head).unwrap_or_default();
         let mut writing = begin_write(&self.pool).await?;
@@ -119,7 +119,7 @@ impl Index {
     }
 
     /// Checks that the vault has signed the commits, and that each follows the one before.
-    fn check(&self, commits: &[Signed<Commit>]) -> Result<Vec<CheckedCommit>, Refusal> {
+    fn check(&self, commits: &[Signed<Commit>]) -> Result<Vec<CheckedCommit>, ServiceError> {
         let key = self.keys.signing.public();
         let mut page: Vec<CheckedCommit> = Vec::new();
         for signed in commits {
@@ -132,7 +132,11 @@ impl Index {
         Ok(page)
     }
 
-    async fn replay(&self, writing: &mut SqliteConnection, page: Vec<CheckedCommit>) -> Result<(), Refusal> {
+    async fn replay(
+        &self,
+        writing: &mut SqliteConnection,
+        page: Vec<CheckedCommit>,
+    ) -> Result<(), ServiceError> {
         let mut draft = self.new_draft(writing).await?;
         for CheckedCommit { commit, head } in page {
             match Place::of(commit.previous, draft.head()) {
@@ -149,7 +153,7 @@ impl Index {
     }
 
     /// Applies this process's own commit, unless a reader has fetched it meanwhile.
-    pub(crate) async fn apply_draft(&self, draft: Draft) -> Result<(), Refusal> {
+    pub(crate) async fn apply_draft(&self, draft: Draft) -> Result<(), ServiceError> {
         let mut writing = begin_write(&self.pool).await?;
         if head(&mut *writing).await? == draft.base {
             draft.store(&mut writing).await?;
@@ -159,7 +163,7 @@ impl Index {
         Ok(writing.commit().await?)
     }
 
-    pub(crate) async fn object(&self, name: &ObjectName) -> Result<Option<Object>, Refusal> {
+    pub(crate) async fn object(&self, name: &ObjectName) -> Result<Option<Object>, ServiceError> {
         let query = sqlx::query_scalar("SELECT record FROM objects WHERE name = ?");
         let sealed: Option<Vec<u8>> =
             query.bind(name.to_string().into_bytes()).fetch_optional(&self.pool).await?;
@@ -168,7 +172,7 @@ impl Index {
         Ok(Some(decode(&record)?))
     }
 
-    pub(crate) async fn slice(&self, root: B256) -> Result<Slice, Refusal> {
+    pub(crate) async fn slice(&self, root: B256) -> Result<Slice, ServiceError> {
         if let Some(slice) = self.slices.lock().get(&root) {
             return Ok(slice.clone());
         }
@@ -181,31 +185,31 @@ impl Index {
         Ok(slice)
     }
 
-    pub(crate) async fn totals(&self) -> Result<Totals, Refusal> {
+    pub(crate) async fn totals(&self) -> Result<Totals, ServiceError> {
         let query = sqlx::query_as("SELECT objects, object_bytes FROM totals");
         let (objects, bytes) = query.fetch_one(&self.pool).await?;
         Ok(Totals { objects, bytes })
     }
 
     /// The latest unix time up to `limit` that any record has.
-    pub(crate) async fn newest_record_time(&self, limit: u64) -> Result<u64, Refusal> {
+    pub(crate) async fn newest_record_time(&self, limit: u64) -> Result<u64, ServiceError> {
         let query = sqlx::query_scalar("SELECT COALESCE(MAX(modified), 0) FROM objects WHERE modified <= ?");
         Ok(query.bind(iono_database::integer(limit)).fetch_one(&self.pool).await?)
     }
 
     /// The number of slices that are not freed.
-    pub(crate) async fn live_slices(&self) -> Result<u64, Refusal> {
+    pub(crate) async fn live_slices(&self) -> Result<u64, ServiceError> {
         Ok(sqlx::query_scalar("SELECT live_slices FROM totals").fetch_one(&self.pool).await?)
     }
 
     /// Where a provider's holder was found last.
-    pub(crate) async fn endpoint(&self, provider: u32) -> Result<Option<Endpoint>, Refusal> {
+    pub(crate) async fn endpoint(&self, provider: u32) -> Result<Option<Endpoint>, ServiceError> {
         let query = sqlx::query_scalar("SELECT endpoint FROM holders WHERE provider = ?").bind(provider);
         let text: Option<String> = query.fetch_optional(&self.pool).await?;
         Ok(text.and_then(|text| text.parse().ok()))
     }
 
-    pub(crate) async fn keep_endpoint(&self, provider: u32, endpoint: &Endpoint) -> Result<(), Refusal> {
+    pub(crate) async fn keep_endpoint(&self, provider: u32, endpoint: &Endpoint) -> Result<(), ServiceError> {
         sqlx::query("REPLACE INTO holders VALUES (?, ?)")
             .bind(provider)
             .bind(endpoint.to_string())
@@ -215,14 +219,14 @@ impl Index {
     }
 }
 
-async fn head(database: impl SqliteExecutor<'_>) -> Result<Head, Refusal> {
+async fn head(database: impl SqliteExecutor<'_>) -> Result<Head, ServiceError> {
     let query = sqlx::query_as("SELECT number, hash FROM commits ORDER BY number DESC LIMIT 1");
     let last: Option<(u64, Vec<u8>)> = query.fetch_optional(database).await?;
     let Some((number, hash)) = last else { return Ok(Head::default()) };
     Ok(Head { number, hash: database::hash(&hash)? })
 }
 
-async fn has(database: impl SqliteExecutor<'_>, head: Head) -> Result<bool, Refusal> {
+async fn has(database: impl SqliteExecutor<'_>, head: Head) -> Result<bool, ServiceError> {
     // Every journal continues the empty one.
     if head == Head::default() {
         return Ok(true);

@@ -7,12 +7,12 @@ use std::cmp::Reverse;
 
 use iono_client::{Error, ErrorKind, Result};
 use iono_storage_api::{Code, FundView, Sources as _};
-use iono_storage_rules::journal::{Comparison, Verdict, support, unproven, witnesses};
+use iono_storage_rules::journal::{Comparison, JournalDecision, support, unproven, witnesses};
 use iono_vault::{Descriptor, Head, SignedDescriptor};
 
 use self::pull::Puller;
 use crate::history::{History, Seen};
-use crate::holders::{Answer, Holders, Refused, Replies};
+use crate::holders::{HolderResponse, Holders, Refused, Replies};
 use crate::index::Index;
 
 /// This machine's copy of the journal, and the holders from which it comes.
@@ -34,7 +34,7 @@ pub(crate) enum Pulling {
 /// What the holders said during a [`Journal::sync`].
 pub(crate) struct Synced {
     /// The present holders that have the local journal, or a part of it.
-    pub(crate) answers: Vec<Answer>,
+    pub(crate) answers: Vec<HolderResponse>,
     /// Why the others do not count.
     pub(crate) refusals: Vec<Refused>,
 }
@@ -101,9 +101,9 @@ impl Journal {
             has_seen_commit: self.index.has(seen.head).await?,
         };
         match comparison.verdict() {
-            Verdict::Accepted => {}
-            Verdict::Forked => return Err(synced.rejection("the holders have different journals")),
-            Verdict::RolledBack => {
+            JournalDecision::Accepted => {}
+            JournalDecision::Forked => return Err(synced.rejection("the holders have different journals")),
+            JournalDecision::RolledBack => {
                 return Err(
                     synced.rejection("the holders that answer lack commits that this machine has seen")
                 );

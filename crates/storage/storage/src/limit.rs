@@ -1,7 +1,7 @@
 //! Raises an automatic daily limit when the vault's rent has outgrown it.
 
 use iono_client::{Amount, Result};
-use iono_storage_api::Refusal;
+use iono_storage_api::ServiceError;
 use iono_storage_api::database::integer;
 use iono_storage_rules::money::limit::{Stored, raised};
 use iono_time::{DAY, unix_now};
@@ -51,7 +51,7 @@ async fn raise_if_low(vault: &Vault, expected_bytes: u64) -> Result<()> {
 
 /// The size of the slices in use, and of the freed ones that holders may still bill. Commits have no time, so this
 /// machine notes once a day how much has been freed so far.
-pub(crate) async fn billed_bytes(cache: &SqlitePool, unix_now: u64) -> Result<u64, Refusal> {
+pub(crate) async fn billed_bytes(cache: &SqlitePool, unix_now: u64) -> Result<u64, ServiceError> {
     let select = "SELECT slice_bytes, freed_bytes FROM totals";
     let (all_bytes, freed_bytes): (u64, i64) = sqlx::query_as(select).fetch_one(cache).await?;
     let note = sqlx::query("INSERT OR IGNORE INTO freed_by_day VALUES (?, ?)");

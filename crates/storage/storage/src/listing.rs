@@ -4,7 +4,7 @@ use alloy::primitives::B256;
 use futures::stream::{self, BoxStream};
 use futures::{StreamExt as _, TryStreamExt as _};
 use iono_client::Error;
-use iono_storage_api::Refusal;
+use iono_storage_api::ServiceError;
 use iono_vault::ObjectName;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -146,7 +146,7 @@ impl<'a> PageBuilder<'a> {
     }
 }
 
-pub(crate) async fn page(index: &Index, listing: Listing<'_>) -> Result<Page, Refusal> {
+pub(crate) async fn page(index: &Index, listing: Listing<'_>) -> Result<Page, ServiceError> {
     let mut builder = PageBuilder::new(listing);
     while !builder.is_complete {
         let rows = read_entries(index, listing.prefix, builder.next_name.clone(), builder.wanted_rows as u32)
@@ -161,7 +161,7 @@ pub(crate) async fn list(
     prefix: &str,
     after: Option<&ObjectName>,
     limit: u32,
-) -> Result<Vec<Entry>, Refusal> {
+) -> Result<Vec<Entry>, ServiceError> {
     let from = after.map_or_else(Vec::new, |name| successor(&name.to_string()));
     read_entries(index, prefix, from, limit).await
 }
@@ -180,7 +180,7 @@ pub(crate) fn entries(index: &Index, prefix: String) -> BoxStream<'_, Result<Ent
 }
 
 /// Adds up the objects that have the prefix.
-pub(crate) async fn totals(index: &Index, prefix: &str) -> Result<Totals, Refusal> {
+pub(crate) async fn totals(index: &Index, prefix: &str) -> Result<Totals, ServiceError> {
     let query =
         sqlx::query_as("SELECT COUNT(*), COALESCE(SUM(size), 0) FROM objects WHERE name >= ? AND name < ?");
     let (objects, bytes) = query.bind(prefix.as_bytes()).bind(end_of(prefix)).fetch_one(&index.pool).await?;
@@ -188,7 +188,12 @@ pub(crate) async fn totals(index: &Index, prefix: &str) -> Result<Totals, Refusa
 }
 
 /// Reads the entries that have the prefix, beginning at the name `from`.
-async fn read_entries(index: &Index, prefix: &str, from: Vec<u8>, limit: u32) -> Result<Vec<Entry>, Refusal> {
+async fn read_entries(
+    index: &Index,
+    prefix: &str,
+    from: Vec<u8>,
+    limit: u32,
+) -> Result<Vec<Entry>, ServiceError> {
     let lowest = if prefix.is_empty() { FIRST_BUCKET } else { prefix };
     let query = sqlx::query(
         "SELECT name, size, modified, hash, etag FROM objects WHERE name >= ? AND name < ? ORDER BY name LIMIT ?",
@@ -197,7 +202,7 @@ async fn read_entries(index: &Index, prefix: &str, from: Vec<u8>, limit: u32) ->
     query.fetch_all(&index.pool).await?.iter().map(entry_of).collect()
 }
 
-fn entry_of(row: &SqliteRow) -> Result<Entry, Refusal> {
+fn entry_of(row: &SqliteRow) -> Result<Entry, ServiceError> {
     Ok(Entry {
         name: database::text(row.try_get(0)?)?.try_into()?,
         size: row.try_get(1)?,

@@ -1,7 +1,7 @@
 //! Finds the parties of a locked vault that go on deleting, because they are too old to [pin](iono_storage_rules::pins).
 
 use futures::future::join_all;
-use iono_storage_api::{Pinning, Refusal};
+use iono_storage_api::{Pinning, ServiceError};
 use iono_vault::RETENTION;
 use serde::Serialize;
 
@@ -55,6 +55,6 @@ pub(crate) async fn gaps(vault: &Vault) -> LockGaps {
     gaps
 }
 
-async fn ask(vault: &Vault, provider: u32) -> Option<Result<Option<Pinning>, Refusal>> {
+async fn ask(vault: &Vault, provider: u32) -> Option<Result<Option<Pinning>, ServiceError>> {
     Some(vault.journal.holders.present(provider)?.pinning().await)
 }

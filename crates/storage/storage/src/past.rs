@@ -17,7 +17,7 @@ use std::sync::Arc;
 use futures::stream::BoxStream;
 use iono_client::time::format_timestamp;
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
-use iono_storage_api::{Code, Refusal};
+use iono_storage_api::{Code, ServiceError};
 use iono_storage_rules::undo::earliest_time;
 use iono_time::MINUTE;
 use iono_vault::{ObjectName, UndoTime};
@@ -28,7 +28,7 @@ pub use self::log::LogEntry;
 use self::replay::replay;
 use crate::access::CredentialAccess;
 use crate::files::Transferred;
-use crate::holders::Answer;
+use crate::holders::HolderResponse;
 use crate::index::Index;
 use crate::journal::Pulling;
 use crate::listing::Entry;
@@ -99,7 +99,7 @@ impl PastVault {
                         _folder: folder,
                     });
                 }
-                Err(refusal) => failure = answer.blame(&refusal),
+                Err(error) => failure = answer.blame(&error),
             }
         }
         let hint = match failure.code {
@@ -155,7 +155,7 @@ impl PastVault {
         for answer in longest_journals_first(&vault).await? {
             match log::read(&answer, &vault.index().keys, limit).await {
                 Ok(entries) => return Ok(entries),
-                Err(refusal) => failure = answer.blame(&refusal),
+                Err(error) => failure = answer.blame(&error),
             }
         }
         Err(no_journal(&failure).hint("try again later; `iono storage status` shows the holders"))
@@ -210,7 +210,7 @@ impl PastVault {
     }
 }
 
-pub(crate) async fn longest_journals_first(vault: &Vault) -> Result<Vec<Answer>> {
+pub(crate) async fn longest_journals_first(vault: &Vault) -> Result<Vec<HolderResponse>> {
     let mut answers = vault.journal.sync().await?.answers;
     answers.sort_by_key(|answer| Reverse(answer.state.head.number));
     // A holder that is far behind would pass an earlier state off as the wanted one. Half of them are tried at least.
@@ -220,11 +220,11 @@ pub(crate) async fn longest_journals_first(vault: &Vault) -> Result<Vec<Answer>>
     Ok(answers)
 }
 
-pub(crate) fn no_journal(failure: &Refusal) -> Error {
+pub(crate) fn no_journal(failure: &ServiceError) -> Error {
     Error::new(ErrorKind::Provider, format!("no holder gives that part of the vault's journal: {failure}"))
 }
 
-fn require_written(number: u64, answers: &[Answer]) -> Result<()> {
+fn require_written(number: u64, answers: &[HolderResponse]) -> Result<()> {
     match answers.iter().map(|answer| answer.state.head.number).max() {
         Some(last) if last < number => {
             let why = format!("the vault has no commit {number}; its last one is {last}");
@@ -285,8 +285,8 @@ mod tests {
         for (day, expected) in [(101, None), (100, Some(Kept::All)), (70, Some(Kept::All)), (69, None)] {
             assert_eq!(kept_of(day * DAY, month, 100 * DAY).ok(), expected, "{day}");
         }
-        let refusal = kept_of(69 * DAY, month, 100 * DAY).unwrap_err();
-        assert!(refusal.hint.unwrap().contains("the number of a commit"));
+        let error = kept_of(69 * DAY, month, 100 * DAY).unwrap_err();
+        assert!(error.hint.unwrap().contains("the number of a commit"));
     }
 
     #[test]

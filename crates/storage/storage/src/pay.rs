@@ -11,7 +11,7 @@ use iono_usage::UsageBook;
 use serde::Serialize;
 
 use crate::access::Access;
-use crate::holders::{Answer, Holders};
+use crate::holders::{HolderResponse, Holders};
 use crate::journal::{Journal, Synced};
 
 /// What a holder says that the vault owes it.
@@ -57,7 +57,7 @@ pub(crate) async fn pay_debts(journal: &Journal, access: &Access, budget: Option
 }
 
 /// What it costs to pay a holder: its debt, and what its last voucher promises beyond the channel's limit.
-pub(crate) fn asked_amount(answer: &Answer, fund: &FundView) -> U256 {
+pub(crate) fn asked_amount(answer: &HolderResponse, fund: &FundView) -> U256 {
     let voucher = answer.state.voucher.as_ref();
     // A lagging RPC may not show the channel yet, which says nothing about its limit.
     let voucher = voucher.filter(|voucher| fund.channel(&voucher.key).is_some());
@@ -79,7 +79,7 @@ fn count_affordable(amounts: &[U256], budget: U256) -> usize {
 }
 
 /// A sync does not wait for slow holders, but they need their rent too. So they are asked once more.
-pub(crate) async fn ask_all_holders(journal: &Journal) -> Result<Vec<Answer>> {
+pub(crate) async fn ask_all_holders(journal: &Journal) -> Result<Vec<HolderResponse>> {
     let Synced { mut answers, mut refusals } = journal.sync().await?;
     refusals.retain(|refused| refused.refusal.code == Code::Unavailable);
     let requests = refusals.into_iter().map(|refused| ask_again(&journal.holders, refused.provider));
@@ -87,13 +87,13 @@ pub(crate) async fn ask_all_holders(journal: &Journal) -> Result<Vec<Answer>> {
     Ok(answers)
 }
 
-async fn ask_again(holders: &Holders, provider: u32) -> Option<Answer> {
+async fn ask_again(holders: &Holders, provider: u32) -> Option<HolderResponse> {
     let holder = holders.present(provider)?;
     let state = holder.state().await.ok()?;
-    Some(Answer { provider, holder, state })
+    Some(HolderResponse { provider, holder, state })
 }
 
-async fn pay_holder(access: &Access, fund: &FundView, answer: &Answer, amount: U256) -> Result<()> {
+async fn pay_holder(access: &Access, fund: &FundView, answer: &HolderResponse, amount: U256) -> Result<()> {
     let provider = answer.provider;
     // No channel is opened here: the channels name the holders, so a few new ones would hide the others.
     let channel = fund.channels_of(provider).rfind(|channel| is_lasting(channel)).ok_or_else(|| {

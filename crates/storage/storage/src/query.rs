@@ -2,7 +2,7 @@
 
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use iono_client::{Error, ErrorKind, Result};
-use iono_storage_api::Refusal;
+use iono_storage_api::ServiceError;
 use iono_vault::ObjectName;
 use serde::Serialize;
 use serde_json::Value;
@@ -65,7 +65,7 @@ pub(crate) async fn query(
     {
         return Err(Error::new(ErrorKind::NotFound, format!("there is no bucket {}", prefix.bucket())));
     }
-    let mut database = SqliteConnection::connect("sqlite::memory:").await.map_err(Refusal::from)?;
+    let mut database = SqliteConnection::connect("sqlite::memory:").await.map_err(ServiceError::from)?;
     let mut matches = Matches::default();
     let mut result_bytes = 0;
     let mut after = None;
@@ -126,7 +126,11 @@ fn decode_utf16(bytes: &[u8], to_unit: fn([u8; 2]) -> u16) -> Option<String> {
     String::from_utf16(&units).ok()
 }
 
-async fn holds(database: &mut SqliteConnection, filter: &Filter, document: &str) -> Result<bool, Refusal> {
+async fn holds(
+    database: &mut SqliteConnection,
+    filter: &Filter,
+    document: &str,
+) -> Result<bool, ServiceError> {
     let mut query = sqlx::query_scalar(AssertSqlSafe(format!("SELECT {}", filter.sql))).bind(document);
     for parameter in &filter.parameters {
         query = match parameter {

@@ -13,7 +13,7 @@ use bytes::Bytes;
 use futures::stream::BoxStream;
 use futures::{StreamExt as _, stream};
 use iono_client::Result;
-use iono_storage_api::{Code, Refusal};
+use iono_storage_api::{Code, ServiceError};
 use iono_vault::{BLOCK_BYTES, Object, Part, PartCipher, Recycled, WINDOW_BYTES};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
@@ -108,7 +108,7 @@ impl Reader {
                 sealed.extend_from_slice(&bytes);
             }
         }
-        let plain = PartCipher::new(&part.key).open(blocks.start, sealed).map_err(Refusal::from)?;
+        let plain = PartCipher::new(&part.key).open(blocks.start, sealed).map_err(ServiceError::from)?;
         let bytes_before = blocks.start * BLOCK;
         let start = (range.start - bytes_before) as usize;
         let end = (range.end - bytes_before) as usize;

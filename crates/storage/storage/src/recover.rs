@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use futures::future::join_all;
 use iono_client::{ErrorContext as _, ErrorKind, Result};
-use iono_storage_api::{Code, Indexer, Refusal, Snapshots};
+use iono_storage_api::{Code, Indexer, ServiceError, Snapshots};
 use iono_usage::UsageBook;
 use iono_vault::{Head, Rollback, Signed};
 
@@ -64,10 +64,10 @@ async fn name_forgotten_vaults(access: &Access, vault: &Vault, note: &(dyn Fn(&s
         let indexer = Indexer::new(&dialer, &terms.indexer.endpoint, id)?;
         match indexer.state().await {
             Ok(_) => {}
-            Err(refusal) if refusal.code == Code::UnknownVault => {
+            Err(error) if error.code == Code::UnknownVault => {
                 note(&format!("another of your vaults: {}", forgotten_by_indexer(id)));
             }
-            Err(refusal) => return Err(vault.terms.indexer_failure(refusal)),
+            Err(error) => return Err(vault.terms.indexer_failure(error)),
         }
     }
     Ok(())
@@ -86,15 +86,15 @@ async fn announce_rollback(vault: &Vault, note: &(dyn Fn(&str) + Sync)) -> Resul
     let requests: Vec<_> = providers.iter().map(|provider| tell(holders, *provider, &records)).collect();
     let answers = join_all(requests).await;
     for (provider, answer) in providers.iter().zip(answers) {
-        if let Err(refusal) = answer {
-            note(&format!("provider {provider} was not told of the rollback: {refusal}"));
+        if let Err(error) = answer {
+            note(&format!("provider {provider} was not told of the rollback: {error}"));
         }
     }
     Ok(())
 }
 
 /// A holder of 0.3.0 does not take the record, and needs none, since it begins at no snapshot.
-async fn tell(holders: &Holders, provider: u32, records: &Snapshots) -> Result<(), Refusal> {
+async fn tell(holders: &Holders, provider: u32, records: &Snapshots) -> Result<(), ServiceError> {
     let holder = holders.present(provider).ok_or_else(|| Code::Unavailable.because("it was not found"))?;
     holder.give_snapshots(records).await.map(drop)
 }
@@ -127,6 +127,6 @@ async fn delete_cache(access: &CredentialAccess, is_forced: bool) -> Result<()> 
 
 /// The cache's head, if the cache continues the remembered commit. A recovery that was refused has left the holders'
 /// journal in the cache, so the cache's length alone proves nothing.
-async fn last_seen_commit(index: &Index, remembered: Head) -> Result<Head, Refusal> {
+async fn last_seen_commit(index: &Index, remembered: Head) -> Result<Head, ServiceError> {
     if index.has(remembered).await? { index.head().await } else { Ok(remembered) }
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures::future::join_all;
 use iono_client::{Error, Result};
-use iono_storage_api::{Code, Holder, Refusal, Sources as _, read_piece, read_slice};
+use iono_storage_api::{Code, Holder, ServiceError, Sources as _, read_piece, read_slice};
 use iono_vault::{MIN_CODED_BYTES, Piece, SHARDS, Slice, encode_shards};
 use parking_lot::Mutex;
 use tokio::time::Instant;
@@ -68,7 +68,7 @@ impl SliceStore {
         } else {
             let is_coded = descriptor.is_coded;
             let encoding = tokio::task::spawn_blocking(move || Encoded::new(data, is_coded));
-            encoding.await.map_err(Refusal::from)?
+            encoding.await.map_err(ServiceError::from)?
         };
         let replicas = usize::from(descriptor.replicas);
         let among = self.terms.writable_providers().await?;
@@ -90,22 +90,27 @@ impl SliceStore {
     pub(crate) async fn read(&self, slice: &Slice, range: Range<u32>) -> Result<Bytes> {
         let read = match read_slice(self.holders(), slice, range.clone()).await {
             Ok(data) => return Ok(data),
-            Err(refusal) => Box::pin(self.read_again(slice, range, refusal)).await,
+            Err(error) => Box::pin(self.read_again(slice, range, error)).await,
         };
-        read.map_err(|refusal| match refusal.code {
-            Code::Unpaid => refusal.into(),
+        read.map_err(|error| match error.code {
+            Code::Unpaid => error.into(),
             // Holders forbid the vault's own key nothing else.
-            Code::Forbidden => Error::from(refusal).hint(LOCKED_HINT),
-            Code::UnknownPiece => Error::from(refusal).hint(
+            Code::Forbidden => Error::from(error).hint(LOCKED_HINT),
+            Code::UnknownPiece => Error::from(error).hint(
                 "all holders say that they do not have this data, so waiting does not help; if it was removed, its undo \
                  time is over, and otherwise `iono storage put --resend` stores it again",
             ),
-            _ => Error::from(refusal).hint(UNREACHED_HINT),
+            _ => Error::from(error).hint(UNREACHED_HINT),
         })
     }
 
     /// Looks for holders that are new or back, and then repeats a read that has failed.
-    async fn read_again(&self, slice: &Slice, range: Range<u32>, failure: Refusal) -> Result<Bytes, Refusal> {
+    async fn read_again(
+        &self,
+        slice: &Slice,
+        range: Range<u32>,
+        failure: ServiceError,
+    ) -> Result<Bytes, ServiceError> {
         let start = Instant::now();
         if !self.silence.lock().is_worth_asking(start) {
             return Err(failure);
@@ -131,7 +136,7 @@ impl SliceStore {
         number: usize,
         among: &[u32],
         count: usize,
-    ) -> Result<Vec<u32>, Refusal> {
+    ) -> Result<Vec<u32>, ServiceError> {
         let piece = slice.pieces()[number];
         let data = read_piece(self.holders(), slice, number, 0..piece.size).await?;
         self.store_replicas(&Upload { piece, data }, among, count).await
@@ -151,7 +156,7 @@ impl SliceStore {
         slice: &Encoded,
         replicas: usize,
         among: &[u32],
-    ) -> Result<Vec<u32>, Refusal> {
+    ) -> Result<Vec<u32>, ServiceError> {
         if slice.shards.is_empty() {
             self.store_replicas(&slice.whole, among, replicas).await
         } else {
@@ -166,7 +171,7 @@ impl SliceStore {
         upload: &Upload,
         among: &[u32],
         count: usize,
-    ) -> Result<Vec<u32>, Refusal> {
+    ) -> Result<Vec<u32>, ServiceError> {
         let mut candidates = self.holders().for_writing(among, upload.piece.size);
         let mut stored = Vec::new();
         let mut last_refusal = self.count_holders(among).why_none_is_left(count);
@@ -177,8 +182,8 @@ impl SliceStore {
                 candidates.iter().take(follower_count).map(|(_, follower)| follower.clone()).collect();
             let followers_signed = match self.send(provider, &holder, &followers, upload).await {
                 Ok(signed) => signed,
-                Err(refusal) => {
-                    last_refusal = refusal;
+                Err(error) => {
+                    last_refusal = error;
                     continue;
                 }
             };
@@ -198,7 +203,7 @@ impl SliceStore {
     }
 
     /// Stores each shard at another of these providers, and returns them in the order of the shards.
-    async fn store_shards(&self, shards: &[Upload], among: &[u32]) -> Result<Vec<u32>, Refusal> {
+    async fn store_shards(&self, shards: &[Upload], among: &[u32]) -> Result<Vec<u32>, ServiceError> {
         // All shards draw from one list, so no holder gets two of them.
         let candidates = Mutex::new(self.holders().for_writing(among, shards[0].piece.size).into_iter());
         let store_shard = async |shard: &Upload| {
@@ -207,16 +212,16 @@ impl SliceStore {
                 let Some((provider, holder)) = candidates.lock().next() else { return Err(last_refusal) };
                 match self.send(provider, &holder, &[], shard).await {
                     Ok(_) => return Ok(provider),
-                    Err(refusal) => last_refusal = refusal,
+                    Err(error) => last_refusal = error,
                 }
             }
         };
         let uploads: Vec<_> = shards.iter().map(store_shard).collect();
         let outcomes = join_all(uploads).await;
         let count = outcomes.iter().filter(|outcome| outcome.is_ok()).count();
-        let providers: Result<Vec<u32>, Refusal> = outcomes.into_iter().collect();
-        providers.map_err(|refusal| {
-            refusal.code.because(format_args!("{count} of {SHARDS} holders took a shard; {refusal}"))
+        let providers: Result<Vec<u32>, ServiceError> = outcomes.into_iter().collect();
+        providers.map_err(|error| {
+            error.code.because(format_args!("{count} of {SHARDS} holders took a shard; {error}"))
         })
     }
 
@@ -227,21 +232,21 @@ impl SliceStore {
         holder: &Holder,
         followers: &[Holder],
         upload: &Upload,
-    ) -> Result<Vec<bool>, Refusal> {
-        let refusal = match holder.store(followers, upload.piece, upload.data.clone()).await {
+    ) -> Result<Vec<bool>, ServiceError> {
+        let error = match holder.store(followers, upload.piece, upload.data.clone()).await {
             Ok(signed) if signed[0] => return Ok(signed[1..].to_vec()),
             Ok(_) => Code::Invalid.because("it did not sign for the piece"),
-            Err(refusal) => refusal,
+            Err(error) => error,
         };
         self.holders().note_failure(provider);
-        Err(refusal.code.because(format_args!("provider {provider}: {refusal}")))
+        Err(error.code.because(format_args!("provider {provider}: {error}")))
     }
 }
 
-fn upload_failure(refusal: Refusal) -> Error {
-    match refusal.code {
-        Code::Unavailable | Code::Invalid => Error::from(refusal).hint(UNREACHED_HINT),
-        _ => refusal.into(),
+fn upload_failure(error: ServiceError) -> Error {
+    match error.code {
+        Code::Unavailable | Code::Invalid => Error::from(error).hint(UNREACHED_HINT),
+        _ => error.into(),
     }
 }
 
@@ -255,7 +260,7 @@ struct HolderCounts {
 
 impl HolderCounts {
     /// Why a piece was not stored often enough, although no holder has refused it.
-    fn why_none_is_left(&self, needed: usize) -> Refusal {
+    fn why_none_is_left(&self, needed: usize) -> ServiceError {
         if self.chosen < needed {
             Code::Unavailable.because("the vault has too few holders")
         } else if self.found < needed {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use iono_client::{Error, Result};
-use iono_storage_api::{Code, Dialer, FundView, Indexer, Refusal, VaultState};
+use iono_storage_api::{Code, Dialer, FundView, Indexer, ServiceError, VaultState};
 use iono_vault::{Descriptor, Endpoint, SignedDescriptor};
 use parking_lot::Mutex;
 use tokio::time::Instant;
@@ -71,12 +71,12 @@ impl CurrentTerms {
         self.get().indexer.clone()
     }
 
-    pub(crate) fn indexer_failure(&self, refusal: Refusal) -> Error {
-        indexer_failure(&self.get().indexer.endpoint, refusal)
+    pub(crate) fn indexer_failure(&self, error: ServiceError) -> Error {
+        indexer_failure(&self.get().indexer.endpoint, error)
     }
 
     /// Asks the indexer for the vault's state, and notes where it wants new slices.
-    pub(crate) async fn indexer_state(&self) -> Result<VaultState, Refusal> {
+    pub(crate) async fn indexer_state(&self) -> Result<VaultState, ServiceError> {
         let state = self.indexer().state().await?;
         *self.writable.lock() = Some(Writable { providers: writable_providers(&state), is_outdated: false });
         Ok(state)
@@ -94,9 +94,9 @@ impl CurrentTerms {
         match self.indexer_state().await {
             Ok(state) => Ok(writable_providers(&state)),
             // An upload goes on with the holders that it knows, since the indexer may be back for its commit.
-            Err(refusal) => {
+            Err(error) => {
                 self.set_writable_outdated(false);
-                known.map(|known| known.providers).ok_or_else(|| self.indexer_failure(refusal))
+                known.map(|known| known.providers).ok_or_else(|| self.indexer_failure(error))
             }
         }
     }
@@ -154,10 +154,10 @@ fn writable_providers(state: &VaultState) -> Vec<u32> {
 }
 
 /// The error for an indexer's refusal. It names the indexer, and says what to do.
-pub(crate) fn indexer_failure(indexer: &Endpoint, refusal: Refusal) -> Error {
-    let message = format!("the indexer at {}: {refusal}", indexer.address());
-    let failure = Error::from(refusal.code.because(message));
-    match refusal.code {
+pub(crate) fn indexer_failure(indexer: &Endpoint, error: ServiceError) -> Error {
+    let message = format!("the indexer at {}: {error}", indexer.address());
+    let failure = Error::from(error.code.because(message));
+    match error.code {
         Code::UnknownVault => failure.hint("`iono storage recover` has it read the vault from the holders"),
         Code::Unavailable => failure.hint(
             "check this machine's network, and try again; if the indexer stays away, \

@@ -4,7 +4,7 @@ pub(crate) mod notices;
 
 use futures::future::join_all;
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
-use iono_storage_api::{Code, Indexer, Refusal};
+use iono_storage_api::{Code, Indexer, ServiceError};
 use iono_storage_rules::journal::majority;
 use iono_storage_rules::undo::{earliest_time, needs_notices, newest, with_days};
 use iono_time::{DAY, unix_now};
@@ -15,7 +15,7 @@ use serde::Serialize;
 
 use crate::access::{Access, Found};
 use crate::commit::undo_marker;
-use crate::holders::{Answer, Holders};
+use crate::holders::{HolderResponse, Holders};
 use crate::journal::Journal;
 use crate::lock::{LOCKED_HINT, require_unlocked};
 use crate::terms::indexer_failure;
@@ -67,7 +67,7 @@ impl Survey {
         Self::among(&answers, journal, descriptor).await
     }
 
-    async fn among(answers: &[Answer], journal: &Journal, descriptor: &SignedDescriptor) -> Self {
+    async fn among(answers: &[HolderResponse], journal: &Journal, descriptor: &SignedDescriptor) -> Self {
         let requests: Vec<_> = answers.iter().map(|answer| answer.holder.undo_time()).collect();
         let known: Vec<_> = join_all(requests).await.into_iter().filter_map(|reply| reply.ok()?).collect();
         let records: Vec<SignedUndoTime> = known.iter().filter_map(|known| known.signed.clone()).collect();
@@ -100,7 +100,7 @@ pub(crate) async fn status(vault: &Vault) -> Result<UndoStatus> {
     let select =
         "SELECT COALESCE(SUM(size), 0) FROM slices WHERE is_freed = 0 AND size >= used * 2 AND used = 0";
     let kept_bytes =
-        sqlx::query_scalar(select).fetch_one(&vault.index().pool).await.map_err(Refusal::from)?;
+        sqlx::query_scalar(select).fetch_one(&vault.index().pool).await.map_err(ServiceError::from)?;
     let now = unix_now();
     let earliest = earliest_time(time, now);
     Ok(UndoStatus {
@@ -117,7 +117,7 @@ pub(crate) async fn status(vault: &Vault) -> Result<UndoStatus> {
 /// let the undo time pass while all objects still seem to be there.
 pub(crate) async fn problem(vault: &Vault) -> Result<Option<String>> {
     let query = sqlx::query_scalar("SELECT COUNT(*) FROM slices WHERE is_freed = 1 AND used > 0");
-    let mut endangered: u64 = query.fetch_one(&vault.index().pool).await.map_err(Refusal::from)?;
+    let mut endangered: u64 = query.fetch_one(&vault.index().pool).await.map_err(ServiceError::from)?;
     let time = time(vault).await;
     if time.is_locked {
         return Ok(Some(format!("the vault is locked, so nothing is backed up into it; {LOCKED_HINT}")));
@@ -166,7 +166,7 @@ pub(crate) async fn set_days(vault: &Vault, access: &Access, days: u16) -> Resul
 /// Returns false if they do not.
 pub(crate) async fn set_days_if_new(vault: &Vault, access: &Access, days: u16) -> Result<bool> {
     let had_data = sqlx::query("SELECT 1 FROM slices LIMIT 1").fetch_optional(&vault.index().pool).await;
-    if had_data.map_err(Refusal::from)?.is_some() {
+    if had_data.map_err(ServiceError::from)?.is_some() {
         return Ok(true);
     }
     let survey = Survey::of_majority(vault).await;
@@ -209,10 +209,10 @@ pub(crate) async fn guard(access: &Access) -> Result<()> {
 pub(crate) async fn set_locked(vault: &Vault, access: &Access, is_locked: bool) -> Result<()> {
     let owners_reader = owners_reader(&access.wallet, &vault.index().keys).public().0;
     let signed = sign(vault, access, |present| UndoTime { is_locked, owners_reader, ..present }).await?;
-    let Err(refusal) = vault.indexer().give_undo_time(&signed).await else {
+    let Err(error) = vault.indexer().give_undo_time(&signed).await else {
         return require_keepers(vault, &signed).await;
     };
-    let failure = vault.terms.indexer_failure(refusal);
+    let failure = vault.terms.indexer_failure(error);
     // A vault without a record has given out no credential, and its indexer may be one that ignores locks.
     if Survey::of_vault(vault).await.latest.is_none() {
         return Err(failure);
@@ -252,7 +252,7 @@ async fn sign(
 
 /// Gives the record to the indexer, and checks that enough holders have got it for any later indexer to find it.
 async fn publish(vault: &Vault, signed: &SignedUndoTime) -> Result<()> {
-    vault.indexer().give_undo_time(signed).await.map_err(|refusal| vault.terms.indexer_failure(refusal))?;
+    vault.indexer().give_undo_time(signed).await.map_err(|error| vault.terms.indexer_failure(error))?;
     require_keepers(vault, signed).await
 }
 
@@ -264,7 +264,7 @@ async fn require_keepers(vault: &Vault, signed: &SignedUndoTime) -> Result<()> {
 }
 
 /// Asks the holders for their state. It waits for slow ones while there is no majority without them.
-async fn ask_majority(vault: &Vault) -> Vec<Answer> {
+async fn ask_majority(vault: &Vault) -> Vec<HolderResponse> {
     let journal = &vault.journal;
     journal.holders.ask_at_least(&journal.index, majority_of(vault)).await.answers
 }
@@ -306,8 +306,8 @@ async fn first_incapable_indexer(holders: &Holders, descriptor: &Descriptor) -> 
         let indexer = Indexer::new(&holders.dialer, &manager.endpoint, descriptor.vault)?;
         let is_capable = match indexer.undo_time().await {
             Ok(known) => known.is_some(),
-            Err(refusal) if refusal.code == Code::UnknownVault => true,
-            Err(refusal) => return Err(indexer_failure(&manager.endpoint, refusal)),
+            Err(error) if error.code == Code::UnknownVault => true,
+            Err(error) => return Err(indexer_failure(&manager.endpoint, error)),
         };
         if !is_capable {
             return Ok(Some(manager.endpoint.clone()));

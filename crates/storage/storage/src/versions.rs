@@ -12,7 +12,7 @@ mod lookup;
 
 use std::collections::BTreeMap;
 
-use iono_storage_api::Refusal;
+use iono_storage_api::ServiceError;
 use iono_vault::{Object, ObjectName};
 
 pub use self::age::written_at;
@@ -42,7 +42,7 @@ pub(crate) fn without_label(mut headers: BTreeMap<String, String>) -> BTreeMap<S
 }
 
 /// The size of the earlier versions in all buckets.
-pub(crate) async fn earlier_bytes(index: &Index) -> Result<u64, Refusal> {
+pub(crate) async fn earlier_bytes(index: &Index) -> Result<u64, ServiceError> {
     let query = sqlx::query_scalar("SELECT COALESCE(SUM(size), 0) FROM objects WHERE name >= ? AND name < ?");
     Ok(query.bind(label::FOLDER.as_bytes()).bind(end_of(label::FOLDER)).fetch_one(&index.pool).await?)
 }

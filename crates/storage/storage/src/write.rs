@@ -89,8 +89,8 @@ impl WriteError {
 }
 
 impl From<Refusal> for WriteError {
-    fn from(refusal: Refusal) -> Self {
-        Self::Failed(refusal.into())
+    fn from(error: Refusal) -> Self {
+        Self::Failed(error.into())
     }
 }
 

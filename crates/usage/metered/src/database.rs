@@ -9,7 +9,7 @@ use iono_database::{FileError, OpenError};
 pub use iono_database::{Schema, integer};
 use sqlx::{Sqlite, SqlitePool, Transaction};
 
-use crate::refusal::{Code, Refusal};
+use crate::service_error::{Code, ServiceError};
 
 const OPTIONS: Options = Options {
     durability: Durability::SyncEveryCommit,
@@ -18,7 +18,7 @@ const OPTIONS: Options = Options {
 };
 
 /// Opens or creates a database, and brings its tables up to date.
-pub async fn open(path: &Path, schema: Schema) -> Result<SqlitePool, Refusal> {
+pub async fn open(path: &Path, schema: Schema) -> Result<SqlitePool, ServiceError> {
     let file = path.display();
     sqlite::open(path, OPTIONS, schema).await.map_err(|error| match error {
         OpenError::Newer { found, supported } => Code::Invalid.because(format!(
@@ -30,11 +30,11 @@ pub async fn open(path: &Path, schema: Schema) -> Result<SqlitePool, Refusal> {
 }
 
 /// Begins a transaction, after other writers have ended theirs.
-pub async fn write(pool: &SqlitePool) -> Result<Transaction<'static, Sqlite>, Refusal> {
+pub async fn write(pool: &SqlitePool) -> Result<Transaction<'static, Sqlite>, ServiceError> {
     Ok(sqlite::begin_write(pool).await?)
 }
 
 /// Reads a hash that was stored as a blob.
-pub fn hash(bytes: &[u8]) -> Result<B256, Refusal> {
+pub fn hash(bytes: &[u8]) -> Result<B256, ServiceError> {
     B256::try_from(bytes).map_err(|_| Code::Unavailable.because("the database has a damaged hash"))
 }

@@ -5,7 +5,7 @@ use reqwest::Method;
 use serde::{Deserialize, Serialize};
 
 use crate::peer::{Dialer, PATIENCE, Peer};
-use crate::refusal::Refusal;
+use crate::service_error::ServiceError;
 
 /// A holder's answer to `GET /v1/drain`, in JSON. Holders of 0.3.0 do not know that request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -18,12 +18,12 @@ pub struct DrainState {
 
 impl DrainState {
     /// Asks a holder.
-    pub async fn ask(holder: &Peer) -> Result<Self, Refusal> {
+    pub async fn ask(holder: &Peer) -> Result<Self, ServiceError> {
         Peer::json(holder.request(Method::GET, "drain"), PATIENCE).await
     }
 
     /// Asks the holder that a provider's own configuration names, which may have a private address.
-    pub async fn of_own_holder(endpoint: &str) -> Result<Self, Refusal> {
+    pub async fn of_own_holder(endpoint: &str) -> Result<Self, ServiceError> {
         let holder = Dialer::new(&SigningKey::random(), true)?.peer(&endpoint.parse()?)?;
         Self::ask(&holder).await
     }

@@ -11,7 +11,7 @@
 //! | learn whether a holder is leaving | [`DrainState`] |
 //! | call a daemon that is not trusted | [`Dialer`], [`peer`] |
 //! | answer callers that are not trusted | [`server`] |
-//! | say why a request failed | [`Refusal`], [`Code`] |
+//! | say why a request failed | [`ServiceError`], [`Code`] |
 //! | keep totals across a crash | [`database`] |
 //!
 //! They talk HTTP over TLS, in which both ends prove an Ed25519 key. No certificate authority takes part: a client
@@ -27,8 +27,8 @@ mod market;
 mod pace;
 pub mod peer;
 mod provider_line;
-mod refusal;
 pub mod server;
+mod service_error;
 
 pub use self::drain::DrainState;
 pub use self::fund::{FundView, cents, is_lasting};
@@ -36,4 +36,4 @@ pub use self::listing::Listing;
 pub use self::market::Market;
 pub use self::peer::Dialer;
 pub use self::provider_line::ProviderLine;
-pub use self::refusal::{Code, Refusal};
+pub use self::service_error::{Code, Refusal, ServiceError};

@@ -17,7 +17,7 @@ use url::{Host, Url};
 use self::bulk::BulkClient;
 pub use crate::pace::PATIENCE;
 use crate::pace::{answer_deadline, transfer_time};
-use crate::refusal::{Code, Refusal};
+use crate::service_error::{Code, ServiceError};
 
 mod bulk;
 #[cfg(test)]
@@ -46,7 +46,7 @@ pub struct Dialer {
 impl Dialer {
     /// Makes a dialer for a key. Unless it `allows_private`, it refuses loopback and private addresses, so that a
     /// stranger who names an endpoint cannot make a daemon call into its own network.
-    pub fn new(key: &SigningKey, allows_private: bool) -> Result<Self, Refusal> {
+    pub fn new(key: &SigningKey, allows_private: bool) -> Result<Self, ServiceError> {
         let identity =
             ServerIdentity::from_ed25519(key.seed()).map_err(|error| Code::Invalid.because(error))?;
         Ok(Self { identity, secret: Arc::new(key.clone()), allows_private })
@@ -59,7 +59,7 @@ impl Dialer {
     }
 
     /// Prepares requests to an endpoint, which has to prove its key. Nothing is sent before the first request.
-    pub fn peer(&self, endpoint: &Endpoint) -> Result<Peer, Refusal> {
+    pub fn peer(&self, endpoint: &Endpoint) -> Result<Peer, ServiceError> {
         let base = format!("https://{}/v1/", endpoint.address());
         let base = Url::parse(&base).map_err(|error| unusable(endpoint, error))?;
         if !self.allows_private && names_private_address(&base) {
@@ -92,7 +92,7 @@ fn names_private_address(url: &Url) -> bool {
     }
 }
 
-fn unusable(endpoint: &Endpoint, reason: impl Display) -> Refusal {
+fn unusable(endpoint: &Endpoint, reason: impl Display) -> ServiceError {
     Code::Invalid.because(format_args!("{}: {reason}", endpoint.address()))
 }
 
@@ -111,18 +111,18 @@ impl Peer {
     }
 
     /// Reads a record.
-    pub async fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, Refusal> {
+    pub async fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, ServiceError> {
         let answer = send(self.request(Method::GET, path), PATIENCE, MAX_BODY_BYTES).await?;
         Ok(decode(&answer)?)
     }
 
     /// Begins to read an answer of at most `limit` bytes.
-    pub async fn get_chunks(&self, path: &str, limit: usize) -> Result<Chunks, Refusal> {
+    pub async fn get_chunks(&self, path: &str, limit: usize) -> Result<Chunks, ServiceError> {
         let response = timeout(PATIENCE, self.begin_get(path, limit)).await.map_err(|_| too_slow())??;
         Chunks::of_success(response, limit).await
     }
 
-    async fn begin_get(&self, path: &str, limit: usize) -> Result<Response, Refusal> {
+    async fn begin_get(&self, path: &str, limit: usize) -> Result<Response, ServiceError> {
         if limit < MIN_BULK_BYTES {
             return self.request(Method::GET, path).send().await.map_err(no_connection);
         }
@@ -134,7 +134,7 @@ impl Peer {
     pub async fn json<T: DeserializeOwned>(
         request: RequestBuilder,
         patience: Duration,
-    ) -> Result<T, Refusal> {
+    ) -> Result<T, ServiceError> {
         let answer = send(request, patience, MAX_JSON_BYTES).await?;
         serde_json::from_slice(&answer)
             .map_err(|error| Code::Invalid.because(printable(&format!("the answer cannot be read: {error}"))))
@@ -146,7 +146,7 @@ impl Peer {
         path: &str,
         body: &impl Serialize,
         patience: Duration,
-    ) -> Result<T, Refusal> {
+    ) -> Result<T, ServiceError> {
         let body = encode(body);
         let head_timeout = patience + transfer_time(body.len());
         let request = self.request(Method::POST, path).body(body);
@@ -155,13 +155,17 @@ impl Peer {
     }
 }
 
-async fn send(request: RequestBuilder, head_timeout: Duration, max_bytes: usize) -> Result<Bytes, Refusal> {
+async fn send(
+    request: RequestBuilder,
+    head_timeout: Duration,
+    max_bytes: usize,
+) -> Result<Bytes, ServiceError> {
     let response = timeout(head_timeout, request.send()).await.map_err(|_| too_slow())?;
     read_answer(response, max_bytes).await
 }
 
 /// Reads a body of at most `limit` bytes. If the status is no success, the body is the server's refusal.
-pub async fn read_answer(response: reqwest::Result<Response>, limit: usize) -> Result<Bytes, Refusal> {
+pub async fn read_answer(response: reqwest::Result<Response>, limit: usize) -> Result<Bytes, ServiceError> {
     let response = response.map_err(no_connection)?;
     Chunks::of_success(response, limit).await?.read_all().await
 }
@@ -175,14 +179,14 @@ pub struct Chunks {
 }
 
 impl Chunks {
-    async fn of_success(response: Response, max_bytes: usize) -> Result<Self, Refusal> {
+    async fn of_success(response: Response, max_bytes: usize) -> Result<Self, ServiceError> {
         let status = response.status();
         let body = Self { response, started: Instant::now(), received_bytes: 0, max_bytes };
         if status.is_success() { Ok(body) } else { Err(refusal_in(status, &body.read_all().await?)) }
     }
 
     /// Returns the next bytes, or `None` at the end. It fails if they come too slowly, or exceed the limit.
-    pub async fn next_chunk(&mut self) -> Result<Option<Bytes>, Refusal> {
+    pub async fn next_chunk(&mut self) -> Result<Option<Bytes>, ServiceError> {
         let deadline = answer_deadline(self.started, self.received_bytes, Instant::now());
         let next = timeout_at(deadline, self.response.chunk()).await.map_err(|_| too_slow())?;
         let Some(chunk) = next.map_err(no_connection)? else { return Ok(None) };
@@ -193,7 +197,7 @@ impl Chunks {
         Ok(Some(chunk))
     }
 
-    async fn read_all(mut self) -> Result<Bytes, Refusal> {
+    async fn read_all(mut self) -> Result<Bytes, ServiceError> {
         let announced_bytes = self.response.content_length().unwrap_or(0) as usize;
         let mut body = Vec::with_capacity(announced_bytes.min(self.max_bytes));
         while let Some(chunk) = self.next_chunk().await? {
@@ -204,9 +208,9 @@ impl Chunks {
 }
 
 /// Reads why a server refused a request. If the body does not say so, the status has to.
-fn refusal_in(status: StatusCode, body: &[u8]) -> Refusal {
-    match serde_json::from_slice::<Refusal>(body) {
-        Ok(refusal) => refusal.code.because(printable(&refusal.message)),
+fn refusal_in(status: StatusCode, body: &[u8]) -> ServiceError {
+    match serde_json::from_slice::<ServiceError>(body) {
+        Ok(error) => error.code.because(printable(&error.message)),
         Err(_) => Code::Unavailable.because(status),
     }
 }
@@ -219,12 +223,12 @@ pub fn printable(text: &str) -> String {
 
 /// Returns the failure of a server that has exceeded its time.
 #[must_use]
-pub fn too_slow() -> Refusal {
+pub fn too_slow() -> ServiceError {
     Code::Unavailable.because("it does not answer in time")
 }
 
 /// Only the innermost cause tells a user something, such as "Connection refused".
-fn no_connection(error: reqwest::Error) -> Refusal {
+fn no_connection(error: reqwest::Error) -> ServiceError {
     let error = anyhow::Error::new(error.without_url());
     Code::Unavailable.because(error.root_cause())
 }

@@ -7,7 +7,7 @@ use futures::{StreamExt as _, stream};
 use iono_client::providers::Provider;
 use iono_client::{Client, Error, ErrorKind, Result};
 use iono_metered::peer::{PATIENCE, Peer, printable};
-use iono_metered::{Code, Dialer, Market, Refusal};
+use iono_metered::{Code, Dialer, Market, ServiceError};
 use iono_primitives::Region;
 use iono_primitives::money::format_decimal;
 use iono_records::{Endpoint, SigningKey};
@@ -110,7 +110,7 @@ impl Exit {
 }
 
 async fn ask_for_offer(endpoint: &Endpoint, provider: u32) -> Result<LocatedOffer> {
-    let explain = |refusal: Refusal| failure(provider, &refusal);
+    let explain = |error: ServiceError| failure(provider, &error);
     let peer = connect(endpoint, &SigningKey::random()).map_err(explain)?;
     let located: LocatedOffer =
         Peer::json(peer.request(Method::GET, "exit"), PATIENCE).await.map_err(explain)?;
@@ -127,13 +127,13 @@ async fn offer_of(market: &Market, provider: &Provider) -> Option<LocatedOffer> 
     ask_for_offer(&endpoint, provider.id).await.ok()
 }
 
-pub(crate) fn connect(endpoint: &Endpoint, key: &SigningKey) -> Result<Peer, Refusal> {
+pub(crate) fn connect(endpoint: &Endpoint, key: &SigningKey) -> Result<Peer, ServiceError> {
     Dialer::new(key, true)?.peer(endpoint)
 }
 
-pub(crate) fn failure(provider: u32, refusal: &Refusal) -> Error {
-    let verb = if refusal.code == Code::Unavailable { "is not available" } else { "refuses" };
-    Error::new(ErrorKind::Provider, format!("the exit of provider {provider} {verb}: {refusal}"))
+pub(crate) fn failure(provider: u32, error: &ServiceError) -> Error {
+    let verb = if error.code == Code::Unavailable { "is not available" } else { "refuses" };
+    Error::new(ErrorKind::Provider, format!("the exit of provider {provider} {verb}: {error}"))
 }
 
 pub(crate) fn dollars(price: DollarPrice) -> String {

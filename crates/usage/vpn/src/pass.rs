@@ -7,7 +7,7 @@ use alloy::signers::local::PrivateKeySigner;
 use iono_client::token::Token;
 use iono_client::{Client, Error, ErrorKind, Result};
 use iono_metered::peer::{PATIENCE, Peer};
-use iono_metered::{Code, Refusal};
+use iono_metered::{Code, ServiceError};
 use iono_records::SigningKey;
 use iono_usage::{Channel, UsageBook};
 use reqwest::{Method, RequestBuilder};
@@ -46,14 +46,14 @@ impl Pass {
     }
 
     /// Has the exit read the channel, and take the pass if it is new there.
-    pub(crate) async fn refresh(&self) -> Result<Usage, Refusal> {
+    pub(crate) async fn refresh(&self) -> Result<Usage, ServiceError> {
         Peer::json(self.request(Method::PUT, "").json(&self.record.terms), PATIENCE).await
     }
 
     /// Asks the exit for its count. An exit that does not know the pass gets the terms.
-    pub(crate) async fn usage(&self) -> Result<Usage, Refusal> {
+    pub(crate) async fn usage(&self) -> Result<Usage, ServiceError> {
         match Peer::json(self.request(Method::GET, ""), PATIENCE).await {
-            Err(Refusal { code: Code::UnknownPass, .. }) => self.refresh().await,
+            Err(ServiceError { code: Code::UnknownPass, .. }) => self.refresh().await,
             answer => answer,
         }
     }
@@ -62,8 +62,8 @@ impl Pass {
         self.exit.request(method, &format!("passes/{}{path}", self.id()))
     }
 
-    pub(crate) fn failure(&self, refusal: &Refusal) -> Error {
-        exits::failure(self.record.provider, refusal)
+    pub(crate) fn failure(&self, error: &ServiceError) -> Error {
+        exits::failure(self.record.provider, error)
     }
 
     pub(crate) async fn channel(&self) -> Result<Option<Channel>> {

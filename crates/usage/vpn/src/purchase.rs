@@ -14,7 +14,7 @@ use iono_client::token::Token;
 use iono_client::tx::StepReceipt;
 use iono_client::whole_price::WholePrice;
 use iono_client::{Client, Error, ErrorContext as _, ErrorKind, Result};
-use iono_metered::{Code, Market, Refusal, cents};
+use iono_metered::{Code, Market, ServiceError, cents};
 use iono_primitives::money::parse_decimal;
 use iono_records::SigningKey;
 use iono_time::unix_now;
@@ -102,7 +102,7 @@ impl Vpn {
         check_offer(&exit.offer, purchase, token, limit)?;
         self.client.announce_cost(token, limit, PASS_GAS, "the pass").await;
         let (pass, transactions) = self.reserve(&exit, token, limit, purchase.mode).await?;
-        let usage = pass.announce(limit).await.map_err(|refusal| pass.paid_but_not_taken(&refusal))?;
+        let usage = pass.announce(limit).await.map_err(|error| pass.paid_but_not_taken(&error))?;
         let channel = Channel { limit, ..Channel::default() };
         let status = pass.status_from(token, Some(&channel), &Ok(usage))?;
         Ok(Bought { status, transactions })
@@ -175,11 +175,11 @@ impl Pass {
         let transactions = sent.map_err(warn_of_paying_twice)?;
         let usage = self.announce(limit).await;
         let mut status = self.status_from(&token, Some(&Channel { limit, ..channel }), &usage)?;
-        if let Err(refusal) = usage
+        if let Err(error) = usage
             && status.state == State::Unknown
         {
             status.reason = Some(format!(
-                "the top-up is paid, but the exit has not confirmed it ({refusal}). Do not pay again: \
+                "the top-up is paid, but the exit has not confirmed it ({error}). Do not pay again: \
                  `iono vpn status` tells the exit once more, and `iono vpn close` returns the unused money"
             ));
         }
@@ -199,26 +199,26 @@ impl Pass {
     }
 
     /// Waits until the exit has seen the limit.
-    async fn announce(&self, limit: U256) -> Result<Usage, Refusal> {
+    async fn announce(&self, limit: U256) -> Result<Usage, ServiceError> {
         let start = Instant::now();
         let limit_bytes = self.record.terms.bytes_for(limit);
         loop {
-            let refusal = match self.refresh().await {
+            let error = match self.refresh().await {
                 Ok(usage) if usage.limit >= limit_bytes => return Ok(usage),
                 Ok(_) => Code::Unavailable.because("it does not see the payment yet"),
-                Err(refusal) => refusal,
+                Err(error) => error,
             };
-            let may_lag = matches!(refusal.code, Code::Unavailable | Code::UnknownPass);
+            let may_lag = matches!(error.code, Code::Unavailable | Code::UnknownPass);
             if !may_lag || start.elapsed() > RPC_LAG {
-                return Err(refusal);
+                return Err(error);
             }
             tokio::time::sleep(POLL_PAUSE).await;
         }
     }
 
-    fn paid_but_not_taken(&self, refusal: &Refusal) -> Error {
+    fn paid_but_not_taken(&self, error: &ServiceError) -> Error {
         let id = format!("{:x}", self.id());
-        let failure = self.failure(refusal);
+        let failure = self.failure(error);
         Error::new(failure.kind, format!("the pass is paid, but {}", failure.message)).hint(format!(
             "`iono vpn status --pass {id:.8}` tries again, and `iono vpn close --pass {id:.8}` returns the money"
         ))

@@ -7,7 +7,7 @@ use alloy::primitives::{Address, B256};
 use iono_client::time::format_timestamp;
 use iono_client::token::Token;
 use iono_client::{Amount, Result};
-use iono_metered::Refusal;
+use iono_metered::ServiceError;
 use iono_usage::Channel;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -92,7 +92,7 @@ impl Pass {
         &self,
         token: &Token,
         channel: Option<&Channel>,
-        usage: &Result<Usage, Refusal>,
+        usage: &Result<Usage, ServiceError>,
     ) -> Result<PassStatus> {
         let terms = &self.record.terms;
         let Channel { limit, paid, .. } = channel.cloned().unwrap_or_default();
@@ -158,7 +158,7 @@ fn warning(state: State, used_bytes: u64, limit_bytes: u64) -> Option<String> {
 fn explain(
     channel: Option<&Channel>,
     paid_bytes: u64,
-    usage: &Result<Usage, Refusal>,
+    usage: &Result<Usage, ServiceError>,
 ) -> (State, Option<String>) {
     let with_usual_reason = |state: State| (state, state.reason().map(str::to_owned));
     let Some(channel) = channel else {
@@ -178,9 +178,9 @@ fn explain(
             (usage.state, Some(reason.to_owned()))
         }
         Ok(usage) => with_usual_reason(usage.state),
-        Err(refusal) => {
+        Err(error) => {
             let reason = format!(
-                "the exit does not serve it ({refusal}). If this machine is in its tunnel, leave that and ask again; \
+                "the exit does not serve it ({error}). If this machine is in its tunnel, leave that and ask again; \
                  otherwise `iono vpn close` returns the unused money"
             );
             (State::Unknown, Some(reason))

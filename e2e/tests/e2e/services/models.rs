@@ -17,7 +17,7 @@ const CROWD: usize = 6;
 
 /// A line of `chat_client.py`.
 #[derive(Debug, Deserialize)]
-struct Answer {
+struct ChatResponse {
     text: String,
     /// Number of events of the stream that had text.
     pieces: usize,
@@ -44,7 +44,7 @@ impl Visitors {
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
         let printed = String::from_utf8(output.stdout).unwrap();
         for line in printed.lines() {
-            let answer: Answer = serde_json::from_str(line).unwrap();
+            let answer: ChatResponse = serde_json::from_str(line).unwrap();
             assert!(answer.text.contains("Paris") && answer.pieces > 1, "{answer:?}");
         }
         printed.lines().count()

@@ -2,8 +2,8 @@
 //! absence, since it may not have heard that they are unused.
 
 use alloy::primitives::B256;
-use iono_storage_api::{PAGE_ITEMS, Refusal};
-use iono_storage_rules::holders::Verdict;
+use iono_storage_api::{PAGE_ITEMS, ServiceError};
+use iono_storage_rules::holders::AuditResult;
 use iono_storage_rules::holders::open_pages::Page;
 use iono_storage_rules::holders::questions::Questions;
 use iono_storage_rules::payroll::rent;
@@ -15,19 +15,19 @@ use super::Subject;
 const SAMPLED_PAGES: usize = 16;
 
 /// A holder may delete an unused copy. So a missing one loses its rent, but fails no audit.
-pub(super) async fn check(subject: Subject<'_>) -> Result<Verdict, Refusal> {
+pub(super) async fn check(subject: Subject<'_>) -> Result<AuditResult, ServiceError> {
     let Subject { vault, provider, .. } = subject;
     if !vault.members.get(provider).is_some_and(|member| rent::must_show_unused(&member)) {
-        return Ok(Verdict::Passed);
+        return Ok(AuditResult::Passed);
     }
     // A holder knows the questions of a repeated audit, and could have kept just those copies.
     let subject = Subject { questions: Questions::from_seed(B256::random(), 0), ..subject };
     let unanswered = vault.index.unused.open_pages.lock().unanswered(provider);
     if let Some(Page { pieces, questions }) = unanswered {
         match check_page(Subject { questions, ..subject }, pieces).await? {
-            Verdict::Passed => {}
-            Verdict::Unanswered => return Ok(Verdict::Unanswered),
-            Verdict::Failed => return check_all_pages(subject).await,
+            AuditResult::Passed => {}
+            AuditResult::Unanswered => return Ok(AuditResult::Unanswered),
+            AuditResult::Failed => return check_all_pages(subject).await,
         }
     }
     let is_one_page = vault.index.unused.awaiting_retention(provider, B256::ZERO).await?.len() < PAGE_ITEMS;
@@ -37,42 +37,42 @@ pub(super) async fn check(subject: Subject<'_>) -> Result<Verdict, Refusal> {
     for _ in 0..SAMPLED_PAGES {
         let page = vault.index.unused.awaiting_retention(provider, B256::random()).await?;
         match check_page(subject, page).await? {
-            Verdict::Passed => {}
-            Verdict::Unanswered => return Ok(Verdict::Unanswered),
-            Verdict::Failed => return check_all_pages(subject).await,
+            AuditResult::Passed => {}
+            AuditResult::Unanswered => return Ok(AuditResult::Unanswered),
+            AuditResult::Failed => return check_all_pages(subject).await,
         }
     }
-    Ok(Verdict::Passed)
+    Ok(AuditResult::Passed)
 }
 
-async fn check_all_pages(subject: Subject<'_>) -> Result<Verdict, Refusal> {
+async fn check_all_pages(subject: Subject<'_>) -> Result<AuditResult, ServiceError> {
     let Subject { vault, provider, .. } = subject;
     let mut after = B256::ZERO;
     loop {
         let page = vault.index.unused.awaiting_retention(provider, after).await?;
-        let Some(last) = page.last() else { return Ok(Verdict::Passed) };
+        let Some(last) = page.last() else { return Ok(AuditResult::Passed) };
         after = last.root;
-        if check_page(subject, page).await? == Verdict::Unanswered {
-            return Ok(Verdict::Unanswered);
+        if check_page(subject, page).await? == AuditResult::Unanswered {
+            return Ok(AuditResult::Unanswered);
         }
     }
 }
 
 /// Asks for a sample of the pieces. If that fails, it forgets those that the holder cannot show.
-async fn check_page(subject: Subject<'_>, mut pieces: Vec<Piece>) -> Result<Verdict, Refusal> {
+async fn check_page(subject: Subject<'_>, mut pieces: Vec<Piece>) -> Result<AuditResult, ServiceError> {
     let Subject { vault, provider, questions, .. } = subject;
     let open_pages = &vault.index.unused.open_pages;
     open_pages.lock().note_asked(provider, Page { pieces: pieces.clone(), questions });
     let believed = subject.check_listed(&pieces).await;
-    if believed.verdict == Verdict::Failed {
+    if believed.verdict == AuditResult::Failed {
         pieces.retain(|piece| !believed.roots.contains(&piece.root));
         forget(subject, &pieces).await?;
     }
-    open_pages.lock().note_verdict(provider, believed.verdict);
+    open_pages.lock().note_audit_result(provider, believed.verdict);
     Ok(believed.verdict)
 }
 
-async fn forget(subject: Subject<'_>, missing: &[Piece]) -> Result<(), Refusal> {
+async fn forget(subject: Subject<'_>, missing: &[Piece]) -> Result<(), ServiceError> {
     let Subject { vault, provider, .. } = subject;
     vault.index.unused.forget(provider, missing).await?;
     let counted_at = vault.members.get(provider).and_then(|member| member.account.counted_at);

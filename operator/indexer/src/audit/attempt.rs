@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use alloy::primitives::B256;
 use futures::future::join_all;
 use iono_storage_api::database::integer;
-use iono_storage_api::{PAGE_ITEMS, Refusal};
+use iono_storage_api::{PAGE_ITEMS, ServiceError};
 use iono_storage_rules::holders::audit::{commit_to_show, judge_admitted_loss};
 use iono_storage_rules::holders::questions::{SAMPLE_PIECES, min_piece_bytes, samples_for};
-use iono_storage_rules::holders::{Member, Verdict};
+use iono_storage_rules::holders::{AuditResult, Member};
 use iono_vault::{Head, Piece};
 use tokio::time::{Instant, timeout};
 
@@ -19,7 +19,7 @@ use crate::{pins, undo};
 /// Each piece that fails adds a sample to the audit, up to this number.
 const MAX_SAMPLES: u64 = 512;
 
-/// In all its methods, what the holder does wrong is a [`Verdict`], and an error is a fault of the indexer itself.
+/// In all its methods, what the holder does wrong is a [`AuditResult`], and an error is a fault of the indexer itself.
 pub(super) struct Attempt<'a> {
     subject: Subject<'a>,
     /// The end of the journal that the holder should have.
@@ -32,53 +32,53 @@ impl<'a> Attempt<'a> {
         Self { subject, head, deadline: Instant::now() + MAX_AUDIT_TIME }
     }
 
-    pub(super) async fn run(&self) -> Result<Verdict, Refusal> {
+    pub(super) async fn run(&self) -> Result<AuditResult, ServiceError> {
         let Subject { vault, provider, .. } = self.subject;
         let is_journal_read_anew = !vault.index.unused.is_checked(provider);
         if is_journal_read_anew && vault.members.get(provider).is_some_and(|member| member.is_unmeasured()) {
             vault.members.update(provider, Member::begin_stocktaking).await?;
         }
-        let mut verdict = match timeout(MAX_AUDIT_TIME, self.check_unused()).await {
+        let mut result = match timeout(MAX_AUDIT_TIME, self.check_unused()).await {
             Ok(checked) => checked?,
-            Err(_elapsed) => Verdict::Unanswered,
+            Err(_elapsed) => AuditResult::Unanswered,
         };
-        if verdict == Verdict::Passed {
-            verdict = self.compare_lists().await?;
+        if result == AuditResult::Passed {
+            result = self.compare_lists().await?;
         }
         // A sample from the part that is not compared yet could ask for a copy that has moved.
         let member = vault.members.get(provider).unwrap_or_default();
         if member.is_taking_stock() && !member.notes.listed_until.is_zero() {
-            return Ok(verdict);
+            return Ok(result);
         }
         // The samples also follow a failure, since they find further copies that need a repair.
-        if verdict != Verdict::Unanswered {
-            verdict = verdict.max(self.prove_samples().await?);
+        if result != AuditResult::Unanswered {
+            result = result.max(self.prove_samples().await?);
         }
-        if verdict == Verdict::Passed {
-            verdict = self.check_commit().await?;
+        if result == AuditResult::Passed {
+            result = self.check_commit().await?;
         }
-        Ok(verdict)
+        Ok(result)
     }
 
     /// Finds out which of its unused copies the holder is paid for.
-    async fn check_unused(&self) -> Result<Verdict, Refusal> {
+    async fn check_unused(&self) -> Result<AuditResult, ServiceError> {
         match unused::check(self.subject).await? {
-            Verdict::Passed => absence::check(self.subject).await,
-            verdict => Ok(verdict),
+            AuditResult::Passed => absence::check(self.subject).await,
+            result => Ok(result),
         }
     }
 
     /// Removes the copies that the holder does not list, and adds those that it lists and proves. A list that is too long
     /// for one audit is continued in the next.
-    async fn compare_lists(&self) -> Result<Verdict, Refusal> {
+    async fn compare_lists(&self) -> Result<AuditResult, ServiceError> {
         let Subject { vault, provider, holder, .. } = self.subject;
         let deadline = Instant::now() + MAX_AUDIT_TIME / 2;
         let state = match holder.state().await {
             Ok(state) => state,
-            Err(refusal) => return Ok(Verdict::of_refusal(&refusal)),
+            Err(error) => return Ok(AuditResult::of_refusal(&error)),
         };
         let followed = unused::follow_freeing(self.subject, &state, self.head.number).await?;
-        if followed != Verdict::Passed {
+        if followed != AuditResult::Passed {
             return Ok(followed);
         }
         let counts = vault.index.copies.count(provider).await?;
@@ -88,21 +88,21 @@ impl<'a> Attempt<'a> {
         let has_same_count = has_whole_journal && integer(state.pieces) == counts.copies_at_holder;
         if has_same_count && !member.is_taking_stock() {
             vault.members.update(provider, |member| member.notes.listed_until = B256::ZERO).await?;
-            return Ok(Verdict::Passed);
+            return Ok(AuditResult::Passed);
         }
         // A holder lists a piece only when it has the commit that names it.
         let last_commit = self.head.number.min(state.head.number);
         // An honest list is no longer than the vault, so a holder cannot keep the indexer reading.
         let max_pages = counts.pieces_in_vault as usize / PAGE_ITEMS + 2;
-        let mut verdict = Verdict::Passed;
+        let mut result = AuditResult::Passed;
         let mut after = member.notes.listed_until;
         let mut lost_copies = 0;
         let undo_time = pins::time_in_effect(vault).await?;
         for _ in 0..max_pages {
             let page = match holder.roots(after, false).await {
                 Ok(page) => page,
-                Err(refusal) => {
-                    verdict = verdict.max(Verdict::of_refusal(&refusal));
+                Err(error) => {
+                    result = result.max(AuditResult::of_refusal(&error));
                     break;
                 }
             };
@@ -110,7 +110,7 @@ impl<'a> Attempt<'a> {
             // The owner can end a lock at the holders alone. This one then rightly lists no pinned copies.
             if !difference.lost.is_empty() && undo::may_disagree(vault, provider, undo_time).await {
                 undo::spread(vault, &[provider]).await?;
-                verdict = verdict.max(Verdict::Unanswered);
+                result = result.max(AuditResult::Unanswered);
                 break;
             }
             vault.index.copies.remove_all(provider, &difference.lost).await?;
@@ -118,22 +118,22 @@ impl<'a> Attempt<'a> {
                 lost_copies += difference.lost.len() as u64;
             }
             let new_copies = self.add_copies(difference.unknown).await?;
-            verdict = verdict.max(new_copies);
-            if new_copies == Verdict::Unanswered {
+            result = result.max(new_copies);
+            if new_copies == AuditResult::Unanswered {
                 break;
             }
             after = difference.continues_after.unwrap_or(B256::ZERO);
             // After a false proof no further page is believed on its sample.
-            if new_copies == Verdict::Failed || after.is_zero() || Instant::now() >= deadline {
+            if new_copies == AuditResult::Failed || after.is_zero() || Instant::now() >= deadline {
                 break;
             }
         }
         vault.members.update(provider, |member| member.notes.listed_until = after).await?;
-        Ok(verdict.max(judge_admitted_loss(lost_copies, counts.copies_at_holder as u64)))
+        Ok(result.max(judge_admitted_loss(lost_copies, counts.copies_at_holder as u64)))
     }
 
     /// Adds copies that the index does not know.
-    async fn add_copies(&self, roots: BTreeSet<B256>) -> Result<Verdict, Refusal> {
+    async fn add_copies(&self, roots: BTreeSet<B256>) -> Result<AuditResult, ServiceError> {
         let Subject { vault, provider, .. } = self.subject;
         let mut pieces = Vec::new();
         let mut not_in_use = Vec::new();
@@ -144,19 +144,19 @@ impl<'a> Attempt<'a> {
             }
         }
         // A holder that lacks the last commits lists pieces that those have freed. It will keep and bill them.
-        let mut verdict = Verdict::Passed;
+        let mut result = AuditResult::Passed;
         if vault.members.get(provider).is_some_and(|member| member.is_taking_stock()) {
-            verdict = unused::add_page(self.subject, not_in_use, 0).await?;
+            result = unused::add_page(self.subject, not_in_use, 0).await?;
         }
         let believed = self.subject.check_listed(&pieces).await;
         vault.index.copies.add(provider, &Vec::from_iter(believed.roots)).await?;
-        Ok(verdict.max(believed.verdict))
+        Ok(result.max(believed.verdict))
     }
 
     /// Has the holder prove a block of each piece of some samples. A copy that fails no longer counts.
-    async fn prove_samples(&self) -> Result<Verdict, Refusal> {
+    async fn prove_samples(&self) -> Result<AuditResult, ServiceError> {
         let Subject { vault, provider, .. } = self.subject;
-        let mut verdict = Verdict::Passed;
+        let mut result = AuditResult::Passed;
         let mut wanted_samples = samples_for(vault.index.copies.bytes_at(provider).await?);
         let mut has_more_large_pieces = true;
         for number in 0..MAX_SAMPLES {
@@ -164,7 +164,7 @@ impl<'a> Attempt<'a> {
                 break;
             }
             if Instant::now() >= self.deadline {
-                return Ok(verdict.max(Verdict::Unanswered));
+                return Ok(result.max(AuditResult::Unanswered));
             }
             // Looking for large pieces that do not exist would read all of the holder's rows each time.
             if min_piece_bytes(number) > 0 && !has_more_large_pieces {
@@ -174,21 +174,21 @@ impl<'a> Attempt<'a> {
             has_more_large_pieces &= pieces.len() == SAMPLE_PIECES;
             let answers = join_all(pieces.iter().map(|piece| self.subject.prove(*piece))).await;
             for (piece, answer) in pieces.iter().zip(&answers) {
-                verdict = verdict.max(*answer);
-                if *answer == Verdict::Failed {
+                result = result.max(*answer);
+                if *answer == AuditResult::Failed {
                     wanted_samples += 1;
                     vault.index.copies.remove(provider, piece.root).await?;
                 }
             }
-            if answers.contains(&Verdict::Unanswered) {
+            if answers.contains(&AuditResult::Unanswered) {
                 break;
             }
         }
-        Ok(verdict)
+        Ok(result)
     }
 
     /// The pieces of the sample with this number. After the highest root it goes on with the lowest.
-    async fn sample(&self, number: u64) -> Result<Vec<Piece>, Refusal> {
+    async fn sample(&self, number: u64) -> Result<Vec<Piece>, ServiceError> {
         let Subject { vault, provider, questions, .. } = self.subject;
         let start = questions.start_of_sample(number);
         let mut pieces = Vec::new();
@@ -202,18 +202,18 @@ impl<'a> Attempt<'a> {
     }
 
     /// Has the holder show the commit that the questions choose.
-    async fn check_commit(&self) -> Result<Verdict, Refusal> {
+    async fn check_commit(&self) -> Result<AuditResult, ServiceError> {
         let Subject { vault, holder, questions, .. } = self.subject;
-        let Some(chosen) = questions.commit else { return Ok(Verdict::Passed) };
+        let Some(chosen) = questions.commit else { return Ok(AuditResult::Passed) };
         let last_dispensable = vault.index.snapshots.last_dispensable_commit().await?;
         let Some(number) = commit_to_show(chosen, last_dispensable, self.head.number) else {
-            return Ok(Verdict::Passed);
+            return Ok(AuditResult::Passed);
         };
         let expected = vault.index.commits.page(number - 1, number).await?.pop();
         Ok(match holder.commit(number).await {
-            Ok(shown) if expected.as_ref() == Some(&shown) => Verdict::Passed,
-            Ok(_) => Verdict::Failed,
-            Err(refusal) => Verdict::of_refusal(&refusal),
+            Ok(shown) if expected.as_ref() == Some(&shown) => AuditResult::Passed,
+            Ok(_) => AuditResult::Failed,
+            Err(error) => AuditResult::of_refusal(&error),
         })
     }
 }

@@ -3,8 +3,8 @@
 use std::time::{Duration, Instant};
 
 use alloy::primitives::B256;
-use iono_storage_api::{HolderState, PAGE_ITEMS, Refusal};
-use iono_storage_rules::holders::Verdict;
+use iono_storage_api::{HolderState, PAGE_ITEMS, ServiceError};
+use iono_storage_rules::holders::AuditResult;
 use iono_storage_rules::holders::questions::{SAMPLE_PIECES, min_piece_bytes};
 
 use super::Subject;
@@ -19,23 +19,23 @@ const TOLERATED_FAILED_PAGES: u32 = 1;
 const FREED_PROOFS: u64 = 2 * SAMPLE_PIECES as u64;
 
 /// Checks a holder once after the journal has been read from the holders.
-pub(super) async fn check(subject: Subject<'_>) -> Result<Verdict, Refusal> {
+pub(super) async fn check(subject: Subject<'_>) -> Result<AuditResult, ServiceError> {
     let Subject { vault, provider, .. } = subject;
     if vault.index.unused.is_checked(provider) {
-        return Ok(Verdict::Passed);
+        return Ok(AuditResult::Passed);
     }
     // Once rent has been counted the index knows the unused copies, and a holder must not renew their time.
     let is_new = vault.members.get(provider).is_some_and(|member| member.bytes == 0);
     // An index that has counted rent knows when copies were freed, and may still owe the rent of deleted ones.
     let is_inherited = vault.members.get(provider).is_some_and(|member| member.notes.measured_at.is_none());
-    let mut verdict = if is_inherited { forget_deleted(subject).await? } else { Verdict::Passed };
-    if verdict == Verdict::Passed && is_new {
-        verdict = add_listed(subject, 0).await?;
+    let mut result = if is_inherited { forget_deleted(subject).await? } else { AuditResult::Passed };
+    if result == AuditResult::Passed && is_new {
+        result = add_listed(subject, 0).await?;
     }
-    if verdict == Verdict::Passed {
+    if result == AuditResult::Passed {
         vault.index.unused.note_checked(provider);
     }
-    Ok(verdict)
+    Ok(result)
 }
 
 /// Follows the commits up to `last_commit`, which the holder has taken since its last audit. Its seven days begin only
@@ -44,16 +44,16 @@ pub(super) async fn follow_freeing(
     subject: Subject<'_>,
     state: &HolderState,
     last_commit: u64,
-) -> Result<Verdict, Refusal> {
+) -> Result<AuditResult, ServiceError> {
     let Subject { vault, provider, .. } = subject;
     let checked_commit = vault.members.get(provider).unwrap_or_default().notes.freed_checked_commit;
     if state.head.number < last_commit || last_commit <= checked_commit {
-        return Ok(Verdict::Passed);
+        return Ok(AuditResult::Passed);
     }
     vault.members.update(provider, |member| member.notes.freed_checked_commit = last_commit).await?;
     vault.index.unused.restart_freed_after(provider, checked_commit).await?;
     if state.bytes <= vault.index.unused.billed_bytes(provider, state.counted_at).await? {
-        return Ok(Verdict::Passed);
+        return Ok(AuditResult::Passed);
     }
     add_listed(subject, checked_commit + 1).await
 }
@@ -62,7 +62,7 @@ pub(super) async fn follow_freeing(
 ///
 /// Commits have no time, so a journal that is read anew seems to free all its slices now. Holders delete them in the
 /// order of their commits: one that is missing ends the rent of all that were freed before it.
-async fn forget_deleted(subject: Subject<'_>) -> Result<Verdict, Refusal> {
+async fn forget_deleted(subject: Subject<'_>) -> Result<AuditResult, ServiceError> {
     let mut question = 0;
     while question < FREED_PROOFS {
         let Some(copy) = choose_freed(subject, question).await? else {
@@ -74,20 +74,20 @@ async fn forget_deleted(subject: Subject<'_>) -> Result<Verdict, Refusal> {
             continue;
         };
         match subject.prove(copy.piece).await {
-            Verdict::Passed => question += 1,
-            Verdict::Unanswered => return Ok(Verdict::Unanswered),
+            AuditResult::Passed => question += 1,
+            AuditResult::Unanswered => return Ok(AuditResult::Unanswered),
             // A holder may delete a freed piece, so this is no failure of the audit.
-            Verdict::Failed => {
+            AuditResult::Failed => {
                 subject.vault.index.unused.forget_freed_up_to(subject.provider, copy).await?;
                 question = 0;
             }
         }
     }
-    Ok(Verdict::Passed)
+    Ok(AuditResult::Passed)
 }
 
 /// The freed copy that the question with this number is about, or `None` if the holder has none of the size.
-async fn choose_freed(subject: Subject<'_>, question: u64) -> Result<Option<UnusedCopy>, Refusal> {
+async fn choose_freed(subject: Subject<'_>, question: u64) -> Result<Option<UnusedCopy>, ServiceError> {
     let Subject { vault, provider, questions, .. } = subject;
     for from in [questions.start_of_sample(question), B256::ZERO] {
         let found = vault.index.unused.first_freed(provider, from, min_piece_bytes(question)).await?;
@@ -99,29 +99,29 @@ async fn choose_freed(subject: Subject<'_>, question: u64) -> Result<Option<Unus
 }
 
 /// Adds the unused copies that the holder lists and proves. An earlier index may have made or released them.
-async fn add_listed(subject: Subject<'_>, first_commit: u64) -> Result<Verdict, Refusal> {
+async fn add_listed(subject: Subject<'_>, first_commit: u64) -> Result<AuditResult, ServiceError> {
     let began_at = Instant::now();
     let mut after = B256::ZERO;
     let mut failed_pages = 0;
     while failed_pages <= TOLERATED_FAILED_PAGES {
         let mut page = match subject.holder.roots(after, true).await {
             Ok(page) => page,
-            Err(refusal) => return Ok(Verdict::of_refusal(&refusal)),
+            Err(error) => return Ok(AuditResult::of_refusal(&error)),
         };
         let end_of_full_page = page.get(PAGE_ITEMS - 1).copied();
         // Otherwise the holder could list a piece again and again, until a sample misses it.
         page.retain(|root| *root > after && end_of_full_page.is_none_or(|last| *root <= last));
         match add_page(subject, page, first_commit).await? {
-            Verdict::Passed => {}
-            Verdict::Unanswered => return Ok(Verdict::Unanswered),
-            Verdict::Failed => failed_pages += 1,
+            AuditResult::Passed => {}
+            AuditResult::Unanswered => return Ok(AuditResult::Unanswered),
+            AuditResult::Failed => failed_pages += 1,
         }
         match end_of_full_page {
             Some(last) if last > after && began_at.elapsed() < MAX_LISTING_TIME => after = last,
             _ => break,
         }
     }
-    Ok(Verdict::Passed)
+    Ok(AuditResult::Passed)
 }
 
 /// Adds those of the roots that the holder keeps as unused copies. Unless `first_commit` is 0, that commit or a later one
@@ -130,7 +130,7 @@ pub(super) async fn add_page(
     subject: Subject<'_>,
     page: Vec<B256>,
     first_commit: u64,
-) -> Result<Verdict, Refusal> {
+) -> Result<AuditResult, ServiceError> {
     let unused = &subject.vault.index.unused;
     let mut copies = Vec::new();
     for root in page.into_iter().take(PAGE_ITEMS) {

@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering::SeqCst;
 use alloy::primitives::B256;
 use futures::TryStreamExt as _;
 use iono_storage_api::database::{hash, integer};
-use iono_storage_api::{Code, PAGE_BYTES, PAGE_ITEMS, Refusal};
+use iono_storage_api::{Code, PAGE_BYTES, PAGE_ITEMS, ServiceError};
 use iono_storage_rules::journal::Place;
 use iono_vault::{Commit, Descriptor, Head, Signed, Slice, decode, encode};
 use sqlx::{AnyConnection, AnyExecutor, AnyPool};
@@ -31,16 +31,16 @@ impl Commits {
         self.clearings.load(SeqCst)
     }
 
-    pub(crate) async fn head(&self) -> Result<Head, Refusal> {
+    pub(crate) async fn head(&self) -> Result<Head, ServiceError> {
         read_head(&self.database, self.vault).await
     }
 
-    pub(crate) async fn contains(&self, head: Head) -> Result<bool, Refusal> {
+    pub(crate) async fn contains(&self, head: Head) -> Result<bool, ServiceError> {
         contains(&self.database, self.vault, head).await
     }
 
     /// Those of a commit's added slices that the index does not have.
-    pub(crate) async fn new_slices(&self, commit: &Commit) -> Result<Vec<Slice>, Refusal> {
+    pub(crate) async fn new_slices(&self, commit: &Commit) -> Result<Vec<Slice>, ServiceError> {
         let mut slices = Vec::new();
         for slice in &commit.added {
             let known = sqlx::query("SELECT 1 FROM index_slices WHERE vault = $1 AND root = $2")
@@ -56,7 +56,7 @@ impl Commits {
     }
 
     /// See [`CatchUp::may_skip_silent`](iono_storage_rules::journal::CatchUp::may_skip_silent).
-    pub(crate) async fn may_skip_silent(&self) -> Result<bool, Refusal> {
+    pub(crate) async fn may_skip_silent(&self) -> Result<bool, ServiceError> {
         let flag: i64 = sqlx::query_scalar("SELECT may_skip_silent FROM index_vaults WHERE vault = $1")
             .bind(&self.vault[..])
             .fetch_one(&self.database)
@@ -64,7 +64,7 @@ impl Commits {
         Ok(flag == 1)
     }
 
-    pub(crate) async fn allow_skipping_silent(&self, is_allowed: bool) -> Result<(), Refusal> {
+    pub(crate) async fn allow_skipping_silent(&self, is_allowed: bool) -> Result<(), ServiceError> {
         sqlx::query(
             "UPDATE index_vaults SET may_skip_silent = $2 WHERE vault = $1 AND may_skip_silent <> $2",
         )
@@ -77,7 +77,7 @@ impl Commits {
 
     /// Whether a request has begun the holders' accounts anew. A round may have written its older copies over that, so
     /// the next one does it again, also after a restart.
-    pub(crate) async fn must_forget_terms(&self) -> Result<bool, Refusal> {
+    pub(crate) async fn must_forget_terms(&self) -> Result<bool, ServiceError> {
         let flag: i64 = sqlx::query_scalar("SELECT must_forget_terms FROM index_vaults WHERE vault = $1")
             .bind(&self.vault[..])
             .fetch_one(&self.database)
@@ -85,7 +85,7 @@ impl Commits {
         Ok(flag == 1)
     }
 
-    pub(crate) async fn set_must_forget_terms(&self, must_forget: bool) -> Result<(), Refusal> {
+    pub(crate) async fn set_must_forget_terms(&self, must_forget: bool) -> Result<(), ServiceError> {
         sqlx::query("UPDATE index_vaults SET must_forget_terms = $2 WHERE vault = $1")
             .bind(&self.vault[..])
             .bind(i64::from(must_forget))
@@ -95,7 +95,7 @@ impl Commits {
     }
 
     /// A page of the commits with numbers above `after`, up to `last`. It is empty if the first has been trimmed.
-    pub(crate) async fn page(&self, after: u64, last: u64) -> Result<Vec<Signed<Commit>>, Refusal> {
+    pub(crate) async fn page(&self, after: u64, last: u64) -> Result<Vec<Signed<Commit>>, ServiceError> {
         let last = last.min(after + PAGE_ITEMS as u64);
         let mut rows = sqlx::query_scalar::<_, Vec<u8>>(
             "SELECT body FROM index_commits WHERE vault = $1 AND number > $2 AND number <= $3 ORDER BY number",
@@ -123,7 +123,7 @@ impl Commits {
         &self,
         commits: &[Signed<Commit>],
         descriptor: &Descriptor,
-    ) -> Result<Head, Refusal> {
+    ) -> Result<Head, ServiceError> {
         let mut checked = Vec::new();
         for signed in commits {
             checked.push(signed.check(&descriptor.key)?);
@@ -156,7 +156,7 @@ impl Commits {
     }
 
     /// Forgets the journal and all that follows from it.
-    pub(crate) async fn clear(&self) -> Result<(), Refusal> {
+    pub(crate) async fn clear(&self) -> Result<(), ServiceError> {
         self.clearings.fetch_add(1, SeqCst);
         let mut writing = database::write(&self.database).await?;
         for statement in [
@@ -180,7 +180,7 @@ impl Commits {
         writing: &mut AnyConnection,
         signed: &Signed<Commit>,
         head: Head,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), ServiceError> {
         let body = encode(signed);
         sqlx::query("UPDATE index_vaults SET journal_bytes = journal_bytes + $2 WHERE vault = $1")
             .bind(&self.vault[..])
@@ -198,7 +198,7 @@ impl Commits {
     }
 }
 
-async fn contains(database: impl AnyExecutor<'_>, vault: B256, head: Head) -> Result<bool, Refusal> {
+async fn contains(database: impl AnyExecutor<'_>, vault: B256, head: Head) -> Result<bool, ServiceError> {
     let row = sqlx::query("SELECT 1 FROM index_commits WHERE vault = $1 AND number = $2 AND hash = $3")
         .bind(&vault[..])
         .bind(integer(head.number))
@@ -208,7 +208,7 @@ async fn contains(database: impl AnyExecutor<'_>, vault: B256, head: Head) -> Re
     Ok(row.is_some())
 }
 
-async fn read_head(database: impl AnyExecutor<'_>, vault: B256) -> Result<Head, Refusal> {
+async fn read_head(database: impl AnyExecutor<'_>, vault: B256) -> Result<Head, ServiceError> {
     let last: Option<(i64, Vec<u8>)> = sqlx::query_as(
         "SELECT number, hash FROM index_commits WHERE vault = $1 ORDER BY number DESC LIMIT 1",
     )

@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use alloy::primitives::B256;
 use iono_storage_api::database::hash;
-use iono_storage_api::{PAGE_ITEMS, Refusal};
+use iono_storage_api::{PAGE_ITEMS, ServiceError};
 use iono_vault::{Piece, Slice};
 use sqlx::AnyPool;
 
@@ -47,7 +47,7 @@ impl Copies {
     }
 
     /// Notes copies. It leaves out a piece that has been freed meanwhile, unless a lock has pinned it.
-    pub(crate) async fn add(&self, provider: u32, roots: &[B256]) -> Result<(), Refusal> {
+    pub(crate) async fn add(&self, provider: u32, roots: &[B256]) -> Result<(), ServiceError> {
         if roots.is_empty() {
             return Ok(());
         }
@@ -67,12 +67,12 @@ impl Copies {
         Ok(writing.commit().await?)
     }
 
-    pub(crate) async fn remove(&self, provider: u32, root: B256) -> Result<(), Refusal> {
+    pub(crate) async fn remove(&self, provider: u32, root: B256) -> Result<(), ServiceError> {
         self.remove_all(provider, &[root]).await
     }
 
     /// Removes copies with one sync of the disk.
-    pub(crate) async fn remove_all(&self, provider: u32, roots: &[B256]) -> Result<(), Refusal> {
+    pub(crate) async fn remove_all(&self, provider: u32, roots: &[B256]) -> Result<(), ServiceError> {
         if roots.is_empty() {
             return Ok(());
         }
@@ -90,7 +90,7 @@ impl Copies {
         Ok(writing.commit().await?)
     }
 
-    pub(crate) async fn of_slice(&self, slice: &Slice) -> Result<Vec<PlacedCopy>, Refusal> {
+    pub(crate) async fn of_slice(&self, slice: &Slice) -> Result<Vec<PlacedCopy>, ServiceError> {
         let rows: Vec<(Vec<u8>, i64)> = sqlx::query_as(
             "SELECT root, provider FROM index_copies WHERE vault = $1 AND kept_until = 0
              AND root IN (SELECT root FROM index_pieces WHERE vault = $1 AND slice = $2)",
@@ -105,7 +105,7 @@ impl Copies {
     }
 
     /// The providers that have the piece with this root.
-    pub(crate) async fn holders_of(&self, root: B256) -> Result<Vec<u32>, Refusal> {
+    pub(crate) async fn holders_of(&self, root: B256) -> Result<Vec<u32>, ServiceError> {
         let providers: Vec<i64> = sqlx::query_scalar(
             "SELECT provider FROM index_copies WHERE vault = $1 AND root = $2 AND kept_until = 0",
         )
@@ -116,7 +116,7 @@ impl Copies {
         Ok(providers.into_iter().map(|provider| provider as u32).collect())
     }
 
-    pub(crate) async fn count(&self, provider: u32) -> Result<CopyCounts, Refusal> {
+    pub(crate) async fn count(&self, provider: u32) -> Result<CopyCounts, ServiceError> {
         let (copies_at_holder, pieces_in_vault) = sqlx::query_as(
             "SELECT COUNT(*), (SELECT COUNT(*) FROM index_pieces WHERE vault = $1)
              FROM index_copies WHERE vault = $1 AND provider = $2 AND kept_until = 0",
@@ -129,7 +129,7 @@ impl Copies {
     }
 
     /// The size of a holder's copies.
-    pub(crate) async fn bytes_at(&self, provider: u32) -> Result<u64, Refusal> {
+    pub(crate) async fn bytes_at(&self, provider: u32) -> Result<u64, ServiceError> {
         let bytes: i64 = sqlx::query_scalar(
             "SELECT CAST(COALESCE(SUM(size), 0) AS BIGINT) FROM index_copies
              WHERE vault = $1 AND provider = $2 AND kept_until = 0",
@@ -149,7 +149,7 @@ impl Copies {
         after: B256,
         page: &[B256],
         last_commit: u64,
-    ) -> Result<Difference, Refusal> {
+    ) -> Result<Difference, ServiceError> {
         // A page that is not full is the last, and speaks for all further roots.
         let mut last = page.get(PAGE_ITEMS - 1).copied().unwrap_or(LAST_ROOT);
         let rows: Vec<(Vec<u8>, i64)> = sqlx::query_as(
@@ -186,7 +186,7 @@ impl Copies {
         roots: Range<B256>,
         min_bytes: u32,
         count: usize,
-    ) -> Result<Vec<Piece>, Refusal> {
+    ) -> Result<Vec<Piece>, ServiceError> {
         let rows: Vec<(Vec<u8>, i64)> = sqlx::query_as(
             "SELECT root, size FROM index_copies WHERE vault = $1 AND provider = $2 AND root >= $3 AND root < $4
              AND kept_until = 0 AND size >= $5 ORDER BY root LIMIT $6",

@@ -2,7 +2,7 @@
 
 use alloy::primitives::B256;
 use iono_storage_api::database::hash;
-use iono_storage_api::{Code, Refusal, SliceCount};
+use iono_storage_api::{Code, ServiceError, SliceCount};
 use iono_vault::{Piece, Slice, decode};
 use parking_lot::Mutex;
 use sqlx::AnyPool;
@@ -31,7 +31,7 @@ impl Pieces {
     }
 
     /// A slice that is not freed.
-    pub(crate) async fn slice(&self, root: B256) -> Result<Slice, Refusal> {
+    pub(crate) async fn slice(&self, root: B256) -> Result<Slice, ServiceError> {
         let record: Option<Vec<u8>> =
             sqlx::query_scalar("SELECT record FROM index_slices WHERE vault = $1 AND root = $2")
                 .bind(&self.vault[..])
@@ -43,7 +43,7 @@ impl Pieces {
     }
 
     /// The piece with this root, if it is in use.
-    pub(crate) async fn get(&self, root: B256) -> Result<Option<Piece>, Refusal> {
+    pub(crate) async fn get(&self, root: B256) -> Result<Option<Piece>, ServiceError> {
         let size: Option<i64> =
             sqlx::query_scalar("SELECT size FROM index_pieces WHERE vault = $1 AND root = $2")
                 .bind(&self.vault[..])
@@ -54,7 +54,7 @@ impl Pieces {
     }
 
     /// Counts the slices of a vault with more than `max_pieces`, and has [`Pieces::count_slices`] answer with that.
-    pub(crate) async fn count_ahead_above(&self, max_pieces: i64) -> Result<(), Refusal> {
+    pub(crate) async fn count_ahead_above(&self, max_pieces: i64) -> Result<(), ServiceError> {
         let further_piece = sqlx::query("SELECT 1 FROM index_pieces WHERE vault = $1 LIMIT 1 OFFSET $2")
             .bind(&self.vault[..])
             .bind(max_pieces)
@@ -65,7 +65,7 @@ impl Pieces {
         Ok(())
     }
 
-    pub(crate) async fn count_slices(&self) -> Result<SliceCount, Refusal> {
+    pub(crate) async fn count_slices(&self) -> Result<SliceCount, ServiceError> {
         let counted_ahead = self.counted_ahead.lock().clone();
         match counted_ahead {
             Some(count) => Ok(count),
@@ -73,7 +73,7 @@ impl Pieces {
         }
     }
 
-    async fn count_now(&self) -> Result<SliceCount, Refusal> {
+    async fn count_now(&self) -> Result<SliceCount, ServiceError> {
         let (slices, bytes, replicas, shards): (i64, i64, i64, i64) = sqlx::query_as(
             "SELECT COUNT(*), CAST(COALESCE(SUM(size), 0) AS BIGINT),
                 (SELECT COALESCE(MIN(copies), -1) FROM index_health WHERE vault = $1 AND root = slice AND wanted > 0),
@@ -95,7 +95,7 @@ impl Pieces {
     }
 
     /// The fewest copies of any piece that has too few, but at least `min_copies`.
-    pub(crate) async fn fewest_copies(&self, min_copies: u8) -> Result<Option<u8>, Refusal> {
+    pub(crate) async fn fewest_copies(&self, min_copies: u8) -> Result<Option<u8>, ServiceError> {
         let copies: i64 = sqlx::query_scalar(
             "SELECT COALESCE(MIN(copies), -1) FROM index_health WHERE vault = $1 AND copies < wanted AND copies >= $2",
         )
@@ -111,7 +111,7 @@ impl Pieces {
         &self,
         copies: u8,
         after: Option<B256>,
-    ) -> Result<Vec<B256>, Refusal> {
+    ) -> Result<Vec<B256>, ServiceError> {
         let after = after.map(|root| root.to_vec()).unwrap_or_default();
         let roots: Vec<Vec<u8>> = sqlx::query_scalar(
             "SELECT DISTINCT slice FROM index_health WHERE vault = $1 AND slice > $2 AND wanted > $3 AND copies = $3
@@ -127,7 +127,7 @@ impl Pieces {
     }
 
     /// Whether healthy holders alone have all wanted copies of every piece.
-    pub(crate) async fn are_all_at_healthy_holders(&self) -> Result<bool, Refusal> {
+    pub(crate) async fn are_all_at_healthy_holders(&self) -> Result<bool, ServiceError> {
         let lacking =
             sqlx::query("SELECT 1 FROM index_health WHERE vault = $1 AND healthy_copies < wanted LIMIT 1")
                 .bind(&self.vault[..])
@@ -137,7 +137,7 @@ impl Pieces {
     }
 
     /// A pinned piece has no surplus. A later index would take a released copy for a freed one, and end its rent early.
-    pub(crate) async fn with_surplus(&self) -> Result<Vec<SurplusPiece>, Refusal> {
+    pub(crate) async fn with_surplus(&self) -> Result<Vec<SurplusPiece>, ServiceError> {
         let rows: Vec<(Vec<u8>, i64, i64, i64)> = sqlx::query_as(
             "SELECT root, size, wanted, is_temporary FROM index_health
              WHERE vault = $1 AND healthy_copies > wanted
@@ -156,7 +156,7 @@ impl Pieces {
     }
 
     /// Wants no more copies of a slice if it is temporary. Returns whether it is.
-    pub(crate) async fn give_up_if_temporary(&self, slice: B256) -> Result<bool, Refusal> {
+    pub(crate) async fn give_up_if_temporary(&self, slice: B256) -> Result<bool, ServiceError> {
         let updated = sqlx::query(
             "UPDATE index_pieces SET wanted = 0 WHERE vault = $1 AND slice = $2 AND is_temporary = 1",
         )
@@ -168,7 +168,7 @@ impl Pieces {
     }
 
     /// Wants no more copies of temporary slices that no member has. An index that was lost may have deleted them.
-    pub(crate) async fn give_up_vanished_temporary(&self) -> Result<(), Refusal> {
+    pub(crate) async fn give_up_vanished_temporary(&self) -> Result<(), ServiceError> {
         // SQLite keeps the order of a cross join. Otherwise it would read all copies for each temporary piece.
         sqlx::query(
             "UPDATE index_pieces SET wanted = 0 WHERE vault = $1 AND is_temporary = 1 AND wanted > 0 AND NOT EXISTS

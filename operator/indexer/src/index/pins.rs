@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use alloy::primitives::B256;
-use iono_storage_api::Refusal;
+use iono_storage_api::ServiceError;
 use iono_storage_api::database::{hash, integer};
 use iono_storage_rules::pins::pieces_to_restore;
 use iono_vault::{RETENTION, Slice};
@@ -52,7 +52,7 @@ impl Pins {
         }
     }
 
-    pub(crate) async fn contains(&self, slice: B256) -> Result<bool, Refusal> {
+    pub(crate) async fn contains(&self, slice: B256) -> Result<bool, ServiceError> {
         let row = sqlx::query("SELECT 1 FROM index_pins WHERE vault = $1 AND slice = $2")
             .bind(&self.vault[..])
             .bind(&slice[..])
@@ -62,7 +62,7 @@ impl Pins {
     }
 
     /// Whether the journal has freed a slice with this root, or one of these pieces.
-    pub(crate) async fn overlaps_freed(&self, slice: &Slice) -> Result<bool, Refusal> {
+    pub(crate) async fn overlaps_freed(&self, slice: &Slice) -> Result<bool, ServiceError> {
         for piece in slice.pieces() {
             let row = sqlx::query(
                 "SELECT 1 FROM index_freed WHERE vault = $1 AND root = $2
@@ -81,7 +81,7 @@ impl Pins {
     }
 
     /// Whether [`Pins::renew_freed_copies`] has been done for this revision of the undo time.
-    pub(crate) async fn has_followed(&self, revision: u64) -> Result<bool, Refusal> {
+    pub(crate) async fn has_followed(&self, revision: u64) -> Result<bool, ServiceError> {
         let row = sqlx::query("SELECT 1 FROM index_undo_times WHERE vault = $1 AND followed_revision >= $2")
             .bind(&self.vault[..])
             .bind(integer(revision))
@@ -91,7 +91,7 @@ impl Pins {
     }
 
     /// Lets the seven days of all freed copies begin anew, at their holders' next audits.
-    pub(crate) async fn renew_freed_copies(&self, revision: u64) -> Result<(), Refusal> {
+    pub(crate) async fn renew_freed_copies(&self, revision: u64) -> Result<(), ServiceError> {
         let mut writing = database::write(&self.database).await?;
         sqlx::query(
             "UPDATE index_copies SET kept_until = $2 WHERE vault = $1 AND number < 0 AND kept_until > 0",
@@ -109,7 +109,7 @@ impl Pins {
     }
 
     /// The number of pieces that the journal has freed, and that are not pinned.
-    pub(crate) async fn count_unpinned(&self) -> Result<u64, Refusal> {
+    pub(crate) async fn count_unpinned(&self) -> Result<u64, ServiceError> {
         let count: i64 = sqlx::query_scalar(
             "SELECT COUNT(*) FROM index_freed f WHERE vault = $1
              AND NOT EXISTS (SELECT 1 FROM index_pieces WHERE vault = $1 AND root = f.root)",
@@ -121,7 +121,7 @@ impl Pins {
     }
 
     /// Pins those of the slices that the journal has freed.
-    pub(crate) async fn pin_freed(&self, candidates: &[Slice]) -> Result<(), Refusal> {
+    pub(crate) async fn pin_freed(&self, candidates: &[Slice]) -> Result<(), ServiceError> {
         let mut writing = database::write(&self.database).await?;
         for slice in candidates.iter().filter(|slice| !slice.is_temporary) {
             let freed_by: Option<i64> =
@@ -146,7 +146,7 @@ impl Pins {
     }
 
     /// Wants all copies of the pinned slices of which holders have shown enough. `replicas` is the vault's number.
-    pub(crate) async fn want_restorable(&self, replicas: u8) -> Result<(), Refusal> {
+    pub(crate) async fn want_restorable(&self, replicas: u8) -> Result<(), ServiceError> {
         let mut after = B256::ZERO;
         while after != LAST_ROOT {
             let last = self.end_of_page(after).await?;
@@ -157,7 +157,7 @@ impl Pins {
     }
 
     /// The last root of the page of pinned slices that follows `after`.
-    async fn end_of_page(&self, after: B256) -> Result<B256, Refusal> {
+    async fn end_of_page(&self, after: B256) -> Result<B256, ServiceError> {
         let last: Option<Vec<u8>> = sqlx::query_scalar(
             "SELECT slice FROM index_pins WHERE vault = $1 AND slice > $2 ORDER BY slice LIMIT 1 OFFSET $3",
         )
@@ -169,7 +169,7 @@ impl Pins {
         last.map_or(Ok(LAST_ROOT), |root| hash(&root))
     }
 
-    async fn want_restorable_in(&self, after: B256, last: B256, replicas: u8) -> Result<(), Refusal> {
+    async fn want_restorable_in(&self, after: B256, last: B256, replicas: u8) -> Result<(), ServiceError> {
         // A replicated slice is its own piece. A shard has another root than its slice, and one copy. Holders that are
         // leaving count too, since they may have the last copies.
         sqlx::query(
@@ -194,7 +194,7 @@ impl Pins {
 
     /// Whether holders may have enough of a pinned slice, and have yet to show it. A copy whose time has begun
     /// does not count: its holder has passed an audit since the lock without listing it.
-    pub(crate) async fn awaits_holders(&self) -> Result<bool, Refusal> {
+    pub(crate) async fn awaits_holders(&self) -> Result<bool, ServiceError> {
         // SQLite keeps the order of a cross join. Otherwise it would read all copies for each pinned slice.
         let row = sqlx::query(
             "SELECT 1 FROM index_pins n CROSS JOIN index_pieces p
@@ -213,7 +213,7 @@ impl Pins {
     }
 
     /// Frees all pinned slices again.
-    pub(crate) async fn unpin_all(&self) -> Result<(), Refusal> {
+    pub(crate) async fn unpin_all(&self) -> Result<(), ServiceError> {
         loop {
             let batch: Vec<(Vec<u8>, i64)> =
                 sqlx::query_as("SELECT slice, freed_by FROM index_pins WHERE vault = $1 LIMIT $2")

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use alloy::primitives::B256;
-use iono_storage_api::Refusal;
+use iono_storage_api::ServiceError;
 use iono_storage_api::database::integer;
 use iono_vault::{PublicKey, Session};
 use sqlx::AnyConnection;
@@ -20,7 +20,7 @@ impl PaidSessions {
         &self,
         writing: &mut AnyConnection,
         totals: &BTreeMap<Session, u64>,
-    ) -> Result<u64, Refusal> {
+    ) -> Result<u64, ServiceError> {
         let rows: Vec<(i64, i64)> =
             sqlx::query_as("SELECT session, bytes FROM index_receipts WHERE vault = $1 AND holder = $2")
                 .bind(&self.vault[..])
@@ -52,7 +52,11 @@ impl PaidSessions {
     }
 
     /// Forgets the sessions that began before a unix time.
-    pub(crate) async fn forget_before(&self, writing: &mut AnyConnection, time: u64) -> Result<(), Refusal> {
+    pub(crate) async fn forget_before(
+        &self,
+        writing: &mut AnyConnection,
+        time: u64,
+    ) -> Result<(), ServiceError> {
         sqlx::query("DELETE FROM index_receipts WHERE vault = $1 AND holder = $2 AND session < $3")
             .bind(&self.vault[..])
             .bind(&self.holder.0[..])

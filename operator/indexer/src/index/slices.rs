@@ -1,7 +1,7 @@
 //! Adds slices to the index and frees them, with their pieces and copies.
 
 use alloy::primitives::B256;
-use iono_storage_api::Refusal;
+use iono_storage_api::ServiceError;
 use iono_storage_api::database::integer;
 use iono_storage_rules::holders::repair::wanted_copies;
 use iono_vault::{Descriptor, RETENTION, Slice, encode};
@@ -14,7 +14,7 @@ pub(super) async fn add(
     slice: &Slice,
     commit_number: u64,
     descriptor: &Descriptor,
-) -> Result<(), Refusal> {
+) -> Result<(), ServiceError> {
     let is_new = add_without_copies(writing, vault, slice, wanted_copies(slice, descriptor)).await?;
     // A snapshot states a slice with its first holders, and repairs may have moved it since.
     if !is_new {
@@ -41,7 +41,7 @@ pub(super) async fn add_without_copies(
     vault: B256,
     slice: &Slice,
     wanted_copies: u8,
-) -> Result<bool, Refusal> {
+) -> Result<bool, ServiceError> {
     let inserted = sqlx::query("INSERT INTO index_slices VALUES ($1, $2, $3, $4) ON CONFLICT DO NOTHING")
         .bind(&vault[..])
         .bind(&slice.piece.root[..])
@@ -73,7 +73,7 @@ pub(super) async fn free(
     vault: B256,
     root: B256,
     commit_number: u64,
-) -> Result<(), Refusal> {
+) -> Result<(), ServiceError> {
     sqlx::query(
         "INSERT INTO index_freed SELECT vault, root, size, $3, slice FROM index_pieces
          WHERE vault = $1 AND slice = $2 AND is_temporary = 0 ON CONFLICT DO NOTHING",

@@ -2,7 +2,7 @@
 
 use alloy::primitives::B256;
 use iono_storage_api::database::integer;
-use iono_storage_api::{Refusal, Snapshots};
+use iono_storage_api::{ServiceError, Snapshots};
 use iono_vault::{Head, Signed, Snapshot, decode, encode};
 use sqlx::AnyPool;
 
@@ -18,7 +18,7 @@ impl KnownSnapshots {
         Self { vault, database }
     }
 
-    pub(crate) async fn get(&self) -> Result<Snapshots, Refusal> {
+    pub(crate) async fn get(&self) -> Result<Snapshots, ServiceError> {
         Ok(Snapshots {
             latest: self
                 .find("SELECT body FROM index_snapshots WHERE vault = $1 ORDER BY base DESC LIMIT 1")
@@ -29,7 +29,11 @@ impl KnownSnapshots {
     }
 
     /// Notes a snapshot. `snapshot` comes from checking `signed`.
-    pub(crate) async fn add(&self, signed: &Signed<Snapshot>, snapshot: Snapshot) -> Result<(), Refusal> {
+    pub(crate) async fn add(
+        &self,
+        signed: &Signed<Snapshot>,
+        snapshot: Snapshot,
+    ) -> Result<(), ServiceError> {
         sqlx::query(
             "INSERT INTO index_snapshots (vault, base, body, may_trim) VALUES ($1, $2, $3, $4) ON CONFLICT DO NOTHING",
         )
@@ -43,7 +47,7 @@ impl KnownSnapshots {
     }
 
     /// The last commit that the vault has allowed holders to delete, or 0. Another index may have told them to.
-    pub(crate) async fn last_dispensable_commit(&self) -> Result<u64, Refusal> {
+    pub(crate) async fn last_dispensable_commit(&self) -> Result<u64, ServiceError> {
         let base: i64 = sqlx::query_scalar(
             "SELECT COALESCE(MAX(base), 0) FROM index_snapshots WHERE vault = $1 AND may_trim = 1",
         )
@@ -54,7 +58,7 @@ impl KnownSnapshots {
     }
 
     /// Lets the delay of new snapshots run from the chain's time `now`.
-    pub(crate) async fn begin_delays(&self, now: u64) -> Result<(), Refusal> {
+    pub(crate) async fn begin_delays(&self, now: u64) -> Result<(), ServiceError> {
         sqlx::query("UPDATE index_snapshots SET seen_at = $2 WHERE vault = $1 AND seen_at = 0")
             .bind(&self.vault[..])
             .bind(integer(now))
@@ -64,7 +68,7 @@ impl KnownSnapshots {
     }
 
     /// The latest snapshot that allows trimming, and that was known by the chain's time `seen_by`.
-    pub(crate) async fn next_origin(&self, seen_by: u64) -> Result<Option<Signed<Snapshot>>, Refusal> {
+    pub(crate) async fn next_origin(&self, seen_by: u64) -> Result<Option<Signed<Snapshot>>, ServiceError> {
         let body: Option<Vec<u8>> = sqlx::query_scalar(
             "SELECT body FROM index_snapshots WHERE vault = $1 AND may_trim = 1 AND seen_at BETWEEN 1 AND $2
              AND base > (SELECT COALESCE(MAX(base), 0) FROM index_snapshots WHERE vault = $1 AND is_origin = 1)
@@ -78,7 +82,7 @@ impl KnownSnapshots {
     }
 
     /// Has the journal begin at the known snapshot with this base, of which only the hash stays.
-    pub(crate) async fn trim(&self, base: Head) -> Result<(), Refusal> {
+    pub(crate) async fn trim(&self, base: Head) -> Result<(), ServiceError> {
         let number = integer(base.number);
         let mut writing = database::write(&self.database).await?;
         for statement in [
@@ -101,7 +105,7 @@ impl KnownSnapshots {
         Ok(writing.commit().await?)
     }
 
-    async fn find(&self, select: &'static str) -> Result<Option<Signed<Snapshot>>, Refusal> {
+    async fn find(&self, select: &'static str) -> Result<Option<Signed<Snapshot>>, ServiceError> {
         let body: Option<Vec<u8>> =
             sqlx::query_scalar(select).bind(&self.vault[..]).fetch_optional(&self.database).await?;
         Ok(body.map(|body| decode(&body)).transpose()?)

@@ -2,7 +2,7 @@
 
 use alloy::primitives::B256;
 use iono_storage_api::database::{hash, integer};
-use iono_storage_api::{Code, Notice, NoticeChange, PAGE_ITEMS, Refusal};
+use iono_storage_api::{Code, Notice, NoticeChange, PAGE_ITEMS, ServiceError};
 use iono_storage_rules::undo::notice_seconds;
 use iono_vault::{SignedUndoTime, UndoTime, decode, encode};
 use sqlx::AnyPool;
@@ -19,18 +19,18 @@ impl UndoRecords {
         Self { vault, database }
     }
 
-    pub(crate) async fn signed_time(&self) -> Result<Option<SignedUndoTime>, Refusal> {
+    pub(crate) async fn signed_time(&self) -> Result<Option<SignedUndoTime>, ServiceError> {
         let query = sqlx::query_scalar("SELECT record FROM index_undo_times WHERE vault = $1");
         let record: Option<Vec<u8>> = query.bind(&self.vault[..]).fetch_optional(&self.database).await?;
         Ok(record.map(|record| decode(&record)).transpose()?)
     }
 
-    pub(crate) async fn time(&self) -> Result<UndoTime, Refusal> {
+    pub(crate) async fn time(&self) -> Result<UndoTime, ServiceError> {
         Ok(self.signed_time().await?.map(|signed| signed.time).unwrap_or_default())
     }
 
     /// Keeps a verified record if it is later than the index's own. The next audit round then finds the due notices anew.
-    pub(crate) async fn keep_time(&self, signed: &SignedUndoTime) -> Result<(), Refusal> {
+    pub(crate) async fn keep_time(&self, signed: &SignedUndoTime) -> Result<(), ServiceError> {
         let mut writing = database::write(&self.database).await?;
         let kept = sqlx::query(
             "INSERT INTO index_undo_times (vault, revision, record) VALUES ($1, $2, $3)
@@ -49,7 +49,7 @@ impl UndoRecords {
     }
 
     /// A page of the notices whose slices follow `after`.
-    pub(crate) async fn notices(&self, after: B256) -> Result<Vec<Notice>, Refusal> {
+    pub(crate) async fn notices(&self, after: B256) -> Result<Vec<Notice>, ServiceError> {
         let rows: Vec<(Vec<u8>, i64)> = sqlx::query_as(
             "SELECT slice, is_due FROM index_notices WHERE vault = $1 AND slice > $2 ORDER BY slice LIMIT $3",
         )
@@ -64,7 +64,7 @@ impl UndoRecords {
     }
 
     /// Only a slice that the vault has can get a notice, which bounds their number.
-    pub(crate) async fn change_notices(&self, change: &NoticeChange) -> Result<(), Refusal> {
+    pub(crate) async fn change_notices(&self, change: &NoticeChange) -> Result<(), ServiceError> {
         let give = "INSERT INTO index_notices (vault, slice)
                     SELECT vault, root FROM index_slices WHERE vault = $1 AND root = $2 ON CONFLICT DO NOTHING";
         let withdraw = "DELETE FROM index_notices WHERE vault = $1 AND slice = $2";
@@ -83,7 +83,7 @@ impl UndoRecords {
     }
 
     /// Lets the time of new notices run from the chain's time `now`, and marks those that are due.
-    pub(crate) async fn age_notices(&self, now: u64) -> Result<(), Refusal> {
+    pub(crate) async fn age_notices(&self, now: u64) -> Result<(), ServiceError> {
         let time = self.time().await?;
         sqlx::query("UPDATE index_notices SET seen_at = $2 WHERE vault = $1 AND seen_at = 0")
             .bind(&self.vault[..])
@@ -104,7 +104,7 @@ impl UndoRecords {
     }
 
     /// Whether the slice is a lasting one of the vault, and has no notice that is due.
-    pub(crate) async fn lacks_due_notice(&self, slice: B256) -> Result<bool, Refusal> {
+    pub(crate) async fn lacks_due_notice(&self, slice: B256) -> Result<bool, ServiceError> {
         let row = sqlx::query(
             "SELECT 1 FROM index_pieces WHERE vault = $1 AND slice = $2 AND is_temporary = 0
              AND NOT EXISTS (SELECT 1 FROM index_notices WHERE vault = $1 AND slice = $2 AND is_due = 1) LIMIT 1",

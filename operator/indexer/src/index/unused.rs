@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use alloy::primitives::B256;
 use iono_storage_api::database::{hash, integer};
-use iono_storage_api::{PAGE_ITEMS, Refusal};
+use iono_storage_api::{PAGE_ITEMS, ServiceError};
 use iono_storage_rules::holders::open_pages::OpenPages;
 use iono_vault::{GRACE, MIN_BILLED_BYTES, Piece, RETENTION};
 use parking_lot::Mutex;
@@ -65,7 +65,7 @@ impl UnusedCopies {
 
     /// The bytes for which a holder earns rent: the journal, its copies in use, and the unused copies that it keeps
     /// beyond the chain's time `since`.
-    pub(crate) async fn billed_bytes(&self, provider: u32, since: u64) -> Result<u64, Refusal> {
+    pub(crate) async fn billed_bytes(&self, provider: u32, since: u64) -> Result<u64, ServiceError> {
         let bytes: i64 = sqlx::query_scalar(
             "SELECT journal_bytes + (SELECT CAST(COALESCE(SUM(CASE WHEN size < $3 THEN $3 ELSE size END), 0) AS BIGINT)
                 FROM index_copies WHERE vault = $1 AND provider = $2 AND (kept_until <= 0 OR kept_until > $4))
@@ -81,7 +81,7 @@ impl UnusedCopies {
     }
 
     /// Turns a copy that is in use into one that the indexer has released.
-    pub(crate) async fn note_released(&self, provider: u32, root: B256) -> Result<(), Refusal> {
+    pub(crate) async fn note_released(&self, provider: u32, root: B256) -> Result<(), ServiceError> {
         sqlx::query(
             "UPDATE index_copies SET kept_until = $4 WHERE vault = $1 AND provider = $2 AND root = $3 AND kept_until = 0",
         )
@@ -101,7 +101,7 @@ impl UnusedCopies {
         provider: u32,
         offered_commit: u64,
         now: u64,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), ServiceError> {
         sqlx::query(
             "UPDATE index_copies SET kept_until = $3 - kept_until WHERE vault = $1 AND provider = $2 AND kept_until < 0
              AND number >= $4",
@@ -116,7 +116,11 @@ impl UnusedCopies {
     }
 
     /// A page of a holder's unused copies whose time has not begun, in the order of their roots.
-    pub(crate) async fn awaiting_retention(&self, provider: u32, after: B256) -> Result<Vec<Piece>, Refusal> {
+    pub(crate) async fn awaiting_retention(
+        &self,
+        provider: u32,
+        after: B256,
+    ) -> Result<Vec<Piece>, ServiceError> {
         let rows: Vec<(Vec<u8>, i64)> = sqlx::query_as(
             "SELECT root, size FROM index_copies WHERE vault = $1 AND provider = $2 AND root > $3 AND kept_until < 0
              ORDER BY root LIMIT $4",
@@ -131,7 +135,7 @@ impl UnusedCopies {
     }
 
     /// Forgets a holder's unused copies of these pieces.
-    pub(crate) async fn forget(&self, provider: u32, pieces: &[Piece]) -> Result<(), Refusal> {
+    pub(crate) async fn forget(&self, provider: u32, pieces: &[Piece]) -> Result<(), ServiceError> {
         let mut writing = database::write(&self.database).await?;
         for piece in pieces {
             sqlx::query("DELETE FROM index_copies WHERE vault = $1 AND provider = $2 AND root = $3 AND kept_until <> 0")
@@ -145,7 +149,7 @@ impl UnusedCopies {
     }
 
     /// Lets the time of a holder's copies begin anew, if a commit after `commit` has freed them.
-    pub(crate) async fn restart_freed_after(&self, provider: u32, commit: u64) -> Result<(), Refusal> {
+    pub(crate) async fn restart_freed_after(&self, provider: u32, commit: u64) -> Result<(), ServiceError> {
         sqlx::query(
             "UPDATE index_copies SET kept_until = $3 WHERE vault = $1 AND provider = $2 AND kept_until > 0
              AND number < $4",
@@ -160,7 +164,7 @@ impl UnusedCopies {
     }
 
     /// Forgets the copies that their holders have deleted by the chain's time `now`.
-    pub(crate) async fn forget_expired(&self, now: u64) -> Result<(), Refusal> {
+    pub(crate) async fn forget_expired(&self, now: u64) -> Result<(), ServiceError> {
         sqlx::query("DELETE FROM index_copies WHERE vault = $1 AND kept_until > 0 AND kept_until <= $2")
             .bind(&self.vault[..])
             .bind(integer(now))
@@ -171,7 +175,11 @@ impl UnusedCopies {
 
     /// Looks up a root that a holder lists as unused. It has to be a lasting piece in use, or a freed piece that the
     /// index does not know at this holder.
-    pub(crate) async fn recognise(&self, provider: u32, root: B256) -> Result<Option<UnusedCopy>, Refusal> {
+    pub(crate) async fn recognise(
+        &self,
+        provider: u32,
+        root: B256,
+    ) -> Result<Option<UnusedCopy>, ServiceError> {
         let row: Option<(i64, i64)> = sqlx::query_as(
             "SELECT size, CAST(0 AS BIGINT) FROM index_pieces WHERE vault = $1 AND root = $2 AND is_temporary = 0
              UNION ALL SELECT size, -number FROM index_freed WHERE vault = $1 AND root = $2 AND NOT EXISTS
@@ -186,7 +194,7 @@ impl UnusedCopies {
     }
 
     /// Notes unused copies. One that is known to be unused keeps its time.
-    pub(crate) async fn add(&self, provider: u32, copies: &[UnusedCopy]) -> Result<(), Refusal> {
+    pub(crate) async fn add(&self, provider: u32, copies: &[UnusedCopy]) -> Result<(), ServiceError> {
         if copies.is_empty() {
             return Ok(());
         }
@@ -214,7 +222,7 @@ impl UnusedCopies {
         provider: u32,
         from: B256,
         min_bytes: u32,
-    ) -> Result<Option<UnusedCopy>, Refusal> {
+    ) -> Result<Option<UnusedCopy>, ServiceError> {
         let row: Option<(Vec<u8>, i64, i64)> = sqlx::query_as(
             "SELECT root, size, number FROM index_copies WHERE vault = $1 AND provider = $2 AND root >= $3 AND number < 0
              AND size >= $4 ORDER BY root LIMIT 1",
@@ -230,7 +238,11 @@ impl UnusedCopies {
     }
 
     /// Forgets a holder's copies that were freed by the same commit as `copy`, or by an earlier one.
-    pub(crate) async fn forget_freed_up_to(&self, provider: u32, copy: UnusedCopy) -> Result<(), Refusal> {
+    pub(crate) async fn forget_freed_up_to(
+        &self,
+        provider: u32,
+        copy: UnusedCopy,
+    ) -> Result<(), ServiceError> {
         sqlx::query(
             "DELETE FROM index_copies WHERE vault = $1 AND provider = $2 AND number < 0 AND number >= $3",
         )

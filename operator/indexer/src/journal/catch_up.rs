@@ -1,7 +1,7 @@
 //! Takes from the holders the commits that the index lacks.
 
 use futures::future::join_all;
-use iono_storage_api::{Code, Holder, Refusal, Snapshots};
+use iono_storage_api::{Code, Holder, ServiceError, Snapshots};
 use iono_storage_rules::journal::{CatchUp, reading_order, support, unproven};
 use iono_storage_rules::snapshot::{Adoption, is_abandoned, verified_rollbacks};
 use iono_vault::{Head, Rollback, Signed, SignedUndoTime, Snapshot};
@@ -25,7 +25,7 @@ struct Source {
 }
 
 /// Reads the journals of all holders that answer. It fails unless they are enough to have the last acknowledged commit.
-pub(super) async fn catch_up(vault: &Vault) -> Result<(), Refusal> {
+pub(super) async fn catch_up(vault: &Vault) -> Result<(), ServiceError> {
     let members = vault.members.all();
     let answers = join_all(members.keys().map(|provider| ask_for_head(vault, *provider))).await;
     let mut sources: Vec<Source> = answers.into_iter().flatten().collect();
@@ -78,7 +78,7 @@ pub(super) async fn catch_up(vault: &Vault) -> Result<(), Refusal> {
     let mut proven_forks = 0;
     for source in &sources {
         let mut pulled = pull(vault, source, &rollbacks).await;
-        let is_conflict = pulled.as_ref().is_err_and(|refusal| refusal.code == Code::Conflict);
+        let is_conflict = pulled.as_ref().is_err_and(|error| error.code == Code::Conflict);
         if is_conflict && rule.yields_to(&support(source.head, &heads)) {
             tracing::warn!(vault = %vault.id, "the holders have another journal; reading it anew");
             vault.index.commits.clear().await?;
@@ -116,7 +116,7 @@ async fn ask_for_head(vault: &Vault, provider: u32) -> Option<Source> {
 
 /// Stores a holder's further commits, and its snapshots. It begins with the last commit that both should have, which
 /// reveals a conflict. It fails with [`Code::Conflict`] only if what the vault has signed proves one.
-async fn pull(vault: &Vault, source: &Source, rollbacks: &[Rollback]) -> Result<(), Refusal> {
+async fn pull(vault: &Vault, source: &Source, rollbacks: &[Rollback]) -> Result<(), ServiceError> {
     let commits = &vault.index.commits;
     if let Some(origin) = &source.snapshots.origin {
         reach_origin(vault, origin, rollbacks).await?;
@@ -155,7 +155,7 @@ async fn reach_origin(
     vault: &Vault,
     signed: &Signed<Snapshot>,
     rollbacks: &[Rollback],
-) -> Result<(), Refusal> {
+) -> Result<(), ServiceError> {
     let index = &vault.index;
     let origin = signed.verify(&vault.descriptor().key)?;
     let has_end = index.commits.contains(origin.end).await?;

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use futures::future::join_all;
-use iono_storage_api::{Code, Promise, Refusal, Sources as _};
+use iono_storage_api::{Code, Promise, ServiceError, Sources as _};
 use iono_storage_rules::custody::Custodies;
 use iono_vault::{Commit, Piece, Slice};
 
@@ -22,7 +22,7 @@ pub(super) struct Promises {
 
 impl Promises {
     /// Asks holders until every piece has its copies, or nobody is left.
-    pub(super) async fn collect(vault: &Vault, commit: &Commit) -> Result<Self, Refusal> {
+    pub(super) async fn collect(vault: &Vault, commit: &Commit) -> Result<Self, ServiceError> {
         let slices = vault.index.commits.new_slices(commit).await?;
         let pieces = slices.iter().flat_map(Slice::pieces).copied().collect();
         let request = Promise { commit: commit.previous.number + 1, pieces };
@@ -43,9 +43,9 @@ impl Promises {
                         promises.custodies.add(provider, uploads);
                         older_holders.push(provider);
                     }
-                    Err(refusal) => {
+                    Err(error) => {
                         vault.members.note_failure(provider);
-                        promises.reasons += &format!("; provider {provider}: {refusal}");
+                        promises.reasons += &format!("; provider {provider}: {error}");
                     }
                 }
             }
@@ -56,7 +56,7 @@ impl Promises {
         Ok(promises)
     }
 
-    pub(super) fn require_all(&self) -> Result<(), Refusal> {
+    pub(super) fn require_all(&self) -> Result<(), ServiceError> {
         let lacking = self.lacking().len();
         if lacking > 0 {
             let message = format!("too few holders confirm {lacking} of the new pieces{}", self.reasons);
@@ -73,7 +73,7 @@ impl Promises {
 
     /// Forgets the copies that the commit names and that were not promised. Their holders may delete them before they
     /// get the commit, and must fail no audit for that.
-    pub(super) async fn forget_unpromised(&self, vault: &Vault) -> Result<(), Refusal> {
+    pub(super) async fn forget_unpromised(&self, vault: &Vault) -> Result<(), ServiceError> {
         for provider in self.named_holders() {
             for piece in self.uploads_to(provider) {
                 if !self.custodies.has(provider, &piece) {
@@ -109,12 +109,12 @@ impl Promises {
     }
 
     /// Finds the lacking pieces that the client has copied to a holder of 0.3.0.
-    async fn add_proven(&mut self, vault: &Vault, provider: u32) -> Result<(), Refusal> {
+    async fn add_proven(&mut self, vault: &Vault, provider: u32) -> Result<(), ServiceError> {
         let holder = vault.members.holder(provider)?;
         for piece in self.lacking() {
             match holder.audit(piece, 0).await {
                 Ok(()) => self.custodies.add(provider, [piece]),
-                Err(refusal) if refusal.code == Code::UnknownPiece => {}
+                Err(error) if error.code == Code::UnknownPiece => {}
                 Err(_) => break,
             }
         }
@@ -122,17 +122,17 @@ impl Promises {
     }
 }
 
-async fn ask(vault: &Vault, provider: u32, request: &Promise) -> Result<Option<Vec<Piece>>, Refusal> {
+async fn ask(vault: &Vault, provider: u32, request: &Promise) -> Result<Option<Vec<Piece>>, ServiceError> {
     let holder = vault.members.holder(provider)?;
     let mut answer = holder.promise(request).await;
-    if answer.as_ref().is_err_and(|refusal| refusal.code == Code::Behind) {
+    if answer.as_ref().is_err_and(|error| error.code == Code::Behind) {
         replicate::send(vault, provider, vault.index.commits.head().await?).await?;
         answer = holder.promise(request).await;
     }
     match answer {
         // Only a commit ends the promises that fill the holder's limit, and a client of 0.3.0 makes none for that. So
         // the holder counts like one of 0.3.0. A later client has its promises already.
-        Err(refusal) if refusal.code == Code::Full => Ok(None),
+        Err(error) if error.code == Code::Full => Ok(None),
         answer => answer,
     }
 }

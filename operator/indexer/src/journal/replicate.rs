@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
-use iono_storage_api::{Acknowledgements, Code, Holder, Refusal};
+use iono_storage_api::{Acknowledgements, Code, Holder, ServiceError};
 use iono_storage_rules::journal::unproven;
 use iono_vault::{Commit, Custody, Head, Signed};
 
@@ -22,7 +22,7 @@ pub(super) async fn replicate(
     vault: &Arc<Vault>,
     head: Head,
     mut awaited: BTreeSet<u32>,
-) -> Result<Acknowledgements, Refusal> {
+) -> Result<Acknowledgements, ServiceError> {
     // Holders that are leaving get it too: they may be all that the vault has.
     let providers = vault.members.providers_where(|member| !member.is_silent);
     awaited.retain(|provider| providers.contains(provider));
@@ -41,9 +41,9 @@ pub(super) async fn replicate(
         awaited.remove(&provider);
         match answer {
             Ok(statement) => statements.push((provider, statement)),
-            Err(refusal) => {
+            Err(error) => {
                 last_refusal =
-                    code_for_client(refusal.code).because(format_args!("provider {provider}: {refusal}"));
+                    code_for_client(error.code).because(format_args!("provider {provider}: {error}"));
             }
         }
         if statements.len() >= needed && awaited.is_empty() {
@@ -63,10 +63,10 @@ fn code_for_client(holders_code: Code) -> Code {
 }
 
 /// Gives one holder the commit `head`, and those before it if it lacks only a few.
-pub(super) async fn send(vault: &Vault, provider: u32, head: Head) -> Result<Signed<Custody>, Refusal> {
+pub(super) async fn send(vault: &Vault, provider: u32, head: Head) -> Result<Signed<Custody>, ServiceError> {
     let holder = vault.members.holder(provider)?;
     let behind = match push(vault, &holder, head.number, head).await {
-        Err(refusal) if refusal.code == Code::Behind => refusal,
+        Err(error) if error.code == Code::Behind => error,
         answer => return answer,
     };
     let last_known = holder.state().await?.head.number;
@@ -77,7 +77,12 @@ pub(super) async fn send(vault: &Vault, provider: u32, head: Head) -> Result<Sig
 }
 
 /// Gives a holder the commits with numbers above `after`, up to `last`, and in any case that one.
-async fn push(vault: &Vault, holder: &Holder, after: u64, last: Head) -> Result<Signed<Custody>, Refusal> {
+async fn push(
+    vault: &Vault,
+    holder: &Holder,
+    after: u64,
+    last: Head,
+) -> Result<Signed<Custody>, ServiceError> {
     let mut after = after.min(last.number.saturating_sub(1));
     loop {
         let page = vault.index.commits.page(after, last.number).await?;
@@ -94,7 +99,7 @@ async fn push(vault: &Vault, holder: &Holder, after: u64, last: Head) -> Result<
 }
 
 /// Has a holder whose next commit has been trimmed begin at the journal's origin. Returns the number of its base.
-async fn skip_to_origin(vault: &Vault, holder: &Holder, after: u64) -> Result<u64, Refusal> {
+async fn skip_to_origin(vault: &Vault, holder: &Holder, after: u64) -> Result<u64, ServiceError> {
     let Some(origin) = snapshots::origin(vault).await?.filter(|origin| origin.base.number > after) else {
         return Err(Code::Unavailable.because("the index lacks the commit"));
     };
@@ -111,7 +116,7 @@ pub(crate) async fn exchange(
     holder: &Holder,
     holders_head: Head,
     head: Head,
-) -> Result<(), Refusal> {
+) -> Result<(), ServiceError> {
     // An earlier indexer may have got a commit only to this holder. Clients can read it there, so it should stand.
     if holders_head.number > head.number
         && let Ok(page) = holder.commits(head.number).await
@@ -138,7 +143,7 @@ pub(crate) async fn exchange(
     Err(if is_proven { conflict } else { Code::Invalid.because(conflict) })
 }
 
-async fn take_further_commits(vault: &Vault, page: &[Signed<Commit>]) -> Result<(), Refusal> {
+async fn take_further_commits(vault: &Vault, page: &[Signed<Commit>]) -> Result<(), ServiceError> {
     undo::admit_page(vault, page).await?;
     vault.index.commits.store(page, &vault.descriptor()).await.map(drop)
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use futures::future::join_all;
-use iono_storage_api::{Code, HolderState, Refusal, Snapshots};
+use iono_storage_api::{Code, HolderState, ServiceError, Snapshots};
 use iono_storage_rules::pins::prevents_trimming;
 use iono_storage_rules::snapshot::{Follower, add_rollbacks, may_trim};
 use iono_vault::{Signed, Snapshot};
@@ -11,7 +11,7 @@ use iono_vault::{Signed, Snapshot};
 use crate::vault::Vault;
 
 /// Notes a snapshot, if the vault has signed it and the journal has its base and its end.
-pub(super) async fn add(vault: &Vault, signed: &Signed<Snapshot>) -> Result<(), Refusal> {
+pub(super) async fn add(vault: &Vault, signed: &Signed<Snapshot>) -> Result<(), ServiceError> {
     let snapshot = signed.verify(&vault.descriptor().key)?;
     let commits = &vault.index.commits;
     // A snapshot may have been begun before the journal was trimmed. It can then never become the origin.
@@ -24,13 +24,13 @@ pub(super) async fn add(vault: &Vault, signed: &Signed<Snapshot>) -> Result<(), 
 }
 
 /// The snapshot at which the index's journal begins.
-pub(super) async fn origin(vault: &Vault) -> Result<Option<Snapshot>, Refusal> {
+pub(super) async fn origin(vault: &Vault) -> Result<Option<Snapshot>, ServiceError> {
     let Some(signed) = vault.index.snapshots.get().await?.origin else { return Ok(None) };
     Ok(Some(signed.verify(&vault.descriptor().key)?))
 }
 
 /// Gives the snapshots to these holders, and returns those that took them.
-pub(super) async fn share(vault: &Vault, providers: &[u32]) -> Result<Vec<u32>, Refusal> {
+pub(super) async fn share(vault: &Vault, providers: &[u32]) -> Result<Vec<u32>, ServiceError> {
     let snapshots = vault.index.snapshots.get().await?;
     if snapshots.latest.is_none() {
         return Ok(Vec::new());
@@ -45,7 +45,7 @@ pub(super) async fn due_origin(
     states: &BTreeMap<u32, HolderState>,
     takers: &[u32],
     now: u64,
-) -> Result<Option<Snapshot>, Refusal> {
+) -> Result<Option<Snapshot>, ServiceError> {
     let descriptor = vault.descriptor();
     let undo_time = vault.index.undo.time().await?;
     if prevents_trimming(undo_time, now) {

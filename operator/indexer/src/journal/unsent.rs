@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use iono_storage_api::Refusal;
+use iono_storage_api::ServiceError;
 use iono_storage_rules::holders::repair::is_beyond_repair;
 use iono_storage_rules::journal::CatchUp;
 use iono_vault::{Head, Slice};
@@ -15,7 +15,7 @@ pub(super) async fn has_lost_pieces(
     vault: &Vault,
     rule: CatchUp,
     heads: &BTreeMap<u32, Head>,
-) -> Result<bool, Refusal> {
+) -> Result<bool, ServiceError> {
     let commits = &vault.index.commits;
     let number = commits.head().await?.number;
     let Some(last) = commits.page(number.saturating_sub(1), number).await?.pop() else { return Ok(false) };
@@ -40,7 +40,7 @@ async fn is_lost(vault: &Vault, slice: &Slice, heads: &BTreeMap<u32, Head>) -> b
             if heads.contains_key(provider)
                 && let Ok(holder) = vault.members.holder(*provider)
             {
-                proofs.push(holder.audit(*piece, 0).await.map_err(|refusal| refusal.code));
+                proofs.push(holder.audit(*piece, 0).await.map_err(|error| error.code));
             }
         }
     }

@@ -1,4 +1,4 @@
-use iono_storage_rules::holders::Verdict;
+use iono_storage_rules::holders::AuditResult;
 use iono_storage_rules::holders::questions::{OpenAudit, Questions};
 use iono_vault::SigningKey;
 
@@ -15,7 +15,7 @@ async fn a_restart_keeps_the_questions_of_an_open_audit() {
     let database = in_memory().await;
     let attempt = OpenAudit::after_attempt(Questions::from_seed(root(7), 9), 1, 1);
     let members = load(&database).await;
-    members.update(1, |member| member.note_verdict(Verdict::Unanswered, attempt)).await.unwrap();
+    members.update(1, |member| member.note_audit_result(AuditResult::Unanswered, attempt)).await.unwrap();
     assert_eq!(load(&database).await.get(1).unwrap().notes.open_audit, Some(attempt));
 }
 

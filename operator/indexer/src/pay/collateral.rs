@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::SeqCst;
 
-use iono_storage_api::{Code, FundView, Refusal};
+use iono_storage_api::{Code, FundView, ServiceError};
 use iono_storage_rules::payroll::collateral::{self, Gap};
 
 use crate::channels::Channels;
@@ -22,7 +22,7 @@ impl Collateral {
     }
 
     /// Raises the channels whose collateral is too small.
-    pub(super) async fn top_up(&self, view: &mut FundView) -> Result<(), Refusal> {
+    pub(super) async fn top_up(&self, view: &mut FundView) -> Result<(), ServiceError> {
         let gaps = self.affordable_gaps(view).await?;
         let raises = collateral::raises(&gaps, view);
         for (gap, amount) in gaps.iter().zip(raises) {
@@ -32,7 +32,7 @@ impl Collateral {
     }
 
     /// Fails while the fund lacks money for the collateral. It then reads the chain each time, so a top-up counts at once.
-    pub(crate) async fn require_funded(&self) -> Result<(), Refusal> {
+    pub(crate) async fn require_funded(&self) -> Result<(), ServiceError> {
         if self.was_short.load(SeqCst) {
             let view = self.vault.read_fund().await?;
             self.affordable_gaps(&view).await?;
@@ -41,7 +41,7 @@ impl Collateral {
     }
 
     /// Finds what each channel lacks. It fails, and remembers that, if the fund's free money is less than the sum.
-    async fn affordable_gaps(&self, view: &FundView) -> Result<Vec<Gap>, Refusal> {
+    async fn affordable_gaps(&self, view: &FundView) -> Result<Vec<Gap>, ServiceError> {
         let nominal_price = self.vault.parts.market.nominal_prices().await?.storage;
         let gaps = collateral::gaps(&self.vault.members.all(), nominal_price, view);
         let shortfall = collateral::shortfall(&gaps, view);

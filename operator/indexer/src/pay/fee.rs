@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use alloy::primitives::U256;
 use alloy::primitives::aliases::U160;
-use iono_storage_api::{Fee, FundView, PreciseAmount, Refusal, TokenUnits, is_lasting};
+use iono_storage_api::{Fee, FundView, PreciseAmount, ServiceError, TokenUnits, is_lasting};
 use iono_storage_rules::money::channels::Reserve;
 use iono_storage_rules::money::earnings::Account;
 use iono_usage::Channel;
@@ -41,7 +41,7 @@ pub(crate) struct IndexerFee {
 }
 
 impl IndexerFee {
-    pub(super) async fn load(vault: Arc<Vault>) -> Result<Self, Refusal> {
+    pub(super) async fn load(vault: Arc<Vault>) -> Result<Self, ServiceError> {
         let record: Vec<u8> = sqlx::query_scalar("SELECT fee FROM index_vaults WHERE vault = $1")
             .bind(&vault.id[..])
             .fetch_one(&vault.parts.database)
@@ -54,7 +54,7 @@ impl IndexerFee {
     }
 
     /// Opens the indexer's channel. The first one that it has with a fund pays the fee for the setup.
-    pub(crate) async fn open_channel(&self, view: &mut FundView) -> Result<(), Refusal> {
+    pub(crate) async fn open_channel(&self, view: &mut FundView) -> Result<(), ServiceError> {
         let fee = self.vault.parts.settings.fee;
         if fee == Fee::default() {
             return Ok(());
@@ -81,7 +81,7 @@ impl IndexerFee {
         &self,
         view: &mut FundView,
         earned_by_holders: PreciseAmount,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), ServiceError> {
         let settings = &self.vault.parts.settings;
         let mut account = self.account();
         if !account.has_channel() {
@@ -109,7 +109,7 @@ impl IndexerFee {
         raised
     }
 
-    pub(crate) async fn redeem_if_worth_it(&self, view: &FundView) -> Result<(), Refusal> {
+    pub(crate) async fn redeem_if_worth_it(&self, view: &FundView) -> Result<(), ServiceError> {
         let channels = Channels::of(&self.vault);
         let account = self.account();
         let channel = view.channel(&channels.key(self.payee(), &account));
@@ -127,7 +127,7 @@ impl IndexerFee {
         self.vault.parts.sender.address().into()
     }
 
-    async fn save(&self, account: Account) -> Result<(), Refusal> {
+    async fn save(&self, account: Account) -> Result<(), ServiceError> {
         sqlx::query("UPDATE index_vaults SET fee = $2 WHERE vault = $1")
             .bind(&self.vault.id[..])
             .bind(encode(&account))

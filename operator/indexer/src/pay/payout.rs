@@ -1,7 +1,7 @@
 //! Reserves money for the holders, and sends each a statement with a voucher for what it has earned.
 
 use alloy::primitives::aliases::U160;
-use iono_storage_api::{Code, FundView, Refusal};
+use iono_storage_api::{Code, FundView, ServiceError};
 use iono_storage_rules::holders::Member;
 use iono_storage_rules::money::channels::Coverage;
 use iono_storage_rules::payroll::payout::{
@@ -20,7 +20,7 @@ pub(super) async fn pay_all(
     view: &mut FundView,
     states: &States,
     up_to_date: &[u32],
-) -> Result<(), Refusal> {
+) -> Result<(), ServiceError> {
     let mut members = vault.members.all();
     members.retain(|provider, member| {
         is_payable(member) && (states.contains_key(provider) || has_spent_channel(*provider, member, view))
@@ -45,7 +45,7 @@ pub(super) async fn pay_all(
         outcome = outcome.and(match paid {
             Ok(Coverage::Sufficient) => Ok(()),
             Ok(Coverage::Short) => Err(shortage_of(view)),
-            Err(refusal) => Err(refusal),
+            Err(error) => Err(error),
         });
         if !states[&provider].is_unpaid {
             note_no_complaint(&mut member, is_up_to_date);
@@ -67,7 +67,7 @@ async fn pay(
     view: &FundView,
     provider: u32,
     member: &mut Member,
-) -> Result<Coverage, Refusal> {
+) -> Result<Coverage, ServiceError> {
     let key = Channels::of(vault).holder_key(provider, &member.account);
     let Some(channel) = view.channel(&key).filter(|channel| !channel.closed) else {
         return Ok(Coverage::Sufficient);
@@ -78,16 +78,14 @@ async fn pay(
     vault.members.update(provider, |saved| saved.account = member.account.clone()).await?;
     let voucher = Channels::of(vault).voucher(view, U160::from(provider), &member.account).await?;
     let signed = statement(member, voucher).sign(&vault.parts.gas_key)?;
-    if let Err(refusal) = vault.members.holder(provider)?.settle(&signed).await {
-        return Err(
-            Code::Unavailable.because(format_args!("provider {provider} takes no voucher: {refusal}"))
-        );
+    if let Err(error) = vault.members.holder(provider)?.settle(&signed).await {
+        return Err(Code::Unavailable.because(format_args!("provider {provider} takes no voucher: {error}")));
     }
     Ok(reserve(member, view).coverage(member.account.earned, channel.limit, view))
 }
 
 /// An audit excuses a holder that calls the vault unpaid. Once it has all that it has earned, it has to stop that.
-async fn penalise_if_still_unpaid(vault: &Vault, provider: u32) -> Result<(), Refusal> {
+async fn penalise_if_still_unpaid(vault: &Vault, provider: u32) -> Result<(), ServiceError> {
     let state = vault.members.holder(provider)?.state().await;
     if state.is_ok_and(|state| state.is_unpaid) {
         tracing::warn!(vault = %vault.id, provider, "a holder asks for more than it has earned");

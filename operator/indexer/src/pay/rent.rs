@@ -1,7 +1,7 @@
 //! Counts the rent that holders earn in an audit round. [`rent`] has the rules.
 
-use iono_storage_api::{FundView, HolderState, PreciseAmount, Refusal};
-use iono_storage_rules::holders::{Verdict, Visit};
+use iono_storage_api::{FundView, HolderState, PreciseAmount, ServiceError};
+use iono_storage_rules::holders::{AuditResult, Visit};
 use iono_storage_rules::money::rent::{Claim, Finding};
 use iono_storage_rules::payroll::rent;
 
@@ -23,7 +23,7 @@ pub(super) async fn count(
     view: &FundView,
     states: &States,
     visits: &[Visit],
-) -> Result<Counted, Refusal> {
+) -> Result<Counted, ServiceError> {
     let mut counted = Counted::default();
     for (provider, member) in vault.members.all() {
         let visit = visits.iter().find(|visit| visit.provider == provider);
@@ -42,9 +42,13 @@ pub(super) async fn count(
 }
 
 /// Counts only the failed audits.
-pub(super) async fn count_failures(vault: &Vault, view: &FundView, visits: &[Visit]) -> Result<(), Refusal> {
+pub(super) async fn count_failures(
+    vault: &Vault,
+    view: &FundView,
+    visits: &[Visit],
+) -> Result<(), ServiceError> {
     for visit in visits {
-        if visit.verdict == Some(Verdict::Failed) {
+        if visit.verdict == Some(AuditResult::Failed) {
             let max_lost_seconds = vault.parts.settings.max_seconds_between_audits();
             apply(vault, view, visit.provider, Finding::Failed { max_lost_seconds }).await?;
         }
@@ -70,7 +74,7 @@ async fn apply(
     view: &FundView,
     provider: u32,
     finding: Finding,
-) -> Result<PreciseAmount, Refusal> {
+) -> Result<PreciseAmount, ServiceError> {
     let mut member = vault.members.get(provider).unwrap_or_default();
     let Some(counted_at) = member.account.counted_at else { return Ok(PreciseAmount::ZERO) };
     let indexed_bytes = vault.index.unused.billed_bytes(provider, counted_at).await?;
@@ -87,7 +91,7 @@ pub(super) async fn begin_retentions(
     view: &FundView,
     visits: &[Visit],
     offered_commit: u64,
-) -> Result<(), Refusal> {
+) -> Result<(), ServiceError> {
     for (provider, member) in vault.members.all() {
         let visit = visits.iter().find(|visit| visit.provider == provider);
         if rent::begins_retention(&member, visit, view) {

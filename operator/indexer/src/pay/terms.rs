@@ -5,10 +5,10 @@
 
 use alloy::primitives::U256;
 use iono_bindings::IUsageBook;
-use iono_storage_api::{FundView, HolderState, Refusal, Statement};
+use iono_storage_api::{FundView, HolderState, ServiceError, Statement};
 use iono_storage_rules::money::channels::is_left_over;
 use iono_storage_rules::money::handover::{self, Arrears};
-use iono_storage_rules::payroll::terms::{self, Answer, History, ProvenPayment};
+use iono_storage_rules::payroll::terms::{self, History, ProvenPayment, TermsResponse};
 use iono_time::unix_now;
 
 use crate::channels::Channels;
@@ -27,7 +27,7 @@ fn arrears_of(provider: u32, state: &HolderState) -> Arrears {
 }
 
 /// Learns the prices of the holders that have answered, and what the owner or a lost database has signed for them.
-pub(crate) async fn learn(vault: &Vault, states: &States, view: &FundView) -> Result<(), Refusal> {
+pub(crate) async fn learn(vault: &Vault, states: &States, view: &FundView) -> Result<(), ServiceError> {
     let vouchers = vault.parts.market.usage().await?.vouchers();
     let descriptor = vault.descriptor();
     let paid_times = states.values().map(|state| state.paid_at).collect();
@@ -58,7 +58,7 @@ pub(crate) async fn learn(vault: &Vault, states: &States, view: &FundView) -> Re
         {
             history = Some(History { arrears: arrears_of(provider, state), statement, earliest });
         }
-        let answer = Answer { prices: state.prices, payment, history };
+        let answer = TermsResponse { prices: state.prices, payment, history };
         terms::learn(&mut member, &answer, descriptor.ceiling, view, unix_now());
         vault.members.update(provider, |saved| *saved = member).await?;
     }
@@ -66,7 +66,11 @@ pub(crate) async fn learn(vault: &Vault, states: &States, view: &FundView) -> Re
 }
 
 /// The statement that a holder shows as its last, if the signer of one of the fund's channels has made it.
-async fn last_statement(vault: &Vault, provider: u32, view: &FundView) -> Result<Option<Statement>, Refusal> {
+async fn last_statement(
+    vault: &Vault,
+    provider: u32,
+    view: &FundView,
+) -> Result<Option<Statement>, ServiceError> {
     let bill = vault.members.holder(provider)?.bill().await?;
     let Some(signed) = bill.and_then(|bill| bill.last_statement) else { return Ok(None) };
     let vouchers = vault.parts.market.usage().await?.vouchers();
@@ -83,7 +87,7 @@ pub(crate) async fn database_lacks_payments(
     vault: &Vault,
     states: &States,
     view: &FundView,
-) -> Result<bool, Refusal> {
+) -> Result<bool, ServiceError> {
     let vouchers = vault.parts.market.usage().await?.vouchers();
     for (provider, member) in vault.members.all() {
         if member.has_taken_vault()
@@ -100,7 +104,7 @@ pub(crate) async fn database_lacks_payments(
 }
 
 /// Makes the next [`learn`] begin all accounts anew, after payments that the database does not know.
-pub(crate) async fn forget(vault: &Vault) -> Result<(), Refusal> {
+pub(crate) async fn forget(vault: &Vault) -> Result<(), ServiceError> {
     let mut members = vault.members.all();
     vault.index.unused.check_all_again();
     for member in members.values_mut() {

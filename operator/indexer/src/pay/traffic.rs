@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use alloy::primitives::U256;
-use iono_storage_api::{FundView, Holder, HolderState, PAGE_ITEMS, PreciseAmount, Refusal};
+use iono_storage_api::{FundView, Holder, HolderState, PAGE_ITEMS, PreciseAmount, ServiceError};
 use iono_storage_rules::holders::{Member, MemberMap};
 use iono_time::unix_now;
 use iono_vault::{MAX_CLOCK_SKEW, Price, Session, UNRECEIPTED_BYTES};
@@ -118,7 +118,7 @@ pub(super) async fn count(
     view: &FundView,
     provider: u32,
     state: &HolderState,
-) -> Result<PreciseAmount, Refusal> {
+) -> Result<PreciseAmount, ServiceError> {
     let holder = vault.members.holder(provider)?;
     let Some(mut member) = vault.members.get(provider) else { return Ok(PreciseAmount::ZERO) };
     let Some(prices) = member.prices else { return Ok(PreciseAmount::ZERO) };
@@ -164,7 +164,7 @@ struct Receipts {
 }
 
 /// Reads the receipts of the sessions that began at the unix time `since` or later.
-async fn read_receipts(vault: &Vault, holder: &Holder, since: u64) -> Result<Receipts, Refusal> {
+async fn read_receipts(vault: &Vault, holder: &Holder, since: u64) -> Result<Receipts, ServiceError> {
     // A standby or a former manager could sign for any amount, so their receipts do not count.
     let mut readers = vec![vault.descriptor().key, vault.parts.key.public()];
     readers.extend(vault.index.undo.time().await?.reader());

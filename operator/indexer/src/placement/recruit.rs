@@ -7,7 +7,7 @@ use alloy::primitives::{Address, U256};
 use futures::future::join_all;
 use iono_client::chain::CallContext as _;
 use iono_client::providers::Provider;
-use iono_storage_api::{Code, FundView, Holder, Refusal, STORAGE};
+use iono_storage_api::{Code, FundView, Holder, STORAGE, ServiceError};
 use iono_storage_rules::holders::recruit::{Candidate, draw, is_usable, may_join};
 use iono_storage_rules::holders::{Choice, Member, MemberMap};
 use iono_storage_rules::money::channels::reservable;
@@ -32,7 +32,7 @@ struct Applicant {
 }
 
 /// Adds members until the vault has as many as it wants. It fails if the vault then has too few for a write.
-pub(crate) async fn fill_vacancies(vault: &Vault, view: &FundView) -> Result<(), Refusal> {
+pub(crate) async fn fill_vacancies(vault: &Vault, view: &FundView) -> Result<(), ServiceError> {
     let descriptor = vault.descriptor();
     let mut vacancies = roster::count_vacancies(vault, view).await?;
     if vacancies == 0 {
@@ -162,7 +162,7 @@ impl Taken {
     }
 }
 
-async fn owner_of(vault: &Vault, provider: u32) -> Result<Address, Refusal> {
+async fn owner_of(vault: &Vault, provider: u32) -> Result<Address, ServiceError> {
     let registry = vault.parts.market.client().await?.chain().registry();
     let owner = registry.ownerOf(U256::from(provider)).call().await;
     Ok(owner.or_call("cannot read a provider's owner")?)

@@ -1,7 +1,7 @@
 //! Gives notice to holders that the vault no longer wants, once nothing depends on them.
 
 use iono_bindings::IUsageBook;
-use iono_storage_api::{FundView, Refusal, is_lasting};
+use iono_storage_api::{FundView, ServiceError, is_lasting};
 use iono_storage_rules::holders::Visit;
 use iono_storage_rules::holders::release::{awaits_payment, to_release};
 use iono_storage_rules::holders::roster::Size;
@@ -11,7 +11,11 @@ use crate::channels::Channels;
 use crate::pins;
 use crate::vault::Vault;
 
-pub(crate) async fn release_holders(vault: &Vault, view: &FundView, visits: &[Visit]) -> Result<(), Refusal> {
+pub(crate) async fn release_holders(
+    vault: &Vault,
+    view: &FundView,
+    visits: &[Visit],
+) -> Result<(), ServiceError> {
     let members = vault.members.all();
     // Looking at every piece takes long in a large vault, and most rounds have nobody who could go.
     if members.values().all(|member| member.health().counts()) {

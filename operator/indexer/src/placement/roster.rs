@@ -1,7 +1,7 @@
 //! Keeps the list of members in step with the chain and with who wants to leave.
 
 use futures::future::join_all;
-use iono_storage_api::{FundView, Refusal, is_lasting};
+use iono_storage_api::{FundView, ServiceError, is_lasting};
 use iono_storage_rules::holders::roster::{
     Size, adopt, forget_records, is_void, released_by_another, review,
 };
@@ -11,7 +11,7 @@ use crate::journal::Journal;
 use crate::vault::Vault;
 
 /// Marks the members that are too many, and returns how many holders are to be added.
-pub(super) async fn count_vacancies(vault: &Vault, view: &FundView) -> Result<usize, Refusal> {
+pub(super) async fn count_vacancies(vault: &Vault, view: &FundView) -> Result<usize, ServiceError> {
     for (provider, member) in vault.members.all() {
         let has_channel = view.channels_of(provider).any(is_lasting);
         if is_void(&member, has_channel) {
@@ -28,7 +28,7 @@ pub(super) async fn count_vacancies(vault: &Vault, view: &FundView) -> Result<us
 }
 
 /// Without an answer, the holder's last one stands.
-async fn ask_whether_it_drains(vault: &Vault, provider: u32) -> Result<(), Refusal> {
+async fn ask_whether_it_drains(vault: &Vault, provider: u32) -> Result<(), ServiceError> {
     let Ok(holder) = vault.members.holder(provider) else { return Ok(()) };
     let Ok(is_draining) = holder.is_draining().await else { return Ok(()) };
     if is_draining && vault.members.get(provider).is_some_and(|member| !member.notes.is_draining) {
@@ -38,7 +38,7 @@ async fn ask_whether_it_drains(vault: &Vault, provider: u32) -> Result<(), Refus
 }
 
 /// Forgets what goes out of date while another indexer manages the fund. If this one comes back, it begins like a standby.
-pub(crate) async fn step_back(vault: &Vault, view: &FundView, journal: &Journal) -> Result<(), Refusal> {
+pub(crate) async fn step_back(vault: &Vault, view: &FundView, journal: &Journal) -> Result<(), ServiceError> {
     let manager = view.fund.settings.manager;
     let has_other_manager = !manager.is_zero() && manager != vault.parts.sender.address();
     if !has_other_manager || vault.members.providers().is_empty() {
@@ -53,7 +53,11 @@ pub(crate) async fn step_back(vault: &Vault, view: &FundView, journal: &Journal)
 }
 
 /// Adds the holders that the fund's channels name, as after the loss of the database, and notes whose channel is closed.
-pub(crate) async fn follow_chain(vault: &Vault, view: &FundView, journal: &Journal) -> Result<(), Refusal> {
+pub(crate) async fn follow_chain(
+    vault: &Vault,
+    view: &FundView,
+    journal: &Journal,
+) -> Result<(), ServiceError> {
     if vault.members.update_all(|members| adopt(members, view)).await? {
         journal.mark_outdated().await;
     }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use alloy::primitives::B256;
 use futures::{StreamExt as _, stream};
-use iono_storage_api::{Code, Refusal};
+use iono_storage_api::{Code, ServiceError};
 use tokio::time::{Instant, sleep_until};
 
 use crate::index::pieces::Pieces;
@@ -16,7 +16,7 @@ const SLICES_AT_ONCE: usize = 24;
 #[derive(Default)]
 pub(crate) struct Pass {
     paused_at: Option<Place>,
-    first_failure: Option<Refusal>,
+    first_failure: Option<ServiceError>,
 }
 
 struct Place {
@@ -32,13 +32,13 @@ impl Pass {
     }
 
     /// Calls `repair` for each slice, and pauses after `max_time`. It succeeds only if the whole pass has.
-    pub(super) async fn run<Repair: Future<Output = Result<(), Refusal>>>(
+    pub(super) async fn run<Repair: Future<Output = Result<(), ServiceError>>>(
         &mut self,
         pieces: &Pieces,
         counted_holders: usize,
         max_time: Duration,
         repair: impl Fn(B256) -> Repair + Copy,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), ServiceError> {
         let mut next = match self.paused_at.take() {
             Some(place) => Some(place),
             None => first_place(pieces, 0).await?,
@@ -60,8 +60,8 @@ impl Pass {
             let outcomes: Vec<_> = in_time.map(repair).buffer_unordered(SLICES_AT_ONCE).collect().await;
             let last_tried = roots[..outcomes.len()].last().copied();
             next = Some(Place { copies, after: last_tried.or(after) });
-            if let Some(refusal) = outcomes.into_iter().find_map(Result::err) {
-                self.first_failure.get_or_insert(refusal);
+            if let Some(error) = outcomes.into_iter().find_map(Result::err) {
+                self.first_failure.get_or_insert(error);
             }
             if Instant::now() >= deadline {
                 self.paused_at = next;
@@ -72,11 +72,11 @@ impl Pass {
     }
 }
 
-async fn first_place(pieces: &Pieces, min_copies: u8) -> Result<Option<Place>, Refusal> {
+async fn first_place(pieces: &Pieces, min_copies: u8) -> Result<Option<Place>, ServiceError> {
     Ok(pieces.fewest_copies(min_copies).await?.map(|copies| Place { copies, after: None }))
 }
 
-pub(super) fn no_other_holder() -> Refusal {
+pub(super) fn no_other_holder() -> ServiceError {
     Code::Unavailable.because("a slice needs a repair, and no other holder has room")
 }
 

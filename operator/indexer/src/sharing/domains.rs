@@ -12,7 +12,7 @@ use iono_sharing_server::{DomainSettings, Domains, Sharing};
 use iono_storage_api::server::{Caller, Record};
 use iono_telemetry::Shutdown;
 
-use super::{Answer, bind};
+use super::{HandlerResult, bind};
 use crate::node::Node;
 
 type Shared = State<(Arc<Node>, Arc<Domains>)>;
@@ -39,7 +39,7 @@ async fn overview(
     State((node, domains)): Shared,
     Extension(caller): Extension<Caller>,
     Path(vault): Path<B256>,
-) -> Answer<DomainOverview> {
+) -> HandlerResult<DomainOverview> {
     node.find_for(caller, vault)?;
     domains.overview(vault).await.map(Record)
 }
@@ -49,7 +49,7 @@ async fn add(
     Extension(caller): Extension<Caller>,
     Path(vault): Path<B256>,
     Record(claim): Record<SiteDomain>,
-) -> Answer<()> {
+) -> HandlerResult<()> {
     node.find_for(caller, vault)?;
     domains.add(vault, &claim).await.map(Record)
 }
@@ -59,7 +59,7 @@ async fn delete(
     Extension(caller): Extension<Caller>,
     Path(vault): Path<B256>,
     Record(claim): Record<SiteDomain>,
-) -> Answer<()> {
+) -> HandlerResult<()> {
     node.find_for(caller, vault)?;
     domains.delete(vault, &claim).await.map(Record)
 }

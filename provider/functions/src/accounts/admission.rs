@@ -42,7 +42,7 @@ pub(super) struct Application<'a> {
 
 /// Why a call is not admitted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Refusal {
+pub(crate) enum AdmissionError {
     CallerNotAllowed,
     /// The budget was withdrawn since the caller read it, or the RPC is behind.
     OtherEpoch,
@@ -61,32 +61,32 @@ pub(crate) enum Refusal {
 
 impl Application<'_> {
     /// Admits the call, or gives the first reason against it.
-    pub(super) fn decide(&self) -> Result<(), Refusal> {
+    pub(super) fn decide(&self) -> Result<(), AdmissionError> {
         let budget = self.budget;
         if !budget.is_caller_allowed {
-            return Err(Refusal::CallerNotAllowed);
+            return Err(AdmissionError::CallerNotAllowed);
         }
         if budget.record.epoch != self.epoch {
-            return Err(Refusal::OtherEpoch);
+            return Err(AdmissionError::OtherEpoch);
         }
         if budget.has_notice() {
-            return Err(Refusal::Notice);
+            return Err(AdmissionError::Notice);
         }
         if matches!(self.source, Source::Signed { .. }) && budget.record.priceLimit < self.version.maxPrice {
-            return Err(Refusal::PriceAboveLimit);
+            return Err(AdmissionError::PriceAboveLimit);
         }
         let calls = self.open_calls + 1;
         if !self.can_budget_pay_for(calls) {
-            return Err(Refusal::BudgetUsedUp);
+            return Err(AdmissionError::BudgetUsedUp);
         }
         if let Source::Signed { cap } = self.source {
             let needed = self.cap_needed_for(calls);
             if cap < needed {
-                return Err(Refusal::CapTooLow { needed });
+                return Err(AdmissionError::CapTooLow { needed });
             }
         }
         if calls > MAX_OPEN_CALLS {
-            return Err(Refusal::TooManyOpenCalls);
+            return Err(AdmissionError::TooManyOpenCalls);
         }
         Ok(())
     }
@@ -127,27 +127,27 @@ impl Application<'_> {
     }
 }
 
-impl From<Refusal> for ApiError {
-    fn from(refusal: Refusal) -> Self {
+impl From<AdmissionError> for ApiError {
+    fn from(error: AdmissionError) -> Self {
         let no_budget = |why: &str| Self::forbidden(wire::NO_BUDGET, why, "`iono fn budget` fills one");
-        match refusal {
-            Refusal::CallerNotAllowed => Self::forbidden(
+        match error {
+            AdmissionError::CallerNotAllowed => Self::forbidden(
                 "not_allowed",
                 "this key may not call the function",
                 "its owner lists callers",
             ),
-            Refusal::OtherEpoch => Self::conflict(wire::OUTDATED, "the budget has another epoch", ""),
-            Refusal::Notice | Refusal::PriceAboveLimit => {
+            AdmissionError::OtherEpoch => Self::conflict(wire::OUTDATED, "the budget has another epoch", ""),
+            AdmissionError::Notice | AdmissionError::PriceAboveLimit => {
                 no_budget("the budget has its notice, or does not accept this price")
             }
-            Refusal::BudgetUsedUp => no_budget("the budget is used up"),
-            Refusal::KeyFeeOwed => {
+            AdmissionError::BudgetUsedUp => no_budget("the budget is used up"),
+            AdmissionError::KeyFeeOwed => {
                 no_budget("the function has a new version, whose key fee needs a new deposit")
             }
-            Refusal::CapTooLow { needed } => {
+            AdmissionError::CapTooLow { needed } => {
                 Self::conflict(wire::OUTDATED, format!("the cap has to be at least {needed}"), "")
             }
-            Refusal::TooManyOpenCalls => {
+            AdmissionError::TooManyOpenCalls => {
                 Self::unavailable(wire::BUSY, format!("this key has {MAX_OPEN_CALLS} open calls"), 1)
             }
         }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use iono_functions::definition::{Code, Definition};
-use iono_rounds::Answer;
+use iono_rounds::NodeResult;
 
 use super::job::{Job, Origin};
 use crate::database::position_after;
@@ -21,7 +21,7 @@ pub(super) async fn answer(
     job: &Job,
     share: Option<Share>,
     max_output: usize,
-) -> Answer {
+) -> NodeResult {
     let first = run(definition, readiness, job, max_output).await;
     let Some(share) = share else { return first };
     share.note_requests(first.requests);
@@ -35,7 +35,7 @@ pub(super) async fn answer(
 }
 
 /// Tries until the runner answers.
-async fn run(definition: &Definition, readiness: &Readiness, job: &Job, max_output: usize) -> Answer {
+async fn run(definition: &Definition, readiness: &Readiness, job: &Job, max_output: usize) -> NodeResult {
     let has_hosts = !definition.hosts.is_empty();
     let call = &job.call;
     let write = match job.origin {
@@ -64,8 +64,8 @@ async fn run(definition: &Definition, readiness: &Readiness, job: &Job, max_outp
     }
 }
 
-fn for_round(answer: iono_runner_api::Answer) -> Answer {
+fn for_round(answer: iono_runner_api::CallResponse) -> NodeResult {
     let is_error = answer.output.is_err();
     let output = answer.output.unwrap_or_else(|failure| failure.to_string().into_bytes());
-    Answer { is_error, output: output.into(), units: answer.units, requests: answer.requests }
+    NodeResult { is_error, output: output.into(), units: answer.units, requests: answer.requests }
 }

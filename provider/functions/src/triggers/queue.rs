@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::firing::{Cause, Firing};
 use super::margins::Margins;
-use super::timing::{Timing, Verdict};
+use super::timing::{Timing, TriggerDecision};
 
 /// The most triggers that wait or run.
 const MAX_OPEN: usize = 10_000;
@@ -168,9 +168,9 @@ impl Queue {
             let has_fired_again = last_fired_at[&firing.trigger] > firing.time;
             let output_bytes = self.entries[&firing.nonce].output_bytes;
             match timing.decide(&firing, has_fired_again) {
-                Verdict::Run { call_time } => due.push(Due { firing, call_time, output_bytes }),
-                Verdict::Drop(reason) => self.give_up(firing.nonce, reason, timing.now),
-                Verdict::LeaveToOtherVersion => {}
+                TriggerDecision::Run { call_time } => due.push(Due { firing, call_time, output_bytes }),
+                TriggerDecision::Drop(reason) => self.give_up(firing.nonce, reason, timing.now),
+                TriggerDecision::LeaveToOtherVersion => {}
             }
         }
         due

@@ -11,7 +11,7 @@ use iono_rounds::{Account, Call, Kind};
 use super::firing::Firing;
 use super::queue::Due;
 use super::stored::StoredQueue;
-use crate::accounts::{Accounts, Admission, Refusal};
+use crate::accounts::{Accounts, Admission, AdmissionError};
 use crate::rounds::{Job, Origin, OutcomeWatch, Rounds, TriggerDelivery, is_silent};
 use crate::version::Version;
 use crate::workload::Workload;
@@ -133,7 +133,7 @@ impl RunningCalls {
         }
         let admission = match self.accounts.admit_trigger(&call).await? {
             Ok(admission) => admission,
-            Err(refusal) => return Ok(Start::AllWait(explain(refusal, self.calls.len()))),
+            Err(error) => return Ok(Start::AllWait(explain(error, self.calls.len()))),
         };
         if self.queue.lock().start(call.nonce, call.id()) {
             let delivery = Arc::new(TriggerDelivery::default());
@@ -161,10 +161,10 @@ impl RunningCalls {
     }
 }
 
-fn explain(refusal: Refusal, running_calls: usize) -> String {
-    match refusal {
-        Refusal::TooManyOpenCalls => format!("{running_calls} calls run at a time"),
-        Refusal::Notice => "the budget of triggers has its notice".to_owned(),
+fn explain(error: AdmissionError, running_calls: usize) -> String {
+    match error {
+        AdmissionError::TooManyOpenCalls => format!("{running_calls} calls run at a time"),
+        AdmissionError::Notice => "the budget of triggers has its notice".to_owned(),
         _ if running_calls > 0 => format!("the budget of triggers covers {running_calls} at a time"),
         _ => "the budget of triggers does not cover a call at this gas price; \
               `iono fn budget NAME AMOUNT --triggers` fills it"

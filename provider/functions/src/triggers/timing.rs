@@ -32,7 +32,7 @@ pub(super) struct Timing {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Verdict {
+pub(super) enum TriggerDecision {
     Run { call_time: u64 },
     LeaveToOtherVersion,
     Drop(DropReason),
@@ -40,37 +40,37 @@ pub(super) enum Verdict {
 
 impl Timing {
     /// `has_fired_again` says whether its trigger has fired since.
-    pub(super) fn decide(&self, firing: &Firing, has_fired_again: bool) -> Verdict {
+    pub(super) fn decide(&self, firing: &Firing, has_fired_again: bool) -> TriggerDecision {
         let waited_secs = self.now.saturating_sub(firing.time);
         if waited_secs > MAX_WAIT_SECS {
-            return Verdict::Drop(DropReason::WaitedTooLong);
+            return TriggerDecision::Drop(DropReason::WaitedTooLong);
         }
         let is_own = firing.version == self.version;
         let is_before_end = self.ends_at.is_none_or(|ends_at| firing.time < ends_at);
         if !self.is_late(firing) {
             return if is_own && is_before_end {
-                Verdict::Run { call_time: firing.time }
+                TriggerDecision::Run { call_time: firing.time }
             } else {
-                Verdict::LeaveToOtherVersion
+                TriggerDecision::LeaveToOtherVersion
             };
         }
         if self.is_closed && (is_own || is_before_end) {
-            return Verdict::Drop(DropReason::Removed);
+            return TriggerDecision::Drop(DropReason::Removed);
         }
         if !self.takes_calls() {
-            return Verdict::LeaveToOtherVersion;
+            return TriggerDecision::LeaveToOtherVersion;
         }
         if !self.triggers.contains(&firing.trigger) {
-            return Verdict::Drop(DropReason::Removed);
+            return TriggerDecision::Drop(DropReason::Removed);
         }
         match firing.cause {
             // An audit proves nothing if a node has hours to fetch the data.
-            Cause::Draw => Verdict::Drop(DropReason::WaitedTooLong),
+            Cause::Draw => TriggerDecision::Drop(DropReason::WaitedTooLong),
             // All ticks of a schedule have the same input, and the payer would pay for each.
-            Cause::Tick if has_fired_again => Verdict::Drop(DropReason::Overtaken),
+            Cause::Tick if has_fired_again => TriggerDecision::Drop(DropReason::Overtaken),
             Cause::Tick | Cause::Log { .. } => {
                 let latest_step = self.now - waited_secs % self.step_secs();
-                Verdict::Run { call_time: latest_step.max(self.starts_at) }
+                TriggerDecision::Run { call_time: latest_step.max(self.starts_at) }
             }
         }
     }

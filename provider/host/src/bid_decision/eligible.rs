@@ -2,7 +2,7 @@
 //! includes the remedy for the owner, if there is one.
 
 use iono_bindings::{OrderWords, ProfileWord};
-use iono_matching::eligibility::{self, Ineligible, MachineKind, Standing};
+use iono_matching::eligibility::{self, BlockingStatus, Ineligible, MachineKind};
 use iono_primitives::{Attributes, ProviderId, Region};
 
 use crate::reason::Reason;
@@ -46,9 +46,9 @@ pub fn standing(profile: &ProfileWord, machine: MachineKind) -> Option<Reason> {
 fn reason(why: &Ineligible) -> Reason {
     let reason = Reason::new(why.dimension(), why.to_string());
     let remedy = match why {
-        Ineligible::Standing(Standing::Understaked) => "add some with `provider stake`",
-        Ineligible::Standing(Standing::Barred) => "`provider stake` does it",
-        Ineligible::Standing(Standing::Draining) => "`provider drain off` takes leases again",
+        Ineligible::Standing(BlockingStatus::Understaked) => "add some with `provider stake`",
+        Ineligible::Standing(BlockingStatus::Barred) => "`provider stake` does it",
+        Ineligible::Standing(BlockingStatus::Draining) => "`provider drain off` takes leases again",
         Ineligible::Token(_) => "see public.tokens",
         Ineligible::Units { .. } | Ineligible::Gpus { .. } => "raise it with `provider set-record`",
         _ => return reason,

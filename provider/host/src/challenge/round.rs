@@ -9,7 +9,7 @@ use futures::future::join_all;
 use futures::stream::{FuturesUnordered, StreamExt as _};
 use iono_challenge::{Terms, speed_to_register};
 use iono_primitives::LightNodeId;
-use iono_puzzle::{Answer, Done, Puzzle, Round, Size};
+use iono_puzzle::{Done, Puzzle, PuzzleResponse, Round, Size};
 use iono_puzzle_client::{Asked, RoundAnswer, answer_round, solve};
 use tokio::io::{AsyncBufRead, AsyncWrite};
 use tokio::sync::oneshot;
@@ -81,8 +81,8 @@ impl Part {
     async fn answer(
         &mut self,
         round: Round,
-        walked: oneshot::Sender<Answer>,
-    ) -> (Option<LightNodeId>, Result<Answer>) {
+        walked: oneshot::Sender<PuzzleResponse>,
+    ) -> (Option<LightNodeId>, Result<PuzzleResponse>) {
         let limit = self.light_node.map_or(Duration::MAX, |_| round.pace.work() + LIGHT_NODE_DELAY);
         let answer = async {
             let asked = Instant::now();
@@ -181,10 +181,10 @@ impl Challenges {
         slot: &ActiveSlot,
         terms: Terms,
         parts: &[Part],
-        answers: &[Answer],
+        answers: &[PuzzleResponse],
         may_raise: bool,
     ) {
-        let work = |(part, answer): (&Part, &Answer)| PartWork {
+        let work = |(part, answer): (&Part, &PuzzleResponse)| PartWork {
             cores: part.puzzle.size.cores_tenths.div_ceil(10),
             tasks: answer.claimed().tasks,
             busy: Duration::from_millis(answer.busy_ms().into()),

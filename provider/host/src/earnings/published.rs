@@ -10,14 +10,14 @@ use tokio::sync::Mutex;
 /// For how long an answer is repeated. That holds for a failure too, which may have cost requests to the RPC.
 const ANSWER_LIFE: Duration = Duration::from_secs(10);
 
-struct Answer {
+struct CachedResponse {
     at: Instant,
     earnings: Option<ProviderEarnings>,
 }
 
 /// The last answer.
 #[derive(Default)]
-pub(crate) struct PublishedEarnings(Arc<Mutex<Option<Answer>>>);
+pub(crate) struct PublishedEarnings(Arc<Mutex<Option<CachedResponse>>>);
 
 impl PublishedEarnings {
     /// The last answer if it is recent, and otherwise that of `add_up`. `None` stands for a failure.
@@ -35,7 +35,7 @@ impl PublishedEarnings {
             // The cause may name the owner's files or RPC, so only the log has it.
             let earnings =
                 earnings.inspect_err(|error| tracing::warn!(%error, "the earnings cannot be added up")).ok();
-            *last = Some(Answer { at: Instant::now(), earnings: earnings.clone() });
+            *last = Some(CachedResponse { at: Instant::now(), earnings: earnings.clone() });
             earnings
         });
         work.await.ok().flatten()

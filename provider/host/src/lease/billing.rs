@@ -8,9 +8,9 @@
 
 use iono_primitives::{CloseReason, LeaseState};
 
+use super::billing_decision::{BillingDecision, has_lost_manifest, serves_without_manifest, verdict};
 use super::downtime::is_free;
 use super::next::{FailureCause, LeaseSnapshot, ManifestState, Timeouts};
-use super::verdict::{Verdict, has_lost_manifest, serves_without_manifest, verdict};
 use crate::transactor::LeaseAction;
 
 /// The change on chain that a lease's billing needs.
@@ -28,7 +28,7 @@ pub fn next_action(now: &LeaseSnapshot, timeouts: Timeouts) -> Option<LeaseActio
     let is_open = matches!(now.state, LeaseState::Active | LeaseState::Paused) && now.chain_now < now.end;
     // A killed workload does not come back. Its close only waits until the tenant can fetch what it has left.
     let awaits_repair =
-        if now.was_killed { verdict(now) == Verdict::ProviderFault } else { is_free(now, timeouts) };
+        if now.was_killed { verdict(now) == BillingDecision::ProviderFault } else { is_free(now, timeouts) };
     if !is_open || now.paused_by_arbiter || awaits_repair {
         return None;
     }
@@ -97,7 +97,7 @@ fn could_never_serve(now: &LeaseSnapshot, timeouts: Timeouts) -> bool {
 
     let machine_fails = match now.failing {
         Some(failing) => matches!(failing.cause, Machine | Card | Engine | Unexplained),
-        None => verdict(now) == Verdict::ProviderFault,
+        None => verdict(now) == BillingDecision::ProviderFault,
     };
     // Otherwise a tenant could keep a machine waiting for hours, and then take the time back.
     let is_young = now.chain_now.saturating_sub(now.start) <= timeouts.doubtful.as_secs() / 2;
@@ -120,7 +120,7 @@ fn close_reason(now: &LeaseSnapshot, timeouts: Timeouts) -> Option<CloseReason> 
     }
     let failing = now.failing.filter(|_| now.manifest == ManifestState::Current && !now.has_completed)?;
     let failed_seconds = now.host_now.saturating_sub(failing.since);
-    if verdict(now) == Verdict::Doubtful {
+    if verdict(now) == BillingDecision::Doubtful {
         // The allowance is used up. Of the reasons that cost no stake, these two come closest.
         let is_registry = failing.cause == FailureCause::Registry;
         let reason = if is_registry { CloseReason::ImageUnavailable } else { CloseReason::CrashLoop };

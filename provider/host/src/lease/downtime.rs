@@ -5,8 +5,8 @@ use iono_primitives::LeaseState;
 use iono_runtime::{ObservedLease, Replica, ReplicaState};
 use iono_time::DAY;
 
+use super::billing_decision::{BillingDecision, verdict};
 use super::next::{LeaseSnapshot, Timeouts};
-use super::verdict::{Verdict, verdict};
 use crate::market::lease::Downtime;
 
 /// What engines report for a container that they find dead after a crash of the machine. The time of that exit is
@@ -26,10 +26,10 @@ pub fn is_free(now: &LeaseSnapshot, timeouts: Timeouts) -> bool {
         && now.downtime.doubtful_pauses <= MAX_DOUBTFUL_PAUSES;
     let follows_fault = now.downtime.is_down || now.state == LeaseState::Paused;
     match verdict(now) {
-        Verdict::Billed => false,
-        Verdict::ProviderFault => true,
-        Verdict::Doubtful => has_allowance,
-        Verdict::Starting => has_allowance && follows_fault,
+        BillingDecision::Billed => false,
+        BillingDecision::ProviderFault => true,
+        BillingDecision::Doubtful => has_allowance,
+        BillingDecision::Starting => has_allowance && follows_fault,
     }
 }
 
@@ -49,10 +49,10 @@ pub fn count(now: &LeaseSnapshot, seconds: u64, timeouts: Timeouts) -> Downtime 
         downtime.last_down_at = now.host_now;
         downtime.owed_seconds += since_last_served;
         downtime.owed_until = now.host_now;
-        if verdict != Verdict::ProviderFault {
+        if verdict != BillingDecision::ProviderFault {
             downtime.doubtful_seconds += since_last_served;
         }
-    } else if verdict == Verdict::Starting {
+    } else if verdict == BillingDecision::Starting {
         // A tenant's own registry can draw out a pull for hours before it fails.
         downtime.starting_seconds = since_last_served.min(timeouts.doubtful.as_secs() / 2);
     } else if now.host_now.saturating_sub(downtime.last_down_at) >= DAY {
@@ -66,8 +66,8 @@ pub fn count(now: &LeaseSnapshot, seconds: u64, timeouts: Timeouts) -> Downtime 
     }
     if now.state == LeaseState::Paused {
         let is_new_pause = now.downtime.owed_seconds > 0;
-        let may_be_provoked =
-            verdict != Verdict::ProviderFault && downtime.doubtful_seconds >= timeouts.pause.as_secs();
+        let may_be_provoked = verdict != BillingDecision::ProviderFault
+            && downtime.doubtful_seconds >= timeouts.pause.as_secs();
         downtime.doubtful_pauses += u32::from(is_new_pause && may_be_provoked);
         downtime.deferred_seconds += uncovered_seconds(now, downtime);
         downtime.owed_seconds = 0;

@@ -3,6 +3,7 @@
 pub mod abuse;
 pub mod actions;
 pub mod billing;
+pub mod billing_decision;
 mod burst;
 mod completion;
 pub mod crashes;
@@ -23,5 +24,4 @@ mod simulation;
 pub mod snapshot;
 pub mod stopping;
 pub mod used_ports;
-pub mod verdict;
 pub mod workload;

@@ -13,7 +13,7 @@ use iono_host::bid_decision::eligible;
 use iono_host::order::Order;
 use iono_host::pricing::gas::AskedPrice;
 use iono_host::reason::Reason;
-use iono_host::subnet::{Answer, GatewayMessage};
+use iono_host::subnet::{GatewayMessage, OfferResponse};
 use iono_matching::eligibility::MachineKind;
 use iono_primitives::{LightNodeId, OrderId, Rate};
 use parking_lot::{Mutex, MutexGuard};
@@ -58,7 +58,7 @@ pub(super) struct OrderRequests {
 struct OrderRequest {
     answer: SubnetAnswer,
     pending: HashSet<LightNodeId>,
-    answers: HashMap<LightNodeId, Answer>,
+    answers: HashMap<LightNodeId, OfferResponse>,
     changed: Arc<Notify>,
 }
 
@@ -74,7 +74,7 @@ impl OrderRequests {
     }
 
     /// Records an answer, unless it comes too late.
-    pub(super) fn record_answer(&self, order: OrderId, light_node: LightNodeId, answer: Answer) {
+    pub(super) fn record_answer(&self, order: OrderId, light_node: LightNodeId, answer: OfferResponse) {
         if let Some(request) = self.orders().get_mut(&order)
             && request.pending.remove(&light_node)
         {
@@ -204,7 +204,7 @@ impl Gateway {
         order: OrderId,
         asked: &[LightNodeId],
         limit: Duration,
-    ) -> HashMap<LightNodeId, Answer> {
+    ) -> HashMap<LightNodeId, OfferResponse> {
         let Some(changed) = self.requests.orders().get_mut(&order).map(|request| {
             request.pending = asked.iter().copied().collect();
             Arc::clone(&request.changed)
@@ -217,7 +217,7 @@ impl Gateway {
                 self.requests.record_answer(
                     order,
                     *light_node,
-                    Answer::No(Reason::new("light_node", "it is gone")),
+                    OfferResponse::No(Reason::new("light_node", "it is gone")),
                 );
             }
         }
@@ -244,14 +244,14 @@ impl Gateway {
         &self,
         order: &Order,
         asked: &[LightNodeId],
-        answers: &HashMap<LightNodeId, Answer>,
+        answers: &HashMap<LightNodeId, OfferResponse>,
     ) -> SubnetAnswer {
         let mut chosen = None;
         let mut why = Reason::new("light_node", "no light node answered in time");
         for light_node in asked {
             let rate = match answers.get(light_node) {
-                Some(Answer::Rate(rate)) => *rate,
-                Some(Answer::No(reason)) => {
+                Some(OfferResponse::Rate(rate)) => *rate,
+                Some(OfferResponse::No(reason)) => {
                     why = reason.clone();
                     continue;
                 }

@@ -19,7 +19,7 @@ use super::{HotKeys, open_file};
 const INTERVAL: Duration = Duration::from_secs(5);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Verdict {
+enum HotKeyDecision {
     /// Nothing can change before the keystore does.
     Settled,
     /// The keystore has a key that the registry may name soon.
@@ -28,22 +28,22 @@ enum Verdict {
 }
 
 /// `loaded` are the keys that the daemon has, and `stored` those in the keystore now. Both end with the newest.
-fn decide(in_use: Address, registered: Address, loaded: &[Address], stored: &[Address]) -> Verdict {
+fn decide(in_use: Address, registered: Address, loaded: &[Address], stored: &[Address]) -> HotKeyDecision {
     if registered != in_use && stored.contains(&registered) {
-        return Verdict::Restart;
+        return HotKeyDecision::Restart;
     }
     if stored.last() != Some(&registered) {
-        return Verdict::Waiting;
+        return HotKeyDecision::Waiting;
     }
     let was_key_added = stored.iter().any(|key| !loaded.contains(key));
-    if was_key_added { Verdict::Restart } else { Verdict::Settled }
+    if was_key_added { HotKeyDecision::Restart } else { HotKeyDecision::Settled }
 }
 
 struct Watch {
     node: Arc<HostNode>,
     keys: HotKeys,
     stored: Vec<Address>,
-    verdict: Verdict,
+    verdict: HotKeyDecision,
 }
 
 impl Watch {
@@ -53,9 +53,9 @@ impl Watch {
         if content != self.keys.content {
             self.stored = open_file(&config).await?.addresses();
             self.keys.content = content;
-            self.verdict = Verdict::Waiting;
+            self.verdict = HotKeyDecision::Waiting;
         }
-        if self.verdict == Verdict::Waiting {
+        if self.verdict == HotKeyDecision::Waiting {
             let registered = self.node.reader.record(self.node.host_id.provider).await?.hotKey;
             let loaded = self.keys.file.addresses();
             self.verdict = decide(self.keys.in_use.address(), registered, &loaded, &self.stored);
@@ -66,14 +66,14 @@ impl Watch {
 
 /// Works until the daemon ends.
 pub(crate) async fn run(node: Arc<HostNode>, keys: HotKeys, shutdown: Shutdown) {
-    let verdict = if keys.file.former.is_empty() { Verdict::Settled } else { Verdict::Waiting };
+    let verdict = if keys.file.former.is_empty() { HotKeyDecision::Settled } else { HotKeyDecision::Waiting };
     let mut watch = Watch { node, stored: keys.file.addresses(), keys, verdict };
     let mut rounds = Periodic::starting_after_pause(INTERVAL).until(&shutdown.token());
     while rounds.next().await {
         if let Err(error) = watch.look().await {
             tracing::debug!(%error, "cannot tell whether the hot key was replaced");
         }
-        if watch.verdict == Verdict::Restart {
+        if watch.verdict == HotKeyDecision::Restart {
             tracing::warn!("the hot key was replaced; ending, to be started again with the new one");
             shutdown.begin();
         }

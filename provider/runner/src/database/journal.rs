@@ -1,6 +1,6 @@
 //! The runner's own table in a database: position and answer of the latest writes.
 
-use iono_runner_api::{Answer, Position};
+use iono_runner_api::{CallResponse, Position};
 use rusqlite::config::DbConfig;
 use rusqlite::{Connection, OptionalExtension, params};
 
@@ -25,7 +25,7 @@ pub(super) fn position(connection: &Connection) -> rusqlite::Result<Position> {
 }
 
 /// The answer of the write with this count and hash, if it is among the latest.
-pub(super) fn answer(connection: &Connection, write: &Position) -> anyhow::Result<Option<Answer>> {
+pub(super) fn answer(connection: &Connection, write: &Position) -> anyhow::Result<Option<CallResponse>> {
     let sql = "SELECT answer FROM _iono_writes WHERE count = ? AND hash = ?";
     let stored: Option<Vec<u8>> = connection
         .query_row(sql, params![write.count.cast_signed(), write.hash], |row| row.get(0))
@@ -34,7 +34,7 @@ pub(super) fn answer(connection: &Connection, write: &Position) -> anyhow::Resul
 }
 
 /// Records a write in the open transaction, and commits it.
-pub(super) fn commit(connection: &Connection, write: &Position, answer: &Answer) -> anyhow::Result<()> {
+pub(super) fn commit(connection: &Connection, write: &Position, answer: &CallResponse) -> anyhow::Result<()> {
     // A caller's table may have a foreign key to this one, and must not stop the removal of old rows.
     connection.set_db_config(DbConfig::SQLITE_DBCONFIG_ENABLE_FKEY, false)?;
     let count = write.count.cast_signed();

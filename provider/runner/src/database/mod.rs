@@ -21,7 +21,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
-use iono_runner_api::{Answer, Call, Checkpoint, Failure, Position};
+use iono_runner_api::{Call, CallResponse, Checkpoint, Failure, Position};
 use parking_lot::{Mutex, RwLock};
 use rusqlite::{Connection, ErrorCode, OpenFlags};
 use tokio::sync::watch;
@@ -149,7 +149,7 @@ impl Database {
     }
 
     /// Blocks its thread until the call ends.
-    pub(crate) fn call(&self, call: &Call) -> anyhow::Result<Answer> {
+    pub(crate) fn call(&self, call: &Call) -> anyhow::Result<CallResponse> {
         match self.attempt(call) {
             // Each snapshot holds the schema, so together they can leave no memory for another connection.
             Err(fault) if sqlite_code(&fault) == Some(ErrorCode::OutOfMemory) => {
@@ -160,7 +160,7 @@ impl Database {
         }
     }
 
-    fn attempt(&self, call: &Call) -> anyhow::Result<Answer> {
+    fn attempt(&self, call: &Call) -> anyhow::Result<CallResponse> {
         if let Some(position) = call.write {
             return self.write(call, position);
         }
@@ -180,7 +180,7 @@ impl Database {
         self.read(call, &query)
     }
 
-    fn read(&self, call: &Call, query: &Query) -> anyhow::Result<Answer> {
+    fn read(&self, call: &Call, query: &Query) -> anyhow::Result<CallResponse> {
         let (count, head) = self.snapshot()?;
         if count == query.at {
             return read::run(&head, call, &query.request, self.limits);
@@ -197,7 +197,7 @@ impl Database {
     }
 
     /// Applies the next write. An earlier one gets its stored answer again.
-    fn write(&self, call: &Call, next: Position) -> anyhow::Result<Answer> {
+    fn write(&self, call: &Call, next: Position) -> anyhow::Result<CallResponse> {
         let mut keeper = self.keeper.lock();
         let keeper = match &mut *keeper {
             Some(keeper) => keeper,
@@ -223,7 +223,7 @@ impl Database {
         Ok(answer)
     }
 
-    fn apply(&self, call: &Call, next: Position) -> anyhow::Result<Answer> {
+    fn apply(&self, call: &Call, next: Position) -> anyhow::Result<CallResponse> {
         let connect = || self.connect(OpenFlags::SQLITE_OPEN_READ_WRITE);
         let shared = self.access.read();
         let (count, snapshot) = self.snapshot()?;

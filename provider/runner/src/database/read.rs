@@ -2,7 +2,7 @@
 
 use std::time::Instant;
 
-use iono_runner_api::{Answer, Call, Failure};
+use iono_runner_api::{Call, CallResponse, Failure};
 use rusqlite::Connection;
 use rusqlite::types::Value;
 
@@ -16,7 +16,7 @@ pub(super) fn run(
     call: &Call,
     request: &Request,
     limits: Limits,
-) -> anyhow::Result<Answer> {
+) -> anyhow::Result<CallResponse> {
     match request {
         Request::Sql(sql, params) => {
             let deadline = Some(Instant::now() + limits.time);

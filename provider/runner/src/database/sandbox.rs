@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use iono_runner_api::{Answer, Failure, MAX_BYTES};
+use iono_runner_api::{CallResponse, Failure, MAX_BYTES};
 use parking_lot::Mutex;
 use rusqlite::config::DbConfig;
 use rusqlite::fallible_iterator::FallibleIterator;
@@ -169,7 +169,7 @@ impl<'a> Sandbox<'a> {
     }
 
     /// The answer, or this machine's fault.
-    pub(super) fn finish(self, result: Result<Vec<u8>, Stop>) -> anyhow::Result<Answer> {
+    pub(super) fn finish(self, result: Result<Vec<u8>, Stop>) -> anyhow::Result<CallResponse> {
         let meter = self.meter.lock();
         let output: Output = match (result, &meter.refusal) {
             (Err(Stop::Fault(fault)), _) => return Err(fault),

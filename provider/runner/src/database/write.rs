@@ -1,6 +1,6 @@
 //! Applies a write's SQL as one transaction.
 
-use iono_runner_api::{Answer, Call, Failure, Position};
+use iono_runner_api::{Call, CallResponse, Failure, Position};
 use rusqlite::{Connection, ErrorCode};
 
 use super::sandbox::{FULL, Sandbox, Stop};
@@ -17,7 +17,7 @@ pub(super) fn run(
     call: &Call,
     next: &Position,
     limits: Limits,
-) -> anyhow::Result<Answer> {
+) -> anyhow::Result<CallResponse> {
     let max_pages = max_file_bytes(limits) / PAGE_BYTES;
     connection.execute_batch(&format!("PRAGMA max_page_count = {max_pages}; BEGIN IMMEDIATE"))?;
     // This loads the schema before steps are counted.

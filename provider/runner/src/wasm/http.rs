@@ -7,7 +7,7 @@ use std::time::Duration;
 use http::uri::Scheme;
 use http::{HeaderValue, Method, Request, Response, Uri};
 use http_body_util::BodyExt;
-use iono_runner_api::{Connection, OutboundWrite, Refusal};
+use iono_runner_api::{Connection, EgressError, OutboundWrite};
 use parking_lot::Mutex;
 use rustls::pki_types::ServerName;
 use rustls::{ClientConfig, RootCertStore};
@@ -45,7 +45,7 @@ impl Client {
         let stream = self.outbound.open(url, if is_tls { 443 } else { 80 }).await;
         let stream = stream.map_err(|error| match error.kind() {
             io::ErrorKind::PermissionDenied => match refusals {
-                Some(refusals) => refusals.note_verdict(&error.to_string()),
+                Some(refusals) => refusals.note_audit_result(&error.to_string()),
                 None => Error::HttpRequestDenied,
             },
             io::ErrorKind::InvalidInput => Error::HttpRequestUriInvalid,
@@ -80,19 +80,23 @@ impl Client {
 
 /// Keeps the rule that a call's error will name.
 #[derive(Default)]
-struct Refusals(Mutex<Option<Refusal>>);
+struct Refusals(Mutex<Option<EgressError>>);
 
 impl Refusals {
-    fn note(&self, refusal: Refusal) {
+    fn note(&self, refusal: EgressError) {
         let mut kept = self.0.lock();
         *kept = Some(kept.map_or(refusal, |earlier| earlier.min(refusal)));
     }
 
     /// Notes why the relay has not connected, and returns the error for the code.
-    fn note_verdict(&self, verdict: &str) -> Error {
-        let Some(refusal) = Refusal::of_verdict(verdict) else { return Error::DestinationUnavailable };
+    fn note_audit_result(&self, verdict: &str) -> Error {
+        let Some(refusal) = EgressError::of_verdict(verdict) else { return Error::DestinationUnavailable };
         self.note(refusal);
-        if refusal == Refusal::RateLimit { Error::ConnectionLimitReached } else { Error::HttpRequestDenied }
+        if refusal == EgressError::RateLimit {
+            Error::ConnectionLimitReached
+        } else {
+            Error::HttpRequestDenied
+        }
     }
 }
 
@@ -129,7 +133,7 @@ impl Requests {
         self.count
     }
 
-    pub(super) fn refusal(&self) -> Option<Refusal> {
+    pub(super) fn refusal(&self) -> Option<EgressError> {
         let Format::Second { refusals, .. } = &self.format else { return None };
         *refusals.0.lock()
     }
@@ -149,7 +153,7 @@ impl WasiHttpHooks for Requests {
     ) -> Pending<(Response<WasiBody>, Pending<()>)> {
         if self.count == MAX_REQUESTS {
             if let Format::Second { refusals, .. } = &self.format {
-                refusals.note(Refusal::TooManyRequests);
+                refusals.note(EgressError::TooManyRequests);
             }
             return Box::new(async { Err(Error::HttpRequestDenied) });
         }
@@ -173,7 +177,7 @@ impl WasiHttpHooks for Requests {
                         && let Err(error) = write.add_key(&mut request).await
                     {
                         if matches!(error, Error::HttpRequestBodySize(_)) {
-                            refusals.note(Refusal::WriteTooLong);
+                            refusals.note(EgressError::WriteTooLong);
                         }
                         return Err(error);
                     }

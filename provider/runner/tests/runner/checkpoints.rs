@@ -2,7 +2,7 @@
 
 use std::ops::RangeInclusive;
 
-use iono_runner_api::{Answer, Call, Checkpoint, File, Runner, RunnerError};
+use iono_runner_api::{Call, CallResponse, Checkpoint, File, Runner, RunnerError};
 use serde_json::json;
 
 use crate::harness::{Node, assert_refused, describe, position, write};
@@ -25,7 +25,7 @@ fn entry(count: u64) -> Call {
     write(count, format!("{sql}; UPDATE n SET n = n + 1"))
 }
 
-async fn apply(runner: &Runner, counts: RangeInclusive<u64>) -> Result<Vec<Answer>, RunnerError> {
+async fn apply(runner: &Runner, counts: RangeInclusive<u64>) -> Result<Vec<CallResponse>, RunnerError> {
     let mut answers = Vec::new();
     for count in counts {
         answers.push(runner.call(&entry(count)).await?);

@@ -8,7 +8,8 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use iono_runner_api::{
-    Answer, CHUNK_BYTES, Call, Engine, Failure, File, Gate, Position, Runner, RunnerError, Setup, Status,
+    CHUNK_BYTES, Call, CallResponse, Engine, Failure, File, Gate, Position, Runner, RunnerError, Setup,
+    Status,
 };
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -122,7 +123,7 @@ impl Node {
         AbortOnDropHandle::new(tokio::spawn(async move { runner.relay(Arc::new(gate)).await }))
     }
 
-    pub(crate) async fn answer(&self, input: impl AsRef<[u8]>) -> Answer {
+    pub(crate) async fn answer(&self, input: impl AsRef<[u8]>) -> CallResponse {
         self.runner.call(&call(input)).await.unwrap()
     }
 

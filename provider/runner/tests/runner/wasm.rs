@@ -1,6 +1,6 @@
 //! WASI commands and components.
 
-use iono_runner_api::{Answer, Call, Engine, Failure};
+use iono_runner_api::{Call, CallResponse, Engine, Failure};
 use tokio::process::Command;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};
@@ -14,7 +14,7 @@ fn numbers(output: Result<Vec<u8>, Failure>) -> Vec<u64> {
 #[tokio::test]
 async fn a_command_answers_and_fails_within_its_limits() {
     let node = Node::wasm(&guest("command"), 10).await;
-    assert_eq!(node.answer("echo").await, Answer { output: Ok(b"echo".into()), units: 1, requests: 0 });
+    assert_eq!(node.answer("echo").await, CallResponse { output: Ok(b"echo".into()), units: 1, requests: 0 });
     assert_eq!(node.output("xno luck\n").await, Err(Failure::Error("no luck".into())));
     node.logged("call 07070707 | no luck").await;
     assert_error(node.output("x").await, "exited with code 255");
@@ -36,7 +36,7 @@ async fn a_command_answers_and_fails_within_its_limits() {
 #[tokio::test]
 async fn loops_end_and_cost_all_units() {
     let node = Node::wasm(&guest("command"), 1).await;
-    let timed_out = Answer { output: Err(Failure::Timeout), units: 1_000, requests: 0 };
+    let timed_out = CallResponse { output: Err(Failure::Timeout), units: 1_000, requests: 0 };
     assert_eq!(tokio::join!(node.answer("loop"), node.answer("host loop")), (timed_out.clone(), timed_out));
 }
 

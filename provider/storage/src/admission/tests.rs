@@ -12,8 +12,8 @@ const OWN_KEY: PublicKey = PublicKey(B256::repeat_byte(OWN));
 const UNIX_NOW: u64 = 1_000_000_000;
 const PIECE: Piece = Piece { root: B256::ZERO, size: 4 * PROOF_BLOCK_BYTES };
 
-fn code<T>(answer: Result<T, Refusal>) -> Result<T, Code> {
-    answer.map_err(|refusal| refusal.code)
+fn code<T>(answer: Result<T, ServiceError>) -> Result<T, Code> {
+    answer.map_err(|error| error.code)
 }
 
 fn account(is_in_arrears: bool, lacks_channel: bool) -> Account {

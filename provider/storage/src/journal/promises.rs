@@ -2,7 +2,7 @@
 
 use alloy::primitives::B256;
 use iono_storage_api::database::integer;
-use iono_storage_api::{Code, Promise, Refusal};
+use iono_storage_api::{Code, Promise, ServiceError};
 use iono_vault::{Head, Piece};
 use sqlx::SqliteConnection;
 
@@ -25,7 +25,7 @@ pub(super) async fn make(
     vault: B256,
     asker: Asker,
     promise: &Promise,
-) -> Result<Vec<Piece>, Refusal> {
+) -> Result<Vec<Piece>, ServiceError> {
     let next_commit = head(writing, vault).await?.number + 1;
     if promise.commit < next_commit {
         return Err(Code::Conflict.because("the journal has a commit with that number"));
@@ -74,7 +74,7 @@ pub(super) async fn end_decided(
     writing: &mut SqliteConnection,
     vault: B256,
     head: Head,
-) -> Result<(), Refusal> {
+) -> Result<(), ServiceError> {
     sqlx::query(
         "UPDATE pieces INDEXED BY promised_pieces SET promised_commit = NULL, unused_since = NULL
          WHERE vault = ? AND promised_commit <= ?",
@@ -86,7 +86,7 @@ pub(super) async fn end_decided(
     Ok(())
 }
 
-async fn is_at_limit(writing: &mut SqliteConnection, vault: B256) -> Result<bool, Refusal> {
+async fn is_at_limit(writing: &mut SqliteConnection, vault: B256) -> Result<bool, ServiceError> {
     let (pieces, bytes) = sqlx::query_as(
         "SELECT COUNT(*), COALESCE(SUM(size), 0) FROM pieces INDEXED BY promised_pieces
          WHERE vault = ? AND promised_commit IS NOT NULL",

@@ -2,14 +2,14 @@
 
 use alloy::primitives::B256;
 use iono_storage_api::database::integer;
-use iono_storage_api::{Refusal, Snapshots};
+use iono_storage_api::{ServiceError, Snapshots};
 use iono_storage_rules::snapshot::{Adoption, add_rollbacks, is_abandoned, verified_rollbacks};
 use iono_vault::{Head, PublicKey, Signed, Snapshot, decode, encode};
 use sqlx::{SqliteConnection, SqliteExecutor};
 
 use super::{contains, head};
 
-pub(crate) async fn read(database: impl SqliteExecutor<'_>, vault: B256) -> Result<Snapshots, Refusal> {
+pub(crate) async fn read(database: impl SqliteExecutor<'_>, vault: B256) -> Result<Snapshots, ServiceError> {
     let query = sqlx::query_scalar("SELECT snapshots FROM vaults WHERE vault = ?").bind(&vault[..]);
     let record: Option<Vec<u8>> = query.fetch_one(database).await?;
     let Some(record) = record else { return Ok(Snapshots::default()) };
@@ -22,7 +22,7 @@ pub(super) async fn take(
     vault: B256,
     key: &PublicKey,
     offered: Snapshots,
-) -> Result<(), Refusal> {
+) -> Result<(), ServiceError> {
     let mut kept = read(&mut *writing, vault).await?;
     add_rollbacks(&mut kept.rollbacks, offered.rollbacks, key)?;
     let rollbacks = verified_rollbacks(&kept.rollbacks, key);
@@ -63,7 +63,7 @@ pub(super) async fn resolve_doubts(
     writing: &mut SqliteConnection,
     vault: B256,
     head: Head,
-) -> Result<bool, Refusal> {
+) -> Result<bool, ServiceError> {
     let query = sqlx::query_scalar("SELECT doubts_until FROM vaults WHERE vault = ?").bind(&vault[..]);
     let doubts_until: Option<u64> = query.fetch_one(&mut *writing).await?;
     let Some(last_commit) = doubts_until else { return Ok(true) };
@@ -84,13 +84,17 @@ fn if_later(
     offered: Option<&Signed<Snapshot>>,
     kept: Option<&Signed<Snapshot>>,
     key: &PublicKey,
-) -> Result<Option<Snapshot>, Refusal> {
+) -> Result<Option<Snapshot>, ServiceError> {
     let offered = offered.map(|signed| signed.verify(key)).transpose()?;
     let kept = kept.map(|signed| signed.verify(key)).transpose()?;
     Ok(offered.filter(|offered| kept.is_none_or(|kept| kept.base.number < offered.base.number)))
 }
 
-async fn doubt_all_pieces(writing: &mut SqliteConnection, vault: B256, until: Head) -> Result<(), Refusal> {
+async fn doubt_all_pieces(
+    writing: &mut SqliteConnection,
+    vault: B256,
+    until: Head,
+) -> Result<(), ServiceError> {
     sqlx::query("UPDATE named_pieces SET is_in_doubt = 1 WHERE vault = ?")
         .bind(&vault[..])
         .execute(&mut *writing)
@@ -105,7 +109,7 @@ async fn doubt_all_pieces(writing: &mut SqliteConnection, vault: B256, until: He
 
 /// Marks the pieces that were freed up to the `end` of the journal's first snapshot. Setting `is_freed` again has the
 /// schema's trigger free those that a lock has pinned.
-async fn mark_trimmed(writing: &mut SqliteConnection, vault: B256, end: Head) -> Result<(), Refusal> {
+async fn mark_trimmed(writing: &mut SqliteConnection, vault: B256, end: Head) -> Result<(), ServiceError> {
     sqlx::query("UPDATE named_pieces SET is_freed = 1, is_trimmed = 1 WHERE vault = ? AND freed_by <= ?")
         .bind(&vault[..])
         .bind(integer(end.number))
@@ -115,7 +119,7 @@ async fn mark_trimmed(writing: &mut SqliteConnection, vault: B256, end: Head) ->
 }
 
 /// Deletes the commits up to `base`, of which only the hash stays, and the names of freed pieces that are gone.
-async fn trim(writing: &mut SqliteConnection, vault: B256, base: Head) -> Result<(), Refusal> {
+async fn trim(writing: &mut SqliteConnection, vault: B256, base: Head) -> Result<(), ServiceError> {
     sqlx::query("DELETE FROM commits WHERE vault = ? AND number <= ?")
         .bind(&vault[..])
         .bind(integer(base.number))

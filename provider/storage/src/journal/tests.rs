@@ -62,20 +62,20 @@ impl Fixture {
         head
     }
 
-    async fn promise(&self, commit: u64, sizes: &[u32]) -> Result<Vec<Piece>, Refusal> {
+    async fn promise(&self, commit: u64, sizes: &[u32]) -> Result<Vec<Piece>, ServiceError> {
         self.promise_to(Asker::Vault, commit, sizes).await
     }
 
-    async fn promise_to(&self, asker: Asker, commit: u64, sizes: &[u32]) -> Result<Vec<Piece>, Refusal> {
+    async fn promise_to(&self, asker: Asker, commit: u64, sizes: &[u32]) -> Result<Vec<Piece>, ServiceError> {
         let promise = Promise { commit, pieces: sizes.iter().copied().map(piece).collect() };
         promises::make(&mut self.database.acquire().await.unwrap(), VAULT, asker, &promise).await
     }
 
-    async fn begin_at(&self, origin: Signed<Snapshot>) -> Result<(), Refusal> {
+    async fn begin_at(&self, origin: Signed<Snapshot>) -> Result<(), ServiceError> {
         self.take(Snapshots { origin: Some(origin), ..Snapshots::default() }).await
     }
 
-    async fn take(&self, offered: Snapshots) -> Result<(), Refusal> {
+    async fn take(&self, offered: Snapshots) -> Result<(), ServiceError> {
         let mut connection = self.database.acquire().await.unwrap();
         snapshots::take(&mut connection, VAULT, &self.keys.signing.public(), offered).await
     }
@@ -213,8 +213,8 @@ async fn a_holder_that_skips_commits_frees_only_what_the_whole_snapshot_lacks() 
     assert_eq!(holder.pieces_where("is_live").await, [2, 3, 4]);
 
     assert_eq!(page(&holder.database, VAULT, base.number, 9).await.unwrap().len(), 2);
-    let refusal = page(&holder.database, VAULT, 0, 9).await.unwrap_err();
-    assert!(refusal.code == Code::Behind && refusal.message.contains("0.4.0"), "{refusal}");
+    let error = page(&holder.database, VAULT, 0, 9).await.unwrap_err();
+    assert!(error.code == Code::Behind && error.message.contains("0.4.0"), "{error}");
 }
 
 #[tokio::test]

@@ -9,14 +9,14 @@ use alloy::primitives::B256;
 use axum::extract::{Path, State};
 use axum::{Extension, Json};
 use iono_metered::server::{Caller, JsonBody};
-use iono_metered::{Code, Refusal};
+use iono_metered::{Code, ServiceError};
 use iono_vpn::Mode;
 use iono_vpn::wire::{Access, Credential};
 use rand::seq::IteratorRandom as _;
 use tokio_util::sync::CancellationToken;
 
 use self::numbers::NumbersInUse;
-use super::{Answer, Api, unavailable};
+use super::{Api, HandlerResult, unavailable};
 use crate::exit::Exit;
 use crate::pass::Pass;
 use crate::record::Device;
@@ -28,7 +28,7 @@ pub(super) async fn add(
     Extension(caller): Extension<Caller>,
     Path((pass, id)): Path<(B256, u32)>,
     JsonBody(credential): JsonBody<Credential>,
-) -> Answer<Access> {
+) -> HandlerResult<Access> {
     let pass = api.own_pass(caller, pass)?;
     let turn = api.adding.lock().await;
     let taken = check_new_device(&api.exit, &pass, id, &credential)?;
@@ -44,9 +44,9 @@ pub(super) async fn add(
         }
     });
     drop(turn);
-    if let Err(refusal) = api.commit(&pass).await {
+    if let Err(error) = api.commit(&pass).await {
         pass.change(|record| record.remove_device(id));
-        return Err(refusal);
+        return Err(error);
     }
     Ok(Json(access))
 }
@@ -55,7 +55,7 @@ pub(super) async fn remove(
     State(api): State<Arc<Api>>,
     Extension(caller): Extension<Caller>,
     Path((pass, id)): Path<(B256, u32)>,
-) -> Answer<()> {
+) -> HandlerResult<()> {
     let pass = api.own_pass(caller, pass)?;
     pass.change(|record| record.remove_device(id));
     api.commit(&pass).await.map(Json)
@@ -67,7 +67,7 @@ fn check_new_device(
     pass: &Arc<Pass>,
     id: u32,
     credential: &Credential,
-) -> Result<HashSet<u16>, Refusal> {
+) -> Result<HashSet<u16>, ServiceError> {
     let max_devices = exit.settings.max_devices;
     let mut taken = HashSet::new();
     for other in exit.all_passes() {
@@ -90,7 +90,7 @@ fn check_new_device(
 }
 
 /// Chooses a number at random, since connections of a removed device may still lead to its address.
-fn free_number(exit: &Exit, pass: &Pass, taken: &HashSet<u16>) -> Result<u16, Refusal> {
+fn free_number(exit: &Exit, pass: &Pass, taken: &HashSet<u16>) -> Result<u16, ServiceError> {
     let by_this_pass =
         pass.record().devices.iter().filter(|device| device.number != Device::NO_NUMBER).count();
     let in_use = NumbersInUse { by_all_passes: taken.len(), by_this_pass };
@@ -107,7 +107,7 @@ fn grant_access(
     pass: &Arc<Pass>,
     number: u16,
     credential: &Credential,
-) -> Result<Access, Refusal> {
+) -> Result<Access, ServiceError> {
     let Exit { settings, keys, .. } = &*api.exit;
     match credential {
         Credential::Shadowsocks { .. } => Ok(Access::Shadowsocks { port: api.proxy.port_for(pass)? }),

@@ -12,9 +12,9 @@ use iono_slots::now;
 
 use super::round::{Round, Rounds};
 use crate::admission::{Caller, read};
+use crate::handler_error::{HandlerError, parse};
 use crate::node::Node;
 use crate::proposal::ReportShare;
-use crate::refusal::{Refusal, parse};
 
 pub(super) const PINGS: &str = "/v1/pings";
 pub(super) const BALLOTS: &str = "/v1/measurements/ballots";
@@ -30,11 +30,11 @@ pub(crate) fn routes(node: Arc<Node>, rounds: Rounds) -> Router {
         .with_state((node, rounds))
 }
 
-async fn receive_ballot(State((node, rounds)): Shared, request: Request) -> Result<StatusCode, Refusal> {
+async fn receive_ballot(State((node, rounds)): Shared, request: Request) -> Result<StatusCode, HandlerError> {
     let (round, _) = admit(&node, &rounds, &request)?;
     let ballot: Ballot = parse(&read(request, round.body_limits().0).await?)?;
     let added = tokio::task::spawn_blocking(move || round.add(ballot)).await.map_err(|_| busy())?;
-    added.map_err(|error| Refusal::new(StatusCode::BAD_REQUEST, "bad_ballot", error.to_string()))?;
+    added.map_err(|error| HandlerError::new(StatusCode::BAD_REQUEST, "bad_ballot", error.to_string()))?;
     Ok(StatusCode::ACCEPTED)
 }
 
@@ -42,31 +42,35 @@ async fn receive_ballot(State((node, rounds)): Shared, request: Request) -> Resu
 async fn receive_proposal(
     State((node, rounds)): Shared,
     request: Request,
-) -> Result<Json<ReportShare>, Refusal> {
+) -> Result<Json<ReportShare>, HandlerError> {
     let (round, caller) = admit(&node, &rounds, &request)?;
     let mut turns = round.slot.present_turns(now()).into_iter().flatten();
     if !turns.any(|turn| round.slot.submitter(turn) == caller) {
         let message = "another operator may publish the measurements now";
-        return Err(Refusal::new(StatusCode::FORBIDDEN, "not_your_turn", message));
+        return Err(HandlerError::new(StatusCode::FORBIDDEN, "not_your_turn", message));
     }
     let ballots: Vec<Ballot> = parse(&read(request, round.body_limits().1).await?)?;
     let counted = move || round.count(&ballots).map(|report| round.digest(&report));
     let digest = tokio::task::spawn_blocking(counted).await.map_err(|_| busy())?;
     let digest =
-        digest.map_err(|error| Refusal::new(StatusCode::CONFLICT, "not_signed", error.to_string()))?;
+        digest.map_err(|error| HandlerError::new(StatusCode::CONFLICT, "not_signed", error.to_string()))?;
     Ok(Json(ReportShare { signature: node.key.sign(digest.as_slice()).to_bytes().into() }))
 }
 
 /// The round that a member asks about, and that member.
-fn admit(node: &Node, rounds: &Rounds, request: &Request) -> Result<(Arc<Round>, u32), Refusal> {
+fn admit(node: &Node, rounds: &Rounds, request: &Request) -> Result<(Arc<Round>, u32), HandlerError> {
     let caller = Caller::required(node, request)?;
-    let round = rounds.get(caller.slot.plan.slot).ok_or_else(Refusal::unknown_slot)?;
+    let round = rounds.get(caller.slot.plan.slot).ok_or_else(HandlerError::unknown_slot)?;
     if round.count_request(caller.operator) {
         return Ok((round, caller.operator));
     }
-    Err(Refusal::new(StatusCode::FORBIDDEN, "too_many", "this operator has asked too often about this slot"))
+    Err(HandlerError::new(
+        StatusCode::FORBIDDEN,
+        "too_many",
+        "this operator has asked too often about this slot",
+    ))
 }
 
-fn busy() -> Refusal {
-    Refusal::new(StatusCode::SERVICE_UNAVAILABLE, "busy", "try again")
+fn busy() -> HandlerError {
+    HandlerError::new(StatusCode::SERVICE_UNAVAILABLE, "busy", "try again")
 }

@@ -7,7 +7,7 @@ use alloy::primitives::U256;
 use alloy::sol_types::SolCall as _;
 use anyhow::{Context as _, Result};
 use iono_bindings::{IMeasurements, Quorum};
-use iono_daemon::peers::{Answer, is_temporary};
+use iono_daemon::peers::{PeerResponse, is_temporary};
 use iono_measurements::{Ballot, Report};
 use iono_slots::{now, sleep_until};
 use iono_time::Backoff;
@@ -66,11 +66,11 @@ async fn send_ballot(node: &Node, round: &Round, submitter: u32, ballot: &Ballot
     let mut retries = RETRY.start();
     loop {
         match request.send(node, &round.slot, submitter).await {
-            Ok(Answer::Taken(_)) => return,
-            Ok(Answer::Refused { status, error }) if !is_temporary(status) => {
+            Ok(PeerResponse::Taken(_)) => return,
+            Ok(PeerResponse::Refused { status, error }) if !is_temporary(status) => {
                 return tracing::info!(submitter, %status, error, "did not take our measurements");
             }
-            Ok(Answer::Refused { .. }) | Err(_) => {
+            Ok(PeerResponse::Refused { .. }) | Err(_) => {
                 retries.wait().await;
             }
         }

@@ -96,7 +96,7 @@ impl Proposal {
 }
 
 /// What the governor says about a proposal.
-pub(super) struct Standing {
+pub(super) struct ProposalStatus {
     pub(super) state: State,
     /// The unix time at which the state ends by itself.
     pub(super) until: Option<u64>,
@@ -105,7 +105,7 @@ pub(super) struct Standing {
     pub(super) quorum: Option<U256>,
 }
 
-impl Standing {
+impl ProposalStatus {
     /// One for each proposal.
     pub(super) async fn of(chain: &Chain, proposals: &[Proposal], now: u64) -> Result<Vec<Self>> {
         let at = governor(chain)?;

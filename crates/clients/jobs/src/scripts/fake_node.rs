@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-use crate::answer::{Answer, RunState, parse};
+use crate::follower_response::{FollowerResponse, RunState, parse};
 
 const TIMEOUT: Duration = Duration::from_secs(120);
 /// How a script goes through the processes of its container.
@@ -65,13 +65,13 @@ impl FakeNode {
     }
 
     /// Asks `follower.sh` once for a run, with all of its logs.
-    pub(super) fn ask(&self, run: u64) -> Answer {
+    pub(super) fn ask(&self, run: u64) -> FollowerResponse {
         self.write("request", &format!("{run} 0 0 leader 0 0 0.02\n"));
         let request = std::fs::File::open(self.path("request")).unwrap();
         parse(&self.command(&super::follower()).stdin(request).output().unwrap().stdout).unwrap().unwrap()
     }
 
-    fn run_until(&self, run: u64, is_wanted: impl Fn(&Answer) -> bool) -> Answer {
+    fn run_until(&self, run: u64, is_wanted: impl Fn(&FollowerResponse) -> bool) -> FollowerResponse {
         self.write(&format!("restored-{run}"), "");
         let start = Instant::now();
         loop {
@@ -104,7 +104,7 @@ impl FakeNode {
         status.code()
     }
 
-    pub(super) fn run_to_end(&self, run: u64) -> Answer {
+    pub(super) fn run_to_end(&self, run: u64) -> FollowerResponse {
         self.run_until(run, |answer| matches!(answer.state, RunState::Exited { .. }))
     }
 }

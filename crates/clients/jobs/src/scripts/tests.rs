@@ -1,6 +1,6 @@
 use super::fake_node::FakeNode;
 use super::*;
-use crate::answer::{Answer, Cause, RunState};
+use crate::follower_response::{Cause, FollowerResponse, RunState};
 
 #[test]
 fn only_whole_comment_lines_are_removed() {
@@ -55,7 +55,8 @@ fn the_setup_runs_until_it_has_succeeded_once() {
         (1, 0, None, "task\n", "setup\n"),
         (2, 0, None, "task\n", ""),
     ] {
-        let expected = Answer { state: exited(code), cause, stdout: stdout.into(), stderr: stderr.into() };
+        let expected =
+            FollowerResponse { state: exited(code), cause, stdout: stdout.into(), stderr: stderr.into() };
         assert_eq!(node.run_to_end(run), expected);
     }
 }

@@ -40,10 +40,10 @@ fn a_failed_task_is_retried_away_from_where_it_failed() {
     for (provider, avoided) in [(5, Some(vec![5])), (6, Some(vec![5, 6])), (7, None)] {
         let result = exited(0, provider, 1);
         let attempt = Attempt { run: 0, task: 0, is_check: false };
-        let verdict = tasks.finish(&job(), &state_with([result.clone()]), attempt, &result);
+        let decision = tasks.finish(&job(), &state_with([result.clone()]), attempt, &result);
         assert_eq!(
-            verdict,
-            Verdict::Failed { retry: if avoided.is_some() { Retry::Queued } else { Retry::Never } }
+            decision,
+            AttemptDecision::Failed { retry: if avoided.is_some() { Retry::Queued } else { Retry::Never } }
         );
         assert_eq!(tasks.queue.waiting().pop(), avoided.map(|avoided| WaitingTasks { avoided, count: 1 }));
         tasks.queue.take(9);
@@ -55,9 +55,9 @@ fn a_check_is_compared_only_if_it_has_ended() {
     let state = state_with([exited(1, 5, 0)]);
     let attempt = Attempt { run: 1, task: 1, is_check: true };
     for (check, expected) in [
-        (exited(1, 6, 0), Verdict::Good),
-        (exited(1, 6, 1), Verdict::Differs { first_provider: 5 }),
-        (TaskResult { exit_code: None, ..exited(1, 6, 0) }, Verdict::Failed { retry: Retry::Queued }),
+        (exited(1, 6, 0), AttemptDecision::Good),
+        (exited(1, 6, 1), AttemptDecision::Differs { first_provider: 5 }),
+        (TaskResult { exit_code: None, ..exited(1, 6, 0) }, AttemptDecision::Failed { retry: Retry::Queued }),
     ] {
         let mut tasks = Tasks { may_start: true, ..Tasks::default() };
         assert_eq!(tasks.finish(&job(), &state, attempt, &check), expected);
@@ -125,6 +125,6 @@ fn a_failure_whose_retry_is_held_back_is_not_final() {
     while tasks.queue.take(5).is_some() {}
     finish(&mut tasks, exited(0, 5, 1));
     finish(&mut tasks, exited(1, 6, 1));
-    assert_eq!(finish(&mut tasks, exited(2, 7, 1)), (Verdict::Failed { retry: Retry::Held }, 3));
-    assert_eq!(finish(&mut tasks, exited(3, 5, 0)), (Verdict::Good, 0));
+    assert_eq!(finish(&mut tasks, exited(2, 7, 1)), (AttemptDecision::Failed { retry: Retry::Held }, 3));
+    assert_eq!(finish(&mut tasks, exited(3, 5, 0)), (AttemptDecision::Good, 0));
 }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use alloy::primitives::{Address, B256};
-use iono_rounds::{Answer, Deviation, Domain, Packet, Prices, Round, Rules, Scheme, Setup, Signature};
+use iono_rounds::{Deviation, Domain, NodeResult, Packet, Prices, Round, Rules, Scheme, Setup, Signature};
 
 /// Accepts every signature, so that changed packets get past that check.
 struct Trusting;
@@ -34,7 +34,7 @@ pub(crate) fn feed(bytes: &[u8]) -> usize {
         let keys = (1..=4).map(Address::repeat_byte).collect();
         let setup = Setup { domain, keys, me: 0, scheme: Arc::new(Trusting), rules, output: None };
         let mut round = Round::new(Arc::new(setup), B256::ZERO);
-        round.answer(Answer { is_error: false, output: vec![0; 32].into(), units: 1, requests: 1 });
+        round.answer(NodeResult { is_error: false, output: vec![0; 32].into(), units: 1, requests: 1 });
         let mut rest = bytes;
         let mut now = Duration::ZERO;
         while let Ok((packet, after)) = postcard::take_from_bytes::<Packet>(rest) {

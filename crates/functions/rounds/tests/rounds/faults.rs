@@ -1,6 +1,6 @@
 //! Restarts, slow nodes and answers above the limits.
 
-use iono_rounds::{Answer, Body, MAX_ERROR_BYTES, Packet, Report, Status};
+use iono_rounds::{Body, MAX_ERROR_BYTES, NodeResult, Packet, Report, Status};
 
 use crate::group::{Group, set};
 use crate::keys::{RULES, WAIT, answer, commit_and_reveal, output};
@@ -91,7 +91,7 @@ fn nobody_waits_for_an_unreachable_node() {
 fn answers_above_the_limits_end_as_errors() {
     for is_error in [false, true] {
         let mut group = Group::new(4);
-        let long = Answer { is_error, output: vec![b'x'; MAX_ERROR_BYTES + 1].into(), ..answer(0) };
+        let long = NodeResult { is_error, output: vec![b'x'; MAX_ERROR_BYTES + 1].into(), ..answer(0) };
         group.rounds.iter_mut().for_each(|round| round.answer(long.clone()));
         let outcome = group.end();
         assert_eq!((outcome.report.status, outcome.report.paid.count()), (Status::Failed, 4));

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use alloy::primitives::{Address, B256, Bytes, I256};
-use iono_rounds::{Answer, Body, Commit, Domain, Prices, Reveal, Rules, Scheme, Setup, Signature};
+use iono_rounds::{Body, Commit, Domain, NodeResult, Prices, Reveal, Rules, Scheme, Setup, Signature};
 
 pub(crate) const WAIT: Duration = Duration::from_millis(1_600);
 pub(crate) const RULES: Rules = Rules {
@@ -52,12 +52,12 @@ pub(crate) fn output(value: i64) -> Bytes {
     I256::unchecked_from(value).to_be_bytes::<32>().into()
 }
 
-pub(crate) fn answer(value: i64) -> Answer {
-    Answer { is_error: false, output: output(value), units: 10, requests: 0 }
+pub(crate) fn answer(value: i64) -> NodeResult {
+    NodeResult { is_error: false, output: output(value), units: 10, requests: 0 }
 }
 
 /// A commit of this node and the reveal that opens it. Its list has only itself.
-pub(crate) fn commit_and_reveal(setup: &Setup, answer: Answer) -> (Body, Reveal) {
+pub(crate) fn commit_and_reveal(setup: &Setup, answer: NodeResult) -> (Body, Reveal) {
     let app_salt = B256::repeat_byte(0xa1);
     let node_salt = B256::repeat_byte(0xa2);
     let commit = Commit::new(setup.keys[setup.me], app_salt, node_salt, &answer);

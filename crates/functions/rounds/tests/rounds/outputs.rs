@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use alloy::primitives::{Bytes, I256, U256};
 use alloy::sol_types::SolValue as _;
-use iono_rounds::{Answer, Deviation, Field, FieldType, Outcome, OutputTypes, Rules, Setup, Status};
+use iono_rounds::{Deviation, Field, FieldType, NodeResult, Outcome, OutputTypes, Rules, Setup, Status};
 use rand::rngs::SmallRng;
 use rand::{RngExt as _, SeedableRng as _};
 
@@ -22,7 +22,7 @@ fn group(deviation: Option<Deviation>, types: Option<&OutputTypes>) -> Group {
 
 fn end(mut group: Group, outputs: [Vec<u8>; 4]) -> Outcome {
     for (round, output) in group.rounds.iter_mut().zip(outputs) {
-        round.answer(Answer { output: output.into(), ..answer(0) });
+        round.answer(NodeResult { output: output.into(), ..answer(0) });
     }
     group.end()
 }

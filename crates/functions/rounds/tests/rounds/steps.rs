@@ -4,7 +4,7 @@ use std::collections::HashSet;
 use std::time::Duration;
 
 use alloy::primitives::{B256, keccak256};
-use iono_rounds::{Action, Answer, Body, Deviation, Packet, Reveal, Rules, Status};
+use iono_rounds::{Action, Body, Deviation, NodeResult, Packet, Reveal, Rules, Status};
 
 use crate::group::{CALL, Group, false_salt, set};
 use crate::keys::{RULES, WAIT, answer, commit_and_reveal, output, setups};
@@ -113,7 +113,7 @@ fn step_08_the_output_is_saved_and_then_sent() {
 fn step_09_reveals_are_checked_and_median_usage_is_billed() {
     let mut group = Group::new(5).playing(&[4]);
     for (node, units) in [10, 30, 20, u32::MAX].into_iter().enumerate() {
-        group.rounds[node].answer(Answer { units, requests: 2, ..answer(7) });
+        group.rounds[node].answer(NodeResult { units, requests: 2, ..answer(7) });
     }
     let (commit, reveal) = commit_and_reveal(&group.setups[4], answer(7));
     group.send(4, &[0, 1, 2, 3], commit);

@@ -6,7 +6,7 @@ use iono_runtime::error::with_causes;
 use reqwest::Response;
 use serde_json::Value;
 
-use super::{Admitted, Answer, Authorization, Registry};
+use super::{Admitted, Authorization, Registry, RegistryResponse};
 
 /// The size of a manifest that the OCI distribution specification asks clients to support.
 const MAX_DOCUMENT_BYTES: usize = 4 << 20;
@@ -48,7 +48,7 @@ impl<'a> Registry<'a> {
 
     async fn admit(&self, method: Method) -> Result<Admitted<'a>, String> {
         self.log_in(method).await.map_err(describe)?.map_err(|answer| match answer {
-            Answer::Refused(reason) | Answer::Unknown(reason) => reason,
+            RegistryResponse::Refused(reason) | RegistryResponse::Unknown(reason) => reason,
             _ => "the registry's token server is not available".to_owned(),
         })
     }

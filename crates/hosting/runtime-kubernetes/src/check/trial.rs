@@ -47,7 +47,7 @@ enum Card {
 }
 
 #[derive(Debug, PartialEq, Eq)]
-enum Verdict {
+enum TrialResult {
     Started,
     CannotStart(String),
     NoRoom,
@@ -80,14 +80,14 @@ impl Trials {
             let node =
                 place.node.as_ref().map_or_else(|| "the cluster".to_owned(), |name| format!("node {name}"));
             match self.try_place(&place).await? {
-                Verdict::Started => {}
-                Verdict::CannotStart(why) => {
+                TrialResult::Started => {}
+                TrialResult::CannotStart(why) => {
                     self.failed_places.lock().extend(beside.map(|lease| (lease, place)));
                     let reason = format!("on {node}: {why}");
                     return Err(RuntimeError::CannotStart { service: "trial".to_owned(), reason });
                 }
-                Verdict::NoRoom => return Err(no_trial(&format!("{node} takes no pod"))),
-                Verdict::Unknown(why) => return Err(no_trial(&why)),
+                TrialResult::NoRoom => return Err(no_trial(&format!("{node} takes no pod"))),
+                TrialResult::Unknown(why) => return Err(no_trial(&why)),
             }
         }
         Ok(())
@@ -105,17 +105,17 @@ impl Trials {
         places
     }
 
-    async fn try_place(&self, place: &Place) -> Result<Verdict, RuntimeError> {
+    async fn try_place(&self, place: &Place) -> Result<TrialResult, RuntimeError> {
         if !place.needs_card {
             return self.try_pod(place, Card::None).await;
         }
         match self.try_pod(place, Card::Requested).await? {
-            Verdict::NoRoom if place.node.is_some() => self.try_pod(place, Card::Borrowed).await,
+            TrialResult::NoRoom if place.node.is_some() => self.try_pod(place, Card::Borrowed).await,
             verdict => Ok(verdict),
         }
     }
 
-    async fn try_pod(&self, place: &Place, card: Card) -> Result<Verdict, RuntimeError> {
+    async fn try_pod(&self, place: &Place, card: Card) -> Result<TrialResult, RuntimeError> {
         let pods: Api<Pod> = Api::namespaced(self.cluster.api.client().await?, &self.config.namespace);
         remove_leftovers(&pods).await?;
         let pod =
@@ -178,7 +178,7 @@ async fn remove_leftovers(pods: &Api<Pod>) -> Result<(), RuntimeError> {
     Ok(())
 }
 
-async fn wait_for_verdict(pods: &Api<Pod>, name: &str) -> Result<Verdict, RuntimeError> {
+async fn wait_for_verdict(pods: &Api<Pod>, name: &str) -> Result<TrialResult, RuntimeError> {
     let start = Instant::now();
     let mut rounds = Periodic::starting_after_pause(POLL_INTERVAL);
     while rounds.next().await && start.elapsed() < TIMEOUT {
@@ -187,27 +187,27 @@ async fn wait_for_verdict(pods: &Api<Pod>, name: &str) -> Result<Verdict, Runtim
         }
     }
     // A node pulls one image at a time, so a tenant's slow registry can cause this.
-    Ok(Verdict::Unknown(format!("it has not started within {} s", TIMEOUT.as_secs())))
+    Ok(TrialResult::Unknown(format!("it has not started within {} s", TIMEOUT.as_secs())))
 }
 
 /// What a trial pod has shown; `None` while it is being started.
-fn verdict(pod: &Pod) -> Option<Verdict> {
+fn verdict(pod: &Pod) -> Option<TrialResult> {
     if let Some(why) = start_error(pod) {
         return Some(if why.contains(VARIABLE_IS_REFUSED) {
-            Verdict::Unknown(why)
+            TrialResult::Unknown(why)
         } else {
-            Verdict::CannotStart(why)
+            TrialResult::CannotStart(why)
         });
     }
     if let Some(why) = pull_error(pod) {
-        return Some(Verdict::Unknown(why));
+        return Some(TrialResult::Unknown(why));
     }
     if let Some(("False", ..)) = condition(pod, "PodScheduled") {
-        return Some(Verdict::NoRoom);
+        return Some(TrialResult::NoRoom);
     }
     match phase(pod) {
-        "Running" | "Succeeded" => Some(Verdict::Started),
-        "Failed" => Some(Verdict::Unknown(
+        "Running" | "Succeeded" => Some(TrialResult::Started),
+        "Failed" => Some(TrialResult::Unknown(
             "it has ended with an error; see runtime.kubernetes.probe_image".to_owned(),
         )),
         _ => None,
@@ -225,15 +225,15 @@ mod tests {
         let unschedulable = json!({"conditions": [{"type": "PodScheduled", "status": "False"}]});
         for (pod, expected) in [
             (waiting("ContainerCreating", ""), None),
-            (pod_with_status(json!({"phase": "Succeeded"})), Some(Verdict::Started)),
-            (failed_to_start(mismatch), Some(Verdict::CannotStart(mismatch.into()))),
+            (pod_with_status(json!({"phase": "Succeeded"})), Some(TrialResult::Started)),
+            (failed_to_start(mismatch), Some(TrialResult::CannotStart(mismatch.into()))),
             (
                 waiting("CreateContainerError", "no CDI device"),
-                Some(Verdict::CannotStart("no CDI device".into())),
+                Some(TrialResult::CannotStart("no CDI device".into())),
             ),
-            (failed_to_start(VARIABLE_IS_REFUSED), Some(Verdict::Unknown(VARIABLE_IS_REFUSED.into()))),
-            (waiting("ErrImagePull", "429"), Some(Verdict::Unknown("429".into()))),
-            (pod_with_status(unschedulable), Some(Verdict::NoRoom)),
+            (failed_to_start(VARIABLE_IS_REFUSED), Some(TrialResult::Unknown(VARIABLE_IS_REFUSED.into()))),
+            (waiting("ErrImagePull", "429"), Some(TrialResult::Unknown("429".into()))),
+            (pod_with_status(unschedulable), Some(TrialResult::NoRoom)),
         ] {
             assert_eq!(verdict(&pod), expected, "{:?}", pod.status);
         }

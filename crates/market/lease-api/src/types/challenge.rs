@@ -114,7 +114,7 @@ pub struct AnswerRequest {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct SignedAnswer {
-    /// An `iono_puzzle::Answer` as JSON text.
+    /// An `iono_puzzle::PuzzleResponse` as JSON text.
     pub answer: String,
     /// Receipt over the keccak256 of `answer`, 65 bytes.
     #[cfg_attr(test, schema(value_type = String))]

@@ -18,7 +18,7 @@ pub struct OpenRound {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct PartProof {
-    /// Of its short walk: an `iono_puzzle::Answer` as JSON text.
+    /// Of its short walk: an `iono_puzzle::PuzzleResponse` as JSON text.
     pub walk: String,
     /// The same of its whole work.
     pub work: String,

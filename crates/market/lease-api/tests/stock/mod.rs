@@ -21,7 +21,7 @@ pub struct Target {
 
 /// Result of a client.
 #[derive(Debug)]
-pub struct Answer {
+pub struct ClientResponse {
     /// HTTP status; 0 when there was no answer.
     pub status: u16,
     /// The body, or everything that the client printed.
@@ -45,12 +45,12 @@ pub struct Refused<'a> {
 
 impl Target {
     /// GET with curl, trusting the registry's pin.
-    pub fn curl(&self, shown: Shown<'_>, path: &str) -> Answer {
+    pub fn curl(&self, shown: Shown<'_>, path: &str) -> ClientResponse {
         self.curl_pinned(&self.pin, shown, path)
     }
 
     /// GET with curl, trusting `pin`.
-    pub fn curl_pinned(&self, pin: &str, shown: Shown<'_>, path: &str) -> Answer {
+    pub fn curl_pinned(&self, pin: &str, shown: Shown<'_>, path: &str) -> ClientResponse {
         let mut command = Command::new("curl");
         // -k disables only the check by certificate authorities; the pin is still checked.
         command.args(["-sS", "-k", "--max-time", "30", "-w", "\n%{http_code}", "--pinnedpubkey", pin]);
@@ -65,7 +65,7 @@ impl Target {
     }
 
     /// GET with openssl s_client; `more` are further flags. The body is all that it printed.
-    pub fn openssl(&self, shown: Shown<'_>, path: &str, more: &[&str]) -> Answer {
+    pub fn openssl(&self, shown: Shown<'_>, path: &str, more: &[&str]) -> ClientResponse {
         let mut child = self.s_client(shown, more);
         // An error means that a refused connection was closed before the request was written.
         let _ = child.stdin.take().unwrap().write_all(self.request(path, "close").as_bytes());
@@ -395,7 +395,7 @@ fn status_in(text: &str) -> u16 {
     after.get(..3).and_then(|digits| digits.parse().ok()).unwrap_or(0)
 }
 
-fn answer(status: u16, body: &str, output: &Output) -> Answer {
+fn answer(status: u16, body: &str, output: &Output) -> ClientResponse {
     let log = String::from_utf8_lossy(&output.stderr).into_owned();
-    Answer { status, body: body.to_owned(), log, exit: output.status.code().unwrap_or(-1) }
+    ClientResponse { status, body: body.to_owned(), log, exit: output.status.code().unwrap_or(-1) }
 }

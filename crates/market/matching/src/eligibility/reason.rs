@@ -22,7 +22,7 @@ impl From<LightNodeId> for MachineKind {
 
 /// Why a provider may not bid for any order at present.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Standing {
+pub enum BlockingStatus {
     /// Not approved, or withdrawn.
     Inactive,
     /// The stake is below the minimum of its trust tier.
@@ -43,7 +43,7 @@ pub enum Standing {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Ineligible {
     /// The provider may not bid for any order.
-    Standing(Standing),
+    Standing(BlockingStatus),
     /// The order does not accept this kind of machine.
     Mode(MachineKind),
     /// The provider does not accept this payment token.
@@ -114,7 +114,7 @@ impl Ineligible {
     }
 }
 
-impl fmt::Display for Standing {
+impl fmt::Display for BlockingStatus {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Inactive => "not approved",
@@ -131,7 +131,7 @@ impl fmt::Display for Standing {
 impl fmt::Display for Ineligible {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Standing(standing) => standing.fmt(f),
+            Self::Standing(status) => status.fmt(f),
             Self::Mode(MachineKind::Own) => f.write_str("the order is for light nodes alone"),
             Self::Mode(MachineKind::LightNode) => f.write_str("the order is not for light nodes"),
             Self::Token(token) => write!(f, "payment token {token} is not accepted"),

@@ -6,7 +6,7 @@ use std::ops::BitOr;
 use alloy::primitives::U256;
 use iono_bindings::words::{order_flags, profile_flags};
 use iono_bindings::{OrderWords, ProfileWord};
-use iono_matching::eligibility::{Ineligible, MachineKind, Standing, why_not};
+use iono_matching::eligibility::{BlockingStatus, Ineligible, MachineKind, why_not};
 use iono_primitives::LightNodeId;
 use iono_primitives::attributes::VERIFIED_SHIFT;
 use rand::RngExt as _;
@@ -18,17 +18,21 @@ use crate::{replay, skewed};
 fn contract_reason(order: &OrderWords, why: Option<&Ineligible>) -> &'static str {
     match why {
         None => "",
-        Some(Ineligible::Standing(standing)) => match standing {
-            Standing::Inactive => "not active",
-            Standing::Understaked => "stake below its tier's",
-            Standing::Barred => "barred until its stake is topped up",
-            Standing::Suspended => "suspended",
-            Standing::Draining => "draining",
+        Some(Ineligible::Standing(status)) => match status {
+            BlockingStatus::Inactive => "not active",
+            BlockingStatus::Understaked => "stake below its tier's",
+            BlockingStatus::Barred => "barred until its stake is topped up",
+            BlockingStatus::Suspended => "suspended",
+            BlockingStatus::Draining => "draining",
             // If both reasons apply, the contract reports the one about the order.
-            Standing::NoMachines if order.flags & order_flags::PROVIDER == 0 => "order is for light nodes",
-            Standing::NoMachines => "offers no machines of its own",
-            Standing::NoGateway if order.flags & order_flags::FIZZ == 0 => "order is not for light nodes",
-            Standing::NoGateway => "no gateway of light nodes",
+            BlockingStatus::NoMachines if order.flags & order_flags::PROVIDER == 0 => {
+                "order is for light nodes"
+            }
+            BlockingStatus::NoMachines => "offers no machines of its own",
+            BlockingStatus::NoGateway if order.flags & order_flags::FIZZ == 0 => {
+                "order is not for light nodes"
+            }
+            BlockingStatus::NoGateway => "no gateway of light nodes",
         },
         Some(Ineligible::Mode(MachineKind::Own)) => "order is for light nodes",
         Some(Ineligible::Mode(MachineKind::LightNode)) => "order is not for light nodes",

@@ -26,7 +26,7 @@ use super::history::in_dollars;
 use super::market::listing;
 use super::portal::{Portal, Reader};
 use super::provider_gas;
-use crate::refusal::Answered;
+use crate::handler_error::Answered;
 
 /// Earnings and gas are those of so many days in UTC, today included.
 const DAYS: u32 = 30;

@@ -12,10 +12,10 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::action::{Action, TenantAction};
-use super::job::{Answer, Job, JobView};
+use super::job::{Job, JobView, WalletResponse};
 use super::key_action::KeyAction;
 use super::portal::{LimitedKey, Portal};
-use crate::refusal::Answered;
+use crate::handler_error::Answered;
 
 /// How long a request waits for a job's next change.
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(25);
@@ -111,7 +111,7 @@ async fn take(
 #[derive(Deserialize)]
 struct PromptAnswer {
     prompt: u64,
-    answer: Answer,
+    answer: WalletResponse,
 }
 
 async fn answer(

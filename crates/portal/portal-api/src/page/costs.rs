@@ -9,7 +9,7 @@ use iono_client::costs::CostReport;
 use iono_operations::CostQuery;
 
 use super::portal::{Portal, Reader};
-use crate::refusal::{Answered, Refusal};
+use crate::handler_error::{Answered, HandlerError};
 
 pub(super) fn routes() -> Router<Arc<Portal>> {
     Router::new().route("/api/costs", get(report)).route("/api/costs.csv", get(csv))
@@ -32,7 +32,11 @@ async fn report(
     Ok(Json(costs.report(grouping)?))
 }
 
-async fn csv(portal: State<Arc<Portal>>, client: Reader, query: Query<CostQuery>) -> Result<String, Refusal> {
+async fn csv(
+    portal: State<Arc<Portal>>,
+    client: Reader,
+    query: Query<CostQuery>,
+) -> Result<String, HandlerError> {
     let Json(report) = report(portal, client, query).await?;
     Ok(report.to_csv())
 }

@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::portal::{Portal, Reader, document};
-use crate::refusal::Answered;
+use crate::handler_error::Answered;
 
 /// An action with its choices. Amounts are whole tokens.
 #[derive(Debug, Deserialize)]

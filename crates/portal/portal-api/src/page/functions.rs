@@ -18,7 +18,7 @@ use serde_json::{Value, json};
 
 use super::job::Job;
 use super::portal::{Portal, Reader, document};
-use crate::refusal::Answered;
+use crate::handler_error::Answered;
 
 pub(super) fn routes() -> Router<Arc<Portal>> {
     Router::new().route("/api/functions", get(list)).route("/api/function", get(show))

@@ -16,7 +16,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::portal::{Portal, Reader};
-use crate::refusal::Answered;
+use crate::handler_error::Answered;
 
 /// The number of equal periods into which a chart divides its time.
 const PERIODS: u64 = 24;

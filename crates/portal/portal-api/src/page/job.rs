@@ -40,7 +40,7 @@ pub(crate) struct Prompt {
 /// The wallet's answer.
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Answer {
+pub(crate) enum WalletResponse {
     Result(String),
     /// With the code of EIP-1193.
     Error {
@@ -77,7 +77,7 @@ pub(crate) struct JobView {
 /// One job.
 pub(crate) struct Job {
     view: watch::Sender<JobView>,
-    answer: Mutex<Option<oneshot::Sender<Answer>>>,
+    answer: Mutex<Option<oneshot::Sender<WalletResponse>>>,
 }
 
 impl Job {
@@ -169,12 +169,12 @@ impl Job {
         let answer = tokio::time::timeout(SIGN_TIMEOUT, receiver).await;
         self.change(|view| view.prompt = None);
         match answer {
-            Ok(Ok(Answer::Result(text))) => Ok(text),
-            Ok(Ok(Answer::Error { code: USER_REJECTED, .. })) => {
+            Ok(Ok(WalletResponse::Result(text))) => Ok(text),
+            Ok(Ok(WalletResponse::Error { code: USER_REJECTED, .. })) => {
                 Err(Error::new(ErrorKind::Declined, format!("you did not sign to {purpose}"))
                     .hint("nothing was sent by this step"))
             }
-            Ok(Ok(Answer::Error { message, .. })) => Err(Error::new(
+            Ok(Ok(WalletResponse::Error { message, .. })) => Err(Error::new(
                 ErrorKind::Declined,
                 format!("your browser wallet cannot sign to {purpose}: {message}"),
             )),
@@ -206,7 +206,7 @@ impl Job {
     }
 
     /// Passes on the wallet's answer to a request. An answer to an earlier one has no effect.
-    pub(crate) fn answer(&self, id: u64, answer: Answer) {
+    pub(crate) fn answer(&self, id: u64, answer: WalletResponse) {
         if self.view.borrow().prompt.as_ref().is_some_and(|prompt| prompt.id == id)
             && let Some(sender) = self.answer.lock().take()
         {
@@ -265,9 +265,9 @@ mod tests {
         assert!(job.take_prompt(prompt.id, false));
         assert!(!job.take_prompt(prompt.id, false), "another page has passed it on");
         assert!(job.take_prompt(prompt.id, true));
-        job.answer(prompt.id + 1, Answer::Result("wrong".into()));
-        job.answer(prompt.id, Answer::Result("0x12".into()));
-        job.answer(prompt.id, Answer::Result("late".into()));
+        job.answer(prompt.id + 1, WalletResponse::Result("wrong".into()));
+        job.answer(prompt.id, WalletResponse::Result("0x12".into()));
+        job.answer(prompt.id, WalletResponse::Result("late".into()));
         assert_eq!(asked.await.unwrap().unwrap(), "0x12");
         assert!(job.view().prompt.is_none());
     }
@@ -278,7 +278,10 @@ mod tests {
         let asked = job.ask("deposit 5 DUSD", json!({}));
         let refuse = async {
             let prompt = job.newer_than(1, SIGN_TIMEOUT).await.prompt.unwrap();
-            job.answer(prompt.id, Answer::Error { code: USER_REJECTED, message: "User rejected".into() });
+            job.answer(
+                prompt.id,
+                WalletResponse::Error { code: USER_REJECTED, message: "User rejected".into() },
+            );
         };
         let (asked, ()) = tokio::join!(asked, refuse);
         let failure = asked.unwrap_err();

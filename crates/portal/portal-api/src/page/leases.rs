@@ -18,7 +18,7 @@ use serde::Serialize;
 
 use super::portal::{Portal, Tenant};
 use super::{logs, shell};
-use crate::refusal::Answered;
+use crate::handler_error::Answered;
 
 pub(super) fn routes() -> Router<Arc<Portal>> {
     Router::new()

@@ -11,7 +11,7 @@ use iono_lease_api::{LeaseEvent, LogLine, LogQuery};
 use serde::Deserialize;
 
 use super::portal::Tenant;
-use crate::refusal::{Answered, Refusal};
+use crate::handler_error::{Answered, HandlerError};
 
 #[derive(Deserialize)]
 pub(super) struct Wanted {
@@ -26,7 +26,7 @@ pub(super) async fn read(
     Tenant(client): Tenant,
     Path(lease): Path<u64>,
     Query(wanted): Query<Wanted>,
-) -> Result<Response, Refusal> {
+) -> Result<Response, HandlerError> {
     let query = LogQuery { service: None, follow: wanted.follow, tail: wanted.tail, since: wanted.since };
     let lines = client.lease(lease).logs(&query).await?;
     let body = Body::from_stream(lines.map(|line| line.map(|line| document(&line))));

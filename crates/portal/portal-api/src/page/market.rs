@@ -24,7 +24,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::portal::{Portal, Reader};
-use crate::refusal::Answered;
+use crate::handler_error::Answered;
 
 /// The page shows so many providers while the others are still being asked.
 const FIRST_PROVIDERS: u32 = 10;

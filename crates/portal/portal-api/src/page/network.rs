@@ -18,7 +18,7 @@ use serde::{Deserialize, Deserializer, de};
 use serde_json::Value;
 
 use super::portal::{Portal, Reader, document};
-use crate::refusal::Answered;
+use crate::handler_error::Answered;
 
 /// Number of eras that the page lists in an account's statement.
 const SHOWN_ERAS: u32 = 7;

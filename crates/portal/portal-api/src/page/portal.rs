@@ -14,7 +14,7 @@ use serde_json::Value;
 use super::browser_account::BrowserAccount;
 use super::job::{Job, Jobs};
 use super::machine::Machine;
-use crate::refusal::Refusal;
+use crate::handler_error::HandlerError;
 
 /// The header with the account that is connected in the browser.
 const ACCOUNT_HEADER: &str = "x-account";
@@ -92,25 +92,25 @@ pub(super) struct Tenant(pub(super) Client);
 pub(super) struct WithKey(pub(super) Arc<Operations>);
 
 impl FromRequestParts<Arc<Portal>> for Reader {
-    type Rejection = Refusal;
+    type Rejection = HandlerError;
 
-    async fn from_request_parts(parts: &mut Parts, portal: &Arc<Portal>) -> Result<Self, Refusal> {
+    async fn from_request_parts(parts: &mut Parts, portal: &Arc<Portal>) -> Result<Self, HandlerError> {
         Ok(Self(portal.reader(portal.account(&parts.headers).unwrap_or_default()).await?))
     }
 }
 
 impl FromRequestParts<Arc<Portal>> for Tenant {
-    type Rejection = Refusal;
+    type Rejection = HandlerError;
 
-    async fn from_request_parts(parts: &mut Parts, portal: &Arc<Portal>) -> Result<Self, Refusal> {
+    async fn from_request_parts(parts: &mut Parts, portal: &Arc<Portal>) -> Result<Self, HandlerError> {
         Ok(Self(portal.tenant(portal.account(&parts.headers).unwrap_or_default()).await?))
     }
 }
 
 impl FromRequestParts<Arc<Portal>> for WithKey {
-    type Rejection = Refusal;
+    type Rejection = HandlerError;
 
-    async fn from_request_parts(_: &mut Parts, portal: &Arc<Portal>) -> Result<Self, Refusal> {
+    async fn from_request_parts(_: &mut Parts, portal: &Arc<Portal>) -> Result<Self, HandlerError> {
         let key = portal.key.as_ref().ok_or_else(|| {
             Error::new(ErrorKind::Setup, "this needs the key of `iono`")
                 .hint("start the portal with `iono portal --limit 20`")

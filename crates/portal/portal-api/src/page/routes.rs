@@ -23,7 +23,7 @@ use super::{
     business, commands, costs, economy, history, leases, market, network, overview, runs, services,
     spending_keys, templates,
 };
-use crate::refusal::Answered;
+use crate::handler_error::Answered;
 
 /// The header with the seconds in which a free RPC plan earns what a response has cost.
 const PAUSE_HEADER: &str = "x-affordable-pause";

@@ -17,8 +17,8 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::portal::{Portal, WithKey};
+use crate::handler_error::{Answered, HandlerError};
 use crate::job_files;
-use crate::refusal::{Answered, Refusal};
 
 /// Most results and most files of an answer.
 const MAX_SHOWN: usize = 1_000;
@@ -108,7 +108,7 @@ async fn news(State(portal): State<Arc<Portal>>, Path(id): Path<String>) -> Answ
 async fn log(
     State(portal): State<Arc<Portal>>,
     Path((id, task)): Path<(String, u32)>,
-) -> Result<Response, Refusal> {
+) -> Result<Response, HandlerError> {
     let store = portal.machine.job_store()?;
     Ok(job_files::log(&store, &id, task).await?)
 }
@@ -116,7 +116,7 @@ async fn log(
 async fn output(
     State(portal): State<Arc<Portal>>,
     Path((id, name)): Path<(String, PathBuf)>,
-) -> Result<Response, Refusal> {
+) -> Result<Response, HandlerError> {
     let folder = portal.machine.job_store()?.summary(&id)?.output;
     Ok(job_files::output(&id, folder.as_deref(), &name).await?)
 }

@@ -9,7 +9,7 @@ use axum::{Json, Router};
 use iono_operations::{LogOptions, SnapshotView, VaultChoice};
 
 use super::portal::{Portal, WithKey};
-use crate::refusal::{Answered, Refusal};
+use crate::handler_error::{Answered, HandlerError};
 
 pub(super) fn routes() -> Router<Arc<Portal>> {
     Router::new()
@@ -20,11 +20,11 @@ pub(super) fn routes() -> Router<Arc<Portal>> {
         .route("/api/snapshots", get(snapshots))
 }
 
-async fn list(WithKey(operations): WithKey) -> Result<Response, Refusal> {
+async fn list(WithKey(operations): WithKey) -> Result<Response, HandlerError> {
     Ok(Json(operations.services(false).await?).into_response())
 }
 
-async fn status(WithKey(operations): WithKey, Path(name): Path<String>) -> Result<Response, Refusal> {
+async fn status(WithKey(operations): WithKey, Path(name): Path<String>) -> Result<Response, HandlerError> {
     Ok(Json(operations.service(&name).await?).into_response())
 }
 
@@ -32,7 +32,7 @@ async fn log(
     WithKey(operations): WithKey,
     Path(name): Path<String>,
     Query(options): Query<LogOptions>,
-) -> Result<Response, Refusal> {
+) -> Result<Response, HandlerError> {
     Ok(Json(operations.service_log(&name, options).await?).into_response())
 }
 

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::portal::{Portal, Reader, document};
-use crate::refusal::Answered;
+use crate::handler_error::Answered;
 
 pub(super) fn routes() -> Router<Arc<Portal>> {
     Router::new().route("/api/spending-keys", get(list))

@@ -23,7 +23,7 @@ use tokio::sync::Mutex;
 use tokio_util::io::StreamReader;
 
 use super::portal::Portal;
-use crate::refusal::{Answered, Refusal};
+use crate::handler_error::{Answered, HandlerError};
 
 /// Largest number of names in one page of a folder.
 const PAGE: usize = 200;
@@ -47,9 +47,9 @@ pub(super) fn routes(others: Router<Arc<Portal>>) -> Router<Arc<Portal>> {
 pub(super) struct Open(pub(super) Arc<Vault>);
 
 impl FromRequestParts<Arc<Portal>> for Open {
-    type Rejection = Refusal;
+    type Rejection = HandlerError;
 
-    async fn from_request_parts(parts: &mut Parts, portal: &Arc<Portal>) -> Result<Self, Refusal> {
+    async fn from_request_parts(parts: &mut Parts, portal: &Arc<Portal>) -> Result<Self, HandlerError> {
         let Path(name) = Path::<String>::from_request_parts(parts, portal).await.map_err(usage)?;
         let vaults = parts.extensions.get::<Vaults>().cloned().unwrap_or_default();
         let mut vaults = vaults.lock().await;
@@ -130,7 +130,7 @@ async fn list(Open(vault): Open, Query(Place { prefix, after }): Query<Place>) -
 }
 
 /// Sends a file as plain bytes, so that no browser runs it with the rights of the page.
-async fn download(Open(vault): Open, Query(Named { name }): Query<Named>) -> Result<Response, Refusal> {
+async fn download(Open(vault): Open, Query(Named { name }): Query<Named>) -> Result<Response, HandlerError> {
     let missing = || Error::new(ErrorKind::NotFound, format!("there is no object {name}"));
     let object = vault.object(&object_name(&name)?).await?.ok_or_else(missing)?;
     let size = object.size();

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::portal::Portal;
 use super::storage::{Named, Open, object_name};
-use crate::refusal::Answered;
+use crate::handler_error::Answered;
 
 pub(super) fn routes() -> Router<Arc<Portal>> {
     Router::new()

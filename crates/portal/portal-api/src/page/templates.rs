@@ -15,7 +15,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::portal::{Portal, Reader};
-use crate::refusal::Answered;
+use crate::handler_error::Answered;
 
 /// The template that keeps any image running. It stands in for a job where only a size matters.
 const MACHINE_TEMPLATE: &str = "web";

@@ -15,7 +15,7 @@ use serde_json::Value;
 
 use super::job::Job;
 use super::portal::{Portal, Reader, document};
-use crate::refusal::Answered;
+use crate::handler_error::Answered;
 
 pub(super) fn routes() -> Router<Arc<Portal>> {
     Router::new()

@@ -13,7 +13,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::description::Description;
-use crate::refusal::ErrorDocument;
+use crate::handler_error::ErrorDocument;
 
 const LINES_TYPE: &str = "application/x-ndjson";
 

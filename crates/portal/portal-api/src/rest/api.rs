@@ -17,7 +17,7 @@ use super::answer::Answer;
 use super::description::Description;
 use super::input::{Incoming, Input};
 use super::repeats::{Repeatable, Repeats};
-use crate::refusal::Refusal;
+use crate::handler_error::HandlerError;
 
 const MAX_BODY_BYTES: usize = 32 << 20;
 
@@ -93,10 +93,10 @@ struct Served {
 }
 
 impl Served {
-    async fn answer(self: Arc<Self>, request: Request) -> Result<Response, Refusal> {
+    async fn answer(self: Arc<Self>, request: Request) -> Result<Response, HandlerError> {
         let (mut head, body) = request.into_parts();
         let parameters = RawPathParams::from_request_parts(&mut head, &()).await;
-        let parameters = parameters.map_err(|refusal| Error::new(ErrorKind::Usage, refusal.body_text()))?;
+        let parameters = parameters.map_err(|error| Error::new(ErrorKind::Usage, error.body_text()))?;
         let incoming = Incoming {
             uri: head.uri.clone(),
             path_parameters: parameters
@@ -112,8 +112,9 @@ impl Served {
 
         let repeatable = Repeatable::of(&head, &incoming.body)?;
         let repeats = Arc::clone(&self.repeats);
-        let work = work
-            .map(|response| response.map_err(error_with_field_names).map_err(Refusal::from).into_response());
+        let work = work.map(|response| {
+            response.map_err(error_with_field_names).map_err(HandlerError::from).into_response()
+        });
         // A payment that stopped with its caller's connection would leave the limit wrong.
         let carried_out = self.operations.run_to_end(async move {
             match repeatable {
@@ -125,8 +126,8 @@ impl Served {
     }
 }
 
-fn too_large() -> Refusal {
+fn too_large() -> HandlerError {
     let error = Error::new(ErrorKind::Usage, "the request is larger than 32 MiB, or has broken off")
         .hint("a server with --folder takes larger files by their paths");
-    Refusal::new(StatusCode::PAYLOAD_TOO_LARGE, error)
+    HandlerError::new(StatusCode::PAYLOAD_TOO_LARGE, error)
 }

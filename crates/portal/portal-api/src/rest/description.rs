@@ -5,7 +5,7 @@ use schemars::generate::SchemaSettings;
 use schemars::{JsonSchema, SchemaGenerator};
 use serde_json::{Map, Value, json};
 
-use crate::refusal::ErrorDocument;
+use crate::handler_error::ErrorDocument;
 use crate::schemas::{definitions, generator_of_answers};
 
 /// The header that makes a repeated request harmless.

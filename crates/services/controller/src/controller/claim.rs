@@ -6,7 +6,7 @@ use crate::groups;
 
 /// What the chain's latest claim means for this run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Standing {
+pub(super) enum ClaimStatus {
     /// It has to send its claim.
     Unclaimed,
     Ours,
@@ -43,13 +43,13 @@ impl Claim {
         self.id
     }
 
-    pub(super) fn standing(&self) -> Standing {
+    pub(super) fn standing(&self) -> ClaimStatus {
         match self.may_replace {
-            _ if self.on_chain == groups::ENDED => Standing::Ended,
-            _ if self.on_chain == self.id => Standing::Ours,
-            MayReplace::Any => Standing::Unclaimed,
-            MayReplace::Own(earlier) if earlier == self.on_chain => Standing::Unclaimed,
-            MayReplace::Own(_) | MayReplace::None => Standing::Other,
+            _ if self.on_chain == groups::ENDED => ClaimStatus::Ended,
+            _ if self.on_chain == self.id => ClaimStatus::Ours,
+            MayReplace::Any => ClaimStatus::Unclaimed,
+            MayReplace::Own(earlier) if earlier == self.on_chain => ClaimStatus::Unclaimed,
+            MayReplace::Own(_) | MayReplace::None => ClaimStatus::Other,
         }
     }
 
@@ -78,7 +78,7 @@ mod tests {
 
     const OTHER: B256 = B256::repeat_byte(7);
 
-    fn standing_at(claim: &mut Claim, on_chain: B256) -> Standing {
+    fn standing_at(claim: &mut Claim, on_chain: B256) -> ClaimStatus {
         claim.note_on_chain(on_chain);
         claim.standing()
     }
@@ -87,11 +87,11 @@ mod tests {
     fn a_run_claims_once_and_never_an_ended_service() {
         let mut claim = Claim::new(false);
         let own = claim.id();
-        assert_eq!(standing_at(&mut claim, groups::ENDED), Standing::Ended);
-        assert_eq!(standing_at(&mut claim, OTHER), Standing::Unclaimed);
-        assert_eq!(standing_at(&mut claim, own), Standing::Ours);
-        assert_eq!(standing_at(&mut claim, OTHER), Standing::Other);
-        assert_eq!(standing_at(&mut Claim::new(true), groups::FUNDED), Standing::Other);
+        assert_eq!(standing_at(&mut claim, groups::ENDED), ClaimStatus::Ended);
+        assert_eq!(standing_at(&mut claim, OTHER), ClaimStatus::Unclaimed);
+        assert_eq!(standing_at(&mut claim, own), ClaimStatus::Ours);
+        assert_eq!(standing_at(&mut claim, OTHER), ClaimStatus::Other);
+        assert_eq!(standing_at(&mut Claim::new(true), groups::FUNDED), ClaimStatus::Other);
     }
 
     #[test]
@@ -99,7 +99,7 @@ mod tests {
         let mut claim = Claim::new(false);
         claim.note_on_chain(groups::FUNDED);
         claim.note_mined();
-        assert_eq!(standing_at(&mut claim, OTHER), Standing::Other);
+        assert_eq!(standing_at(&mut claim, OTHER), ClaimStatus::Other);
     }
 
     #[test]
@@ -108,7 +108,7 @@ mod tests {
         let first = claim.id();
         claim.note_on_chain(first);
         claim.renew();
-        assert_eq!(claim.standing(), Standing::Unclaimed);
-        assert_eq!(standing_at(&mut claim, OTHER), Standing::Other);
+        assert_eq!(claim.standing(), ClaimStatus::Unclaimed);
+        assert_eq!(standing_at(&mut claim, OTHER), ClaimStatus::Other);
     }
 }

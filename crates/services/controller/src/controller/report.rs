@@ -6,7 +6,7 @@ use iono_telemetry::{Check, Health};
 use iono_time::unix_now;
 
 use super::Controller;
-use super::claim::Standing;
+use super::claim::ClaimStatus;
 use super::findings::cause;
 use super::last_lines::with_last_lines;
 use super::replicas::Replica;
@@ -39,7 +39,7 @@ pub(super) fn status(controller: &Controller, is_hosted: bool) -> Status {
     status.max = Some(description.replicas.max);
     status.in_flight = Some(load.in_flight);
     status.waiting = Some(load.waiting);
-    let ordering = controller.claim.standing() == Standing::Ours;
+    let ordering = controller.claim.standing() == ClaimStatus::Ours;
     status.controller = Some(ControllerStatus { pid: std::process::id(), hosted: is_hosted, ordering });
     let draining = controller.draining();
     for (id, replica) in controller.replicas.iter() {

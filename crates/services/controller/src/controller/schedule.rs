@@ -7,7 +7,7 @@ use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_service_rules::{Action, LastOrder, Rollout};
 use iono_time::{DAY, HOUR, MINUTE};
 
-use super::claim::Standing;
+use super::claim::ClaimStatus;
 use super::connection::Connection;
 use super::data_steps::{DataJob, DataOutcome};
 use super::link::Route;
@@ -153,7 +153,7 @@ impl Controller {
 
     /// Starts what no decision has to ask for, and ends the jobs of replicas that have ended.
     pub(super) fn schedule(&mut self) {
-        let is_ours = self.claim.standing() == Standing::Ours;
+        let is_ours = self.claim.standing() == ClaimStatus::Ours;
         let live: Vec<u64> = self.replicas.iter().map(|(id, _)| id).collect();
         let watched = self.replicas.watched();
         self.jobs.retain(|job| job.is_wanted(is_ours, &live, &watched));
@@ -170,7 +170,9 @@ impl Controller {
 
     fn schedule_for_data(&mut self) {
         let Some(settings) = &self.description.snapshots else { return };
-        if self.data.is_task_in_vain() || matches!(self.claim.standing(), Standing::Other | Standing::Ended) {
+        if self.data.is_task_in_vain()
+            || matches!(self.claim.standing(), ClaimStatus::Other | ClaimStatus::Ended)
+        {
             self.jobs.retain(|job| job != Job::Data);
             let failure = Error::new(ErrorKind::Failed, "the controller has lost that replica");
             self.data.end_task(DataOutcome { failure: Some(failure), ..DataOutcome::default() });
@@ -220,7 +222,7 @@ impl Controller {
         let is_any_ordered = self.replicas.iter().any(|(_, replica)| !replica.is_running());
         let is_any_silent = self.replicas.iter().any(|(_, replica)| !replica.is_serving());
         // A further gateway has to learn of a new replica before the controller that orders closes the old one.
-        let is_ours = self.claim.standing() == Standing::Ours;
+        let is_ours = self.claim.standing() == ClaimStatus::Ours;
         if !self.is_view_current() {
             Duration::ZERO
         } else if is_any_ordered && self.view.is_some() {
@@ -237,7 +239,7 @@ impl Controller {
         let Some(view) = &self.view else { return };
 
         let is_to_claim =
-            self.claim.standing() == Standing::Unclaimed && view.can_send(self.secret.address());
+            self.claim.standing() == ClaimStatus::Unclaimed && view.can_send(self.secret.address());
         if is_to_claim && self.is_view_current() && self.jobs.is_due(Job::Claim, RETRY_PAUSE) {
             let connection = Arc::clone(connection);
             let id = self.claim.id();
@@ -270,7 +272,7 @@ impl Controller {
         // Only a hosted controller leaves a reserve.
         let is_hosted = !self.description.terms.reserve.is_zero();
         if is_hosted
-            && self.claim.standing() == Standing::Ours
+            && self.claim.standing() == ClaimStatus::Ours
             && self.jobs.is_due(Job::ProlongHost, PROLONG_PAUSE)
         {
             let connection = Arc::clone(connection);
@@ -292,7 +294,7 @@ impl Controller {
     }
 
     fn schedule_for_replicas(&mut self, connection: &Arc<Connection>) {
-        let is_ours = self.claim.standing() == Standing::Ours;
+        let is_ours = self.claim.standing() == ClaimStatus::Ours;
         let start_timeout = Duration::from_secs(self.description.replicas.times.start_secs);
         let has_volumes = self.description.snapshots.is_some();
         for (id, replica) in self.replicas.iter() {

@@ -47,7 +47,7 @@ pub struct Webhook {
 }
 
 /// Why a request has failed.
-struct Refusal {
+struct WebhookError {
     failure: Error,
     /// The least time until another attempt; `None` if it would fail alike.
     retry_after: Option<Duration>,
@@ -81,15 +81,15 @@ impl Webhook {
         let body = body(self.format, message);
         let mut retries = RETRIES.start();
         loop {
-            let Err(refusal) = self.post_once(&body).await else { return Ok(()) };
-            let Some((asked, own)) = refusal.retry_after.zip(retries.next_delay()) else {
-                return Err(refusal.failure);
+            let Err(error) = self.post_once(&body).await else { return Ok(()) };
+            let Some((asked, own)) = error.retry_after.zip(retries.next_delay()) else {
+                return Err(error.failure);
             };
             tokio::time::sleep(asked.max(own)).await;
         }
     }
 
-    async fn post_once(&self, body: &Value) -> Result<(), Refusal> {
+    async fn post_once(&self, body: &Value) -> Result<(), WebhookError> {
         let sent = self.client.post(self.url.clone()).json(body).send().await;
         let sent = sent.map_err(reqwest::Error::without_url);
         let response = sent
@@ -98,7 +98,7 @@ impl Webhook {
                 "the webhook does not answer",
                 "check its URL and this computer's connection",
             )
-            .map_err(|failure| Refusal { failure, retry_after: Some(Duration::ZERO) })?;
+            .map_err(|failure| WebhookError { failure, retry_after: Some(Duration::ZERO) })?;
         let status = response.status();
         if status.is_success() {
             return Ok(());
@@ -107,7 +107,7 @@ impl Webhook {
         let failure = Error::new(ErrorKind::Failed, format!("the webhook answers with {status}"))
             .hint("check its URL, and whether --webhook-format fits it");
         let header = response.headers().get(RETRY_AFTER).and_then(|value| value.to_str().ok());
-        Err(Refusal { failure, retry_after: retry_after(status, header) })
+        Err(WebhookError { failure, retry_after: retry_after(status, header) })
     }
 }
 

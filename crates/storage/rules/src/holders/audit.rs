@@ -3,12 +3,12 @@
 //! Each audit round makes every holder owe an audit. One that gets no answer stays open, and the following rounds repeat
 //! it with the same questions. A late answer can pass, so it saves the holder's health. Its rent waits for fresh questions.
 
-use iono_storage_api::{Code, Refusal};
+use iono_storage_api::{Code, ServiceError};
 use iono_vault::Head;
 
+use super::audit_result::AuditResult;
 use super::member::Member;
 use super::questions::OpenAudit;
-use super::verdict::Verdict;
 
 /// In one audit a holder may admit the loss of one in so many copies. Large disks do lose sectors, and a holder that was
 /// penalised for finding them would stop looking.
@@ -22,8 +22,12 @@ pub fn is_audit_due(member: &Member, is_audit_round: bool, unix_now: u64) -> boo
 
 /// Judges copies that are missing from the holder's own list. More than a few fail the audit, or the holder could earn
 /// by the traffic of repairs.
-pub fn judge_admitted_loss(lost_copies: u64, all_copies: u64) -> Verdict {
-    if lost_copies > all_copies / COPIES_PER_TOLERATED_LOSS { Verdict::Failed } else { Verdict::Passed }
+pub fn judge_admitted_loss(lost_copies: u64, all_copies: u64) -> AuditResult {
+    if lost_copies > all_copies / COPIES_PER_TOLERATED_LOSS {
+        AuditResult::Failed
+    } else {
+        AuditResult::Passed
+    }
 }
 
 /// The commit that a holder has to show: the `chosen` one, moved into the part of the journal that it has to have. That
@@ -50,13 +54,13 @@ pub enum Push {
 
 impl Push {
     /// Judges the answer to the commits, in which a conflict has to be proven. See [`Member::has_excuse`].
-    pub fn of_answer<T>(answer: &Result<T, Refusal>, has_excuse: bool) -> Self {
-        match Verdict::of_answer(answer) {
-            Verdict::Passed => Self::Taken,
-            _ if answer.as_ref().is_err_and(|refusal| refusal.code == Code::Conflict) => Self::Forked,
+    pub fn of_answer<T>(answer: &Result<T, ServiceError>, has_excuse: bool) -> Self {
+        match AuditResult::of_answer(answer) {
+            AuditResult::Passed => Self::Taken,
+            _ if answer.as_ref().is_err_and(|error| error.code == Code::Conflict) => Self::Forked,
             _ if has_excuse => Self::Excused,
-            Verdict::Unanswered => Self::Unanswered,
-            Verdict::Failed => Self::Refused,
+            AuditResult::Unanswered => Self::Unanswered,
+            AuditResult::Failed => Self::Refused,
         }
     }
 
@@ -70,11 +74,11 @@ impl Push {
         if has_refused && holders_head.number <= indexers_head.number { holders_head } else { indexers_head }
     }
 
-    fn verdict(self) -> Verdict {
+    fn verdict(self) -> AuditResult {
         match self {
-            Self::Taken | Self::Excused | Self::Forked => Verdict::Passed,
-            Self::Unanswered => Verdict::Unanswered,
-            Self::Refused => Verdict::Failed,
+            Self::Taken | Self::Excused | Self::Forked => AuditResult::Passed,
+            Self::Unanswered => AuditResult::Unanswered,
+            Self::Refused => AuditResult::Failed,
         }
     }
 }
@@ -85,7 +89,7 @@ pub struct Visit {
     /// The holder's provider.
     pub provider: u32,
     /// The result of its audit, or `None` if none was due.
-    pub verdict: Option<Verdict>,
+    pub verdict: Option<AuditResult>,
     /// It has proven its data on questions that it did not know before. Rent is counted only in audit rounds, so in
     /// other rounds this has no effect.
     pub earns_rent: bool,
@@ -100,20 +104,20 @@ impl Visit {
     }
 
     /// `repeated` is the open audit whose questions were asked again, if there was one.
-    pub fn after_audit(provider: u32, push: Push, proofs: Verdict, repeated: Option<&OpenAudit>) -> Self {
+    pub fn after_audit(provider: u32, push: Push, proofs: AuditResult, repeated: Option<&OpenAudit>) -> Self {
         let worse_verdict = proofs.max(push.verdict());
         Self {
             provider,
             verdict: Some(worse_verdict),
             // A holder has had time to fetch the answers to repeated questions from elsewhere.
-            earns_rent: worse_verdict == Verdict::Passed && repeated.is_none(),
+            earns_rent: worse_verdict == AuditResult::Passed && repeated.is_none(),
             has_journal: push == Push::Taken,
         }
     }
 
     /// Whether the holder was audited and has answered, rightly or wrongly.
     pub fn has_answered_audit(&self) -> bool {
-        matches!(self.verdict, Some(Verdict::Passed | Verdict::Failed))
+        matches!(self.verdict, Some(AuditResult::Passed | AuditResult::Failed))
     }
 }
 

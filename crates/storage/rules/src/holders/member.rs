@@ -8,8 +8,8 @@ use iono_time::{DAY, WEEK};
 use iono_vault::{Endpoint, FormatError, Prices, decode, encode};
 use serde::{Deserialize, Serialize};
 
+use super::audit_result::AuditResult;
 use super::questions::OpenAudit;
-use super::verdict::Verdict;
 use crate::money::earnings::Account;
 
 /// A holder keeps its place through any absence that is shorter.
@@ -255,15 +255,15 @@ impl Member {
     }
 
     /// Notes the result of an audit. An unanswered one costs no points: it stays due, and `attempt` is repeated.
-    pub fn note_verdict(&mut self, verdict: Verdict, attempt: OpenAudit) {
+    pub fn note_audit_result(&mut self, result: AuditResult, attempt: OpenAudit) {
         let is_overtaken = self.notes.open_audit.take().is_some_and(|audit| audit.is_overtaken);
-        match verdict {
-            Verdict::Unanswered => {
+        match result {
+            AuditResult::Unanswered => {
                 self.notes.open_audit = Some(OpenAudit { is_overtaken, ..attempt });
                 return;
             }
-            Verdict::Passed => self.penalty = self.penalty.saturating_sub(1),
-            Verdict::Failed => self.penalise(),
+            AuditResult::Passed => self.penalty = self.penalty.saturating_sub(1),
+            AuditResult::Failed => self.penalise(),
         }
         let is_list_read = self.notes.listed_until.is_zero();
         let audits_left = self.notes.stocktaking_audits_left.saturating_sub(1);

@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 
 use iono_vault::Piece;
 
+use super::audit_result::AuditResult;
 use super::questions::Questions;
-use super::verdict::Verdict;
 
 /// Copies that a holder has to show. The same page always gives the same sample.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -37,8 +37,8 @@ impl OpenPages {
     }
 
     /// Any answer closes the holder's page, whether it is right or wrong.
-    pub fn note_verdict(&mut self, provider: u32, verdict: Verdict) {
-        if verdict != Verdict::Unanswered {
+    pub fn note_audit_result(&mut self, provider: u32, result: AuditResult) {
+        if result != AuditResult::Unanswered {
             self.by_provider.remove(&provider);
         }
     }

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use super::audit::Visit;
-use super::verdict::Verdict;
+use super::audit_result::AuditResult;
 
 /// When the steps of a vault's round were last done.
 pub struct Schedule {
@@ -55,7 +55,7 @@ impl Schedule {
 
     /// Whether a paused repair has to begin anew, since pieces may now have fewer copies than those that it is at.
     pub fn has_new_losses(&self, counted_holders: &[u32], visits: &[Visit]) -> bool {
-        let has_failed = |visit: &Visit| visit.verdict == Some(Verdict::Failed);
+        let has_failed = |visit: &Visit| visit.verdict == Some(AuditResult::Failed);
         self.repaired_with.as_deref() != Some(counted_holders) || visits.iter().any(has_failed)
     }
 
@@ -68,7 +68,9 @@ impl Schedule {
 /// Whether a silent holder is back. It may refuse reads until it has the rent for its absence, which only an audit
 /// round pays.
 pub fn has_any_returned(were_silent: &[u32], visits: &[Visit]) -> bool {
-    visits.iter().any(|visit| were_silent.contains(&visit.provider) && visit.verdict == Some(Verdict::Passed))
+    visits
+        .iter()
+        .any(|visit| were_silent.contains(&visit.provider) && visit.verdict == Some(AuditResult::Passed))
 }
 
 /// Whether holders and copies that are not needed are released in this round.

@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 use iono_time::HOUR;
 
 use super::audit::Visit;
+use super::audit_result::AuditResult;
 use super::member::{Member, MemberMap};
-use super::verdict::Verdict;
 
 /// If more time lies between two missed answers, the indexer was stopped or cut off, and knows nothing about it.
 const MAX_WATCHED_GAP_SECONDS: u64 = 2 * HOUR;
@@ -43,13 +43,13 @@ pub fn note_heartbeats(
     }
 }
 
-/// Counts a round's unanswered audits like missed heartbeats. It follows [`Member::note_verdict`] of all `visits`.
+/// Counts a round's unanswered audits like missed heartbeats. It follows [`Member::note_audit_result`] of all `visits`.
 pub fn note_unanswered_audits(members: &mut MemberMap, visits: &[Visit], clock: Clock) {
     // A bad link can carry heartbeats and lose the larger answers to audits.
     let mut visited = visits.iter().filter_map(|visit| members.get(&visit.provider));
     let does_link_work = visited.any(|member| member.notes.open_audit.is_none());
     for visit in visits {
-        if visit.verdict == Some(Verdict::Unanswered)
+        if visit.verdict == Some(AuditResult::Unanswered)
             && let Some(member) = members.get_mut(&visit.provider)
         {
             note_no_answer(member, does_link_work, clock);

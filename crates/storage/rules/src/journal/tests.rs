@@ -16,16 +16,16 @@ fn comparison(agreeing_lengths: &[u64], conflicting: usize) -> Comparison {
 #[test]
 fn forks_and_rollbacks_are_told_from_holders_that_lag() {
     for (comparison, verdict) in [
-        (comparison(&[7, 7, 7], 0), Verdict::Accepted),
-        (comparison(&[3, 9], 0), Verdict::Accepted),
-        (comparison(&[], 0), Verdict::Accepted),
-        (comparison(&[7, 7], 2), Verdict::Accepted),
-        (comparison(&[7], 2), Verdict::Forked),
-        (comparison(&[7; 8], 3), Verdict::Forked),
-        (comparison(&[6, 6, 6], 0), Verdict::RolledBack),
-        (Comparison { has_seen_commit: false, ..comparison(&[9], 0) }, Verdict::RolledBack),
-        (Comparison { has_seen_commit: false, ..comparison(&[], 0) }, Verdict::Accepted),
-        (Comparison { answered: 1, ..comparison(&[], 0) }, Verdict::RolledBack),
+        (comparison(&[7, 7, 7], 0), JournalDecision::Accepted),
+        (comparison(&[3, 9], 0), JournalDecision::Accepted),
+        (comparison(&[], 0), JournalDecision::Accepted),
+        (comparison(&[7, 7], 2), JournalDecision::Accepted),
+        (comparison(&[7], 2), JournalDecision::Forked),
+        (comparison(&[7; 8], 3), JournalDecision::Forked),
+        (comparison(&[6, 6, 6], 0), JournalDecision::RolledBack),
+        (Comparison { has_seen_commit: false, ..comparison(&[9], 0) }, JournalDecision::RolledBack),
+        (Comparison { has_seen_commit: false, ..comparison(&[], 0) }, JournalDecision::Accepted),
+        (Comparison { answered: 1, ..comparison(&[], 0) }, JournalDecision::RolledBack),
     ] {
         assert_eq!(comparison.verdict(), verdict, "{comparison:?}");
     }

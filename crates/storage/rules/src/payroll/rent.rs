@@ -3,7 +3,7 @@
 use iono_storage_api::{FundView, PreciseAmount};
 
 use super::payout::awaits_voucher;
-use crate::holders::{Member, Verdict, Visit};
+use crate::holders::{AuditResult, Member, Visit};
 use crate::money::rent::{Claim, Finding, Measure, Period, accrue, byte_seconds};
 
 /// Judges a round. `claim` is `None` if the holder was not asked for its bill, or has not answered.
@@ -15,7 +15,7 @@ pub fn finding(
 ) -> Finding {
     match visit {
         Some(visit) if visit.earns_rent => claim.map_or(Finding::Unproven, Finding::Proven),
-        Some(visit) if visit.verdict == Some(Verdict::Failed) => Finding::Failed { max_lost_seconds },
+        Some(visit) if visit.verdict == Some(AuditResult::Failed) => Finding::Failed { max_lost_seconds },
         None if member.is_silent => Finding::Away,
         _ => Finding::Unproven,
     }
@@ -45,7 +45,7 @@ pub fn apply(member: &mut Member, indexed_bytes: u64, finding: Finding, view: &F
 /// It takes a passed audit. Otherwise the copies could leave the index before the holder [has shown](must_show_unused) them.
 pub fn begins_retention(member: &Member, visit: Option<&Visit>, view: &FundView) -> bool {
     let is_earning = member.has_taken_vault() && member.account.has_begun();
-    let passed = visit.filter(|visit| visit.verdict == Some(Verdict::Passed));
+    let passed = visit.filter(|visit| visit.verdict == Some(AuditResult::Passed));
     // The link to a holder that has just been paid can break before the commits follow. If it refuses them again instead,
     // it fails its next audit.
     let awaits_commits = member.notes.is_excuse_ended && !member.has_failed_an_audit_lately();

@@ -29,7 +29,7 @@ pub struct History {
 
 /// What a holder has said of its terms in an audit round.
 #[derive(Debug, Clone)]
-pub struct Answer {
+pub struct TermsResponse {
     /// The prices that it asks for.
     pub prices: Prices,
     /// What the owner or a lost database may have signed for it.
@@ -44,7 +44,7 @@ pub fn needs_history(member: &Member) -> bool {
 }
 
 /// Brings a holder's record up to its answer. `ceiling` is the owner's.
-pub fn learn(member: &mut Member, answer: &Answer, ceiling: Prices, view: &FundView, unix_now: u64) {
+pub fn learn(member: &mut Member, answer: &TermsResponse, ceiling: Prices, view: &FundView, unix_now: u64) {
     member.account.signed = member.account.signed.max(answer.payment.total);
     if needs_history(member) {
         let beginning = answer.history.as_ref().map(|history| {

@@ -12,7 +12,7 @@ use iono_storage_api::{Code, NoticeChange};
 use iono_storage_rules::custody::Custodies;
 use iono_storage_rules::freeing::SliceState;
 use iono_storage_rules::holders::repair::wanted_copies;
-use iono_storage_rules::journal::{Comparison, Verdict, reading_order, support};
+use iono_storage_rules::journal::{Comparison, JournalDecision, reading_order, support};
 use iono_storage_rules::money::limit::{self, Stored};
 use iono_storage_rules::undo::Upkeep;
 use iono_time::DAY;
@@ -90,7 +90,7 @@ impl Client {
             local_length,
             has_seen_commit: true,
         };
-        if comparison.verdict() != Verdict::Accepted {
+        if comparison.verdict() != JournalDecision::Accepted {
             return Err(Aborted);
         }
         if !heads.is_empty() {

@@ -21,7 +21,7 @@ const FIRST_NOMINAL_PRICE: Price = Price(10 * DOLLAR);
 /// How often each kind of thing has happened.
 pub(crate) type Tally = BTreeMap<&'static str, u64>;
 /// The outer error ends the caller's work, and the inner one is the other side's refusal.
-pub(crate) type Answer<T = ()> = Step<Result<T, Code>>;
+pub(crate) type RequestResult<T = ()> = Step<Result<T, Code>>;
 
 pub(crate) fn account_of(indexer: usize) -> Address {
     Address::repeat_byte(indexer as u8 + 1)
@@ -138,7 +138,7 @@ impl World {
         from: Party,
         to: Party,
         serve: impl FnOnce(&mut Self) -> Result<T, Code>,
-    ) -> Answer<T> {
+    ) -> RequestResult<T> {
         self.step(from)?;
         if !self.network.connects(from, to) || self.step(to).is_err() {
             return Ok(Err(Code::Unavailable));
@@ -154,7 +154,7 @@ impl World {
         from: Party,
         provider: u32,
         serve: impl FnOnce(&mut Holder, &FundView) -> Result<T, Code>,
-    ) -> Answer<T> {
+    ) -> RequestResult<T> {
         self.send(from, Party::Holder(provider), |world| {
             let holder = world.holders.get_mut(&provider).ok_or(Code::UnknownVault)?;
             if matches!(from, Party::Indexer(number) if account_of(number) != holder.manager) {
@@ -164,13 +164,13 @@ impl World {
         })
     }
 
-    pub(crate) fn state(&mut self, from: Party, provider: u32) -> Answer<State> {
+    pub(crate) fn state(&mut self, from: Party, provider: u32) -> RequestResult<State> {
         self.send(from, Party::Holder(provider), |world| {
             world.holders.get(&provider).map(Holder::state).ok_or(Code::UnknownVault)
         })
     }
 
-    pub(crate) fn attach(&mut self, from: Party, provider: u32) -> Answer<State> {
+    pub(crate) fn attach(&mut self, from: Party, provider: u32) -> RequestResult<State> {
         if let Err(code) = self.send(from, Party::Holder(provider), |world| world.take_vault(provider))? {
             return Ok(Err(code));
         }
@@ -195,7 +195,7 @@ impl World {
         Ok(())
     }
 
-    pub(crate) fn give_undo_time(&mut self, from: Party, provider: u32, time: UndoTime) -> Answer {
+    pub(crate) fn give_undo_time(&mut self, from: Party, provider: u32, time: UndoTime) -> RequestResult {
         self.ask(from, provider, |holder, view| {
             holder.take_undo_time(time, view.now);
             Ok(())

@@ -11,7 +11,7 @@ use iono_storage::{
 use iono_time::DAY;
 use iono_vault::{Object, ObjectName};
 
-use super::rules::{Rules, Standing};
+use super::rules::{Rules, VersionStatus};
 use super::{RULES_HEADER, rules_in};
 use crate::names::UPLOADS;
 use crate::upload::Upload;
@@ -121,8 +121,8 @@ impl<'a> Search<'a> {
             if next.is_none() {
                 placed.extend(walk.end_key());
             }
-            placed.retain(|(version, standing)| {
-                self.rules.has_expired(version.name.key(), &version.object, *standing, self.now)
+            placed.retain(|(version, status)| {
+                self.rules.has_expired(version.name.key(), &version.object, *status, self.now)
             });
             expired.extend(placed);
             if expired.len() >= VERSIONS_PER_COMMIT || (next.is_none() && !expired.is_empty()) {
@@ -132,13 +132,13 @@ impl<'a> Search<'a> {
         Ok(())
     }
 
-    async fn remove(&mut self, expired: Vec<(Version, Standing)>) -> Result<(), WriteError> {
+    async fn remove(&mut self, expired: Vec<(Version, VersionStatus)>) -> Result<(), WriteError> {
         let mut write = Write::default();
         write.require(self.same_settings.clone());
         write.allow_division();
-        for (version, standing) in expired {
+        for (version, status) in expired {
             // A current object is removed as a client would do it, so a bucket with versions keeps it.
-            let id = (!matches!(standing, Standing::Current)).then(|| version.id());
+            let id = (!matches!(status, VersionStatus::Current)).then(|| version.id());
             let expected = Expected::unchanged(&version);
             write.remove(version.name, id, Some(expected));
         }
@@ -177,18 +177,18 @@ struct Walk {
 
 impl Walk {
     /// Returns the versions whose standing is known now.
-    fn step(&mut self, version: Version) -> Vec<(Version, Standing)> {
+    fn step(&mut self, version: Version) -> Vec<(Version, VersionStatus)> {
         let mut placed = Vec::new();
         if self.previous.as_ref().is_some_and(|previous| previous.name != version.name) {
             placed.extend(self.end_key());
         }
         if version.is_latest && !version.is_marker() {
-            placed.push((version.clone(), Standing::Current));
+            placed.push((version.clone(), VersionStatus::Current));
         } else if let Some(successor) = &self.previous {
             let replaced_at = written_at(&successor.object);
             placed.push((
                 version.clone(),
-                Standing::Earlier { replaced_at, newer_versions: self.earlier_versions },
+                VersionStatus::Earlier { replaced_at, newer_versions: self.earlier_versions },
             ));
             self.earlier_versions += u64::from(!version.is_marker());
         }
@@ -197,8 +197,8 @@ impl Walk {
     }
 
     /// Only the end of a key shows that nothing is behind its marker.
-    fn end_key(&mut self) -> Option<(Version, Standing)> {
+    fn end_key(&mut self) -> Option<(Version, VersionStatus)> {
         let oldest = std::mem::take(self).previous?;
-        (oldest.is_latest && oldest.is_marker()).then_some((oldest, Standing::LoneMarker))
+        (oldest.is_latest && oldest.is_marker()).then_some((oldest, VersionStatus::LoneMarker))
     }
 }

@@ -45,7 +45,7 @@ pub(super) struct EarlierExpiry {
 
 /// Where a version stands among those of its key.
 #[derive(Debug, Clone, Copy)]
-pub(super) enum Standing {
+pub(super) enum VersionStatus {
     Current,
     /// It is a delete marker, and its key has no other version.
     LoneMarker,
@@ -58,18 +58,15 @@ pub(super) enum Standing {
 }
 
 impl Rules {
-    pub(super) fn has_expired(&self, key: &str, object: &Object, standing: Standing, now: u64) -> bool {
-        self.0
-            .iter()
-            .filter_map(|rule| rule.expiry(key, object, standing))
-            .any(|expires_at| expires_at <= now)
+    pub(super) fn has_expired(&self, key: &str, object: &Object, status: VersionStatus, now: u64) -> bool {
+        self.0.iter().filter_map(|rule| rule.expiry(key, object, status)).any(|expires_at| expires_at <= now)
     }
 
     /// When a current object expires, and the id of the rule that says so.
     pub(super) fn expiry_of_current(&self, key: &str, object: &Object) -> Option<(u64, &str)> {
         self.0
             .iter()
-            .filter_map(|rule| Some((rule.expiry(key, object, Standing::Current)?, rule.id.as_str())))
+            .filter_map(|rule| Some((rule.expiry(key, object, VersionStatus::Current)?, rule.id.as_str())))
             .min()
     }
 
@@ -84,11 +81,11 @@ impl Rules {
 }
 
 impl Rule {
-    fn expiry(&self, key: &str, object: &Object, standing: Standing) -> Option<u64> {
+    fn expiry(&self, key: &str, object: &Object, status: VersionStatus) -> Option<u64> {
         if !self.filter.covers(key, object) {
             return None;
         }
-        if let Standing::Earlier { replaced_at, newer_versions } = standing {
+        if let VersionStatus::Earlier { replaced_at, newer_versions } = status {
             let expiry = self.earlier.filter(|expiry| newer_versions >= expiry.kept_versions)?;
             // A program of 0.3.0 may have replaced it with a clock that was far behind.
             return Some(midnight_after(replaced_at.max(written_at(object)), expiry.days));
@@ -96,7 +93,7 @@ impl Rule {
         match self.latest? {
             LatestExpiry::AfterDays(days) => Some(midnight_after(written_at(object), days)),
             LatestExpiry::At(time) => Some(time),
-            LatestExpiry::LoneMarkers => matches!(standing, Standing::LoneMarker).then_some(0),
+            LatestExpiry::LoneMarkers => matches!(status, VersionStatus::LoneMarker).then_some(0),
         }
     }
 }

@@ -1,6 +1,6 @@
 use iono_time::{DAY, HOUR};
 
-use super::rules::Standing;
+use super::rules::VersionStatus;
 use super::*;
 use crate::tags;
 use crate::testing::{object, with_code};
@@ -22,34 +22,34 @@ fn rule(status: &str, filter: &str, action: &str) -> S3Result<Rules> {
 }
 
 /// The first day at whose beginning an object of day 10 has expired.
-fn day_of_expiry(rules: &Rules, standing: Standing) -> Option<u64> {
+fn day_of_expiry(rules: &Rules, status: VersionStatus) -> Option<u64> {
     let mut object = Object { modified: 10 * DAY + HOUR, ..object(&[100]) };
     object.headers.extend(tags::kept(Some("kind=a+b&other=1")).unwrap());
-    (11..100).find(|day| rules.has_expired("logs/a", &object, standing, day * DAY))
+    (11..100).find(|day| rules.has_expired("logs/a", &object, status, day * DAY))
 }
 
 #[test]
 fn each_action_ends_only_its_kind_of_version() {
-    let earlier = |day, newer_versions| Standing::Earlier { replaced_at: day * DAY, newer_versions };
-    for (action, standing, expected) in [
-        (THREE_DAYS, Standing::Current, Some(14)),
-        (THREE_DAYS, Standing::LoneMarker, Some(14)),
+    let earlier = |day, newer_versions| VersionStatus::Earlier { replaced_at: day * DAY, newer_versions };
+    for (action, status, expected) in [
+        (THREE_DAYS, VersionStatus::Current, Some(14)),
+        (THREE_DAYS, VersionStatus::LoneMarker, Some(14)),
         (THREE_DAYS, earlier(20, 5), None),
-        ("<Expiration><Date>1970-02-01T00:00:00Z</Date></Expiration>", Standing::Current, Some(31)),
-        (MARKERS, Standing::LoneMarker, Some(11)),
-        (MARKERS, Standing::Current, None),
+        ("<Expiration><Date>1970-02-01T00:00:00Z</Date></Expiration>", VersionStatus::Current, Some(31)),
+        (MARKERS, VersionStatus::LoneMarker, Some(11)),
+        (MARKERS, VersionStatus::Current, None),
         (EARLIER, earlier(20, 1), Some(23)),
         (EARLIER, earlier(20, 0), None),
         (EARLIER, earlier(0, 1), Some(13)),
-        (EARLIER, Standing::Current, None),
-        (UPLOADS, Standing::Current, None),
+        (EARLIER, VersionStatus::Current, None),
+        (UPLOADS, VersionStatus::Current, None),
     ] {
         assert_eq!(
-            day_of_expiry(&rule("Enabled", ALL, action).unwrap(), standing),
+            day_of_expiry(&rule("Enabled", ALL, action).unwrap(), status),
             expected,
-            "{action} {standing:?}"
+            "{action} {status:?}"
         );
-        assert_eq!(day_of_expiry(&rule("Disabled", ALL, action).unwrap(), standing), None);
+        assert_eq!(day_of_expiry(&rule("Disabled", ALL, action).unwrap(), status), None);
     }
     let rules = rule("Enabled", "<Prefix>logs/</Prefix>", UPLOADS).unwrap();
     assert!(rules.has_upload_expired("logs/a", HOUR, 2 * DAY));
@@ -74,7 +74,7 @@ fn an_object_has_to_meet_all_of_a_filter() {
         ("<Filter><And><ObjectSizeLessThan>100</ObjectSizeLessThan></And></Filter>", false),
     ] {
         let rules = rule("Enabled", filter, THREE_DAYS).unwrap();
-        assert_eq!(day_of_expiry(&rules, Standing::Current).is_some(), expected, "{filter}");
+        assert_eq!(day_of_expiry(&rules, VersionStatus::Current).is_some(), expected, "{filter}");
     }
 }
 

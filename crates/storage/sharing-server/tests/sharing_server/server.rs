@@ -9,7 +9,7 @@ use alloy::primitives::B256;
 use bytes::Bytes;
 use iono_sharing::Content;
 use iono_sharing_server::{DOMAINS_SCHEMA, SCHEMA, Settings, Sharing, Slices};
-use iono_storage_api::{Code, Refusal};
+use iono_storage_api::{Code, ServiceError};
 use iono_vault::{BLOCK_BYTES, Extent, PartCipher};
 use parking_lot::Mutex;
 use sqlx::AnyPool;
@@ -23,16 +23,16 @@ pub(crate) struct Memory(pub(crate) Mutex<HashMap<B256, Bytes>>);
 
 #[async_trait::async_trait]
 impl Slices for Memory {
-    async fn require_unlocked(&self, _: B256) -> Result<(), Refusal> {
+    async fn require_unlocked(&self, _: B256) -> Result<(), ServiceError> {
         Ok(())
     }
 
-    async fn read(&self, _: B256, root: B256, range: Range<u32>) -> Result<Bytes, Refusal> {
+    async fn read(&self, _: B256, root: B256, range: Range<u32>) -> Result<Bytes, ServiceError> {
         let slice = self.0.lock().get(&root).cloned().ok_or(Code::UnknownPiece.because("gone"))?;
         Ok(slice.slice(range.start as usize..range.end as usize))
     }
 
-    async fn delete(&self, _: B256, roots: &[B256]) -> Result<(), Refusal> {
+    async fn delete(&self, _: B256, roots: &[B256]) -> Result<(), ServiceError> {
         self.0.lock().retain(|root, _| !roots.contains(root));
         Ok(())
     }

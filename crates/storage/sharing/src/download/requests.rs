@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use alloy::primitives::{B128, B256, hex};
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
-use iono_storage_api::Refusal;
+use iono_storage_api::ServiceError;
 use reqwest::header::RANGE;
 use reqwest::{Client, RequestBuilder, StatusCode, redirect};
 
@@ -24,16 +24,16 @@ pub(super) struct LinkRequests {
     link_url: String,
 }
 
-struct Answer {
+struct HttpResponse {
     status: StatusCode,
     body: Vec<u8>,
 }
 
-impl Answer {
+impl HttpResponse {
     /// Why the request was refused.
     fn reason(&self) -> String {
-        match serde_json::from_slice::<Refusal>(&self.body) {
-            Ok(refusal) => refusal.message,
+        match serde_json::from_slice::<ServiceError>(&self.body) {
+            Ok(error) => error.message,
             Err(_) => format!("the indexer answers {}", self.status),
         }
     }
@@ -102,7 +102,7 @@ async fn send(request: impl Fn() -> RequestBuilder, max_bytes: usize) -> Result<
     Err(Error::new(ErrorKind::Provider, reason).hint("the same command resumes a download within a day"))
 }
 
-async fn receive(request: RequestBuilder, max_bytes: usize) -> Result<Answer> {
+async fn receive(request: RequestBuilder, max_bytes: usize) -> Result<HttpResponse> {
     let mut response = or_no_answer(request.send().await)?;
     let mut body = Vec::new();
     while let Some(chunk) = or_no_answer(response.chunk().await)? {
@@ -111,7 +111,7 @@ async fn receive(request: RequestBuilder, max_bytes: usize) -> Result<Answer> {
         }
         body.extend_from_slice(&chunk);
     }
-    Ok(Answer { status: response.status(), body })
+    Ok(HttpResponse { status: response.status(), body })
 }
 
 /// The message leaves out the URL, which has the claim's token.

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, HashMap, HashSet};
 
 use alloy::primitives::B256;
-use iono_storage_api::Refusal;
+use iono_storage_api::ServiceError;
 use iono_storage_rules::freeing::{SliceState, room_for_freed};
 use iono_vault::{Change, Commit, Signed, Slice, decode, encode};
 use sqlx::{Row as _, SqliteConnection};
@@ -32,7 +32,7 @@ pub(crate) struct Prepared {
 }
 
 /// Prepares a commit on the index's head, and changes nothing. Each write sees the changes of those before it.
-pub(crate) async fn prepare(index: &Index, writes: &[Write]) -> Result<Prepared, Refusal> {
+pub(crate) async fn prepare(index: &Index, writes: &[Write]) -> Result<Prepared, ServiceError> {
     let mut reading = index.pool.begin().await?;
     let mut draft = index.new_draft(&mut reading).await?;
     let mut names = Vec::new();
@@ -94,7 +94,7 @@ pub(crate) struct EmptyCommit {
 }
 
 /// The commit frees those of the `due` slices that are kept and unused.
-pub(crate) async fn prepare_empty(index: &Index, due: &[B256]) -> Result<EmptyCommit, Refusal> {
+pub(crate) async fn prepare_empty(index: &Index, due: &[B256]) -> Result<EmptyCommit, ServiceError> {
     let mut reading = index.pool.begin().await?;
     let mut draft = index.new_draft(&mut reading).await?;
     let changes = if draft.base.number == 0 { vec![consent::change()] } else { Vec::new() };
@@ -113,7 +113,7 @@ async fn first_unmet(
     draft: &Draft,
     reading: &mut SqliteConnection,
     conditions: &[Condition],
-) -> Result<Option<Condition>, Refusal> {
+) -> Result<Option<Condition>, ServiceError> {
     for condition in conditions {
         let etag = draft.object(condition.name()).map(|object| object.etag.as_str());
         let is_prefix_used = match condition {
@@ -146,7 +146,7 @@ async fn unused_slices(
     reading: &mut SqliteConnection,
     mut states: SliceStates,
     room: usize,
-) -> Result<Vec<B256>, Refusal> {
+) -> Result<Vec<B256>, ServiceError> {
     states.load(reading, &draft.shrunk_slices()).await?;
     if undo_marker::is_set_by(draft) || undo_marker::is_set(&mut *reading).await? {
         // The copy of a link cannot be brought back, so it alone does not wait for the undo time.
@@ -167,7 +167,10 @@ async fn unused_slices(
     Ok(states.by_root.into_keys().take(room).collect())
 }
 
-async fn temporary_among(reading: &mut SqliteConnection, roots: Vec<B256>) -> Result<Vec<B256>, Refusal> {
+async fn temporary_among(
+    reading: &mut SqliteConnection,
+    roots: Vec<B256>,
+) -> Result<Vec<B256>, ServiceError> {
     let rows: Vec<_> = roots.into_iter().map(|root| [Cell::blob(root)]).collect();
     let mut temporary = Vec::new();
     for row in with_rows(reading, "SELECT record FROM slices WHERE root IN (ROWS)", rows).await? {
@@ -186,7 +189,7 @@ struct SliceStates {
 }
 
 impl SliceStates {
-    async fn load(&mut self, reading: &mut SqliteConnection, roots: &[B256]) -> Result<(), Refusal> {
+    async fn load(&mut self, reading: &mut SqliteConnection, roots: &[B256]) -> Result<(), ServiceError> {
         let missing: HashSet<&B256> = roots.iter().filter(|root| !self.by_root.contains_key(*root)).collect();
         let rows: Vec<_> = missing.into_iter().map(|root| [Cell::blob(root)]).collect();
         let select = "SELECT root, IIF(is_freed, NULL, used) FROM slices WHERE root IN (ROWS)";

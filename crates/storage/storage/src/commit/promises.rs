@@ -5,7 +5,7 @@
 
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
-use iono_storage_api::{Code, Promise, Refusal, Sources as _};
+use iono_storage_api::{Code, Promise, ServiceError, Sources as _};
 use iono_storage_rules::custody::Custodies;
 use iono_vault::{Piece, Slice};
 
@@ -62,10 +62,10 @@ impl Promises {
     }
 }
 
-async fn ask(holders: &Holders, provider: u32, request: Promise) -> Result<Vec<Piece>, Refusal> {
+async fn ask(holders: &Holders, provider: u32, request: Promise) -> Result<Vec<Piece>, ServiceError> {
     let holder = holders.present(provider).ok_or_else(|| Code::Unavailable.because("it has left"))?;
     let answer = holder.promise(&request).await;
-    if answer.as_ref().is_err_and(|refusal| refusal.code == Code::Unavailable) {
+    if answer.as_ref().is_err_and(|error| error.code == Code::Unavailable) {
         holders.note_failure(provider);
     }
     // A holder of 0.3.0 cannot promise. It has signed for its uploads, and keeps them for seven days.

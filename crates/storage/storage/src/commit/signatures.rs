@@ -4,7 +4,7 @@ use std::slice::from_ref;
 
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
-use iono_storage_api::{Acknowledgements, Code, Refusal};
+use iono_storage_api::{Acknowledgements, Code, ServiceError};
 use iono_storage_rules::custody::Custodies;
 use iono_storage_rules::journal::majority;
 use iono_vault::{Commit, Signed};
@@ -18,7 +18,7 @@ pub(super) async fn require_majority(
     commit: &Signed<Commit>,
     mut acknowledgements: Acknowledgements,
     write_quorum: usize,
-) -> Result<Custodies, Refusal> {
+) -> Result<Custodies, ServiceError> {
     let mut custodies = verify(holders, commit, &acknowledgements);
     // Only a commit that the indexer has ordered may go to the holders.
     if custodies.holder_count() < write_quorum {

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use iono_storage_api::Refusal;
+use iono_storage_api::ServiceError;
 use iono_vault::MAX_PIECE_BYTES;
 use sqlx::Row as _;
 use sqlx::sqlite::SqliteRow;
@@ -15,12 +15,12 @@ use crate::index::Index;
 /// To free fewer bytes than these is not worth a commit, which is billed too.
 const MIN_UNUSED_BYTES: u32 = 16 << 10;
 
-pub(super) async fn next_compaction(index: &Index) -> Result<Option<Step>, Refusal> {
+pub(super) async fn next_compaction(index: &Index) -> Result<Option<Step>, ServiceError> {
     Ok(Step::compaction(sparse_slices(index, MAX_PIECE_BYTES).await?))
 }
 
 /// A merge of small slices, or else a compaction: objects that are replaced leave gaps in the merged slices.
-pub(super) async fn next_short_step(index: &Index) -> Result<Option<Step>, Refusal> {
+pub(super) async fn next_short_step(index: &Index) -> Result<Option<Step>, ServiceError> {
     for sizes in SIZE_CLASSES {
         if let Some(step) = Step::merge(movable_slices(index, sizes).await?) {
             return Ok(Some(step));
@@ -30,7 +30,7 @@ pub(super) async fn next_short_step(index: &Index) -> Result<Option<Step>, Refus
 }
 
 /// What objects use of each of these slices.
-pub(super) async fn used_ranges(index: &Index, slices: &[Candidate]) -> Result<Vec<OldSlice>, Refusal> {
+pub(super) async fn used_ranges(index: &Index, slices: &[Candidate]) -> Result<Vec<OldSlice>, ServiceError> {
     let mut reading = index.pool.begin().await?;
     let mut found = Vec::new();
     for slice in slices {
@@ -53,7 +53,7 @@ pub(super) async fn used_ranges(index: &Index, slices: &[Candidate]) -> Result<V
 }
 
 /// The emptiest of the slices of which at most half is used.
-async fn sparse_slices(index: &Index, max_size_bytes: u32) -> Result<Vec<Candidate>, Refusal> {
+async fn sparse_slices(index: &Index, max_size_bytes: u32) -> Result<Vec<Candidate>, ServiceError> {
     // No step could free an unused slice that waits for its undo time.
     let min_used_bytes = u32::from(undo_marker::is_set(&index.pool).await?);
     let query = sqlx::query(
@@ -70,7 +70,7 @@ async fn sparse_slices(index: &Index, max_size_bytes: u32) -> Result<Vec<Candida
 ///
 /// That leaves out the slices of links and sites, which must stay where they are: the indexer serves them by their
 /// roots, and cannot read a move. Their names are internal, and so sort before 0x30.
-async fn movable_slices(index: &Index, sizes: Range<u32>) -> Result<Vec<Candidate>, Refusal> {
+async fn movable_slices(index: &Index, sizes: Range<u32>) -> Result<Vec<Candidate>, ServiceError> {
     let query = sqlx::query(
         "SELECT root, size, used FROM slices
          WHERE is_freed = 0 AND size >= ? AND size < ? AND used > 0
@@ -81,7 +81,7 @@ async fn movable_slices(index: &Index, sizes: Range<u32>) -> Result<Vec<Candidat
     rows.iter().map(candidate).collect()
 }
 
-fn candidate(row: &SqliteRow) -> Result<Candidate, Refusal> {
+fn candidate(row: &SqliteRow) -> Result<Candidate, ServiceError> {
     Ok(Candidate {
         root: database::hash(row.try_get("root")?)?,
         size_bytes: row.try_get("size")?,

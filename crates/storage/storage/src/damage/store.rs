@@ -5,7 +5,7 @@ use std::path::Path;
 
 use iono_database::sqlite::{self, begin_write};
 use iono_database::{OpenError, Schema, integer};
-use iono_storage_api::{Code, Refusal};
+use iono_storage_api::{Code, ServiceError};
 use iono_vault::{Change, Commit, Head, Object, Signed, VaultKeys};
 use sqlx::{Row as _, SqliteConnection, SqliteExecutor, SqlitePool};
 
@@ -57,12 +57,12 @@ impl Store {
         Ok(Self { pool: sqlite::open(path, database::OPTIONS, SCHEMA).await? })
     }
 
-    pub(super) async fn head(&self) -> Result<Head, Refusal> {
+    pub(super) async fn head(&self) -> Result<Head, ServiceError> {
         Ok(read(&self.pool).await?.head)
     }
 
     /// Saves a change of the watch, and returns the result.
-    pub(super) async fn change(&self, change: impl FnOnce(&mut Watch)) -> Result<Watch, Refusal> {
+    pub(super) async fn change(&self, change: impl FnOnce(&mut Watch)) -> Result<Watch, ServiceError> {
         let mut writing = begin_write(&self.pool).await?;
         let mut watch = read(&mut *writing).await?;
         change(&mut watch);
@@ -72,7 +72,7 @@ impl Store {
     }
 
     /// Forgets all objects, and expects the commit after `base` next.
-    pub(super) async fn begin_at(&self, base: Head) -> Result<(), Refusal> {
+    pub(super) async fn begin_at(&self, base: Head) -> Result<(), ServiceError> {
         let mut writing = begin_write(&self.pool).await?;
         let watch = read(&mut *writing).await?.restarted_at(base);
         sqlx::query("DELETE FROM objects").execute(&mut *writing).await?;
@@ -81,7 +81,11 @@ impl Store {
     }
 
     /// Counts those of the commits that are new. Another command may have counted some meanwhile.
-    pub(super) async fn apply(&self, page: &[Signed<Commit>], keys: &VaultKeys) -> Result<Progress, Refusal> {
+    pub(super) async fn apply(
+        &self,
+        page: &[Signed<Commit>],
+        keys: &VaultKeys,
+    ) -> Result<Progress, ServiceError> {
         let mut writing = begin_write(&self.pool).await?;
         let mut watch = read(&mut *writing).await?;
         let mut progress = Progress::OtherJournal;
@@ -112,7 +116,7 @@ async fn count(
     watch: &mut Watch,
     head: Head,
     changes: &[Change],
-) -> Result<(), Refusal> {
+) -> Result<(), ServiceError> {
     watch.begin_commit(clock::time_of(changes), Run::of_commit(changes).as_ref(), now());
     let mut counter = Counter {
         writing,
@@ -154,7 +158,7 @@ struct Counter<'a> {
 }
 
 impl Counter<'_> {
-    async fn edit(&mut self, mut edits: Edits) -> Result<(), Refusal> {
+    async fn edit(&mut self, mut edits: Edits) -> Result<(), ServiceError> {
         let names = edits.keys().map(|name| [Cell::blob(name)]).collect();
         let select = "SELECT name, size, content, written_by FROM objects WHERE name IN (ROWS)";
         let mut removed = Vec::new();
@@ -197,7 +201,7 @@ impl Counter<'_> {
         }
     }
 
-    async fn remove_below(&mut self, prefix: &str) -> Result<(), Refusal> {
+    async fn remove_below(&mut self, prefix: &str) -> Result<(), ServiceError> {
         let (objects, bytes, of_baseline): (u64, f64, u64) = sqlx::query_as(
             "SELECT COUNT(*), TOTAL(size), COUNT(NULLIF(written_by <= ?, 0)) FROM objects WHERE name >= ? AND name < ?",
         )
@@ -219,14 +223,14 @@ impl Counter<'_> {
     }
 }
 
-async fn read(database: impl SqliteExecutor<'_>) -> Result<Watch, Refusal> {
+async fn read(database: impl SqliteExecutor<'_>) -> Result<Watch, ServiceError> {
     let json: Option<String> = sqlx::query_scalar("SELECT json FROM watch").fetch_optional(database).await?;
     let Some(json) = json else { return Ok(Watch::default()) };
     serde_json::from_str(&json)
         .map_err(|_| Code::Unavailable.because(format_args!("{FILE_NAME} in the cache is damaged")))
 }
 
-async fn save(writing: &mut SqliteConnection, watch: &Watch) -> Result<(), Refusal> {
+async fn save(writing: &mut SqliteConnection, watch: &Watch) -> Result<(), ServiceError> {
     let json = serde_json::to_string(watch).expect("a watch has only numbers and text");
     sqlx::query("INSERT OR REPLACE INTO watch VALUES (1, ?)").bind(json).execute(writing).await?;
     Ok(())

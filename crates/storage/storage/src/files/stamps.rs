@@ -4,7 +4,7 @@ use std::fs::Metadata;
 use std::os::unix::fs::MetadataExt as _;
 
 use alloy::primitives::B256;
-use iono_storage_api::Refusal;
+use iono_storage_api::ServiceError;
 use iono_vault::ObjectName;
 use sqlx::SqlitePool;
 
@@ -69,7 +69,7 @@ impl Stamps {
         name: &ObjectName,
         stamp: Stamp,
         object_hash: B256,
-    ) -> Result<bool, Refusal> {
+    ) -> Result<bool, ServiceError> {
         let query = sqlx::query("SELECT 1 FROM stamps WHERE name = ? AND digest = ?")
             .bind(name.to_string().into_bytes())
             .bind(stamp.digest_with(object_hash).to_vec());
@@ -82,20 +82,20 @@ impl Stamps {
         name: &ObjectName,
         stamp: Stamp,
         object_hash: B256,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), ServiceError> {
         self.unsaved.push([Cell::blob(name.to_string()), Cell::blob(stamp.digest_with(object_hash))]);
         if self.unsaved.len() >= BATCH_STAMPS { self.save().await } else { Ok(()) }
     }
 
     /// Forgets the stamps below a prefix that have no object any more.
-    pub(super) async fn forget_removed(&self, prefix: &str) -> Result<(), Refusal> {
+    pub(super) async fn forget_removed(&self, prefix: &str) -> Result<(), ServiceError> {
         let forget = "DELETE FROM stamps WHERE name >= ? AND name < ? \
                       AND NOT EXISTS (SELECT 1 FROM objects WHERE objects.name = stamps.name)";
         sqlx::query(forget).bind(prefix.as_bytes()).bind(end_of(prefix)).execute(&self.cache).await?;
         Ok(())
     }
 
-    pub(super) async fn save(&mut self) -> Result<(), Refusal> {
+    pub(super) async fn save(&mut self) -> Result<(), ServiceError> {
         let mut connection = self.cache.acquire().await?;
         with_rows(&mut connection, "REPLACE INTO stamps ROWS", std::mem::take(&mut self.unsaved)).await?;
         Ok(())

@@ -12,7 +12,7 @@ const LATENCY_STEP: Duration = Duration::from_millis(20);
 
 /// What this process has learnt about a holder.
 #[derive(Debug, Clone, Copy, Default)]
-pub(super) struct Standing {
+pub(super) struct RankingStatus {
     /// Whether the holder's channel has ended.
     pub(super) is_former: bool,
     /// The number of failed requests since the holder last told its state.
@@ -28,15 +28,15 @@ pub(super) struct Standing {
 /// The providers of `among` that can take a piece. Those with fewer failures come first. Among equals the order is
 /// random, and favours those with more room.
 pub(super) fn for_writing(
-    standings: &BTreeMap<u32, Standing>,
+    standings: &BTreeMap<u32, RankingStatus>,
     among: &[u32],
     piece_bytes: u32,
     random: &mut impl Rng,
 ) -> Vec<u32> {
     let candidates =
-        standings.iter().filter(|(provider, standing)| !standing.is_former && among.contains(provider));
+        standings.iter().filter(|(provider, status)| !status.is_former && among.contains(provider));
     let weighted =
-        candidates.map(|(provider, standing)| (*provider, write_weight(standing.free_bytes, piece_bytes)));
+        candidates.map(|(provider, status)| (*provider, write_weight(status.free_bytes, piece_bytes)));
     let mut providers = iono_vault::choose(weighted, usize::MAX, random);
     providers.sort_by_key(|provider| standings[provider].failures);
     providers
@@ -63,19 +63,19 @@ struct ReadRank {
 
 /// All providers, in the order in which they are asked for a piece. `preferred` are those that took the piece first.
 pub(super) fn for_reading(
-    standings: &BTreeMap<u32, Standing>,
+    standings: &BTreeMap<u32, RankingStatus>,
     preferred: &[u32],
     random: &mut impl Rng,
 ) -> Vec<u32> {
     let mut providers: Vec<u32> = standings.keys().copied().collect();
     providers.sort_by_cached_key(|provider| {
-        let standing = standings[provider];
+        let status = standings[provider];
         ReadRank {
-            is_former: standing.is_former,
-            has_failed: standing.failures > 0,
+            is_former: status.is_former,
+            has_failed: status.failures > 0,
             is_not_preferred: !preferred.contains(provider),
-            latency_class: latency_class(standing.latency),
-            running_reads: standing.running_reads,
+            latency_class: latency_class(status.latency),
+            running_reads: status.running_reads,
             lot: random.random(),
         }
     });

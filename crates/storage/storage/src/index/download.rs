@@ -10,7 +10,7 @@ use std::os::unix::fs::FileExt as _;
 
 use iono_database::integer;
 use iono_database::sqlite::begin_write;
-use iono_storage_api::{Code, Holder, Refusal};
+use iono_storage_api::{Code, Holder, ServiceError};
 use iono_vault::{Commit, Head, Signed, Snapshot, decode, encode};
 use sqlx::SqliteConnection;
 
@@ -29,18 +29,21 @@ pub(crate) struct Download<'a> {
 
 impl<'a> Download<'a> {
     /// Reads a snapshot's commits from a holder, and puts them into the index.
-    pub(crate) async fn fetch(index: &'a Index, holder: &Holder, snapshot: Snapshot) -> Result<(), Refusal> {
+    pub(crate) async fn fetch(
+        index: &'a Index,
+        holder: &Holder,
+        snapshot: Snapshot,
+    ) -> Result<(), ServiceError> {
         let mut download = Self::begin(index, snapshot)?;
         while let Some(after) = download.missing_after() {
             // The holder has announced these commits, so the code that it chose for a refusal is dropped.
-            let commits =
-                holder.commits(after).await.map_err(|refusal| Code::Unavailable.because(refusal))?;
+            let commits = holder.commits(after).await.map_err(|error| Code::Unavailable.because(error))?;
             download.add(&commits)?;
         }
         Box::pin(download.install()).await
     }
 
-    pub(crate) fn begin(index: &'a Index, snapshot: Snapshot) -> Result<Self, Refusal> {
+    pub(crate) fn begin(index: &'a Index, snapshot: Snapshot) -> Result<Self, ServiceError> {
         // The cache's folder may have been deleted while this process has the index open.
         let file = tempfile::tempfile_in(&index.folder).or_else(|_| tempfile::tempfile())?;
         Ok(Self { index, snapshot, reached: snapshot.base, file, pages: Vec::new() })
@@ -52,7 +55,7 @@ impl<'a> Download<'a> {
     }
 
     /// Takes the next page of the journal, as far as it belongs to the snapshot.
-    pub(crate) fn add(&mut self, commits: &[Signed<Commit>]) -> Result<(), Refusal> {
+    pub(crate) fn add(&mut self, commits: &[Signed<Commit>]) -> Result<(), ServiceError> {
         let missing = self.snapshot.end.number.saturating_sub(self.reached.number);
         let page = self.index.check(&commits[..commits.len().min(missing as usize)])?;
         let continues = page.first().is_some_and(|first| first.commit.previous == self.reached);
@@ -68,7 +71,7 @@ impl<'a> Download<'a> {
     }
 
     /// Puts the complete snapshot into the index, unless another process has got that far meanwhile.
-    pub(crate) async fn install(self) -> Result<(), Refusal> {
+    pub(crate) async fn install(self) -> Result<(), ServiceError> {
         let mut writing = begin_write(&self.index.pool).await?;
         if head(&mut *writing).await?.number >= self.snapshot.base.number {
             return Ok(());
@@ -98,7 +101,7 @@ impl<'a> Download<'a> {
         Ok(writing.commit().await?)
     }
 
-    fn read(&self, range: &Range<u64>) -> Result<Vec<CheckedCommit>, Refusal> {
+    fn read(&self, range: &Range<u64>) -> Result<Vec<CheckedCommit>, ServiceError> {
         let mut bytes = vec![0; (range.end - range.start) as usize];
         self.file.read_exact_at(&mut bytes, range.start)?;
         Ok(decode(&bytes)?)
@@ -106,7 +109,7 @@ impl<'a> Download<'a> {
 }
 
 /// Empties the index, and has its journal end at `base`. Slices stay as freed ones, so that a read can finish.
-async fn restart_at(writing: &mut SqliteConnection, base: Head) -> Result<(), Refusal> {
+async fn restart_at(writing: &mut SqliteConnection, base: Head) -> Result<(), ServiceError> {
     for statement in [
         "DELETE FROM objects",
         "DELETE FROM users",

@@ -3,13 +3,13 @@
 use std::cmp::Reverse;
 
 use futures::future::join_all;
-use iono_storage_api::{Code, Holder, Refusal};
+use iono_storage_api::{Code, Holder, ServiceError};
 use iono_storage_rules::journal::unproven;
 use iono_storage_rules::snapshot::{hides, is_abandoned, verified_rollbacks};
 use iono_vault::{Head, Rollback, Snapshot};
 use tokio::sync::OnceCell;
 
-use crate::holders::Answer;
+use crate::holders::HolderResponse;
 use crate::index::{Download, Index};
 
 /// Serves for one look at the holders.
@@ -31,13 +31,13 @@ struct Records {
 }
 
 impl<'a> Puller<'a> {
-    pub(super) fn new(index: &'a Index, answers: &[Answer], seen: Head) -> Self {
+    pub(super) fn new(index: &'a Index, answers: &[HolderResponse], seen: Head) -> Self {
         let holders = answers.iter().map(|answer| answer.holder.clone()).collect();
         Self { index, holders, seen, records: OnceCell::new() }
     }
 
     /// Applies the commits that a holder has announced. It fails with [`Code::Conflict`] if they prove a fork.
-    pub(super) async fn pull(&self, answer: &Answer) -> Result<(), Refusal> {
+    pub(super) async fn pull(&self, answer: &HolderResponse) -> Result<(), ServiceError> {
         let announced = answer.state.head;
         if self.index.head().await?.number == 0
             && announced.number > 0
@@ -63,7 +63,7 @@ impl<'a> Puller<'a> {
     }
 
     /// Takes the last commit out of a holder's answer unless the index has it, and pulls the rest.
-    pub(super) async fn pull_all_but_last(&self, answer: &mut Answer) -> Result<(), Refusal> {
+    pub(super) async fn pull_all_but_last(&self, answer: &mut HolderResponse) -> Result<(), ServiceError> {
         if !self.index.has(answer.state.head).await? {
             let last = answer.holder.commit(answer.state.head.number).await.map_err(failure_of_holder)?;
             answer.state.head = last.verify(&self.index.keys.signing.public())?.previous;
@@ -72,8 +72,8 @@ impl<'a> Puller<'a> {
     }
 
     /// Brings the index beyond `local`: by a page of commits, or by a snapshot if the holder has deleted them.
-    async fn advance(&self, answer: &Answer, local: Head) -> Result<(), Refusal> {
-        let refusal = match answer.holder.commits(local.number).await {
+    async fn advance(&self, answer: &HolderResponse, local: Head) -> Result<(), ServiceError> {
+        let error = match answer.holder.commits(local.number).await {
             Ok(mut commits) => {
                 commits.truncate((answer.state.head.number - local.number) as usize);
                 if self.index.apply(&commits).await?.number > local.number {
@@ -81,23 +81,23 @@ impl<'a> Puller<'a> {
                 }
                 Code::Invalid.because("it lacks commits that it has announced")
             }
-            Err(refusal) => refusal,
+            Err(error) => error,
         };
         let explains_gap = |snapshot: Snapshot| snapshot.may_trim && snapshot.base.number > local.number;
-        if refusal.code == Code::Behind
+        if error.code == Code::Behind
             && let Some(snapshot) = self.latest_snapshot(answer, explains_gap).await?
         {
             return Download::fetch(self.index, &answer.holder, snapshot).await;
         }
-        Err(failure_of_holder(refusal))
+        Err(failure_of_holder(error))
     }
 
     /// The latest of the wanted snapshots that a holder's journal has whole.
     async fn latest_snapshot(
         &self,
-        answer: &Answer,
+        answer: &HolderResponse,
         is_wanted: impl Fn(Snapshot) -> bool,
-    ) -> Result<Option<Snapshot>, Refusal> {
+    ) -> Result<Option<Snapshot>, ServiceError> {
         let records = self.records.get_or_init(|| self.ask_for_records()).await;
         let local = self.index.head().await?;
         for &snapshot in &records.snapshots {
@@ -114,7 +114,7 @@ impl<'a> Puller<'a> {
     }
 
     /// Has a holder show its commit with this number.
-    async fn proven_head(&self, holder: &Holder, number: u64) -> Result<Head, Refusal> {
+    async fn proven_head(&self, holder: &Holder, number: u64) -> Result<Head, ServiceError> {
         let commit = holder.commit(number).await.map_err(failure_of_holder)?;
         let (_, head) = commit.check(&self.index.keys.signing.public())?;
         if head.number != number {
@@ -139,6 +139,6 @@ impl<'a> Puller<'a> {
 }
 
 /// A holder that has announced commits has no good reason to refuse them, so the code that it chose is dropped.
-fn failure_of_holder(refusal: Refusal) -> Refusal {
-    Code::Unavailable.because(refusal)
+fn failure_of_holder(error: ServiceError) -> ServiceError {
+    Code::Unavailable.because(error)
 }

@@ -2,13 +2,13 @@
 
 use std::ops::ControlFlow;
 
-use iono_storage_api::{Code, Holder, Refusal};
+use iono_storage_api::{Code, Holder, ServiceError};
 use iono_vault::{Change, Commit, Head, Signed, Snapshot, VaultKeys};
 
-use crate::holders::Answer;
+use crate::holders::HolderResponse;
 
 /// The snapshot at which the holder's journal begins, if it is trimmed. It is older than the undo time.
-pub(crate) async fn origin(holder: &Holder, keys: &VaultKeys) -> Result<Option<Snapshot>, Refusal> {
+pub(crate) async fn origin(holder: &Holder, keys: &VaultKeys) -> Result<Option<Snapshot>, ServiceError> {
     let signed = holder.snapshots().await?.and_then(|known| known.origin);
     Ok(signed.map(|signed| signed.verify(&keys.signing.public())).transpose()?)
 }
@@ -16,11 +16,11 @@ pub(crate) async fn origin(holder: &Holder, keys: &VaultKeys) -> Result<Option<S
 /// Calls `visit` with the number and the changes of each commit that follows `start`, until it breaks. The changes are
 /// `None` if they cannot be decrypted or decoded.
 pub(super) async fn visit_after(
-    source: &Answer,
+    source: &HolderResponse,
     keys: &VaultKeys,
     start: Head,
     mut visit: impl FnMut(u64, Option<Vec<Change>>) -> ControlFlow<()>,
-) -> Result<(), Refusal> {
+) -> Result<(), ServiceError> {
     let last_number = source.state.head.number;
     let mut reached = start;
     while reached.number < last_number {
@@ -44,7 +44,7 @@ pub(crate) async fn page(
     holder: &Holder,
     after: u64,
     last_number: u64,
-) -> Result<Vec<Signed<Commit>>, Refusal> {
+) -> Result<Vec<Signed<Commit>>, ServiceError> {
     let mut commits = holder.commits(after).await?;
     commits.truncate((last_number - after) as usize);
     if commits.is_empty() { Err(Code::Invalid.because("it lacks commits")) } else { Ok(commits) }

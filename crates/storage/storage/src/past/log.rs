@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::ControlFlow;
 
-use iono_storage_api::Refusal;
+use iono_storage_api::ServiceError;
 use iono_vault::{Change, ObjectName, VaultKeys};
 use serde::Serialize;
 
 use super::commits;
 use crate::commit::clock;
-use crate::holders::Answer;
+use crate::holders::HolderResponse;
 use crate::runs::Run;
 use crate::versions::is_hidden_version;
 
@@ -134,7 +134,11 @@ impl Log {
 }
 
 /// The last `limit` entries of a holder's journal. An unreadable commit ends the list.
-pub(super) async fn read(source: &Answer, keys: &VaultKeys, limit: usize) -> Result<Vec<LogEntry>, Refusal> {
+pub(super) async fn read(
+    source: &HolderResponse,
+    keys: &VaultKeys,
+    limit: usize,
+) -> Result<Vec<LogEntry>, ServiceError> {
     let origin = commits::origin(&source.holder, keys).await?;
     let start = origin.map(|origin| origin.end).unwrap_or_default();
     let mut log = Log::new(limit);

@@ -3,22 +3,22 @@
 use std::ops::ControlFlow;
 
 use futures::future::join_all;
-use iono_storage_api::{Code, Refusal};
+use iono_storage_api::{Code, ServiceError};
 use iono_vault::{Head, MAX_CLOCK_SKEW};
 
 use super::end_search::EndSearch;
 use super::{Moment, commits};
-use crate::holders::Answer;
+use crate::holders::HolderResponse;
 use crate::index::{Download, Index};
 use crate::stage::now;
 
 /// Reads from `source`, which is one of `all` holders that answer.
 pub(super) async fn replay(
-    source: &Answer,
-    all: &[Answer],
+    source: &HolderResponse,
+    all: &[HolderResponse],
     past: &Index,
     moment: Moment,
-) -> Result<(), Refusal> {
+) -> Result<(), ServiceError> {
     let mut start_time = 0;
     if let Some(origin) = commits::origin(&source.holder, &past.keys).await? {
         Download::fetch(past, &source.holder, origin).await?;
@@ -44,11 +44,11 @@ pub(super) async fn replay(
 
 /// Returns `None` if `past`, whose newest record has `start_time`, is beyond `unix_time` already.
 async fn last_commit_until(
-    source: &Answer,
+    source: &HolderResponse,
     past: &Index,
     start_time: u64,
     unix_time: u64,
-) -> Result<Option<u64>, Refusal> {
+) -> Result<Option<u64>, ServiceError> {
     let start = past.head().await?;
     let mut search = EndSearch::new(start.number, start_time, unix_time, now());
     if search.begins_too_late() {
@@ -63,7 +63,7 @@ async fn last_commit_until(
 }
 
 /// One holder can have commits that were never acknowledged. So most of those that show this place have to agree.
-async fn require_agreement(all: &[Answer], head: Head) -> Result<(), Refusal> {
+async fn require_agreement(all: &[HolderResponse], head: Head) -> Result<(), ServiceError> {
     if head.number == 0 {
         return Ok(());
     }

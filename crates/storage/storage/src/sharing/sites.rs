@@ -11,7 +11,7 @@ use alloy::primitives::B256;
 use futures::TryStreamExt as _;
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_sharing::{Content, Overview, Site, SiteFile, SiteName, SiteStatus};
-use iono_storage_api::{Code, Refusal};
+use iono_storage_api::{Code, ServiceError};
 use iono_vault::{Change, Object, ObjectName, decode, encode};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -228,7 +228,7 @@ async fn read_version(vault: &Vault, name: &SiteName, version: u64) -> Result<Si
     let manifest_bytes = object.parts.last().map_or(0, |part| part.size);
     let manifest_range = object.size() - manifest_bytes..object.size();
     let chunks: Vec<_> = vault.read(&copy, manifest_range).await?.try_collect().await?;
-    let manifest = decode(&chunks.concat()).map_err(Refusal::from)?;
+    let manifest = decode(&chunks.concat()).map_err(ServiceError::from)?;
     Ok(record_for_indexer(name, version, manifest, &object))
 }
 

@@ -1,7 +1,7 @@
 //! What the cache knows of snapshots: how much has happened since the last, and how far the next has come.
 
 use iono_database::integer;
-use iono_storage_api::Refusal;
+use iono_storage_api::ServiceError;
 use iono_storage_rules::snapshot::Replay;
 use iono_vault::{Head, decode, encode};
 
@@ -9,7 +9,7 @@ use super::page::Progress;
 use crate::index::Index;
 
 /// What a new machine has to read, as far as this one knows.
-pub(super) async fn replay(index: &Index) -> Result<Replay, Refusal> {
+pub(super) async fn replay(index: &Index) -> Result<Replay, ServiceError> {
     // The table has commits from before the base only if they came after the news of the snapshot.
     let query = sqlx::query_as(
         "SELECT base, replayed_records - (SELECT COALESCE(SUM(records), 0) FROM replayed WHERE number <= base)
@@ -20,13 +20,13 @@ pub(super) async fn replay(index: &Index) -> Result<Replay, Refusal> {
 }
 
 /// The number of objects and slices that a snapshot would state.
-pub(super) async fn count_live_records(index: &Index) -> Result<u64, Refusal> {
+pub(super) async fn count_live_records(index: &Index) -> Result<u64, ServiceError> {
     let query = sqlx::query_scalar("SELECT objects + internal_objects + live_slices FROM totals");
     Ok(query.fetch_one(&index.pool).await?)
 }
 
 /// Notes a finished snapshot, unless a later one is known. An unfinished one is then given up.
-pub(super) async fn note_snapshot(index: &Index, base: Head) -> Result<(), Refusal> {
+pub(super) async fn note_snapshot(index: &Index, base: Head) -> Result<(), ServiceError> {
     for statement in [
         "INSERT INTO snapshot VALUES (0, ?1, NULL) ON CONFLICT DO UPDATE SET base = ?1, progress = NULL WHERE base < ?1",
         "DELETE FROM replayed WHERE number <= ?1",
@@ -37,14 +37,14 @@ pub(super) async fn note_snapshot(index: &Index, base: Head) -> Result<(), Refus
 }
 
 /// The snapshot that a command on this machine has begun and not finished.
-pub(super) async fn progress(index: &Index) -> Result<Option<Progress>, Refusal> {
+pub(super) async fn progress(index: &Index) -> Result<Option<Progress>, ServiceError> {
     let query = sqlx::query_scalar("SELECT progress FROM snapshot WHERE progress IS NOT NULL");
     let record: Option<Vec<u8>> = query.fetch_optional(&index.pool).await?;
     Ok(record.and_then(|record| decode(&record).ok()))
 }
 
 /// Nothing is kept if another process has finished that snapshot, or a later one.
-pub(super) async fn keep_progress(index: &Index, progress: &Progress) -> Result<(), Refusal> {
+pub(super) async fn keep_progress(index: &Index, progress: &Progress) -> Result<(), ServiceError> {
     sqlx::query(
         "INSERT INTO snapshot VALUES (0, 0, ?1) ON CONFLICT DO UPDATE SET progress = ?1 WHERE base < ?2",
     )

@@ -1,7 +1,7 @@
 //! Works out the next commit of a snapshot. It goes through the slices by their roots, and then the objects by name.
 
 use futures::TryStreamExt as _;
-use iono_storage_api::Refusal;
+use iono_storage_api::ServiceError;
 use iono_vault::{Change, Commit, Head, ObjectName, Signed, decode};
 use serde::{Deserialize, Serialize};
 use sqlx::SqliteConnection;
@@ -54,7 +54,11 @@ struct Rows {
 }
 
 /// Prepares a commit on the index's head, and changes nothing.
-pub(super) async fn prepare(index: &Index, progress: &Progress, max_records: u32) -> Result<Page, Refusal> {
+pub(super) async fn prepare(
+    index: &Index,
+    progress: &Progress,
+    max_records: u32,
+) -> Result<Page, ServiceError> {
     let mut reading = index.pool.begin().await?;
     let mut draft = index.new_draft(&mut reading).await?;
     let mut slices = Vec::new();
@@ -95,7 +99,7 @@ async fn read(
     select: &'static str,
     after: &[u8],
     max_records: u32,
-) -> Result<Rows, Refusal> {
+) -> Result<Rows, ServiceError> {
     let mut found =
         sqlx::query_as::<_, (Vec<u8>, Vec<u8>)>(select).bind(after).bind(max_records).fetch(reading);
     let mut rows = Vec::new();

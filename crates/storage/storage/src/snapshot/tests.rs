@@ -2,7 +2,7 @@ use std::sync::Arc;
 
 use alloy::primitives::{Address, B256};
 use iono_client::PrivateKeySigner;
-use iono_storage_api::{Code, Refusal};
+use iono_storage_api::{Code, ServiceError};
 use iono_vault::{Change, Commit, Extent, Move, Object, ObjectName, Part, Piece, Slice, VaultKeys, encode};
 use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
@@ -81,7 +81,7 @@ impl Machine {
         Snapshot { base: progress.base, end: progress.reached, may_trim: true, signed_at: 0 }
     }
 
-    async fn install(&self, snapshot: Snapshot, journal: &[Signed<Commit>]) -> Result<(), Refusal> {
+    async fn install(&self, snapshot: Snapshot, journal: &[Signed<Commit>]) -> Result<(), ServiceError> {
         let mut download = Download::begin(&self.index, snapshot)?;
         while let Some(after) = download.missing_after() {
             let page: Vec<_> = journal.iter().skip(after as usize).take(4).cloned().collect();

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use alloy::primitives::B256;
 use iono_client::{Error, ErrorKind, Result};
-use iono_storage_api::{Code, Notice, NoticeChange, PAGE_ITEMS, Refusal};
+use iono_storage_api::{Code, Notice, NoticeChange, PAGE_ITEMS, ServiceError};
 use iono_storage_rules::undo::Upkeep;
 use iono_time::HOUR;
 
@@ -39,11 +39,7 @@ pub(crate) async fn update(vault: &Vault) -> Result<()> {
     changes.extend(upkeep.withdraw.chunks(PAGE_ITEMS).map(|page| NoticeChange::Withdraw(page.to_vec())));
     changes.extend(upkeep.give.chunks(PAGE_ITEMS).map(|page| NoticeChange::Give(page.to_vec())));
     for change in changes {
-        vault
-            .indexer()
-            .change_notices(&change)
-            .await
-            .map_err(|refusal| vault.terms.indexer_failure(refusal))?;
+        vault.indexer().change_notices(&change).await.map_err(|error| vault.terms.indexer_failure(error))?;
     }
     for page in upkeep.free.chunks(PAGE_ITEMS) {
         Box::pin(free(vault, page)).await?;
@@ -62,20 +58,20 @@ pub(super) async fn count_false(vault: &Vault) -> Result<u64> {
 
 async fn count_in_use(vault: &Vault, roots: Vec<B256>) -> Result<u64> {
     let rows: Vec<_> = roots.into_iter().map(|root| [Cell::blob(root)]).collect();
-    let mut reading = vault.index().pool.acquire().await.map_err(Refusal::from)?;
+    let mut reading = vault.index().pool.acquire().await.map_err(ServiceError::from)?;
     let in_use =
         with_rows(&mut reading, "SELECT 1 FROM slices WHERE root IN (ROWS) AND used > 0", rows).await?;
     Ok(in_use.len() as u64)
 }
 
 async fn compare(vault: &Vault) -> Result<Upkeep> {
-    let notices = read_all(vault).await.map_err(|refusal| vault.terms.indexer_failure(refusal))?;
+    let notices = read_all(vault).await.map_err(|error| vault.terms.indexer_failure(error))?;
     // The journal is read second, so that it has the removal behind each notice of another machine.
     vault.refresh().await?;
     Ok(Upkeep::of(&notices, unused_slices(vault.index()).await?))
 }
 
-async fn read_all(vault: &Vault) -> Result<Vec<Notice>, Refusal> {
+async fn read_all(vault: &Vault) -> Result<Vec<Notice>, ServiceError> {
     let max_pages = vault.index().live_slices().await? / PAGE_ITEMS as u64 + SPARE_PAGES;
     let mut notices: Vec<Notice> = Vec::new();
     for _ in 0..max_pages {
@@ -89,7 +85,7 @@ async fn read_all(vault: &Vault) -> Result<Vec<Notice>, Refusal> {
     Err(Code::Invalid.because("it lists more notices than the vault has slices"))
 }
 
-async fn unused_slices(index: &Index) -> Result<BTreeSet<B256>, Refusal> {
+async fn unused_slices(index: &Index) -> Result<BTreeSet<B256>, ServiceError> {
     // The middle condition lets SQLite use the index `half_empty_slices`.
     let query =
         sqlx::query_scalar("SELECT root FROM slices WHERE is_freed = 0 AND size >= used * 2 AND used = 0");

@@ -1,6 +1,6 @@
 //! Turns writes into the changes of a commit, with those that keep earlier versions.
 
-use iono_storage_api::Refusal;
+use iono_storage_api::ServiceError;
 use iono_vault::{Change, Object, ObjectName};
 use sqlx::SqliteConnection;
 
@@ -38,7 +38,7 @@ impl<'a> Editor<'a> {
     }
 
     /// Returns an effect for each change of a name in a bucket, and then one for each edit.
-    pub(crate) async fn run(mut self) -> Result<Vec<Effect>, Refusal> {
+    pub(crate) async fn run(mut self) -> Result<Vec<Effect>, ServiceError> {
         let mut effects = Vec::new();
         for change in self.write.changes {
             match change {
@@ -56,7 +56,7 @@ impl<'a> Editor<'a> {
         Ok(effects)
     }
 
-    async fn put(&mut self, name: &ObjectName, mut object: Object) -> Result<Effect, Refusal> {
+    async fn put(&mut self, name: &ObjectName, mut object: Object) -> Result<Effect, ServiceError> {
         // A copy comes with the label of its source.
         object.headers.remove(label::HEADER);
         note_chain_time(&mut object, self.write.chain_time);
@@ -70,7 +70,7 @@ impl<'a> Editor<'a> {
         Ok(Effect::Version(id))
     }
 
-    async fn delete(&mut self, name: &ObjectName) -> Result<Effect, Refusal> {
+    async fn delete(&mut self, name: &ObjectName) -> Result<Effect, ServiceError> {
         let versioning = self.versioning(name).await?;
         if versioning == Versioning::Off {
             self.apply(Change::Delete(name.clone())).await?;
@@ -86,7 +86,7 @@ impl<'a> Editor<'a> {
         Ok(Effect::Marker(label.id()))
     }
 
-    async fn delete_below(&mut self, prefix: &ObjectName) -> Result<(), Refusal> {
+    async fn delete_below(&mut self, prefix: &ObjectName) -> Result<(), ServiceError> {
         if self.versioning(prefix).await? == Versioning::Off {
             return self.apply(Change::DeletePrefix(prefix.clone())).await;
         }
@@ -96,7 +96,7 @@ impl<'a> Editor<'a> {
         Ok(())
     }
 
-    async fn edit(&mut self, edit: &Edit) -> Result<Effect, Refusal> {
+    async fn edit(&mut self, edit: &Edit) -> Result<Effect, ServiceError> {
         let found = match edit.version {
             Some(id) => self.lookup.find(&edit.name, Some(id)).await?,
             None => self.lookup.current(&edit.name).await?,
@@ -126,7 +126,7 @@ impl<'a> Editor<'a> {
         }
     }
 
-    async fn destroy(&mut self, version: &Version) -> Result<Effect, Refusal> {
+    async fn destroy(&mut self, version: &Version) -> Result<Effect, ServiceError> {
         self.apply(Change::Delete(version.record_name())).await?;
         if version.is_latest
             && let Some(before) = self.lookup.newest_hidden(&version.name).await?
@@ -139,7 +139,7 @@ impl<'a> Editor<'a> {
     }
 
     /// Prepares a name for a new latest version. The caller then replaces or removes the current record.
-    async fn make_way(&mut self, name: &ObjectName, versioning: Versioning) -> Result<(), Refusal> {
+    async fn make_way(&mut self, name: &ObjectName, versioning: Versioning) -> Result<(), ServiceError> {
         let current = self.lookup.current(name).await?;
         if versioning == Versioning::Suspended {
             if current.as_ref().is_some_and(|current| current.label.is_null) {
@@ -166,14 +166,14 @@ impl<'a> Editor<'a> {
         label
     }
 
-    async fn versioning(&mut self, name: &ObjectName) -> Result<Versioning, Refusal> {
+    async fn versioning(&mut self, name: &ObjectName) -> Result<Versioning, ServiceError> {
         let Some(bucket) = name.bucket_record() else { return Ok(Versioning::Off) };
         let setting = self.lookup.record(&bucket).await?.as_ref().map_or(Versioning::Off, Versioning::of);
         let is_overruled = setting == Versioning::Suspended && self.write.keeps_all_versions;
         Ok(if is_overruled { Versioning::Enabled } else { setting })
     }
 
-    async fn apply(&mut self, change: Change) -> Result<(), Refusal> {
+    async fn apply(&mut self, change: Change) -> Result<(), ServiceError> {
         self.lookup.draft.change(self.lookup.reading, std::slice::from_ref(&change)).await?;
         self.changes.push(change);
         Ok(())

@@ -1,6 +1,6 @@
 //! Lists current objects together with their earlier versions and markers: by name, and the newest first.
 
-use iono_storage_api::{Code, Refusal};
+use iono_storage_api::{Code, ServiceError};
 use iono_vault::{Object, VaultKeys, decode};
 use sqlx::SqliteConnection;
 
@@ -50,7 +50,7 @@ pub(crate) async fn page(
     index: &Index,
     listing: Listing<'_>,
     after: Option<VersionId>,
-) -> Result<VersionPage, Refusal> {
+) -> Result<VersionPage, ServiceError> {
     // Each write moves a record between the two ranges of names, so one transaction reads both.
     let mut reading = index.pool.begin().await?;
     let first_rank = rank_after(index, &mut reading, listing.after, after).await?;
@@ -100,7 +100,7 @@ async fn rank_after(
     reading: &mut SqliteConnection,
     name: &str,
     id: Option<VersionId>,
-) -> Result<Rank, Refusal> {
+) -> Result<Rank, ServiceError> {
     match (id, name.parse()) {
         (None, _) | (_, Err(_)) => Ok(Rank::END),
         (Some(VersionId(Some(rank))), _) => Ok(rank.next()),
@@ -119,7 +119,7 @@ async fn read_versions(
     prefix: &str,
     cursor: &Cursor,
     count: usize,
-) -> Result<Vec<Version>, Refusal> {
+) -> Result<Vec<Version>, ServiceError> {
     let mut versions = Vec::new();
     // The first current object may be before the cursor's rank, so one more is read.
     for (name, object) in read_records(keys, reading, prefix, cursor.first_current(), count + 1).await? {
@@ -162,7 +162,7 @@ async fn read_records(
     prefix: &str,
     from: Vec<u8>,
     count: usize,
-) -> Result<Vec<(String, Object)>, Refusal> {
+) -> Result<Vec<(String, Object)>, ServiceError> {
     let query =
         sqlx::query_as("SELECT name, record FROM objects WHERE name >= ? AND name < ? ORDER BY name LIMIT ?");
     let query = query.bind(from.max(prefix.into())).bind(end_of(prefix)).bind(count as i64);

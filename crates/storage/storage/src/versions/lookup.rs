@@ -1,6 +1,6 @@
 //! Finds single versions of an object.
 
-use iono_storage_api::Refusal;
+use iono_storage_api::ServiceError;
 use iono_vault::{Object, ObjectName};
 use sqlx::SqliteConnection;
 
@@ -14,7 +14,7 @@ pub(crate) async fn read(
     index: &Index,
     name: &ObjectName,
     id: Option<VersionId>,
-) -> Result<Option<Version>, Refusal> {
+) -> Result<Option<Version>, ServiceError> {
     // Most reads are of a current object, for which one statement is enough.
     if id.is_none()
         && let Some(object) = index.object(name).await?
@@ -40,7 +40,7 @@ impl Lookup<'_> {
         &mut self,
         name: &ObjectName,
         id: Option<VersionId>,
-    ) -> Result<Option<Version>, Refusal> {
+    ) -> Result<Option<Version>, ServiceError> {
         let latest = self.latest(name).await?;
         match id {
             Some(id) if latest.as_ref().is_none_or(|latest| latest.id() != id) => self.hidden(name, id).await,
@@ -48,7 +48,7 @@ impl Lookup<'_> {
         }
     }
 
-    pub(super) async fn current(&mut self, name: &ObjectName) -> Result<Option<Version>, Refusal> {
+    pub(super) async fn current(&mut self, name: &ObjectName) -> Result<Option<Version>, ServiceError> {
         Ok(self.record(name).await?.map(|object| Version::current(name.clone(), object)))
     }
 
@@ -57,7 +57,7 @@ impl Lookup<'_> {
         &mut self,
         name: &ObjectName,
         id: VersionId,
-    ) -> Result<Option<Version>, Refusal> {
+    ) -> Result<Option<Version>, ServiceError> {
         let label = match id.0 {
             Some(rank) => Some(Label { rank, is_null: false }),
             None => self.labels(name, u32::MAX).await?.into_iter().find(|label| label.is_null),
@@ -66,19 +66,19 @@ impl Lookup<'_> {
         self.labelled(name, label).await
     }
 
-    pub(super) async fn newest_hidden(&mut self, name: &ObjectName) -> Result<Option<Version>, Refusal> {
+    pub(super) async fn newest_hidden(&mut self, name: &ObjectName) -> Result<Option<Version>, ServiceError> {
         let labels = self.labels(name, 1).await?;
         let Some(label) = labels.into_iter().min_by_key(|label| label.rank) else { return Ok(None) };
         self.labelled(name, label).await
     }
 
-    pub(super) async fn record(&mut self, name: &ObjectName) -> Result<Option<Object>, Refusal> {
+    pub(super) async fn record(&mut self, name: &ObjectName) -> Result<Option<Object>, ServiceError> {
         self.draft.load(self.reading, vec![name.to_string()]).await?;
         Ok(self.draft.object(name).cloned())
     }
 
     /// A removal by a program of 0.3.0 leaves no marker. The name then has earlier versions, but no latest one.
-    async fn latest(&mut self, name: &ObjectName) -> Result<Option<Version>, Refusal> {
+    async fn latest(&mut self, name: &ObjectName) -> Result<Option<Version>, ServiceError> {
         if let Some(current) = self.current(name).await? {
             return Ok(Some(current));
         }
@@ -87,12 +87,12 @@ impl Lookup<'_> {
     }
 
     /// The labels of all hidden records of a name, or at least of the `enough` newest.
-    async fn labels(&mut self, name: &ObjectName, enough: u32) -> Result<Vec<Label>, Refusal> {
+    async fn labels(&mut self, name: &ObjectName, enough: u32) -> Result<Vec<Label>, ServiceError> {
         let names = self.draft.names(self.reading, &label::versions_of(&name.to_string()), enough).await?;
         Ok(names.iter().filter_map(|hidden| label::parse_hidden(hidden)).map(|(_, label)| label).collect())
     }
 
-    async fn labelled(&mut self, name: &ObjectName, label: Label) -> Result<Option<Version>, Refusal> {
+    async fn labelled(&mut self, name: &ObjectName, label: Label) -> Result<Option<Version>, ServiceError> {
         let record = self.record(&label.hidden_name(name)).await?;
         Ok(record.map(|object| Version { name: name.clone(), object, is_latest: false, label }))
     }

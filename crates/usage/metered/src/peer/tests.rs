@@ -28,7 +28,7 @@ async fn start_server() -> Endpoint {
     format!("{:x}@localhost:{port}", identity.key().0).parse().unwrap()
 }
 
-async fn read(dialer: &Dialer, endpoint: &Endpoint, path: &str, limit: usize) -> Result<Bytes, Refusal> {
+async fn read(dialer: &Dialer, endpoint: &Endpoint, path: &str, limit: usize) -> Result<Bytes, ServiceError> {
     dialer.peer(endpoint)?.get_chunks(path, limit).await?.read_all().await
 }
 
@@ -84,9 +84,9 @@ fn a_refusal_is_read_from_any_body() {
         ("<html>", Code::Unavailable, "502 Bad Gateway"),
     ];
     for (body, code, message) in cases {
-        let refusal = refusal_in(StatusCode::BAD_GATEWAY, body.as_bytes());
-        assert_eq!(refusal.code, code, "{body}");
-        assert_eq!(refusal.message, message);
+        let error = refusal_in(StatusCode::BAD_GATEWAY, body.as_bytes());
+        assert_eq!(error.code, code, "{body}");
+        assert_eq!(error.message, message);
     }
 }
 

@@ -11,7 +11,7 @@ use tokio::time::{Instant, timeout_at};
 
 use crate::pace::request_deadline;
 use crate::peer::MAX_BODY_BYTES;
-use crate::refusal::{Code, Refusal};
+use crate::service_error::{Code, ServiceError};
 
 #[cfg(test)]
 mod tests;
@@ -25,16 +25,16 @@ pub struct Record<T>(pub T);
 impl<T: DeserializeOwned> Record<T> {
     /// Reads a body of at most `limit` bytes. A handler calls this after it has checked the caller, so that strangers
     /// cannot fill the memory.
-    pub async fn read(body: Body, limit: usize) -> Result<T, Refusal> {
+    pub async fn read(body: Body, limit: usize) -> Result<T, ServiceError> {
         let bytes = read_body(body, limit.min(MAX_BODY_BYTES)).await?;
         Ok(decode(&bytes)?)
     }
 }
 
 impl<T: DeserializeOwned, S: Sync> FromRequest<S> for Record<T> {
-    type Rejection = Refusal;
+    type Rejection = ServiceError;
 
-    async fn from_request(request: Request, _: &S) -> Result<Self, Refusal> {
+    async fn from_request(request: Request, _: &S) -> Result<Self, ServiceError> {
         Self::read(request.into_body(), SMALL_BODY_BYTES).await.map(Self)
     }
 }
@@ -49,15 +49,15 @@ impl<T: Serialize> IntoResponse for Record<T> {
 pub struct JsonBody<T>(pub T);
 
 impl<T: DeserializeOwned, S: Sync> FromRequest<S> for JsonBody<T> {
-    type Rejection = Refusal;
+    type Rejection = ServiceError;
 
-    async fn from_request(request: Request, _: &S) -> Result<Self, Refusal> {
+    async fn from_request(request: Request, _: &S) -> Result<Self, ServiceError> {
         let bytes = read_body(request.into_body(), SMALL_BODY_BYTES).await?;
         serde_json::from_slice(&bytes).map(Self).map_err(|error| Code::Invalid.because(error))
     }
 }
 
-async fn read_body(body: Body, max_bytes: usize) -> Result<Vec<u8>, Refusal> {
+async fn read_body(body: Body, max_bytes: usize) -> Result<Vec<u8>, ServiceError> {
     let started = Instant::now();
     let mut chunks = body.into_data_stream();
     let mut bytes = Vec::new();

@@ -3,7 +3,7 @@
 use iono_identity::Pin;
 use iono_records::PublicKey;
 
-use crate::refusal::{Code, Refusal};
+use crate::service_error::{Code, ServiceError};
 
 /// The key that the client of a request has proven in its TLS handshake.
 #[derive(Debug, Clone, Copy)]
@@ -17,7 +17,7 @@ impl Caller {
     }
 
     /// Refuses a client that has none of these keys.
-    pub fn require(&self, keys: &[PublicKey]) -> Result<(), Refusal> {
+    pub fn require(&self, keys: &[PublicKey]) -> Result<(), ServiceError> {
         let is_allowed = keys.iter().any(|key| self.is(key));
         if is_allowed { Ok(()) } else { Err(Code::Forbidden.because("this key may not use the vault")) }
     }

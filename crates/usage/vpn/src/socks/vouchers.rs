@@ -6,7 +6,7 @@ mod tests;
 use iono_client::size::format_bytes;
 use iono_client::{Error, ErrorKind, Result};
 use iono_metered::peer::{PATIENCE, Peer};
-use iono_metered::{Code, Refusal};
+use iono_metered::{Code, ServiceError};
 use reqwest::Method;
 
 use crate::pass::Pass;
@@ -28,7 +28,7 @@ impl Pass {
 
     /// Asks the exit for its count, and returns the count that this machine goes on with.
     pub(super) async fn accept_count_of_exit(&self, counted: u64) -> Result<u64> {
-        let stated = self.usage().await.map_err(|refusal| self.failure(&refusal))?.used;
+        let stated = self.usage().await.map_err(|error| self.failure(&error))?.used;
         accepted_count(counted, stated).ok_or_else(|| {
             let why = format!("the exit counts {} more than this machine", format_bytes(stated - counted));
             Error::new(ErrorKind::Provider, why).hint("it overstates: end the pass with `iono vpn close`")
@@ -36,7 +36,7 @@ impl Pass {
     }
 
     /// Sends a voucher if more is owed, given that this machine has counted so many bytes.
-    pub(crate) async fn pay(&self, counted: u64) -> Result<Usage, Refusal> {
+    pub(crate) async fn pay(&self, counted: u64) -> Result<Usage, ServiceError> {
         let usage = self.usage().await?;
         let Some(bytes) = bytes_to_sign(counted, &usage) else { return Ok(usage) };
         let terms = &self.record.terms;

@@ -6,7 +6,7 @@ use std::os::unix::fs::FileExt as _;
 use alloy::primitives::{B256, U256};
 use iono_bindings::{IERC20, IEscrow, ITrafficPool};
 use iono_e2e::storage::StorageNetwork;
-use iono_storage_api::{Code, Dialer, Holder, Refusal};
+use iono_storage_api::{Code, Dialer, Holder, ServiceError};
 use iono_vault::{Endpoint, Piece, SigningKey, UNRECEIPTED_BYTES, VaultKeys};
 
 use crate::storage::accounts::*;
@@ -85,7 +85,7 @@ async fn read_without_receipt(
     (key, endpoint, fund): (SigningKey, Endpoint, B256),
     piece: Piece,
     range: Range<u32>,
-) -> Result<usize, Refusal> {
+) -> Result<usize, ServiceError> {
     let read = move || {
         tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(async {
             Ok(Holder::new(&Dialer::new(&key, true)?, endpoint, fund)?.read(piece, range).await?.len())
@@ -109,8 +109,8 @@ async fn a_stranger_gets_no_piece_and_cannot_tell_whether_it_exists() {
 
     let stranger = (SigningKey::random(), storage.holders[0].endpoint.parse().unwrap(), fund);
     for piece in [first_piece(&storage), Piece::of(b"never stored")] {
-        let refusal = read_without_receipt(stranger.clone(), piece, 0..1).await.unwrap_err();
-        assert_eq!(refusal.code, Code::Forbidden, "{refusal}");
+        let error = read_without_receipt(stranger.clone(), piece, 0..1).await.unwrap_err();
+        assert_eq!(error.code, Code::Forbidden, "{error}");
     }
 }
 
@@ -145,8 +145,8 @@ async fn a_holder_learns_of_the_damage_that_a_reader_finds_in_a_long_range() {
     file.write_all_at(&[0; 64], u64::from(piece.size) - 64).unwrap();
 
     assert_eq!(read_without_receipt(reader.clone(), piece, 0..middle).await.unwrap(), middle as usize);
-    let refusal = read_without_receipt(reader, piece, middle..piece.size).await.unwrap_err();
-    assert_eq!(refusal.code, Code::Damaged, "{refusal}");
+    let error = read_without_receipt(reader, piece, middle..piece.size).await.unwrap_err();
+    assert_eq!(error.code, Code::Damaged, "{error}");
     assert_eq!(sql(&storage.holders[0], "SELECT is_damaged FROM pieces"), [1]);
 }
 
@@ -156,14 +156,14 @@ async fn a_reader_that_signs_no_receipts_is_stopped() {
     let piece = first_piece(&storage);
     let size = u64::from(piece.size);
     let mut read = 0;
-    let refusal = loop {
+    let error = loop {
         match read_without_receipt(reader.clone(), piece, 0..piece.size).await {
             Ok(bytes) => read += bytes as u64,
-            Err(refusal) => break refusal,
+            Err(error) => break error,
         }
         assert!(read <= UNRECEIPTED_BYTES);
     };
-    assert!(refusal.code == Code::ReceiptNeeded && read + size > UNRECEIPTED_BYTES, "{read}: {refusal}");
+    assert!(error.code == Code::ReceiptNeeded && read + size > UNRECEIPTED_BYTES, "{read}: {error}");
 
     // The answer for one byte has a whole block.
     let (left, block) = (UNRECEIPTED_BYTES - read, iono_vault::PROOF_BLOCK_BYTES);

@@ -1,7 +1,7 @@
 use alloy::primitives::aliases::U96;
 use iono_bindings::{CallBudget, FunctionTerms};
 
-use super::Refusal::*;
+use super::AdmissionError::*;
 use super::*;
 
 const VERSION: B256 = B256::repeat_byte(1);
@@ -25,7 +25,7 @@ struct Case {
 }
 
 impl Case {
-    fn decide(self) -> Result<(), Refusal> {
+    fn decide(self) -> Result<(), AdmissionError> {
         let terms = FunctionTerms {
             maxBill: U96::from(9),
             validationShare: U96::from(1),
@@ -85,7 +85,7 @@ fn trigger() -> Case {
     Case { source: Source::Trigger { price: U256::from(100) }, ..signed() }
 }
 
-fn check(cases: &[(Case, Result<(), Refusal>)]) {
+fn check(cases: &[(Case, Result<(), AdmissionError>)]) {
     for (case, expected) in cases {
         assert_eq!(case.decide(), *expected, "{case:?}");
     }

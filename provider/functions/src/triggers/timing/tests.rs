@@ -1,6 +1,6 @@
 use iono_functions::backlog::DropReason::{Overtaken, Removed, WaitedTooLong};
 
-use super::Verdict::{Drop, LeaveToOtherVersion, Run};
+use super::TriggerDecision::{Drop, LeaveToOtherVersion, Run};
 use super::*;
 
 #[test]
@@ -25,9 +25,9 @@ fn only_the_latest_tick_and_no_audit_runs_late() {
         (Cause::Draw, 1_221, true, Run { call_time: 1_000 }),
         (Cause::Draw, 1_222, false, Drop(WaitedTooLong)),
     ];
-    for (cause, now, has_fired_again, verdict) in cases {
+    for (cause, now, has_fired_again, decision) in cases {
         let firing = Firing { cause, ..Firing::example(0) };
-        assert_eq!(Timing::example(now).decide(&firing, has_fired_again), verdict, "{cause:?} at {now}");
+        assert_eq!(Timing::example(now).decide(&firing, has_fired_again), decision, "{cause:?} at {now}");
     }
 }
 
@@ -47,7 +47,7 @@ fn the_next_version_takes_over_what_waits() {
         (Timing { is_closed: true, starts_at: 1, ends_at: Some(9), ..new(1_300) }, LeaveToOtherVersion),
         (Timing { ends_at: Some(1_000), ..old(1_001) }, LeaveToOtherVersion),
     ];
-    for (timing, verdict) in cases {
-        assert_eq!(timing.decide(&Firing::example(0), false), verdict, "{timing:?}");
+    for (timing, decision) in cases {
+        assert_eq!(timing.decide(&Firing::example(0), false), decision, "{timing:?}");
     }
 }

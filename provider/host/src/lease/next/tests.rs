@@ -169,7 +169,7 @@ proptest! {
 
 #[test]
 fn a_held_lease_is_billed_is_not_started_and_ends_on_time() {
-    use crate::lease::verdict::{Verdict, verdict};
+    use crate::lease::billing_decision::{BillingDecision, verdict};
 
     let held = LeaseSnapshot {
         is_held: true,
@@ -178,7 +178,7 @@ fn a_held_lease_is_billed_is_not_started_and_ends_on_time() {
         ..running()
     };
     assert_eq!(next(&held), Step::Idle);
-    assert_eq!(verdict(&held), Verdict::Billed);
+    assert_eq!(verdict(&held), BillingDecision::Billed);
     assert_eq!(next(&LeaseSnapshot { is_held: false, ..held.clone() }), Step::Apply);
     assert_eq!(
         next(&LeaseSnapshot { chain_now: held.end, host_now: held.end, ..held }),

@@ -22,7 +22,7 @@ use crate::{registration, tokens};
 pub(in crate::commands) const NEWCOMER_TIER: u8 = 7;
 
 /// What the registry knows of a hot key.
-enum Standing {
+enum RegistrationStatus {
     Unknown,
     /// Governance has yet to approve this proposal.
     Proposed(u64),
@@ -42,11 +42,11 @@ pub(super) async fn complete(setup: &mut Setup, config: &Config, wish: StakeWish
     setup.report.add_fact("offer", Resources::from_word(record.capacity).unwrap_or_default().to_string());
     setup.report.add_fact("tokens", tokens::describe(record.tokens, &market));
 
-    let standing = read_standing(setup, &reader, hot_key).await?;
-    let must_send_record = match &standing {
-        Standing::Unknown => true,
-        Standing::Proposed(_) => false,
-        Standing::Registered(provider) => {
+    let status = read_standing(setup, &reader, hot_key).await?;
+    let must_send_record = match &status {
+        RegistrationStatus::Unknown => true,
+        RegistrationStatus::Proposed(_) => false,
+        RegistrationStatus::Registered(provider) => {
             let registered = reader.record(*provider).await?;
             // `rotate-pin` changes the pin, so that both keys are valid meanwhile.
             record.pin = registered.pin;
@@ -64,13 +64,13 @@ pub(super) async fn complete(setup: &mut Setup, config: &Config, wish: StakeWish
         return Ok(());
     }
 
-    let provider = match standing {
-        Standing::Unknown => propose(setup, record).await?,
-        Standing::Proposed(proposal) => {
+    let provider = match status {
+        RegistrationStatus::Unknown => propose(setup, record).await?,
+        RegistrationStatus::Proposed(proposal) => {
             ask_for_approval(setup, proposal);
             None
         }
-        Standing::Registered(provider) => {
+        RegistrationStatus::Registered(provider) => {
             if must_send_record {
                 providers::set_record(setup.client(), provider.0, record).await?;
                 setup.done("brought the registry's record up to the configuration");
@@ -132,12 +132,12 @@ fn report_stake(setup: &mut Setup, spon: &Token, provider: ProviderId, stake: St
     }
 }
 
-async fn read_standing(setup: &Setup, reader: &ChainReader, hot_key: Address) -> Result<Standing> {
+async fn read_standing(setup: &Setup, reader: &ChainReader, hot_key: Address) -> Result<RegistrationStatus> {
     let provider = ProviderId(reader.profile_of(hot_key).await?.id);
     if provider == ProviderId(0) {
-        let Some(owner) = setup.owner() else { return Ok(Standing::Unknown) };
+        let Some(owner) = setup.owner() else { return Ok(RegistrationStatus::Unknown) };
         let proposal = providers::open_proposal(setup.client().chain(), owner, hot_key).await?;
-        return Ok(proposal.map_or(Standing::Unknown, Standing::Proposed));
+        return Ok(proposal.map_or(RegistrationStatus::Unknown, RegistrationStatus::Proposed));
     }
     if let Some(named) = setup.owner() {
         // Only the owner can tell a stranger's registration from a wrong --owner-key, so nothing is taken back here.
@@ -148,7 +148,7 @@ async fn read_standing(setup: &Setup, reader: &ChainReader, hot_key: Address) ->
              --owner-key. If not, `provider admit {named}` takes the hot key back"
         );
     }
-    Ok(Standing::Registered(provider))
+    Ok(RegistrationStatus::Registered(provider))
 }
 
 async fn read_stake(reader: &ChainReader, hot_key: Address) -> Result<Stake> {

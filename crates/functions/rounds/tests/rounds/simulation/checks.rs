@@ -1,7 +1,7 @@
 //! What must hold after a round. Liars can sign anything, so every report is checked that they could complete.
 
 use alloy::primitives::keccak256;
-use iono_rounds::{Answer, Body, Report, Status, quorum};
+use iono_rounds::{Body, NodeResult, Report, Status, quorum};
 
 use super::liar::Lie;
 use super::plan::{Function, Network};
@@ -38,7 +38,7 @@ fn check_result(world: &World, report: &Report) {
         return assert!(is_possible, "liars have caused {report:?}");
     }
     assert_eq!(report.status, if plan.function == Function::Failing { Status::Failed } else { Status::Ok });
-    let value = |answer: &Answer| i64::from_be_bytes(answer.output[24..].try_into().expect("32 bytes"));
+    let value = |answer: &NodeResult| i64::from_be_bytes(answer.output[24..].try_into().expect("32 bytes"));
     let values: Vec<i64> = world.answers.iter().map(value).collect();
     let has_hash = |value: i64| keccak256(output(value)) == report.output;
     let is_right = match (plan.rules().deviation, values.iter().min(), values.iter().max()) {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use alloy::primitives::{B256, keccak256};
 use iono_rounds::{
-    Answer, Body, NodeSet, Outcome, Packet, Report, Reveal, Setup, Signatures, Signed, Status, quorum,
+    Body, NodeResult, NodeSet, Outcome, Packet, Report, Reveal, Setup, Signatures, Signed, Status, quorum,
 };
 use rand::RngExt as _;
 use rand::rngs::SmallRng;
@@ -92,7 +92,7 @@ impl Liar {
     }
 
     /// What it makes of an answer that it has computed or copied.
-    pub(super) fn answer(&self, mut answer: Answer, random: &mut SmallRng) -> Answer {
+    pub(super) fn answer(&self, mut answer: NodeResult, random: &mut SmallRng) -> NodeResult {
         if self.does(Lie::WrongAnswer) {
             answer.is_error = random.random_bool(0.2);
             answer.output = output(WRONG);

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use iono_rounds::{Answer, Deviation, NodeSet, Rules, tolerated};
+use iono_rounds::{Deviation, NodeResult, NodeSet, Rules, tolerated};
 use rand::rngs::SmallRng;
 use rand::seq::{IteratorRandom as _, SliceRandom as _};
 use rand::{RngExt as _, SeedableRng as _};
@@ -109,13 +109,13 @@ impl Plan {
     }
 
     /// How long one run takes, and its answer.
-    pub(super) fn compute(&self, random: &mut SmallRng) -> (usize, Answer) {
+    pub(super) fn compute(&self, random: &mut SmallRng) -> (usize, NodeResult) {
         let spread = match self.function {
             Function::Exact | Function::Failing => 1,
             Function::Near(_) => 11,
             Function::Random(outputs, _) => outputs,
         };
-        let answer = Answer {
+        let answer = NodeResult {
             is_error: self.function == Function::Failing,
             units: random.random_range(100..200),
             requests: random.random_range(1..3),

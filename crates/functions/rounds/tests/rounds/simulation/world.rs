@@ -5,7 +5,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use alloy::primitives::B256;
-use iono_rounds::{Action, Answer, Body, NodeSet, Packet, Report, Round, Setup, Signed};
+use iono_rounds::{Action, Body, NodeResult, NodeSet, Packet, Report, Round, Setup, Signed};
 use rand::RngExt as _;
 use rand::rngs::SmallRng;
 
@@ -24,7 +24,7 @@ pub(super) struct Node {
     pub(super) liar: Option<Liar>,
     /// It is down before this tick.
     started: usize,
-    running: Option<(usize, Answer)>,
+    running: Option<(usize, NodeResult)>,
     has_input: bool,
     pub(super) saved: Option<Signed>,
 }
@@ -38,7 +38,7 @@ pub(super) struct World {
     /// By the tick of arrival, with the receiver.
     travelling: BTreeMap<usize, Vec<(usize, Rc<Packet>)>>,
     /// All that honest nodes have computed.
-    pub(super) answers: Vec<Answer>,
+    pub(super) answers: Vec<NodeResult>,
     /// All that honest nodes have voted for.
     pub(super) votes: Vec<(Report, NodeSet)>,
 }

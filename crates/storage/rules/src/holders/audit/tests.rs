@@ -2,7 +2,7 @@ use alloy::primitives::B256;
 use iono_storage_api::Code;
 
 use super::*;
-use crate::holders::Verdict::{Failed, Passed, Unanswered};
+use crate::holders::AuditResult::{Failed, Passed, Unanswered};
 use crate::holders::fixtures::{NOW, attempt, holder};
 
 #[test]
@@ -67,16 +67,16 @@ fn only_an_unpaid_holder_may_refuse_commits() {
 #[test]
 fn a_holder_that_is_unpaid_only_while_it_is_audited_fails() {
     let mut member = holder();
-    let refusal: Result<(), Refusal> = Err(Code::Unpaid.because("so it says"));
+    let error: Result<(), ServiceError> = Err(Code::Unpaid.because("so it says"));
     let audit = |member: &mut Member| {
-        let verdict = Push::of_answer(&refusal, member.has_excuse(true)).verdict();
-        member.note_verdict(verdict, attempt(1));
+        let verdict = Push::of_answer(&error, member.has_excuse(true)).verdict();
+        member.note_audit_result(verdict, attempt(1));
         verdict
     };
     for _ in 0..3 {
         assert_eq!(audit(&mut member), Passed);
         member.end_excuse();
-        member.note_verdict(Unanswered, attempt(1));
+        member.note_audit_result(Unanswered, attempt(1));
         assert!(is_audit_due(&member, false, NOW));
         assert_eq!(audit(&mut member), Failed);
     }

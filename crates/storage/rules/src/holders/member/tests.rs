@@ -1,13 +1,13 @@
-use super::Verdict::{Failed, Passed, Unanswered};
+use super::AuditResult::{Failed, Passed, Unanswered};
 use super::*;
 use crate::holders::fixtures::{attempt, holder};
 
 /// A holder that has taken the vault, after audit rounds with these verdicts.
-fn after(audits: &[(usize, Verdict)]) -> Member {
+fn after(audits: &[(usize, AuditResult)]) -> Member {
     let mut member = holder();
-    for verdict in audits.iter().flat_map(|(count, verdict)| vec![*verdict; *count]) {
+    for result in audits.iter().flat_map(|(count, result)| vec![*result; *count]) {
         member.owe_audit();
-        member.note_verdict(verdict, attempt(1));
+        member.note_audit_result(result, attempt(1));
     }
     member
 }
@@ -27,7 +27,7 @@ fn a_failed_holder_that_nobody_could_replace_counts_again_after_two_days() {
 fn stalling_until_the_next_audit_saves_no_penalty() {
     let mut member = after(&[(2, Unanswered)]);
     while member.owes_audit {
-        member.note_verdict(Failed, attempt(1));
+        member.note_audit_result(Failed, attempt(1));
     }
     assert_eq!(member.penalty, after(&[(2, Failed)]).penalty);
 }
@@ -36,7 +36,7 @@ fn stalling_until_the_next_audit_saves_no_penalty() {
 fn an_answer_leaves_nothing_of_unanswered_audits() {
     let mut member = after(&[(1, Unanswered)]);
     assert!(member.owes_audit);
-    member.note_verdict(Passed, attempt(1));
+    member.note_audit_result(Passed, attempt(1));
     assert_eq!(member.notes.open_audit, None);
     assert_eq!(member.health(), HolderHealth::Healthy);
     assert_eq!(member.penalty, 0);
@@ -84,7 +84,7 @@ fn a_stocktaking_goes_on_in_each_round_until_the_list_or_the_patience_ends() {
             assert!(member.holds_up_repairs());
             audits += 1;
             member.notes.listed_until = B256::repeat_byte(audits % stretches);
-            member.note_verdict(Passed, attempt(1));
+            member.note_audit_result(Passed, attempt(1));
         }
         assert_eq!(audits, expected_audits);
         assert!(!member.holds_up_repairs());

@@ -27,10 +27,11 @@ impl Indexer {
             let mut visits = Vec::new();
             for &provider in reachable {
                 let member = self.members.get_mut(&provider).unwrap();
-                let answer = if proving.contains(&provider) { Verdict::Passed } else { Verdict::Unanswered };
+                let answer =
+                    if proving.contains(&provider) { AuditResult::Passed } else { AuditResult::Unanswered };
                 let verdict = member.owes_audit.then_some(answer);
                 if member.owes_audit {
-                    member.note_verdict(answer, attempt(1));
+                    member.note_audit_result(answer, attempt(1));
                 }
                 visits.push(Visit { provider, verdict, earns_rent: false, has_journal: true });
             }

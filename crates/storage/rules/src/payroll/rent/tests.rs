@@ -7,7 +7,7 @@ use crate::payroll::payout::{note_full_payment, note_no_complaint};
 #[test]
 fn retention_begins_when_a_holder_could_know_what_is_freed() {
     let visit = |has_journal| {
-        Some(Visit { provider: 1, verdict: Some(Verdict::Passed), earns_rent: false, has_journal })
+        Some(Visit { provider: 1, verdict: Some(AuditResult::Passed), earns_rent: false, has_journal })
     };
     let without_audit = Visit { provider: 1, verdict: None, earns_rent: false, has_journal: true };
     for (what, visit, is_paid, begins) in [
@@ -29,7 +29,8 @@ fn a_holder_that_has_just_been_paid_gets_one_audit_to_take_the_journal() {
     let mut member = Member { prices: Some(PRICES), ..Member::default() };
     member.account.counted_at = Some(NOW);
     member.end_excuse();
-    let excused = Visit { provider: 1, verdict: Some(Verdict::Passed), earns_rent: true, has_journal: false };
+    let excused =
+        Visit { provider: 1, verdict: Some(AuditResult::Passed), earns_rent: true, has_journal: false };
     assert!(!begins_retention(&member, Some(&excused), &fund(0)));
     member.penalise();
     assert!(begins_retention(&member, Some(&excused), &fund(0)));
@@ -39,7 +40,8 @@ fn a_holder_that_has_just_been_paid_gets_one_audit_to_take_the_journal() {
 fn a_missed_voucher_puts_retention_off_for_three_days() {
     let mut member = Member { prices: Some(PRICES), ..Member::default() };
     member.account.counted_at = Some(NOW);
-    let excused = Visit { provider: 1, verdict: Some(Verdict::Passed), earns_rent: true, has_journal: false };
+    let excused =
+        Visit { provider: 1, verdict: Some(AuditResult::Passed), earns_rent: true, has_journal: false };
     for (seconds, begins) in [(0, false), (3 * DAY - 1, false), (3 * DAY, true)] {
         let view = FundView { now: NOW + seconds, ..fund(0) };
         note_full_payment(&mut member, false, view.now);
@@ -80,6 +82,7 @@ fn a_holder_that_misses_only_the_audit_rounds_cannot_put_its_retention_off() {
     let missed = finding(&member, None, None, 0);
     assert_eq!(apply(&mut member, 1 << 40, missed, &fund(0)), precise(0));
     // Its rent waits, which is no excuse for refusing the journal at the late audit.
-    let late = Visit { provider: 1, verdict: Some(Verdict::Passed), earns_rent: true, has_journal: false };
+    let late =
+        Visit { provider: 1, verdict: Some(AuditResult::Passed), earns_rent: true, has_journal: false };
     assert!(late.has_answered_audit() && begins_retention(&member, Some(&late), &fund(0)));
 }

@@ -11,7 +11,7 @@ use iono_vault::Slice;
 use crate::indexer::{self, Indexer};
 use crate::journal::Commit;
 use crate::network::{Aborted, Party, Step};
-use crate::world::{Answer, World};
+use crate::world::{RequestResult, World};
 
 pub(super) const ATTEMPTS: usize = 3;
 
@@ -25,7 +25,7 @@ pub(super) fn obtain_promises(
     manager: &Indexer,
     commit: &Commit,
     uploads: &mut Custodies,
-) -> Answer {
+) -> RequestResult {
     let Some(slice) = commit.added.as_deref() else { return Ok(Ok(())) };
     let mut refusal = Code::Unavailable;
     for _ in 0..ATTEMPTS {
@@ -58,7 +58,11 @@ pub(super) fn obtain_promises(
 }
 
 /// Has the indexer order the commit, and returns what a majority of the holders has signed.
-pub(super) fn send(world: &mut World, manager: &mut Indexer, commit: &Rc<Commit>) -> Answer<Custodies> {
+pub(super) fn send(
+    world: &mut World,
+    manager: &mut Indexer,
+    commit: &Rc<Commit>,
+) -> RequestResult<Custodies> {
     let to = Party::Indexer(world.manager());
     for _ in 0..ATTEMPTS {
         let append =
@@ -78,7 +82,11 @@ pub(super) fn send(world: &mut World, manager: &mut Indexer, commit: &Rc<Commit>
     Ok(Err(Code::Unavailable))
 }
 
-fn require_majority(world: &mut World, commit: &Rc<Commit>, mut custodies: Custodies) -> Answer<Custodies> {
+fn require_majority(
+    world: &mut World,
+    commit: &Rc<Commit>,
+    mut custodies: Custodies,
+) -> RequestResult<Custodies> {
     let present = world.view().providers();
     let write_quorum = world.descriptor.write_quorum();
     custodies.pieces_by_provider.retain(|provider, _| present.contains(provider));

@@ -3,7 +3,7 @@
 use alloy::primitives::B256;
 use iono_storage_rules::holders::audit::{Push, is_audit_due, judge_admitted_loss};
 use iono_storage_rules::holders::questions::{OpenAudit, Questions};
-use iono_storage_rules::holders::{Member, Verdict, Visit, silence};
+use iono_storage_rules::holders::{AuditResult, Member, Visit, silence};
 use iono_storage_rules::payroll::{rent, terms};
 use iono_storage_rules::pins::has_been_locked;
 use iono_vault::{GRACE, Head, RETENTION};
@@ -36,7 +36,7 @@ pub(super) fn visit_all(
             continue;
         }
         let proofs = match push {
-            Push::Unanswered => Verdict::Unanswered,
+            Push::Unanswered => AuditResult::Unanswered,
             _ => audit(indexer, world, provider, push.head_to_audit(head, state.head))?,
         };
         if terms::has_raised_prices(&indexer.members[&provider], state.prices)
@@ -46,9 +46,9 @@ pub(super) fn visit_all(
         }
         let member = indexer.member(provider);
         let visit = Visit::after_audit(provider, push, proofs, member.notes.open_audit.as_ref());
-        let verdict = visit.verdict.expect("it was audited");
-        member.note_verdict(verdict, attempt);
-        if verdict == Verdict::Failed {
+        let result = visit.verdict.expect("it was audited");
+        member.note_audit_result(result, attempt);
+        if result == AuditResult::Failed {
             world.note(
                 "failed audits",
                 format_args!("{provider} at {:?}: {exchanged:?}, proofs {proofs:?}", indexer.party),
@@ -60,12 +60,12 @@ pub(super) fn visit_all(
     Ok(visits)
 }
 
-fn audit(indexer: &mut Indexer, world: &mut World, provider: u32, head: Head) -> Step<Verdict> {
+fn audit(indexer: &mut Indexer, world: &mut World, provider: u32, head: Head) -> Step<AuditResult> {
     if !indexer.memory.checked.contains(&provider) && indexer.members[&provider].is_unmeasured() {
         indexer.member(provider).begin_stocktaking();
     }
     if let Err(code) = world.ask(indexer.party, provider, |_, _| Ok(()))? {
-        return Ok(Verdict::of_refusal(&code.because("refused")));
+        return Ok(AuditResult::of_refusal(&code.because("refused")));
     }
     let holder = &world.holders[&provider];
     let index = &mut indexer.index;
@@ -91,23 +91,23 @@ fn audit(indexer: &mut Indexer, world: &mut World, provider: u32, head: Head) ->
         indexer.undo_time.is_some_and(has_been_locked) && holder.undo_time != indexer.undo_time;
     if may_disagree && index.in_use_at(provider).iter().any(is_unlisted) {
         undo::spread(indexer, world, &[provider])?;
-        return Ok(Verdict::Unanswered);
+        return Ok(AuditResult::Unanswered);
     }
-    let mut verdict =
+    let mut result =
         compare_lists(index, provider, holder, head, indexer.members[&provider].is_taking_stock());
 
     if world.ask(indexer.party, provider, |_, _| Ok(()))?.is_err() {
-        return Ok(verdict.max(Verdict::Unanswered));
+        return Ok(result.max(AuditResult::Unanswered));
     }
     let holder = world.holders.get_mut(&provider).expect("it has answered");
     for copy in index.in_use_at(provider) {
         holder.note_recorded(copy.piece.root);
         if holder.prove(copy.piece.root).is_err() {
             index.remove(provider, copy.piece);
-            verdict = Verdict::Failed;
+            result = AuditResult::Failed;
         }
     }
-    Ok(verdict)
+    Ok(result)
 }
 
 fn compare_lists(
@@ -116,12 +116,12 @@ fn compare_lists(
     holder: &Holder,
     head: Head,
     is_taking_stock: bool,
-) -> Verdict {
+) -> AuditResult {
     let copies = index.in_use_at(provider);
     let live = holder.files.iter().filter(|(_, file)| file.is_live());
     let has_whole_journal = holder.journal.head() == index.journal.head();
     if has_whole_journal && live.clone().count() == copies.len() && !is_taking_stock {
-        return Verdict::Passed;
+        return AuditResult::Passed;
     }
     let listed: Vec<B256> = live.map(|(root, _)| *root).collect();
     let last_commit = head.number.min(holder.journal.head().number);

@@ -14,7 +14,7 @@ use super::index::Index;
 use super::{Indexer, undo};
 use crate::journal::Commit;
 use crate::network::{Aborted, Step};
-use crate::world::{Answer, World};
+use crate::world::{RequestResult, World};
 
 pub(super) fn catch_up(indexer: &mut Indexer, world: &mut World) -> Step {
     if indexer.memory.is_caught_up {
@@ -93,7 +93,11 @@ fn has_unsent_commit_lost_pieces(
 }
 
 /// Returns what the holders have signed for the commit.
-pub(crate) fn append(indexer: &mut Indexer, world: &mut World, commit: &Rc<Commit>) -> Answer<Custodies> {
+pub(crate) fn append(
+    indexer: &mut Indexer,
+    world: &mut World,
+    commit: &Rc<Commit>,
+) -> RequestResult<Custodies> {
     if indexer.memory.is_dismissed {
         return Ok(Err(Code::Forbidden));
     }
@@ -112,7 +116,7 @@ pub(crate) fn append(indexer: &mut Indexer, world: &mut World, commit: &Rc<Commi
     }
 }
 
-fn store(indexer: &mut Indexer, world: &mut World, commit: &Rc<Commit>) -> Answer {
+fn store(indexer: &mut Indexer, world: &mut World, commit: &Rc<Commit>) -> RequestResult {
     let mut promises = Custodies::default();
     let is_next = Place::of(commit.previous, indexer.index.journal.head()) == Place::Next;
     if is_next && !undo::admits(indexer, commit) {
@@ -185,7 +189,7 @@ pub(super) fn exchange(
     world: &mut World,
     provider: u32,
     holders_head: Head,
-) -> Answer {
+) -> RequestResult {
     let head = indexer.index.journal.head();
     if holders_head.number > head.number
         && let Ok(journal) = world.ask(indexer.party, provider, |holder, _| Ok(holder.journal.clone()))?

@@ -3,12 +3,12 @@
 use alloy::primitives::aliases::{U96, U160};
 use alloy::primitives::{B256, Bytes, U256};
 use iono_storage_api::{SignedStatement, TokenUnits, is_lasting};
-use iono_storage_rules::holders::{Member, Verdict, Visit};
+use iono_storage_rules::holders::{AuditResult, Member, Visit};
 use iono_storage_rules::money::channels::is_left_over;
 use iono_storage_rules::money::handover::{Arrears, earliest_believed};
 use iono_storage_rules::money::rent::Claim;
 use iono_storage_rules::money::shortage::{self, Need};
-use iono_storage_rules::payroll::terms::{self, Answer, History, ProvenPayment};
+use iono_storage_rules::payroll::terms::{self, History, ProvenPayment, TermsResponse};
 use iono_storage_rules::payroll::{collateral, payout, rent};
 use iono_storage_rules::standby::is_takeover_near;
 use iono_usage::{ChannelKey, SignedVoucher};
@@ -42,7 +42,8 @@ pub(super) fn learn_terms(indexer: &mut Indexer, world: &mut World, states: &Sta
     let earliest = earliest_believed(paid_times, world.descriptor.write_quorum(), world.now());
     for (&provider, state) in states {
         let member = indexer.member(provider);
-        let mut answer = Answer { prices: state.prices, payment: ProvenPayment::default(), history: None };
+        let mut answer =
+            TermsResponse { prices: state.prices, payment: ProvenPayment::default(), history: None };
         if let Some(voucher) = state.voucher.as_ref().filter(|voucher| voucher.key == key(provider, member)) {
             answer.payment.total = U256::from(voucher.total);
         }
@@ -113,7 +114,7 @@ pub(super) fn settle(
 }
 
 pub(super) fn count_late_audits(indexer: &mut Indexer, world: &World, visits: &[Visit], offered_commit: u64) {
-    for visit in visits.iter().filter(|visit| visit.verdict == Some(Verdict::Failed)) {
+    for visit in visits.iter().filter(|visit| visit.verdict == Some(AuditResult::Failed)) {
         count(indexer, world, visit.provider, Some(visit), None);
     }
     if visits.iter().any(Visit::has_answered_audit) {

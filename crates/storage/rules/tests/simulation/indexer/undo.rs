@@ -8,7 +8,7 @@ use iono_vault::UndoTime;
 use super::{Indexer, pins};
 use crate::journal::Commit;
 use crate::network::Step;
-use crate::world::{Answer, World};
+use crate::world::{RequestResult, World};
 
 pub(crate) fn take_undo_time(indexer: &mut Indexer, world: &mut World, time: UndoTime) -> Step {
     keep(indexer, time);
@@ -36,7 +36,7 @@ pub(super) fn spread(indexer: &mut Indexer, world: &mut World, providers: &[u32]
     Ok(if has_been_locked(latest) { uninformed } else { Vec::new() })
 }
 
-pub(super) fn ask(indexer: &Indexer, world: &mut World, provider: u32) -> Answer<Option<UndoTime>> {
+pub(super) fn ask(indexer: &Indexer, world: &mut World, provider: u32) -> RequestResult<Option<UndoTime>> {
     world.ask(indexer.party, provider, |holder, _| Ok(holder.undo_time))
 }
 

@@ -1,6 +1,6 @@
 use super::*;
 
-const GOOD: Standing = Standing {
+const GOOD: RankingStatus = RankingStatus {
     is_former: false,
     failures: 0,
     latency: Some(Duration::from_millis(5)),
@@ -11,11 +11,11 @@ const GOOD: Standing = Standing {
 #[test]
 fn writes_go_to_present_holders_with_room_and_last_to_those_that_failed() {
     let standings = BTreeMap::from([
-        (1, Standing { failures: 2, ..GOOD }),
-        (2, Standing { failures: 1, ..GOOD }),
+        (1, RankingStatus { failures: 2, ..GOOD }),
+        (2, RankingStatus { failures: 1, ..GOOD }),
         (3, GOOD),
-        (4, Standing { is_former: true, ..GOOD }),
-        (5, Standing { free_bytes: Some(100), ..GOOD }),
+        (4, RankingStatus { is_former: true, ..GOOD }),
+        (5, RankingStatus { free_bytes: Some(100), ..GOOD }),
         (6, GOOD),
     ]);
     assert_eq!(for_writing(&standings, &[1, 2, 3, 4, 5], 100, &mut rand::rng()), [3, 2, 1]);
@@ -33,11 +33,11 @@ fn the_weight_is_the_root_of_the_room_that_is_left() {
 
 #[test]
 fn reads_go_by_presence_then_failures_then_preference_then_speed() {
-    let slow = Standing { latency: Some(Duration::from_secs(1)), ..GOOD };
+    let slow = RankingStatus { latency: Some(Duration::from_secs(1)), ..GOOD };
     let standings = BTreeMap::from([
-        (1, Standing { is_former: true, ..GOOD }),
-        (2, Standing { failures: 1, ..GOOD }),
-        (3, Standing { latency: None, ..GOOD }),
+        (1, RankingStatus { is_former: true, ..GOOD }),
+        (2, RankingStatus { failures: 1, ..GOOD }),
+        (3, RankingStatus { latency: None, ..GOOD }),
         (4, slow),
         (5, GOOD),
         (6, slow),
@@ -48,9 +48,9 @@ fn reads_go_by_presence_then_failures_then_preference_then_speed() {
 #[test]
 fn among_equally_near_holders_the_least_busy_is_read_first() {
     let standings = BTreeMap::from([
-        (1, Standing { latency: Some(Duration::from_secs(1)), ..GOOD }),
-        (2, Standing { running_reads: 2, ..GOOD }),
-        (3, Standing { running_reads: 1, ..GOOD }),
+        (1, RankingStatus { latency: Some(Duration::from_secs(1)), ..GOOD }),
+        (2, RankingStatus { running_reads: 2, ..GOOD }),
+        (3, RankingStatus { running_reads: 1, ..GOOD }),
         (4, GOOD),
     ]);
     assert_eq!(for_reading(&standings, &[], &mut rand::rng()), [4, 3, 2, 1]);

@@ -7,7 +7,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use crate::choice::Rank;
-use crate::evidence::{Evidence, Verdict};
+use crate::evidence::{Evidence, TrustStatus};
 use crate::health::{Health, ProbeRecord};
 use crate::member::Member;
 use crate::replica::ReplicaId;
@@ -28,7 +28,7 @@ pub struct ReplicaStatus {
 }
 
 /// A replica with all that decides whether it gets requests.
-pub(crate) struct Standing {
+pub(crate) struct MemberStatus {
     pub(crate) member: Arc<Member>,
     pub(crate) is_draining: bool,
     pub(crate) probes: ProbeRecord,
@@ -38,7 +38,7 @@ pub(crate) struct Standing {
     health_since: Instant,
 }
 
-impl Standing {
+impl MemberStatus {
     pub(crate) fn new(member: Arc<Member>, is_draining: bool) -> Self {
         let probes = ProbeRecord::new();
         let health_name = probes.health().name();
@@ -80,9 +80,9 @@ impl Standing {
         }
         match (self.probes.health(), self.evidence.verdict(now)) {
             (Health::Starting { .. }, _) => None,
-            (Health::Healthy, Verdict::Trusted) => Some(Rank::Trusted),
-            (Health::Healthy, Verdict::Suspected) => Some(Rank::Suspected),
-            (Health::Healthy, Verdict::DueForTrial) => Some(Rank::DueForTrial),
+            (Health::Healthy, TrustStatus::Trusted) => Some(Rank::Trusted),
+            (Health::Healthy, TrustStatus::Suspected) => Some(Rank::Suspected),
+            (Health::Healthy, TrustStatus::DueForTrial) => Some(Rank::DueForTrial),
             (Health::Busy, _) => Some(Rank::Busy),
             _ => Some(Rank::Unhealthy),
         }

@@ -1,11 +1,11 @@
 //! What an audit has shown of a holder.
 
-use iono_storage_api::{Code, Refusal};
+use iono_storage_api::{Code, ServiceError};
 
 /// The result of an audit or of one of its checks. The later variant outweighs the earlier, so `max` combines two, and
 /// a holder cannot undo a false answer by falling silent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Verdict {
+pub enum AuditResult {
     /// All answers were right.
     Passed,
     /// A request got no answer. That says nothing about the data: the holder may be restarting, or the network down.
@@ -14,18 +14,18 @@ pub enum Verdict {
     Failed,
 }
 
-impl Verdict {
+impl AuditResult {
     /// What a verified answer, or the lack of one, shows.
-    pub fn of_answer<T>(answer: &Result<T, Refusal>) -> Self {
+    pub fn of_answer<T>(answer: &Result<T, ServiceError>) -> Self {
         match answer {
             Ok(_) => Self::Passed,
-            Err(refusal) => Self::of_refusal(refusal),
+            Err(error) => Self::of_refusal(error),
         }
     }
 
     /// What a failed request shows.
-    pub fn of_refusal(refusal: &Refusal) -> Self {
-        match refusal.code {
+    pub fn of_refusal(error: &ServiceError) -> Self {
+        match error.code {
             // A holder gives only so many free proofs in one of its rounds, and then asks for a receipt.
             Code::Unavailable | Code::ReceiptNeeded => Self::Unanswered,
             _ => Self::Failed,

@@ -6,7 +6,7 @@ use super::workload::WorkloadState;
 
 /// Who pays for the present moment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Verdict {
+pub enum BillingDecision {
     /// The workload runs, or fails through its tenant's fault.
     Billed,
     /// Nothing runs and nothing has failed. That is free only right before or after a fault.
@@ -19,45 +19,47 @@ pub enum Verdict {
 
 /// The verdict on a lease that is active or paused.
 #[must_use]
-pub fn verdict(now: &LeaseSnapshot) -> Verdict {
+pub fn verdict(now: &LeaseSnapshot) -> BillingDecision {
     if now.host_is_down || now.workload.is_none() || has_lost_manifest(now) {
-        return Verdict::ProviderFault;
+        return BillingDecision::ProviderFault;
     }
     // No start is tried meanwhile, so a tenant could otherwise make a fault last.
     if now.is_held {
-        return Verdict::Billed;
+        return BillingDecision::Billed;
     }
     if now.was_killed {
         // The contract takes stake for closing a lease that has earned nothing.
         return if now.closes_without_penalty && !now.has_processes {
-            Verdict::Doubtful
+            BillingDecision::Doubtful
         } else {
-            Verdict::Billed
+            BillingDecision::Billed
         };
     }
     match now.manifest {
         ManifestState::Current => by_failure(now),
         // Nothing is tried until the tenant sends the new manifest, so a repair would go unnoticed.
-        ManifestState::Outdated if by_failure(now) == Verdict::ProviderFault => Verdict::Doubtful,
+        ManifestState::Outdated if by_failure(now) == BillingDecision::ProviderFault => {
+            BillingDecision::Doubtful
+        }
         ManifestState::Outdated => by_failure(now),
-        ManifestState::Unknown if !serves_without_manifest(now) => Verdict::ProviderFault,
-        ManifestState::Unknown | ManifestState::Missing => Verdict::Billed,
+        ManifestState::Unknown if !serves_without_manifest(now) => BillingDecision::ProviderFault,
+        ManifestState::Unknown | ManifestState::Missing => BillingDecision::Billed,
     }
 }
 
-fn by_failure(now: &LeaseSnapshot) -> Verdict {
+fn by_failure(now: &LeaseSnapshot) -> BillingDecision {
     match now.failing.map(|failing| failing.cause) {
-        Some(FailureCause::Machine) => Verdict::ProviderFault,
+        Some(FailureCause::Machine) => BillingDecision::ProviderFault,
         // A tenant could crash one of its cards, and go on working with the others.
-        Some(FailureCause::Card) if now.has_processes => Verdict::Doubtful,
+        Some(FailureCause::Card) if now.has_processes => BillingDecision::Doubtful,
         // A process can compute without ever being ready, beside a service that is made to fail.
-        _ if now.has_processes => Verdict::Billed,
-        Some(FailureCause::Card | FailureCause::Engine) => Verdict::ProviderFault,
-        Some(FailureCause::Registry | FailureCause::Unexplained) => Verdict::Doubtful,
+        _ if now.has_processes => BillingDecision::Billed,
+        Some(FailureCause::Card | FailureCause::Engine) => BillingDecision::ProviderFault,
+        Some(FailureCause::Registry | FailureCause::Unexplained) => BillingDecision::Doubtful,
         Some(
             FailureCause::Image | FailureCause::Crashing | FailureCause::Refused | FailureCause::NotServing,
-        ) => Verdict::Billed,
-        None => Verdict::Starting,
+        ) => BillingDecision::Billed,
+        None => BillingDecision::Starting,
     }
 }
 

@@ -1,6 +1,6 @@
 //! Who pays in each state.
 
-use super::Verdict::{Billed, Doubtful, ProviderFault, Starting};
+use super::BillingDecision::{Billed, Doubtful, ProviderFault, Starting};
 use super::*;
 use crate::lease::next::tests::{failing, running};
 

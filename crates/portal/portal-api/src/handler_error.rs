@@ -9,10 +9,10 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 /// What a handler returns.
-pub(crate) type Answered<T> = Result<Json<T>, Refusal>;
+pub(crate) type Answered<T> = Result<Json<T>, HandlerError>;
 
 /// Lets a handler pass on an error of the client with `?`.
-pub(crate) struct Refusal {
+pub(crate) struct HandlerError {
     status: StatusCode,
     document: ErrorDocument,
 }
@@ -24,13 +24,13 @@ pub(crate) struct ErrorDocument {
     pub(crate) error: Error,
 }
 
-impl Refusal {
+impl HandlerError {
     pub(crate) fn new(status: StatusCode, error: Error) -> Self {
         Self { status, document: ErrorDocument { error } }
     }
 }
 
-impl From<Error> for Refusal {
+impl From<Error> for HandlerError {
     fn from(error: Error) -> Self {
         let status = match error.kind {
             ErrorKind::Usage | ErrorKind::Manifest => StatusCode::BAD_REQUEST,
@@ -42,7 +42,7 @@ impl From<Error> for Refusal {
     }
 }
 
-impl IntoResponse for Refusal {
+impl IntoResponse for HandlerError {
     fn into_response(self) -> Response {
         ErrorResponse::json(self.status, &self.document).into_response()
     }

@@ -6,13 +6,13 @@ use iono_http::ErrorResponse;
 use serde::de::DeserializeOwned;
 
 /// A status, a code for programs and a message for people. Each one that is sent is counted in the metrics.
-pub(crate) struct Refusal {
+pub(crate) struct HandlerError {
     status: StatusCode,
     error: &'static str,
     message: String,
 }
 
-impl Refusal {
+impl HandlerError {
     pub(crate) fn new(status: StatusCode, error: &'static str, message: impl Into<String>) -> Self {
         Self { status, error, message: message.into() }
     }
@@ -30,7 +30,7 @@ impl Refusal {
     }
 }
 
-impl IntoResponse for Refusal {
+impl IntoResponse for HandlerError {
     fn into_response(self) -> Response {
         metrics::counter!("iono_slark_refusals_total", "error" => self.error).increment(1);
         ErrorResponse::new(self.status, self.error, &self.message).into_response()
@@ -38,6 +38,6 @@ impl IntoResponse for Refusal {
 }
 
 /// Parses a body of JSON.
-pub(crate) fn parse<T: DeserializeOwned>(body: &[u8]) -> Result<T, Refusal> {
-    serde_json::from_slice(body).map_err(|error| Refusal::bad_body(error.to_string()))
+pub(crate) fn parse<T: DeserializeOwned>(body: &[u8]) -> Result<T, HandlerError> {
+    serde_json::from_slice(body).map_err(|error| HandlerError::bad_body(error.to_string()))
 }

@@ -8,14 +8,14 @@ use http::{Response, StatusCode};
 use crate::response_body::ResponseBody;
 
 /// An error response: its status and text.
-pub(crate) struct Refusal(pub(crate) StatusCode, pub(crate) Cow<'static, str>);
+pub(crate) struct RoutingError(pub(crate) StatusCode, pub(crate) Cow<'static, str>);
 
 /// Fails with an error response.
-pub(crate) fn refuse<T>(status: StatusCode, text: impl Into<Cow<'static, str>>) -> Result<T, Refusal> {
-    Err(Refusal(status, text.into()))
+pub(crate) fn refuse<T>(status: StatusCode, text: impl Into<Cow<'static, str>>) -> Result<T, RoutingError> {
+    Err(RoutingError(status, text.into()))
 }
 
-impl Refusal {
+impl RoutingError {
     pub(crate) fn into_response(self) -> Response<ResponseBody> {
         let Self(status, text) = self;
         let mut answer = Response::new(ResponseBody::text(format!("{text}\n")));

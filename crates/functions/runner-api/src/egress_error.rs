@@ -7,7 +7,7 @@ pub(crate) const RATE_LIMIT: &str = "requests a minute; send fewer";
 /// The rule that a request has broken. Nodes have to agree on a call's error, so the texts have nothing that differs
 /// between them, such as a provider's limit. If a call breaks several rules, its error names the first in this list.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, thiserror::Error)]
-pub enum Refusal {
+pub enum EgressError {
     /// The definition does not list the host.
     #[error("undeclared_host: the function asked a host that is not among its `hosts`")]
     UndeclaredHost,
@@ -22,7 +22,7 @@ pub enum Refusal {
     TooManyRequests,
 }
 
-impl Refusal {
+impl EgressError {
     /// The rule behind a relay's verdict; `None` if the relay has only failed to connect.
     #[must_use]
     pub fn of_verdict(text: &str) -> Option<Self> {

@@ -56,7 +56,7 @@ impl Cause {
 
 /// The state of a run, and the bytes of its logs from the offsets in the request on.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Answer {
+pub(crate) struct FollowerResponse {
     pub(crate) state: RunState,
     pub(crate) cause: Option<Cause>,
     pub(crate) stdout: Vec<u8>,
@@ -72,7 +72,7 @@ pub(crate) enum Invalid {
 }
 
 /// Reads the bytes that have come since a request. `None` while the answer is not complete.
-pub(crate) fn parse(bytes: &[u8]) -> Result<Option<Answer>, Invalid> {
+pub(crate) fn parse(bytes: &[u8]) -> Result<Option<FollowerResponse>, Invalid> {
     let Some(line_end) = bytes.iter().take(MAX_LINE_BYTES).position(|byte| *byte == b'\n') else {
         return if bytes.len() < MAX_LINE_BYTES { Ok(None) } else { Err(Invalid::Unreadable) };
     };
@@ -86,7 +86,7 @@ pub(crate) fn parse(bytes: &[u8]) -> Result<Option<Answer>, Invalid> {
         return Err(Invalid::Unreadable);
     }
     let (stdout, stderr) = logs.split_at(header.stdout_bytes);
-    Ok(Some(Answer {
+    Ok(Some(FollowerResponse {
         state: header.state,
         cause: header.cause,
         stdout: stdout.to_vec(),
@@ -168,7 +168,7 @@ mod tests {
             let bytes = [format!("{code} {} {} 1\n", stdout.len(), stderr.len()).as_bytes(), &stdout, &stderr].concat();
             prop_assert!((0..bytes.len()).all(|cut| parse(&bytes[..cut]) == Ok(None)));
             let state = RunState::Exited { code, has_outputs: true };
-            prop_assert_eq!(parse(&bytes), Ok(Some(Answer { state, cause: None, stdout, stderr })));
+            prop_assert_eq!(parse(&bytes), Ok(Some(FollowerResponse { state, cause: None, stdout, stderr })));
         }
     }
 }

@@ -32,15 +32,15 @@ fn only_a_disk_without_room_is_full() {
         (io::ErrorKind::PermissionDenied, Code::Unavailable),
     ];
     for (kind, code) in cases {
-        assert_eq!(Refusal::from(io::Error::from(kind)).code, code, "{kind}");
+        assert_eq!(ServiceError::from(io::Error::from(kind)).code, code, "{kind}");
     }
 }
 
 #[test]
 fn a_caller_never_sees_why_the_chain_failed() {
-    let refusal = Refusal::from(iono_client::Error::new(ErrorKind::Rpc, "https://rpc.example/secret"));
-    assert_eq!(refusal.code, Code::Unavailable);
-    assert_eq!(refusal.message, "the chain or a provider cannot be read");
+    let error = ServiceError::from(iono_client::Error::new(ErrorKind::Rpc, "https://rpc.example/secret"));
+    assert_eq!(error.code, Code::Unavailable);
+    assert_eq!(error.message, "the chain or a provider cannot be read");
 }
 
 #[test]
@@ -53,6 +53,6 @@ fn a_client_can_tell_a_debt_and_a_lack_of_room_from_other_failures() {
     for (code, kind, is_no_room) in cases {
         let error = iono_client::Error::from(code.because("why"));
         assert_eq!(error.kind, kind, "{code:?}");
-        assert_eq!(Refusal::is_no_room(&error), is_no_room, "{code:?}");
+        assert_eq!(ServiceError::is_no_room(&error), is_no_room, "{code:?}");
     }
 }

@@ -49,7 +49,7 @@ pub enum Code {
 /// A failure, as servers send it in JSON.
 #[derive(Debug, Clone, Serialize, Deserialize, thiserror::Error)]
 #[error("{message}")]
-pub struct Refusal {
+pub struct ServiceError {
     /// The kind of failure, on which programs match.
     #[serde(rename = "error")]
     pub code: Code,
@@ -57,7 +57,10 @@ pub struct Refusal {
     pub message: String,
 }
 
-impl Refusal {
+/// The released name of [`ServiceError`].
+pub type Refusal = ServiceError;
+
+impl ServiceError {
     /// Whether a client's error was made from [`Code::Full`]. That error has no field for a code, so the hint, which
     /// only this module writes, stands for it.
     #[must_use]
@@ -68,8 +71,8 @@ impl Refusal {
 
 impl Code {
     /// Makes a failure of this kind.
-    pub fn because(self, message: impl Display) -> Refusal {
-        Refusal { code: self, message: message.to_string() }
+    pub fn because(self, message: impl Display) -> ServiceError {
+        ServiceError { code: self, message: message.to_string() }
     }
 
     fn status(self) -> StatusCode {
@@ -87,19 +90,19 @@ impl Code {
     }
 }
 
-impl IntoResponse for Refusal {
+impl IntoResponse for ServiceError {
     fn into_response(self) -> Response {
         ErrorResponse::json(self.code.status(), &self).into_response()
     }
 }
 
-impl From<FormatError> for Refusal {
+impl From<FormatError> for ServiceError {
     fn from(error: FormatError) -> Self {
         Code::Invalid.because(error)
     }
 }
 
-impl From<io::Error> for Refusal {
+impl From<io::Error> for ServiceError {
     fn from(error: io::Error) -> Self {
         tracing::error!(%error, "the disk failed");
         match error.kind() {
@@ -111,19 +114,19 @@ impl From<io::Error> for Refusal {
     }
 }
 
-impl From<sqlx::Error> for Refusal {
+impl From<sqlx::Error> for ServiceError {
     fn from(error: sqlx::Error) -> Self {
         Code::Unavailable.because(format_args!("the database failed: {error}"))
     }
 }
 
-impl From<tokio::task::JoinError> for Refusal {
+impl From<tokio::task::JoinError> for ServiceError {
     fn from(_: tokio::task::JoinError) -> Self {
         Code::Unavailable.because("the work was interrupted")
     }
 }
 
-impl From<iono_client::Error> for Refusal {
+impl From<iono_client::Error> for ServiceError {
     fn from(error: iono_client::Error) -> Self {
         if error.kind == ErrorKind::NotFound {
             return Code::Invalid.because(error);
@@ -135,13 +138,13 @@ impl From<iono_client::Error> for Refusal {
 }
 
 impl From<Refusal> for iono_client::Error {
-    fn from(refusal: Refusal) -> Self {
-        match refusal.code {
-            Code::Unpaid => Self::new(ErrorKind::Funds, refusal).hint(
+    fn from(error: ServiceError) -> Self {
+        match error.code {
+            Code::Unpaid => Self::new(ErrorKind::Funds, error).hint(
                 "`iono storage status` names the cause; if the fund is short, `iono usage top-up` adds money",
             ),
-            Code::Full => Self::new(ErrorKind::Provider, refusal).hint(NO_ROOM_HINT),
-            _ => Self::new(ErrorKind::Provider, refusal),
+            Code::Full => Self::new(ErrorKind::Provider, error).hint(NO_ROOM_HINT),
+            _ => Self::new(ErrorKind::Provider, error),
         }
     }
 }

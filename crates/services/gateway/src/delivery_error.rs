@@ -14,7 +14,7 @@ const RETRY_AFTER_SECONDS: HeaderValue = HeaderValue::from_static("10");
 
 /// Why a request gets no answer from a replica. Visitors learn nothing about providers or leases.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Refusal {
+pub(crate) enum DeliveryError {
     InvalidApiKey,
     BadRequest,
     BodyTooLarge,
@@ -25,7 +25,7 @@ pub(crate) enum Refusal {
     ReplicaTimeout,
 }
 
-impl Refusal {
+impl DeliveryError {
     /// The status, the code that programs match on, and the message.
     fn describe(self) -> (StatusCode, &'static str, &'static str) {
         match self {

@@ -7,7 +7,7 @@ use crate::signing::{hash, word};
 
 /// What one node has computed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Answer {
+pub struct NodeResult {
     /// Whether the output is the text of an error.
     pub is_error: bool,
     /// The output.
@@ -18,7 +18,7 @@ pub struct Answer {
     pub requests: u32,
 }
 
-impl Answer {
+impl NodeResult {
     /// The hash in a commitment.
     #[must_use]
     pub fn hash(&self) -> B256 {

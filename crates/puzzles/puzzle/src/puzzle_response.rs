@@ -21,7 +21,7 @@ pub struct Commitment {
 /// Proof of the work that was done since the nonce is known. Those who ask at the same time get the same.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub struct Answer {
+pub struct PuzzleResponse {
     /// Hashes of all nonces.
     #[serde(with = "hexadecimal")]
     pub(crate) askers: Vec<Hash>,
@@ -32,7 +32,7 @@ pub struct Answer {
     pub(crate) disk: Option<Proof>,
 }
 
-impl Answer {
+impl PuzzleResponse {
     /// What it proves if it is right.
     #[must_use]
     pub fn claimed(&self) -> Done {
