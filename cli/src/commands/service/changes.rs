@@ -66,7 +66,7 @@ pub(super) async fn api_key(context: &Context, args: ApiKey) -> Result<Report> {
         ApiKey::Add(LabelledKey { service, label }) => {
             let mut key = String::new();
             let add = |description: &mut Description| {
-                description.entrance.add_api_key(&label).map(|made| key = made)
+                description.listener.add_api_key(&label).map(|made| key = made)
             };
             change(context, &service, add).await?;
             context.output.note("only its hash is kept, so this key is not shown again");
@@ -77,8 +77,8 @@ pub(super) async fn api_key(context: &Context, args: ApiKey) -> Result<Report> {
         }
         ApiKey::Remove(LabelledKey { service, label }) => {
             let changed =
-                change(context, &service, |description| description.entrance.remove_api_key(&label)).await?;
-            if changed.description.entrance.refuses_everybody() {
+                change(context, &service, |description| description.listener.remove_api_key(&label)).await?;
+            if changed.description.listener.refuses_everybody() {
                 context
                     .output
                     .warn("that was the last key, so the gateway refuses all requests until you add one");
@@ -88,7 +88,7 @@ pub(super) async fn api_key(context: &Context, args: ApiKey) -> Result<Report> {
         }
         ApiKey::Open(service) => {
             let open = |description: &mut Description| {
-                description.entrance.api_keys = None;
+                description.listener.api_keys = None;
                 Ok(())
             };
             change(context, &service, open).await?;
@@ -96,11 +96,11 @@ pub(super) async fn api_key(context: &Context, args: ApiKey) -> Result<Report> {
             Ok(Report::new(&list, "the gateway asks for no API key"))
         }
         ApiKey::Ls(service) => {
-            let entrance = iono_service_commands::description(context, named(&service)).await?.entrance;
+            let listener = iono_service_commands::description(context, named(&service)).await?.listener;
             let list = KeyList {
                 name: &service.name,
-                open: entrance.api_keys.is_none(),
-                labels: entrance.api_key_labels(),
+                open: listener.api_keys.is_none(),
+                labels: listener.api_key_labels(),
             };
             if list.open {
                 context.output.note("the gateway asks for no API key");

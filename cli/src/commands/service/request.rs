@@ -5,7 +5,7 @@ use std::path::Path;
 
 use iono_client::{ErrorContext as _, ErrorKind, Manifest, Result};
 use iono_controller::setup::{
-    EntranceOptions, GasChoice, MoneyOptions, ProviderOptions, ReplicaOptions, Request, SnapshotOptions,
+    GasChoice, ListenerOptions, MoneyOptions, ProviderOptions, ReplicaOptions, Request, SnapshotOptions,
     Source, TargetOptions, TemplateOptions, WorkloadOptions,
 };
 use iono_controller::{CertificateFiles, Network};
@@ -26,7 +26,7 @@ pub(super) async fn from_arguments(context: &Context, args: &Up) -> Result<Reque
         workload: workload(args)?,
         replicas: replicas(&args.replicas),
         money: money(&args.money, context.credential().is_some()),
-        entrance: entrance(&args.gateway, !args.no_start)?,
+        listener: listener(&args.gateway, !args.no_start)?,
         snapshots: SnapshotOptions {
             every_secs: args.snapshots.snapshot_every,
             keep: args.snapshots.snapshot_keep,
@@ -112,7 +112,7 @@ fn gas(args: &Money) -> GasChoice {
     }
 }
 
-fn entrance(args: &Gateway, starts_here: bool) -> Result<EntranceOptions> {
+fn listener(args: &Gateway, starts_here: bool) -> Result<ListenerOptions> {
     // The controller has another working directory.
     let absolute =
         |path: &Path| std::path::absolute(path).or_fail(ErrorKind::Usage, "cannot find the certificate");
@@ -120,7 +120,7 @@ fn entrance(args: &Gateway, starts_here: bool) -> Result<EntranceOptions> {
         (Some(chain), Some(key)) => Some(CertificateFiles { chain: absolute(chain)?, key: absolute(key)? }),
         _ => None,
     };
-    Ok(EntranceOptions {
+    Ok(ListenerOptions {
         starts_here,
         listen: args.listen,
         needs_api_key: args.api_key,

@@ -7,4 +7,4 @@ mod finding;
 mod tracker;
 
 pub use self::finding::{About, Finding, Kind, Severity, capitalised};
-pub use self::tracker::{Change, Sight, Timing, Tracker};
+pub use self::tracker::{Change, Timing, Tracker, Visibility};

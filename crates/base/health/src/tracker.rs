@@ -39,7 +39,7 @@ pub enum Change {
 
 /// What the absence of a finding means.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Sight {
+pub enum Visibility {
     /// Its subject was read, so the matter is over.
     Seen,
     /// Its subject could not be read, so nothing is known.
@@ -101,7 +101,7 @@ impl<S> Tracker<S> {
     pub fn update(
         &mut self,
         findings: Vec<(S, Finding)>,
-        sight: impl Fn(&S) -> Sight,
+        visibility: impl Fn(&S) -> Visibility,
         timing: Timing,
         now: u64,
     ) -> Vec<(Change, Finding)> {
@@ -128,7 +128,7 @@ impl<S> Tracker<S> {
             self.entries.insert(name, entry);
         }
         for (name, mut entry) in absent {
-            match entry.fate_while_absent(sight(&entry.last_seen.subject), timing, now) {
+            match entry.fate_while_absent(visibility(&entry.last_seen.subject), timing, now) {
                 Fate::Kept => _ = self.entries.insert(name, entry),
                 Fate::Forgotten => {}
                 Fate::Ended(change) => reports.push((change, entry.last_seen.finding)),
@@ -197,12 +197,12 @@ impl<S> Entry<S> {
         (is_due && self.finding().severity > Severity::Info).then_some(Change::Reminder)
     }
 
-    fn fate_while_absent(&mut self, sight: Sight, timing: Timing, now: u64) -> Fate {
-        match sight {
-            Sight::Unseen => Fate::Kept,
-            Sight::Seen | Sight::Gone if self.reported.is_none() => Fate::Forgotten,
-            Sight::Gone => Fate::Ended(Change::Obsolete),
-            Sight::Seen => {
+    fn fate_while_absent(&mut self, visibility: Visibility, timing: Timing, now: u64) -> Fate {
+        match visibility {
+            Visibility::Unseen => Fate::Kept,
+            Visibility::Seen | Visibility::Gone if self.reported.is_none() => Fate::Forgotten,
+            Visibility::Gone => Fate::Ended(Change::Obsolete),
+            Visibility::Seen => {
                 let absent_since = *self.absent_since.get_or_insert(now);
                 if self.has_lasted(absent_since, timing, now) {
                     Fate::Ended(Change::Resolved)

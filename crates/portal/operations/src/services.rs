@@ -72,8 +72,8 @@ pub struct ApiKeys {
 
 impl ApiKeys {
     fn of(description: &Description) -> Self {
-        let labels = description.entrance.api_key_labels().into_iter().map(str::to_owned).collect();
-        Self { open: description.entrance.api_keys.is_none(), labels }
+        let labels = description.listener.api_key_labels().into_iter().map(str::to_owned).collect();
+        Self { open: description.listener.api_keys.is_none(), labels }
     }
 }
 
@@ -223,7 +223,7 @@ impl Operations {
     pub async fn add_api_key(&self, name: &str, request: ApiKeyRequest) -> Result<NewApiKey> {
         let mut api_key = String::new();
         let add = |description: &mut Description| {
-            api_key = description.entrance.add_api_key(&request.label)?;
+            api_key = description.listener.add_api_key(&request.label)?;
             Ok(())
         };
         Box::pin(commands::change(&Tenant::new(self), named(name), add)).await?;
@@ -232,7 +232,7 @@ impl Operations {
 
     /// Removes an API key. Without the last one, the gateway refuses everybody.
     pub async fn remove_api_key(&self, name: &str, label: &str) -> Result<ApiKeys> {
-        let remove = |description: &mut Description| description.entrance.remove_api_key(label);
+        let remove = |description: &mut Description| description.listener.remove_api_key(label);
         let changed = Box::pin(commands::change(&Tenant::new(self), named(name), remove)).await?;
         Ok(ApiKeys::of(&changed.description))
     }

@@ -7,10 +7,10 @@ use std::time::{Duration, Instant};
 use async_trait::async_trait;
 use iono_client::{Client, Error, ErrorKind, PrivateKeySigner, Result};
 use iono_controller::setup::{
-    EntranceOptions, GasChoice, MoneyOptions, ReplicaOptions, Request, SnapshotOptions, Start,
+    GasChoice, ListenerOptions, MoneyOptions, ReplicaOptions, Request, SnapshotOptions, Start,
 };
 use iono_controller::{
-    Control as _, Description, Ended, Entrance, Folder, Network, Relocation, Replicas, ServiceKey,
+    Control as _, Description, Ended, Folder, ListenerSettings, Network, Relocation, Replicas, ServiceKey,
     until_settled, usual_timeout,
 };
 use iono_hosted::HostOptions;
@@ -83,7 +83,7 @@ pub async fn move_to_successor(
     let ended = Box::pin(former_service.end(tenant.signer().await?, &folder, async { Ok(()) })).await?;
     relocation.remove().await?;
     let next = description_in(&folder, name)?;
-    Ok(Moved { url: next.entrance.url(), wallet: next.wallet, former: ended })
+    Ok(Moved { url: next.listener.url(), wallet: next.wallet, former: ended })
 }
 
 fn description_in(folder: &Folder, name: &str) -> Result<Description> {
@@ -167,7 +167,7 @@ impl Staging<'_> {
         })?;
         Ok(Description {
             replicas: former.replicas,
-            entrance: former.entrance.clone(),
+            listener: former.listener.clone(),
             ..installed.description
         })
     }
@@ -176,13 +176,13 @@ impl Staging<'_> {
     async fn staged_description(&self, former: &Description, serving: u32) -> Result<Description> {
         let earlier = self.folder_of(&former.name)?.read_description()?;
         let any_port = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
-        let entrance = Entrance {
-            listen: earlier.as_ref().map_or(any_port, |earlier| earlier.entrance.listen),
+        let listener = ListenerSettings {
+            listen: earlier.as_ref().map_or(any_port, |earlier| earlier.listener.listen),
             domain: None,
             https: None,
             public_url: None,
             metrics: None,
-            ..former.entrance.clone()
+            ..former.listener.clone()
         };
         let key = ServiceKey::find(&self.client, &former.name, None).await?;
         if let Some(key) = key.as_ref().filter(|_| earlier.is_none())
@@ -199,7 +199,7 @@ impl Staging<'_> {
             wallet: key.map_or(0, |key| key.wallet),
             attempt: earlier.map_or(0, |earlier| earlier.attempt),
             replicas: Replicas { min: count, max: count, ..former.replicas },
-            entrance,
+            listener,
             ..former.clone()
         })
     }
@@ -223,7 +223,7 @@ impl Staging<'_> {
             workload: None,
             replicas: ReplicaOptions::default(),
             money,
-            entrance: EntranceOptions { starts_here: true, ..EntranceOptions::default() },
+            listener: ListenerOptions { starts_here: true, ..ListenerOptions::default() },
             snapshots: SnapshotOptions::default(),
         })
     }

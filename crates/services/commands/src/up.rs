@@ -93,7 +93,7 @@ impl Installed {
                     Some(status) => status,
                     None => service.status_on_chain().await?,
                 };
-                status.url.get_or_insert_with(|| self.description.entrance.url());
+                status.url.get_or_insert_with(|| self.description.listener.url());
                 status
             }
         };
@@ -164,7 +164,7 @@ impl Setup<'_> {
 
     async fn in_a_lease(self, mut request: Request, payer: Payer, host: Option<Host>) -> Result<Installed> {
         require_fitting_options(&request, self.options.start, &payer)?;
-        request.entrance.starts_here = false;
+        request.listener.starts_here = false;
         let Self { tenant, options, folder } = &self;
         let progress = |step: &str| tenant.note(step);
         let client = tenant.client().await?;
@@ -266,14 +266,14 @@ fn require_fitting_options(request: &Request, start: Start, payer: &Payer) -> Re
         let why = "a host gets a signer of its own, which only the spending key's owner can name";
         return Err(Error::new(ErrorKind::Usage, why).hint("run this command with the owner's key"));
     }
-    let entrance = &request.entrance;
+    let listener = &request.listener;
     let for_own_machines = [
         ("--no-start", start == Start::ByOwner),
-        ("--listen", entrance.listen.is_some()),
-        ("--https", entrance.https.is_some()),
-        ("--certificate", entrance.certificate.is_some()),
-        ("--acme-directory", entrance.acme_directory.is_some()),
-        ("--acme-contact", entrance.acme_contact.is_some()),
+        ("--listen", listener.listen.is_some()),
+        ("--https", listener.https.is_some()),
+        ("--certificate", listener.certificate.is_some()),
+        ("--acme-directory", listener.acme_directory.is_some()),
+        ("--acme-contact", listener.acme_contact.is_some()),
     ];
     let Some((option, _)) = for_own_machines.into_iter().find(|(_, is_given)| *is_given) else {
         return Ok(());

@@ -5,7 +5,7 @@ use std::str::FromStr;
 use iono_client::{Error, ErrorKind, Result};
 use iono_gateway::{KeyHash, generate_api_key};
 
-use crate::description::{ApiKey, Entrance};
+use crate::description::{ApiKey, ListenerSettings};
 
 /// The gateway probes each replica twice a second.
 pub(crate) const MAX_REPLICAS: u32 = 100;
@@ -43,7 +43,7 @@ impl FromStr for ReplicaRange {
     }
 }
 
-impl Entrance {
+impl ListenerSettings {
     /// Makes an API key and returns it. Only its hash is kept. From the first key on, every visitor needs one.
     pub fn add_api_key(&mut self, label: &str) -> Result<String> {
         let is_plain = label.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.@".contains(&byte));

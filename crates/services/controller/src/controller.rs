@@ -7,6 +7,7 @@ mod data;
 mod data_steps;
 mod findings;
 mod former_replicas;
+mod garbage_collection;
 mod jobs;
 mod last_lines;
 mod link;
@@ -18,7 +19,6 @@ mod report;
 mod run;
 mod saved;
 mod schedule;
-mod tidying;
 mod updates;
 mod view;
 mod workload_failure;
@@ -191,7 +191,7 @@ impl Controller {
         if description.network != self.description.network {
             self.connection = None;
         }
-        self.gateway.set_access(description.entrance.access());
+        self.gateway.set_access(description.listener.access());
         self.releases.follow(&description);
         self.causes.workload.follow(description.workload.version, description.attempt);
         self.description = description;

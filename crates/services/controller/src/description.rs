@@ -44,7 +44,8 @@ pub struct Description {
     /// How many replicas run.
     pub replicas: Replicas,
     /// How visitors reach them.
-    pub entrance: Entrance,
+    #[serde(rename = "entrance")]
+    pub listener: ListenerSettings,
     /// How its volumes are kept, if it has persistent ones.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub snapshots: Option<Snapshots>,
@@ -128,7 +129,7 @@ pub struct Replicas {
 
 /// The settings of the gateway.
 #[derive(Clone, PartialEq, Serialize, Deserialize)]
-pub struct Entrance {
+pub struct ListenerSettings {
     /// Where it serves HTTP.
     pub listen: SocketAddr,
     /// The owner's domain.
@@ -220,7 +221,7 @@ pub(crate) fn order_price(token: u16, max_rate: Rate, times: &Times) -> Price {
     Price { token: Some(token.to_string()), max_rate: Some(hourly), duration: Some(seconds) }
 }
 
-impl Entrance {
+impl ListenerSettings {
     /// The address that visitors use.
     pub fn url(&self) -> String {
         if let Some(url) = &self.public_url {

@@ -37,8 +37,8 @@ pub use self::control::{Control, until_followed, until_settled, usual_timeout};
 pub use self::controller::{RunOptions, run};
 pub use self::daily_cost::{DailyCost, EXTENSION_GAS, daily_rent, extension_gas};
 pub use self::description::{
-    ApiKey, CertificateFiles, Description, Entrance, HttpsSettings, Network, RateOrigin, Replicas, Snapshots,
-    Terms,
+    ApiKey, CertificateFiles, Description, HttpsSettings, ListenerSettings, Network, RateOrigin, Replicas,
+    Snapshots, Terms,
 };
 pub use self::ending::Ended;
 pub use self::folder::Folder;

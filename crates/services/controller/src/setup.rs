@@ -6,9 +6,9 @@
 mod background;
 mod differences;
 mod draft;
-mod entrance;
 mod funding;
 mod limit;
+mod listener;
 pub(crate) mod market;
 mod payer;
 mod request;
@@ -21,7 +21,7 @@ pub use self::funding::{Funded, Funding};
 pub use self::limit::HostNeeds;
 pub use self::payer::Payer;
 pub use self::request::{
-    EntranceOptions, GasChoice, MoneyOptions, ProviderOptions, ReplicaOptions, Request, SnapshotOptions,
+    GasChoice, ListenerOptions, MoneyOptions, ProviderOptions, ReplicaOptions, Request, SnapshotOptions,
     Source, TemplateOptions, WorkloadOptions,
 };
 pub use crate::workload::TargetOptions;

@@ -8,7 +8,7 @@ use futures::future::join_all;
 use iono_client::lease::awaits_restore;
 use iono_client::{Amount, Client, Error, ErrorKind, Lease, Result};
 use iono_service_rules::health::Losses;
-use iono_service_rules::succession::{Roles, Volumes, is_known_to_vault, lease_with_data};
+use iono_service_rules::volume_handover::{Roles, Volumes, is_known_to_vault, lease_with_data};
 use iono_snapshots::{Method, Series, Snapshot, declared_volumes, take};
 use iono_storage::{Access, InitOptions, Vault, Writer};
 use iono_time::{DAY, HOUR, unix_now};

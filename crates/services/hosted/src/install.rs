@@ -143,7 +143,7 @@ impl Plan {
         owned.write(description, &self.wanted, &running.history).await?;
         // A running gateway takes only new API keys.
         let earlier = self.survey.description.as_ref();
-        if earlier.is_some_and(|earlier| !earlier.entrance.has_same_sockets(&description.entrance)) {
+        if earlier.is_some_and(|earlier| !earlier.listener.has_same_sockets(&description.listener)) {
             progress("restarting the host with the new settings");
             host.lease.restart(None).await?;
         }
@@ -221,7 +221,7 @@ async fn complete(
     let period_cost = lease.rate().extension_cost(0, period_seconds.into(), lease.decimals, lease.payer_fee);
     description.terms.reserve = budget::reserve(period_cost, period_seconds);
     let urls = host.urls().await?;
-    description.entrance.public_url = public_url(&urls);
+    description.listener.public_url = public_url(&urls);
     if let Some(advice) = domain_advice(&urls) {
         progress(&advice);
     }

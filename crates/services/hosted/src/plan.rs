@@ -86,9 +86,9 @@ impl Plan {
         let earlier_network = earlier.map(|earlier| &earlier.network);
         description.network.rpc = rpc::choose(&options.rpc, earlier_network, &description.network).await?;
         bundlers::choose(&options.bundlers, earlier_network, &mut description.network.book).await?;
-        description.entrance.listen = SocketAddr::from((Ipv4Addr::UNSPECIFIED, PORT));
+        description.listener.listen = SocketAddr::from((Ipv4Addr::UNSPECIFIED, PORT));
         // The provider's router has the certificate.
-        description.entrance.https = None;
+        description.listener.https = None;
 
         let running = survey.running.as_ref().map(|running| &running.manifest);
         let (program, packed_folder) = provide_program(options, running, progress).await?;
@@ -104,7 +104,7 @@ impl Plan {
         let free_bytes = survey.running.as_ref().map_or(0, |running| running.free_bytes);
         let wanted = HostManifest {
             program,
-            domain: description.entrance.domain.clone(),
+            domain: description.listener.domain.clone(),
             volume_mib: manifest::volume_mib(present_mib, free_bytes, image_bytes),
         };
         let manifest = wanted.placed_like(&description.workload.manifest);

@@ -50,10 +50,10 @@ pub fn decide(settings: &Settings, observation: &Observation, memory: &mut Memor
     plan.decision
 }
 
-/// Whether visitors cannot be served for now: the controller is blind, or the first replica is still starting.
+/// Whether visitors cannot be served for now: the controller is partitioned, or the first replica is still starting.
 fn is_awaited(replicas: &[Replica], memory: &Memory) -> bool {
     let is_any_starting = memory.tracks.values().any(|track| !track.has_served && !track.has_failed);
-    memory.sight.is_blind() || (is_any_starting && !replicas.iter().any(Replica::is_serving))
+    memory.connectivity.is_partitioned() || (is_any_starting && !replicas.iter().any(Replica::is_serving))
 }
 
 fn plan(

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::decision::{CloseReason, Trial};
-use crate::memory::{Memory, Sight, Track};
+use crate::memory::{Connectivity, Memory, Track};
 use crate::observation::{Health, Lease, Phase, ProviderId, Replica, ReplicaId};
 use crate::settings::{Settings, Version};
 
@@ -13,7 +13,7 @@ pub(crate) enum Condition {
     Serving,
     /// Its containers are being replaced, or it is about to go back from a version that has failed.
     Updating,
-    /// It has served, and its grace time is not over or the controller is blind.
+    /// It has served, and its grace time is not over or the controller is partitioned.
     Down,
     /// It is ordered, or has not answered yet.
     Starting,
@@ -53,7 +53,7 @@ pub(crate) struct Fleet<'a> {
     pub(crate) target: usize,
     /// The version of new replicas; `None` if there is none that works.
     pub(crate) version: Option<Version>,
-    pub(crate) sight: Sight,
+    pub(crate) connectivity: Connectivity,
 }
 
 impl<'a> Fleet<'a> {
@@ -62,7 +62,7 @@ impl<'a> Fleet<'a> {
         let mut members: Vec<Member> = replicas
             .iter()
             .filter_map(|replica| {
-                Some(Member::new(replica, memory.tracks.get(&replica.id)?, version, memory.sight))
+                Some(Member::new(replica, memory.tracks.get(&replica.id)?, version, memory.connectivity))
             })
             .collect();
 
@@ -82,7 +82,7 @@ impl<'a> Fleet<'a> {
         }
         members.sort_by_key(Member::rank);
 
-        Self { members, target: target(memory) as usize, version, sight: memory.sight }
+        Self { members, target: target(memory) as usize, version, connectivity: memory.connectivity }
     }
 
     pub(crate) fn count(&self, test: impl Fn(&Member<'a>) -> bool) -> usize {
@@ -158,7 +158,12 @@ fn next_version(
 }
 
 impl<'a> Member<'a> {
-    fn new(replica: &'a Replica, track: &'a Track, version: Option<Version>, sight: Sight) -> Self {
+    fn new(
+        replica: &'a Replica,
+        track: &'a Track,
+        version: Option<Version>,
+        connectivity: Connectivity,
+    ) -> Self {
         let has_provider = replica.lease().is_some_and(|lease| lease.health != Health::Unreachable);
         let condition = if let Some(reason) = track.recent.closing {
             Condition::Closing(reason)
@@ -166,7 +171,7 @@ impl<'a> Member<'a> {
             Condition::Updating
         } else if replica.is_serving() {
             Condition::Serving
-        } else if track.has_failed && !(track.has_served && sight.is_blind()) {
+        } else if track.has_failed && !(track.has_served && connectivity.is_partitioned()) {
             Condition::Failed
         } else if track.has_served {
             Condition::Down

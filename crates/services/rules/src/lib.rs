@@ -29,7 +29,7 @@ mod report;
 mod retire;
 mod settings;
 mod state;
-pub mod succession;
+pub mod volume_handover;
 
 pub use self::decide::decide;
 pub use self::decision::{Action, CloseReason, Decision, ReplicaState, ReplicaStatus, Status, Trial};

@@ -1,9 +1,9 @@
 //! What a controller remembers between two decisions, and how it learns from an observation.
 
 mod clock;
+mod connectivity;
 mod pace;
 mod scaler;
-mod sight;
 mod strikes;
 mod track;
 mod trials;
@@ -15,9 +15,9 @@ use serde::{Deserialize, Serialize};
 
 use self::clock::Clock;
 pub(crate) use self::clock::Tick;
+pub(crate) use self::connectivity::Connectivity;
 use self::pace::Pace;
 use self::scaler::Scaler;
-pub(crate) use self::sight::Sight;
 pub(crate) use self::strikes::REMEMBERED_SECS;
 use self::strikes::{Offence, Strikes};
 pub(crate) use self::track::Track;
@@ -38,7 +38,7 @@ use crate::settings::{Settings, Version};
 pub struct Memory {
     clock: Clock,
     #[serde(skip)]
-    pub(crate) sight: Sight,
+    pub(crate) connectivity: Connectivity,
     /// The [`Settings::attempt`] of the last decision.
     attempt: u64,
     /// The highest number of an order that was seen; `None` before the first view of the chain.
@@ -109,7 +109,7 @@ impl Memory {
 
     /// Forgets what holds only while the controller watches and acts without an interruption.
     pub(crate) fn forget_recent(&mut self) {
-        self.sight = Sight::Unknown;
+        self.connectivity = Connectivity::Unknown;
         for track in self.tracks.values_mut() {
             track.recent = Recent::default();
         }
@@ -123,7 +123,7 @@ impl Memory {
         reaches_providers: bool,
         tick: Tick,
     ) {
-        self.sight.update(&view.replicas, reaches_providers, tick.watched_secs);
+        self.connectivity.update(&view.replicas, reaches_providers, tick.watched_secs);
         if self.newest_id.is_none() {
             // The load may return before the replicas would have been closed, so a lost memory closes none.
             self.scaler.target = u32::try_from(view.replicas.len()).unwrap_or(u32::MAX);
@@ -145,13 +145,13 @@ impl Memory {
 
     fn learn_replica(&mut self, settings: &Settings, replica: &Replica, tick: Tick) {
         let known = self.tracks.remove(&replica.id);
-        let mut track = known.unwrap_or_else(|| Track::new(replica, &settings.times, self.sight));
+        let mut track = known.unwrap_or_else(|| Track::new(replica, &settings.times, self.connectivity));
         let is_wanted = replica.version == settings.wanted;
         if settings.has_volumes {
             track.notice_update(replica);
         }
         track.recent.has_single_try = is_wanted && self.trials.is_on_single_try();
-        for change in track.advance(&replica.phase, &settings.times, self.sight, tick.watched_secs) {
+        for change in track.advance(&replica.phase, &settings.times, self.connectivity, tick.watched_secs) {
             match change {
                 Change::Matched => self.pace.note_match(),
                 Change::Proved if is_wanted => self.trials.note_proof(),

@@ -12,7 +12,7 @@ pub(crate) enum Need {
     /// It has too few, or one has to be replaced.
     Missing,
     /// None answers. If a new one does, the old ones have really failed.
-    Blind,
+    Partitioned,
     /// Two have shared a provider for so long that those which had failed are forgiven.
     Spread,
 }
@@ -22,8 +22,9 @@ pub(crate) fn need(settings: &Settings, fleet: &Fleet, memory: &Memory) -> Optio
     let starting = fleet.count_in(Condition::Starting);
     if fleet.version.is_none() || fleet.target == 0 {
         None
-    } else if fleet.sight.is_blind() {
-        (fleet.sight.is_blind_for(settings.times.grace_secs) && starting == 0).then_some(Need::Blind)
+    } else if fleet.connectivity.is_partitioned() {
+        (fleet.connectivity.is_partitioned_for(settings.times.grace_secs) && starting == 0)
+            .then_some(Need::Partitioned)
     } else if fleet.missing() > 0 {
         // What has ended all replicas may end the new ones too, so only one is risked until it serves.
         let is_risky = memory.has_outage && fleet.count_in(Condition::Serving) == 0 && starting > 0;
@@ -46,7 +47,7 @@ pub(crate) fn is_due(settings: &Settings, fleet: &Fleet, memory: &Memory, last_o
         member.condition == Condition::Serving && member.replica.lease().is_some_and(|lease| lease.can_extend)
     };
     let is_handover_paused = memory.pace.is_handover_paused() && fleet.count(can_wait) > 0;
-    let is_paused = is_handover_paused || memory.pace.is_paused(fleet.sight.is_blind());
+    let is_paused = is_handover_paused || memory.pace.is_paused(fleet.connectivity.is_partitioned());
     !is_ordering && is_within_surge && !is_paused
 }
 

@@ -72,7 +72,7 @@ pub(crate) fn troubles(
     let is_stuck_at_old_replica = fleet.count_in(Condition::Serving) > 0 && !fleet.is_complete();
     let troubles = [
         (State::HandoverFails, is_stuck_at_old_replica && memory.pace.do_handovers_keep_failing()),
-        (State::Blind, fleet.sight.is_blind_for(settings.times.grace_secs)),
+        (State::Blind, fleet.connectivity.is_partitioned_for(settings.times.grace_secs)),
         (State::VersionFailed, fleet.version.is_none()),
         (State::RolledBack, is_rejected && fleet.version.is_some()),
         (State::KeyExpiring, key_secs_left < KEY_WARNING_SECS),
@@ -80,8 +80,8 @@ pub(crate) fn troubles(
     ];
     let mut states: BTreeSet<State> =
         troubles.into_iter().filter_map(|(state, applies)| applies.then_some(state)).collect();
-    // A blind controller finds no provider either, which says nothing about the market.
-    if !fleet.is_complete() && fleet.version.is_some() && !fleet.sight.is_blind() {
+    // A partitioned controller finds no provider either, which says nothing about the market.
+    if !fleet.is_complete() && fleet.version.is_some() && !fleet.connectivity.is_partitioned() {
         states.extend(memory.pace.obstacle);
     }
     states

@@ -113,7 +113,7 @@ fn is_finishing_requests(member: &Member, times: &Times) -> bool {
 
 /// Whether a replica that does not answer cannot be one that serves unseen.
 fn is_surely_idle(member: &Member, fleet: &Fleet) -> bool {
-    member.lease().is_none() || fleet.sight.is_clear()
+    member.lease().is_none() || fleet.connectivity.is_clear()
 }
 
 fn reason_for(member: &Member) -> CloseReason {

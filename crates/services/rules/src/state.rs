@@ -18,7 +18,7 @@ pub enum State {
     ChainAway,
     /// The controller cannot pay the gas of a transaction that the service needs.
     OutOfEther,
-    /// No replica and no provider answers.
+    /// The controller is partitioned: no replica and no provider answers.
     Blind,
     /// The wanted version is rejected, and there is none to go back to.
     VersionFailed,

@@ -9,7 +9,7 @@ use iono_client::succession::Succession;
 use iono_client::token::Token;
 use iono_client::{Address, B256, U256};
 use iono_controller::health::Outage;
-use iono_health::{Finding, Sight};
+use iono_health::{Finding, Visibility};
 use iono_primitives::CloseReason;
 
 use crate::subject::Subject;
@@ -181,47 +181,49 @@ impl Observation {
     }
 
     /// Whether this look says anything about a subject.
-    pub(crate) fn sight(&self, subject: &Subject) -> Sight {
+    pub(crate) fn visibility(&self, subject: &Subject) -> Visibility {
         let Self { services, jobs, vaults, functions, budgets, .. } = self;
         match subject {
-            Subject::Chain => Sight::Seen,
+            Subject::Chain => Visibility::Seen,
             Subject::Funds => seen_if(self.market.is_ok()),
-            Subject::Lease(id) => self.sight_of_lease(|lease| lease.id == *id, |_| true),
+            Subject::Lease(id) => self.visibility_of_lease(|lease| lease.id == *id, |_| true),
             Subject::Workload(id) => {
-                self.sight_of_lease(|lease| lease.id == *id, |lease| lease.provider_error.is_none())
+                self.visibility_of_lease(|lease| lease.id == *id, |lease| lease.provider_error.is_none())
             }
-            Subject::Provider(id) => self.sight_of_lease(|lease| lease.provider == *id, |_| true),
-            Subject::Services => services.sight(),
-            Subject::Service(name) => services.sight_of(|service| service.name == *name, |_| true),
-            Subject::Controller(name) => services.sight_of(
+            Subject::Provider(id) => self.visibility_of_lease(|lease| lease.provider == *id, |_| true),
+            Subject::Services => services.visibility(),
+            Subject::Service(name) => services.visibility_of(|service| service.name == *name, |_| true),
+            Subject::Controller(name) => services.visibility_of(
                 |service| service.name == *name,
                 |service| service.controller != Controller::Missing,
             ),
             Subject::Data(name) => {
-                services.sight_of(|service| service.name == *name, |service| service.knows_losses)
+                services.visibility_of(|service| service.name == *name, |service| service.knows_losses)
             }
-            Subject::Jobs => jobs.sight(),
-            Subject::Job(id) => jobs.sight_of(|job| job.id == *id, |job| job.findings.is_some()),
-            Subject::Functions => functions.sight(),
-            Subject::Function(name) => functions.sight_of(|function| function.name == *name, |_| true),
-            Subject::Budgets => budgets.sight(),
-            Subject::FunctionBudgets(name) => budgets.sight_of(|function| function.name == *name, |_| true),
-            Subject::Vaults => vaults.sight(),
-            Subject::Vault(fund) => vaults.sight_of(|vault| vault.fund == *fund, |_| true),
+            Subject::Jobs => jobs.visibility(),
+            Subject::Job(id) => jobs.visibility_of(|job| job.id == *id, |job| job.findings.is_some()),
+            Subject::Functions => functions.visibility(),
+            Subject::Function(name) => functions.visibility_of(|function| function.name == *name, |_| true),
+            Subject::Budgets => budgets.visibility(),
+            Subject::FunctionBudgets(name) => {
+                budgets.visibility_of(|function| function.name == *name, |_| true)
+            }
+            Subject::Vaults => vaults.visibility(),
+            Subject::Vault(fund) => vaults.visibility_of(|vault| vault.fund == *fund, |_| true),
             Subject::VaultHealth(fund) => {
-                vaults.sight_of(|vault| vault.fund == *fund, |vault| vault.is_readable)
+                vaults.visibility_of(|vault| vault.fund == *fund, |vault| vault.is_readable)
             }
         }
     }
 
-    fn sight_of_lease(
+    fn visibility_of_lease(
         &self,
         is_subject: impl Fn(&LeaseHealth) -> bool,
         was_read: impl Fn(&LeaseHealth) -> bool,
-    ) -> Sight {
-        let Ok(market) = &self.market else { return Sight::Unseen };
+    ) -> Visibility {
+        let Ok(market) = &self.market else { return Visibility::Unseen };
         let found = market.leases.iter().map(|lease| &lease.health).find(|lease| is_subject(lease));
-        found.map_or(Sight::Gone, |lease| seen_if(was_read(lease)))
+        found.map_or(Visibility::Gone, |lease| seen_if(was_read(lease)))
     }
 }
 
@@ -244,15 +246,15 @@ impl<T> Reading<Vec<T>> {
         matches!(self, Self::Read(_))
     }
 
-    fn sight(&self) -> Sight {
+    fn visibility(&self) -> Visibility {
         seen_if(self.is_complete())
     }
 
-    fn sight_of(&self, is_subject: impl Fn(&T) -> bool, was_read: impl Fn(&T) -> bool) -> Sight {
+    fn visibility_of(&self, is_subject: impl Fn(&T) -> bool, was_read: impl Fn(&T) -> bool) -> Visibility {
         match self.list().unwrap_or_default().iter().find(|entry| is_subject(entry)) {
             Some(entry) => seen_if(was_read(entry)),
-            None if self.is_complete() => Sight::Gone,
-            None => Sight::Unseen,
+            None if self.is_complete() => Visibility::Gone,
+            None => Visibility::Unseen,
         }
     }
 }
@@ -266,6 +268,6 @@ impl<T> From<iono_client::Result<T>> for Reading<T> {
     }
 }
 
-fn seen_if(was_read: bool) -> Sight {
-    if was_read { Sight::Seen } else { Sight::Unseen }
+fn seen_if(was_read: bool) -> Visibility {
+    if was_read { Visibility::Seen } else { Visibility::Unseen }
 }

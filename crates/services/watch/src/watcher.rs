@@ -150,7 +150,7 @@ impl Watcher {
         tracker.forget(is_ignored);
 
         let mut reports: Vec<_> = events.iter().map(|event| (Change::Event, event.clone())).collect();
-        reports.extend(tracker.update(present, |subject| observation.sight(subject), timing, now));
+        reports.extend(tracker.update(present, |subject| observation.visibility(subject), timing, now));
         for (change, finding) in reports {
             let message = Message::new(change, finding, self.address, now);
             for queue in self.destinations.queues() {

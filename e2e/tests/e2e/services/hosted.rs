@@ -108,10 +108,10 @@ impl Scene {
         let duration = format!("{LEASE_SECONDS}s");
         let money = ["--daily-limit", "20", "--max-rate", "0.3"];
         let service = ["--replicas", "2", "--duration", &duration, "--grace", "20s"];
-        let entrance = ["--api-key", "--domain", DOMAIN];
+        let listener = ["--api-key", "--domain", DOMAIN];
         let host = ["--hosted", "--host-rpc", &self.rpc, "--host-period", &duration];
         let started =
-            up(owner, &[&[manifest.as_str()], &money[..], &service, &entrance, &host].concat()).await;
+            up(owner, &[&[manifest.as_str()], &money[..], &service, &listener, &host].concat()).await;
         self.url = text(&started, "/url").unwrap();
         self.api_key = text(&started, "/api_key").unwrap();
         self.until_it_answers("first").await;

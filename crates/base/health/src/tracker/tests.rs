@@ -2,7 +2,7 @@ use iono_time::DAY;
 
 use self::Look::{Absent, Present};
 use super::Change::{New, Obsolete, Reminder, Resolved, Worse};
-use super::Sight::{Gone, Seen, Unseen};
+use super::Visibility::{Gone, Seen, Unseen};
 use super::*;
 use crate::finding::Severity::{Critical, Info, Warning};
 use crate::finding::{About, Kind};
@@ -13,7 +13,7 @@ const TIMING: Timing = Timing { patience_seconds: 300, reminder_seconds: Some(DA
 enum Look {
     /// With the finding's severity and level.
     Present(Severity, u64),
-    Absent(Sight),
+    Absent(Visibility),
 }
 
 fn finding() -> Finding {
@@ -30,7 +30,7 @@ fn check(finding: &Finding, timing: Timing, steps: &[(u64, Look, Option<Change>)
                 let present = finding.clone().with_severity(severity).worse_by(level);
                 tracker.update(vec![(0, present.clone()), (0, present)], |_| Seen, timing, now)
             }
-            Absent(sight) => tracker.update(Vec::new(), |_| sight, timing, now),
+            Absent(visibility) => tracker.update(Vec::new(), |_| visibility, timing, now),
         };
         let changes: Vec<Change> = reports.iter().map(|(change, _)| *change).collect();
         assert_eq!(changes, Vec::from_iter(expected), "{look:?} at {now}");

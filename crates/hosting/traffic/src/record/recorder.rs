@@ -99,13 +99,13 @@ fn run(
 }
 
 /// A connection whose lease is still to be looked up.
-struct Sighting {
+struct Observation {
     at: u64,
     is_new: bool,
     connection: Tracked,
 }
 
-impl Sighting {
+impl Observation {
     fn to_entry(&self, directory: &dyn LeaseDirectory) -> Option<RecordedConnection> {
         let lease = directory.lease_of(self.connection.origin)?;
         Some(RecordedConnection { at: self.at, lease, is_new: self.is_new, flow: self.connection.flow })
@@ -118,7 +118,7 @@ struct Session {
     subscription: Option<Subscription>,
     writer: Option<Writer>,
     listed_at: Option<Instant>,
-    waiting: VecDeque<Sighting>,
+    waiting: VecDeque<Observation>,
 }
 
 impl Session {
@@ -130,8 +130,8 @@ impl Session {
         retention: Retention,
     ) -> io::Result<()> {
         let entries = if retention.is_on() {
-            let sightings = self.read()?;
-            self.attribute(sightings, directory, unix_now())
+            let observations = self.read()?;
+            self.attribute(observations, directory, unix_now())
         } else {
             self.subscription = None;
             Vec::new()
@@ -147,7 +147,7 @@ impl Session {
         Ok(())
     }
 
-    fn read(&mut self) -> io::Result<Vec<Sighting>> {
+    fn read(&mut self) -> io::Result<Vec<Observation>> {
         let still_open = self.list_if_due()?;
         let subscription = match &mut self.subscription {
             Some(subscription) => subscription,
@@ -158,8 +158,8 @@ impl Session {
             metrics::counter!("iono_connection_record_gaps_total").increment(1);
         }
         let at = unix_now();
-        let opened = batch.opened.into_iter().map(|connection| Sighting { at, is_new: true, connection });
-        let listed = still_open.into_iter().map(|connection| Sighting { at, is_new: false, connection });
+        let opened = batch.opened.into_iter().map(|connection| Observation { at, is_new: true, connection });
+        let listed = still_open.into_iter().map(|connection| Observation { at, is_new: false, connection });
         Ok(opened.chain(listed).collect())
     }
 
@@ -180,20 +180,20 @@ impl Session {
     /// The entries for the connections from leases to other machines. Nothing else is kept.
     fn attribute(
         &mut self,
-        sightings: Vec<Sighting>,
+        observations: Vec<Observation>,
         directory: &dyn LeaseDirectory,
         now: u64,
     ) -> Vec<RecordedConnection> {
-        let due = self.waiting.partition_point(|sighting| sighting.at + SECOND_LOOKUP_SECONDS <= now);
+        let due = self.waiting.partition_point(|observation| observation.at + SECOND_LOOKUP_SECONDS <= now);
         let mut entries: Vec<_> =
-            self.waiting.drain(..due).filter_map(|sighting| sighting.to_entry(directory)).collect();
-        for sighting in sightings {
-            if is_in_private_network(*sighting.connection.flow.destination.ip()) {
+            self.waiting.drain(..due).filter_map(|observation| observation.to_entry(directory)).collect();
+        for observation in observations {
+            if is_in_private_network(*observation.connection.flow.destination.ip()) {
                 continue;
             }
-            match sighting.to_entry(directory) {
+            match observation.to_entry(directory) {
                 Some(entry) => entries.push(entry),
-                None if self.waiting.len() < MAX_WAITING => self.waiting.push_back(sighting),
+                None if self.waiting.len() < MAX_WAITING => self.waiting.push_back(observation),
                 None => {}
             }
         }
@@ -220,26 +220,29 @@ mod tests {
         }
     }
 
-    fn sighting(origin: Ipv4Addr, destination: &str) -> Sighting {
+    fn observation(origin: Ipv4Addr, destination: &str) -> Observation {
         let mut flow = RecordedConnection::example(100, 7, 1).flow;
         flow.destination = destination.parse().unwrap();
-        Sighting { at: 100, is_new: true, connection: Tracked { origin, flow, has_ended: false } }
+        Observation { at: 100, is_new: true, connection: Tracked { origin, flow, has_ended: false } }
     }
 
     #[test]
     fn only_connections_from_a_lease_to_another_machine_are_kept() {
-        let of_owner = sighting(Ipv4Addr::new(192, 0, 2, 1), "203.0.113.7:22");
-        let within_lease = sighting(CONTAINER, "10.201.0.3:80");
-        let sightings = vec![of_owner, within_lease, sighting(CONTAINER, "203.0.113.7:22")];
+        let of_owner = observation(Ipv4Addr::new(192, 0, 2, 1), "203.0.113.7:22");
+        let within_lease = observation(CONTAINER, "10.201.0.3:80");
+        let observations = vec![of_owner, within_lease, observation(CONTAINER, "203.0.113.7:22")];
         let (mut session, directory) = (Session::default(), OneLease(Some(LeaseId(7))));
-        assert_eq!(session.attribute(sightings, &directory, 100), [RecordedConnection::example(100, 7, 1)]);
+        assert_eq!(
+            session.attribute(observations, &directory, 100),
+            [RecordedConnection::example(100, 7, 1)]
+        );
         assert_eq!(session.attribute(Vec::new(), &directory, 200), []);
     }
 
     #[test]
     fn a_connection_from_before_its_address_was_known_keeps_its_time() {
         let mut session = Session::default();
-        let early = vec![sighting(CONTAINER, "203.0.113.7:22")];
+        let early = vec![observation(CONTAINER, "203.0.113.7:22")];
         assert_eq!(session.attribute(early, &OneLease(None), 100), []);
         let later = session.attribute(Vec::new(), &OneLease(Some(LeaseId(7))), 100 + SECOND_LOOKUP_SECONDS);
         assert_eq!(later, [RecordedConnection::example(100, 7, 1)]);

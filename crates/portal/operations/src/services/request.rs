@@ -7,7 +7,7 @@ use std::path::PathBuf;
 
 use iono_client::{Error, ErrorKind, Result};
 use iono_controller::setup::{
-    EntranceOptions, GasChoice, MoneyOptions, ProviderOptions, ReplicaOptions, Request, SnapshotOptions,
+    GasChoice, ListenerOptions, MoneyOptions, ProviderOptions, ReplicaOptions, Request, SnapshotOptions,
     Source, Start, TargetOptions, TemplateOptions, WorkloadOptions,
 };
 use iono_controller::{Network, ReplicaRange};
@@ -186,12 +186,12 @@ impl ServiceRequest {
                 gas,
                 max_rate: self.max_rate.clone(),
             },
-            entrance: EntranceOptions {
+            listener: ListenerOptions {
                 starts_here: true,
                 listen: self.listen,
                 needs_api_key: self.api_key,
                 domain: self.domain.clone(),
-                ..EntranceOptions::default()
+                ..ListenerOptions::default()
             },
             snapshots: self.snapshots.as_ref().map(SnapshotRequest::options).unwrap_or_default(),
         })

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use iono_client::time::format_span;
 use iono_health::{Finding, capitalised};
 use iono_service_rules::health::{self, SNAPSHOT_FAILED};
-use iono_service_rules::succession::{Activity, LastSnapshot, Member, Roles, Step};
+use iono_service_rules::volume_handover::{Activity, LastSnapshot, Member, Roles, Step};
 use iono_service_rules::{self as rules, Action, CloseReason, Health, Phase, Problem};
 use iono_snapshots::declared_volumes;
 use iono_time::{Backoff, HOUR, MINUTE, Retries, unix_now};

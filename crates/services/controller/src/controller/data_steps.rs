@@ -7,7 +7,7 @@ use std::time::Duration;
 use iono_client::lease::awaits_restore;
 use iono_client::time::format_timestamp;
 use iono_client::{Client, Error, ErrorKind, Result};
-use iono_service_rules::succession::{LastSnapshot, Roles, Step};
+use iono_service_rules::volume_handover::{LastSnapshot, Roles, Step};
 use iono_snapshots::{Method, Series, Snapshot, TakeError, restore, take};
 use iono_storage::{Alarm, CredentialAccess, Vault, Writer};
 use iono_time::{Backoff, unix_now};
@@ -101,7 +101,7 @@ impl Work {
         if taken.is_ok() {
             self.series.prune(self.job.settings.keep).await?;
         }
-        // Only tidying removes what broken uploads have stored, so it must not wait for one that succeeds.
+        // Only garbage collection removes what broken uploads have stored, so it must not wait for one that succeeds.
         let is_vault_usable = !matches!(taken, Err(TakeError::Vault(_)));
         if is_vault_usable && let Err(error) = self.series.vault().tidy().await {
             tracing::warn!(error = error.message, "tidying the vault is left to the next snapshot");

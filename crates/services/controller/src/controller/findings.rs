@@ -116,7 +116,7 @@ fn tight_limit(controller: &Controller, vitals: &Vitals) -> Option<Finding> {
 
 fn closed_gateway(controller: &Controller) -> Option<Finding> {
     let name = &controller.description.name;
-    controller.description.entrance.refuses_everybody().then(|| {
+    controller.description.listener.refuses_everybody().then(|| {
         let remedy = format!(
             "`iono service api-key add {name} LABEL` makes one, and `iono service api-key open {name}` serves everybody"
         );

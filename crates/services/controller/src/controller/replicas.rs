@@ -8,7 +8,7 @@ use iono_gateway::{self as gateway, Health as ProbedHealth, ReplicaId};
 use iono_lease_api::{Client as ApiClient, SaltedManifest};
 use iono_manifest::LeaseManifest;
 use iono_primitives::{CloseReason, Rate};
-use iono_service_rules::succession::{Activity, Member};
+use iono_service_rules::volume_handover::{Activity, Member};
 use iono_service_rules::{
     self as rules, Decision, EndCause, Health, Phase, Problem, ReplicaState, Rollout, Version,
 };
@@ -454,7 +454,7 @@ impl Replicas {
         self.iter().filter_map(observe).collect()
     }
 
-    /// The open orders and leases, as the rules of succession see them.
+    /// The open orders and leases, as the rules of volume handover see them.
     pub(super) fn members(&self, decision: Option<&Decision>) -> Vec<Member> {
         let member = |(id, replica): (u64, &Replica)| {
             let mut judged = decision.iter().flat_map(|decision| &decision.status.replicas);

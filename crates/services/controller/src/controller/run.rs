@@ -16,7 +16,7 @@ use super::report::{self, Monitoring};
 use super::saved::Saved;
 use super::schedule::Job;
 use super::{Controller, findings, note};
-use crate::description::{Description, Entrance};
+use crate::description::{Description, ListenerSettings};
 use crate::folder::{DESCRIPTION_FILE, Folder, SIGNER_FILE, STATE_FILE, STATUS_FILE};
 use crate::relocation::Relocation;
 use crate::signers::SignerSecret;
@@ -61,9 +61,9 @@ struct Runner {
     relocation: Option<Relocation>,
     monitoring: Monitoring,
     /// The gateway's settings in the description from which it was started.
-    described_entrance: Entrance,
+    described_listener: ListenerSettings,
     /// Those with which it runs.
-    entrance: Entrance,
+    listener: ListenerSettings,
     /// The content of the description's file when it was last read.
     description_bytes: Vec<u8>,
     written_status: Option<Status>,
@@ -90,22 +90,22 @@ pub async fn run(folder: Folder, options: RunOptions) -> Result<()> {
     let secret =
         SignerSecret::read(&options.secret_file.clone().unwrap_or_else(|| folder.path().join(SIGNER_FILE)))?;
 
-    let mut entrance = description.entrance.clone();
-    entrance.listen = options.listen.unwrap_or(entrance.listen);
-    entrance.https = entrance.https.filter(|_| !options.behind_proxy);
+    let mut listener = description.listener.clone();
+    listener.listen = options.listen.unwrap_or(listener.listen);
+    listener.https = listener.https.filter(|_| !options.behind_proxy);
     let telemetry =
-        TelemetryConfig { listen: options.metrics.or(entrance.metrics), ..TelemetryConfig::default() };
+        TelemetryConfig { listen: options.metrics.or(listener.metrics), ..TelemetryConfig::default() };
     let process = Process::start(&telemetry, &[]).or_fail(ErrorKind::Setup, "cannot start the controller")?;
     let monitoring = Monitoring::new(&process.health);
     process.serve_health().await.or_fail(ErrorKind::Setup, "cannot serve metrics")?;
 
     raise_limit_of_open_files();
-    let mut config = entrance.gateway_config(&folder.certificates());
+    let mut config = listener.gateway_config(&folder.certificates());
     config.trust_forwarded = options.behind_proxy;
     let gateway = Gateway::start(config).or_fail(ErrorKind::Setup, "cannot start the gateway")?;
     let gateway = Arc::new(gateway);
-    entrance.listen = gateway.http_address().unwrap_or(entrance.listen);
-    tracing::info!(service = description.name, url = entrance.url(), "the gateway listens");
+    listener.listen = gateway.http_address().unwrap_or(listener.listen);
+    tracing::info!(service = description.name, url = listener.url(), "the gateway listens");
 
     let cache = options.cache.unwrap_or_else(|| folder.client_folder().join("cache"));
     let mut runner = Runner {
@@ -113,8 +113,8 @@ pub async fn run(folder: Folder, options: RunOptions) -> Result<()> {
         serves_only: options.serve_only,
         relocation,
         monitoring,
-        described_entrance: description.entrance.clone(),
-        entrance,
+        described_listener: description.listener.clone(),
+        listener,
         description_bytes: description.to_json(),
         written_status: None,
         written_state: None,
@@ -220,8 +220,8 @@ impl Runner {
                 "The folder now describes another service: restart the controller.",
             ));
         }
-        let has_same_sockets = self.described_entrance.has_same_sockets(&description.entrance);
-        self.entrance.public_url.clone_from(&description.entrance.public_url);
+        let has_same_sockets = self.described_listener.has_same_sockets(&description.listener);
+        self.listener.public_url.clone_from(&description.listener.public_url);
         self.controller.follow(description);
         if !has_same_sockets {
             return Err(Error::new(
@@ -237,7 +237,7 @@ impl Runner {
         let vitals = findings::vitals(&self.controller, status.serving);
         self.controller.outages.note(&vitals, unix_now());
         findings::add(&self.controller, &vitals, self.serves_only, &mut status);
-        status.url = Some(self.entrance.url());
+        status.url = Some(self.listener.url());
         self.monitoring.publish(&status, &vitals);
         // A controller whose key is revoked cannot close what an interrupted `down` has left.
         let is_over = status.state == State::ENDED

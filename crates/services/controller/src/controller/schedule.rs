@@ -13,7 +13,7 @@ use super::data_steps::{DataJob, DataOutcome};
 use super::link::Route;
 use super::order::{self, OrderPlan};
 use super::view::{self, Search};
-use super::{Controller, Ordering, Outcome, replica_steps, tidying};
+use super::{Controller, Ordering, Outcome, garbage_collection, replica_steps};
 use crate::workload::{Workload, version_name};
 
 /// The pause between two reads of the chain while an order is on its way.
@@ -39,7 +39,7 @@ const SERVING_ROUTE_PAUSE: Duration = Duration::from_secs(HOUR);
 const SILENT_ROUTE_PAUSE: Duration = Duration::from_secs(MINUTE / 2);
 /// A quote reads all providers, and the market's fees seldom change.
 const QUOTE_PAUSE: Duration = Duration::from_secs(6 * HOUR);
-const TIDY_PAUSE: Duration = Duration::from_secs(HOUR);
+const GARBAGE_COLLECTION_PAUSE: Duration = Duration::from_secs(HOUR);
 /// The last time of a host's renewal is weeks ahead, so many attempts may fail.
 const PROLONG_PAUSE: Duration = Duration::from_secs(6 * HOUR);
 /// A replica that is extended is expected to run this much longer, which decides whether a lower rate is worth its gas.
@@ -59,7 +59,7 @@ pub(super) enum Job {
     AskMarket,
     WriteStatus,
     WriteState,
-    Tidy,
+    CollectGarbage,
     ProlongHost,
     Data,
     LookUp(u64),
@@ -260,9 +260,9 @@ impl Controller {
             });
         }
 
-        let may_seem_blind =
+        let may_seem_partitioned =
             self.replicas.is_unanswered() || self.replicas.iter().any(|(id, _)| self.data.waits_in_vain(id));
-        if may_seem_blind && self.jobs.is_due(Job::AskMarket, RETRY_PAUSE) {
+        if may_seem_partitioned && self.jobs.is_due(Job::AskMarket, RETRY_PAUSE) {
             let connection = Arc::clone(connection);
             let ask =
                 async move { Outcome::MarketAsked(order::reaches_market(&connection).await == Ok(true)) };
@@ -281,15 +281,15 @@ impl Controller {
             });
         }
 
-        if self.jobs.is_due(Job::Tidy, TIDY_PAUSE) {
+        if self.jobs.is_due(Job::CollectGarbage, GARBAGE_COLLECTION_PAUSE) {
             let images = self.releases.all().flat_map(|release| release.workload.own_images()).collect();
-            let tidy = tidying::tidy(
+            let collection = garbage_collection::collect(
                 connection.client.clone(),
                 self.folder.clone(),
                 self.replicas.watched(),
                 images,
             );
-            self.jobs.start(Job::Tidy, async move { Outcome::Stored(tidy.await) });
+            self.jobs.start(Job::CollectGarbage, async move { Outcome::Stored(collection.await) });
         }
     }
 

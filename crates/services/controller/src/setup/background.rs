@@ -67,7 +67,7 @@ async fn needs_restart(folder: &Folder, description: &Description, secret: &Sign
     let has_lost_claim = matches!(status.state, State::Known(RuleState::Superseded | RuleState::Ended));
     Ok(has_lost_claim
         || !folder.has_secret(secret)
-        || !previous.entrance.has_same_sockets(&description.entrance))
+        || !previous.listener.has_same_sockets(&description.listener))
 }
 
 /// Returns when the controller has written its first status.

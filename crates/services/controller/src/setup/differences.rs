@@ -7,7 +7,7 @@ use iono_client::time::format_span;
 use iono_manifest::Service;
 use iono_service_rules::Times;
 
-use crate::description::{Description, Entrance, Replicas, Snapshots};
+use crate::description::{Description, ListenerSettings, Replicas, Snapshots};
 use crate::workload::{Target, VERSION_VARIABLE, Workload};
 
 /// The lines that tell how a description differs from the one before it.
@@ -16,7 +16,7 @@ pub(super) fn between(before: &Description, after: &Description) -> Vec<String> 
     lines.workload(&before.workload, &after.workload);
     lines.value("--max-rate", before.terms.max_rate.hourly(), after.terms.max_rate.hourly());
     lines.replicas(before.replicas, after.replicas);
-    lines.entrance(&before.entrance, &after.entrance);
+    lines.listener(&before.listener, &after.listener);
     if let (Some(before), Some(after)) = (&before.snapshots, &after.snapshots) {
         lines.snapshots(before, after);
     }
@@ -164,9 +164,17 @@ impl Differences {
         self.time("--idle", before.times.scale_down_secs, scale_down_secs);
     }
 
-    fn entrance(&mut self, before: &Entrance, after: &Entrance) {
-        let Entrance { listen, domain, https, public_url, api_keys, max_wait_secs, max_waiting, metrics } =
-            after;
+    fn listener(&mut self, before: &ListenerSettings, after: &ListenerSettings) {
+        let ListenerSettings {
+            listen,
+            domain,
+            https,
+            public_url,
+            api_keys,
+            max_wait_secs,
+            max_waiting,
+            metrics,
+        } = after;
         self.value("--listen", before.listen, listen);
         self.optional("--domain", before.domain.as_ref(), domain.as_ref());
         self.hidden("the settings of HTTPS", &before.https, https);

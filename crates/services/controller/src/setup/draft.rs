@@ -11,7 +11,7 @@ use iono_time::MINUTE;
 
 use super::payer::Payer;
 use super::request::{ReplicaOptions, Request};
-use super::{differences, entrance, market, snapshots, source};
+use super::{differences, listener, market, snapshots, source};
 use crate::changes::MAX_REPLICAS;
 use crate::description::{Description, RateOrigin, Replicas, Terms, order_price};
 use crate::folder::Folder;
@@ -54,15 +54,15 @@ impl Draft {
         if let Some(previous) = previous {
             require_same_service(previous, request, wallet, folder)?;
         }
-        let held = previous.filter(|_| folder.has_controller()).map(|previous| &previous.entrance);
-        let mut entrance = entrance::merge(&request.entrance, previous.map(|previous| &previous.entrance))?;
-        entrance::take_addresses(&mut entrance, &request.entrance, held)?;
-        let gateway = entrance.gateway_config(&folder.certificates());
+        let held = previous.filter(|_| folder.has_controller()).map(|previous| &previous.listener);
+        let mut listener = listener::merge(&request.listener, previous.map(|previous| &previous.listener))?;
+        listener::take_addresses(&mut listener, &request.listener, held)?;
+        let gateway = listener.gateway_config(&folder.certificates());
         gateway.validate().map_err(|error| Error::new(ErrorKind::Usage, error))?;
 
         let snapshots = snapshots::merge(request, previous)?;
         let mut priced_file = None;
-        let mut needs_api_key = request.entrance.needs_api_key;
+        let mut needs_api_key = request.listener.needs_api_key;
         let workload = match (&request.workload, previous) {
             (Some(options), _) => {
                 let before = previous.map(|previous| &previous.workload);
@@ -81,8 +81,8 @@ impl Draft {
             }
         };
         let mut api_key = None;
-        if needs_api_key && entrance.api_keys.is_none() {
-            api_key = Some(entrance.add_api_key(FIRST_KEY_LABEL)?);
+        if needs_api_key && listener.api_keys.is_none() {
+            api_key = Some(listener.add_api_key(FIRST_KEY_LABEL)?);
         }
         let mut replicas = replicas(
             &request.replicas,
@@ -108,7 +108,7 @@ impl Draft {
             workload,
             terms,
             replicas,
-            entrance,
+            listener,
             snapshots,
             acknowledged_loss: previous.and_then(|previous| previous.acknowledged_loss),
         };
@@ -174,7 +174,7 @@ fn is_another_attempt(names_workload: bool, status: Option<&Status>) -> bool {
 
 fn takeover_warning(description: &Description) -> String {
     let Replicas { min, max, .. } = description.replicas;
-    let access = match description.entrance.api_keys {
+    let access = match description.listener.api_keys {
         Some(_) => "accepts only the new API key",
         None => "asks for no API key, unless you add --api-key",
     };

@@ -25,7 +25,7 @@ pub struct Request {
     /// Who pays how much.
     pub money: MoneyOptions,
     /// How visitors reach the service.
-    pub entrance: EntranceOptions,
+    pub listener: ListenerOptions,
     /// How its volumes are kept.
     pub snapshots: SnapshotOptions,
 }
@@ -158,7 +158,7 @@ impl GasChoice {
 
 /// How visitors reach a service.
 #[derive(Debug, Default)]
-pub struct EntranceOptions {
+pub struct ListenerOptions {
     /// Whether the gateway is about to run on this machine, so that its addresses have to be free here.
     pub starts_here: bool,
     /// Where it serves HTTP.

@@ -5,7 +5,7 @@ use iono_health::{Finding, Kind, Severity};
 use serde::{Deserialize, Serialize};
 
 use super::{DATA_LOST, about};
-use crate::succession::Roles;
+use crate::volume_handover::Roles;
 
 /// Older losses are dropped. The finding stays, since the newer ones are not acknowledged either.
 const MAX_KEPT: usize = 3;

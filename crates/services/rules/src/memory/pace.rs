@@ -15,8 +15,8 @@ const MAX_PAUSE_SECS: u64 = 30 * MINUTE;
 const MAX_UNPLACED_PAUSE_SECS: u64 = 2 * MINUTE;
 /// The pause after no provider was found. Looking costs no gas, so it does not grow.
 const SEARCH_PAUSE_SECS: u64 = 15;
-/// Time between two replacements that a blind controller orders.
-const BLIND_PAUSE_SECS: u64 = HOUR;
+/// Time between two replacements that a partitioned controller orders.
+const PARTITION_PAUSE_SECS: u64 = HOUR;
 /// The first replica that gets no data may be at a bad provider. After so many, the cause is likely to be elsewhere.
 const FAILED_HANDOVERS_BEFORE_PAUSE: u32 = 2;
 /// A replica that waits for data costs a lease, stops of the primary and copies in the vault, so these pauses are long.
@@ -35,8 +35,9 @@ pub(crate) struct Pace {
     pub(crate) void_orders: u32,
     /// Seconds until the next order.
     pause_secs: u64,
-    /// Seconds until the next order if the controller is blind.
-    blind_pause_secs: u64,
+    /// Seconds until the next order if the controller is partitioned.
+    #[serde(rename = "blind_pause_secs")]
+    partition_pause_secs: u64,
     /// Number of new replicas that were given up while they waited for data, since the service was last complete.
     failed_handovers: u32,
     /// Seconds until the next order if a replica serves.
@@ -50,12 +51,12 @@ pub(crate) struct Pace {
 impl Pace {
     pub(crate) fn pass(&mut self, secs: u64) {
         self.pause_secs = self.pause_secs.saturating_sub(secs);
-        self.blind_pause_secs = self.blind_pause_secs.saturating_sub(secs);
+        self.partition_pause_secs = self.partition_pause_secs.saturating_sub(secs);
         self.handover_pause_secs = self.handover_pause_secs.saturating_sub(secs);
     }
 
-    pub(crate) fn is_paused(&self, is_blind: bool) -> bool {
-        self.pause_secs > 0 || (is_blind && self.blind_pause_secs > 0)
+    pub(crate) fn is_paused(&self, is_partitioned: bool) -> bool {
+        self.pause_secs > 0 || (is_partitioned && self.partition_pause_secs > 0)
     }
 
     /// Whether a replica that serves is left in its place for now.
@@ -111,9 +112,9 @@ impl Pace {
         self.pause_secs = 0;
     }
 
-    /// A lease that was ordered while the controller was blind has not brought its sight back.
+    /// A lease that was ordered while the controller was partitioned has not ended the partition.
     pub(crate) fn note_empty_lease(&mut self) {
-        self.blind_pause_secs = BLIND_PAUSE_SECS;
+        self.partition_pause_secs = PARTITION_PAUSE_SECS;
     }
 
     /// Forgets the setbacks once the service has been complete for so long that its new replicas are established.

@@ -3,7 +3,7 @@
 use iono_time::MINUTE;
 use serde::{Deserialize, Serialize};
 
-use super::sight::Sight;
+use super::connectivity::Connectivity;
 use super::update::Update;
 use crate::decision::CloseReason;
 use crate::observation::{Health, Lease, Phase, Problem, ProviderId, Replica, Rollout};
@@ -77,7 +77,7 @@ pub(crate) struct Recent {
     pub(crate) draining_secs: Option<u64>,
     /// Why it is being closed. A close cannot be called back, so the replica is not used again.
     pub(crate) closing: Option<CloseReason>,
-    /// For how long its lease has run, if the controller has been blind since before that. It cannot have its manifest.
+    /// For how long its lease has run, if the controller has been partitioned since before that. It cannot have its manifest.
     pub(crate) empty_secs: Option<u64>,
     /// Whether it waits for the volumes of a primary that serves.
     pub(crate) awaits_handover: bool,
@@ -89,10 +89,10 @@ pub(crate) struct Recent {
 
 impl Track {
     /// The history of a replica that the controller sees for the first time.
-    pub(crate) fn new(replica: &Replica, times: &Times, sight: Sight) -> Self {
+    pub(crate) fn new(replica: &Replica, times: &Times, connectivity: Connectivity) -> Self {
         let is_old = replica.lease().is_some_and(|lease| lease.age_secs >= times.start_secs);
-        let is_ordered_blind = sight.is_blind() && replica.lease().is_none();
-        let recent = Recent { empty_secs: is_ordered_blind.then_some(0), ..Recent::default() };
+        let is_ordered_in_partition = connectivity.is_partitioned() && replica.lease().is_none();
+        let recent = Recent { empty_secs: is_ordered_in_partition.then_some(0), ..Recent::default() };
         Self { has_served: is_old, is_established: is_old, recent, ..Self::default() }
     }
 
@@ -121,7 +121,7 @@ impl Track {
         &mut self,
         phase: &Phase,
         times: &Times,
-        sight: Sight,
+        connectivity: Connectivity,
         watched_secs: u64,
     ) -> Vec<Change> {
         let mut changes = Vec::new();
@@ -130,13 +130,13 @@ impl Track {
             self.is_matched = true;
             changes.push(Change::Matched);
         }
-        if !sight.is_blind() {
+        if !connectivity.is_partitioned() {
             self.recent.empty_secs = None;
         }
         if let Phase::Running(lease) = phase {
             let was_proof = self.serving_secs >= PROOF_SECS;
-            changes.extend(self.advance_update(lease, times, sight.seen_secs(watched_secs)));
-            self.advance_lease(lease, times, sight, watched_secs);
+            changes.extend(self.advance_update(lease, times, connectivity.connected_secs(watched_secs)));
+            self.advance_lease(lease, times, connectivity, watched_secs);
             if !was_proof && self.serving_secs >= PROOF_SECS {
                 self.is_established = true;
                 changes.push(Change::Proved);
@@ -156,22 +156,22 @@ impl Track {
         changes
     }
 
-    fn advance_update(&mut self, lease: &Lease, times: &Times, seen_secs: u64) -> Option<Change> {
+    fn advance_update(&mut self, lease: &Lease, times: &Times, connected_secs: u64) -> Option<Change> {
         self.update.take_if(|_| Update::is_over(lease));
         // The silence of a provider says nothing about a version.
         let update = self.update.as_mut().filter(|_| lease.health != Health::Unreachable)?;
-        let problem = update.count(lease.rollout, seen_secs, times)?;
+        let problem = update.count(lease.rollout, connected_secs, times)?;
         Some(Change::UpdateFailed(lease.provider, problem))
     }
 
-    fn advance_lease(&mut self, lease: &Lease, times: &Times, sight: Sight, watched_secs: u64) {
+    fn advance_lease(&mut self, lease: &Lease, times: &Times, connectivity: Connectivity, watched_secs: u64) {
         self.recent.draining_secs = self.recent.draining_secs.map(|secs| secs + watched_secs);
         self.recent.empty_secs = self.recent.empty_secs.map(|secs| secs + watched_secs);
 
         // Time counts for a state only if the replica was in it at both ends.
         let is_serving = lease.health == Health::Serving;
         let is_unchanged = self.recent.was_serving.replace(is_serving) == Some(is_serving);
-        let secs = if is_unchanged { sight.seen_secs(watched_secs) } else { 0 };
+        let secs = if is_unchanged { connectivity.connected_secs(watched_secs) } else { 0 };
         let is_excused = self.update.is_some_and(|update| !update.has_failed);
         if is_excused && lease.health != Health::Unreachable {
             return;

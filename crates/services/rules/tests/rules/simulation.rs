@@ -79,8 +79,8 @@ fn expected_events() -> BTreeSet<Event> {
     ];
     let mut events = BTreeSet::from([
         Event::VoidOrder,
-        Event::OrderWhileBlind,
-        Event::ExtensionWhileBlind,
+        Event::OrderWhilePartitioned,
+        Event::ExtensionWhilePartitioned,
         Event::OrderOfKilledRunLanded,
         Event::OrderOfOtherControllerRefused,
         Event::MemoryLost,
@@ -93,7 +93,7 @@ fn expected_events() -> BTreeSet<Event> {
     ]);
     events.extend(Fault::ALL.map(Event::Fault));
     events.extend(State::ALL.map(Event::State));
-    // No simulated lease waits for the data of another. The tables of the succession reach this state.
+    // No simulated lease waits for the data of another. The tables of the volume handover reach this state.
     events.remove(&Event::State(State::HandoverFails));
     events.extend(reasons.map(Event::Close));
     events

@@ -9,5 +9,5 @@ mod placement;
 mod scaling;
 mod scene;
 mod states;
-mod succession;
 mod updates;
+mod volume_handover;

@@ -2,7 +2,7 @@ use iono_client::spending_keys::GasMoney;
 use iono_client::{Address, U256};
 use iono_controller::RuleState;
 use iono_controller::health::{self, Outage};
-use iono_health::{Change, Sight};
+use iono_health::{Change, Visibility};
 use iono_lease_api::Problem;
 use iono_primitives::CloseReason;
 use iono_time::{DAY, MINUTE};
@@ -201,7 +201,7 @@ fn a_controller_on_this_machine_is_watched_without_the_chain() {
     let down = Service { findings: vec![health::nothing_serves("chat", None)], ..service() };
     let no_chain = Observation::without_chain("down".into(), vec![down]);
     assert_eq!(summary(&no_chain), "chain Critical, service:chat:nothing_serves Critical");
-    assert_eq!(no_chain.sight(&Subject::Controller("chat".into())), Sight::Seen);
+    assert_eq!(no_chain.visibility(&Subject::Controller("chat".into())), Visibility::Seen);
 }
 
 #[test]
@@ -230,7 +230,7 @@ fn what_cannot_be_read_is_a_finding_and_says_nothing_about_its_subjects() {
         vaults: Reading::Read(Vec::new()),
         ..changed(|_| {})
     };
-    use Sight::{Gone, Seen, Unseen};
+    use Visibility::{Gone, Seen, Unseen};
     for (subject, expected) in [
         (Subject::Chain, [Seen, Seen, Seen, Seen]),
         (Subject::Funds, [Unseen, Seen, Seen, Seen]),
@@ -249,8 +249,9 @@ fn what_cannot_be_read_is_a_finding_and_says_nothing_about_its_subjects() {
         (Subject::Vault(FUND), [Unseen, Unseen, Seen, Gone]),
         (Subject::VaultHealth(FUND), [Unseen, Unseen, Unseen, Gone]),
     ] {
-        let sights = [&no_chain, &no_lists, &silent, &empty].map(|observation| observation.sight(&subject));
-        assert_eq!(sights, expected, "{subject:?}");
+        let visibilities =
+            [&no_chain, &no_lists, &silent, &empty].map(|observation| observation.visibility(&subject));
+        assert_eq!(visibilities, expected, "{subject:?}");
     }
 }
 

@@ -33,9 +33,9 @@ pub(super) struct Checks {
     /// The providers at which it has seen a version fail to start, by version and attempt.
     failed_providers: BTreeMap<(Version, u64), BTreeSet<ProviderId>>,
     /// The number of the last order before the one that it has placed since its link was cut.
-    ordered_blind_after: Option<u64>,
+    ordered_in_partition_after: Option<u64>,
     /// The target and the settings of its last decision, if its link was cut then.
-    blind_target: Option<(u32, Settings)>,
+    partitioned_target: Option<(u32, Settings)>,
     updates: UpdateChecks,
 }
 
@@ -57,7 +57,7 @@ impl Checks {
             ));
         }
         if world.has_link() {
-            self.ordered_blind_after = None;
+            self.ordered_in_partition_after = None;
         }
         check_money(decision, world)?;
         for action in &decision.actions {
@@ -66,12 +66,12 @@ impl Checks {
                     self.check_close(replica, reason, controller, decision, world)?
                 }
                 Action::Order { version, .. } => self.check_order(version, world)?,
-                Action::Extend { .. } if !world.has_link() => world.count(Event::ExtensionWhileBlind),
+                Action::Extend { .. } if !world.has_link() => world.count(Event::ExtensionWhilePartitioned),
                 Action::Extend { .. } | Action::Update { .. } | Action::SendManifest { .. } => {}
             }
         }
         self.updates.check(controller, decision, world)?;
-        self.check_blind_target(decision, world)?;
+        self.check_partitioned_target(decision, world)?;
         self.check_billing(may_act, observation, world)
     }
 
@@ -138,8 +138,8 @@ impl Checks {
         if world.has_link() || !has_leases {
             return Ok(());
         }
-        world.count(Event::OrderWhileBlind);
-        if let Some(last_before) = self.ordered_blind_after.replace(world.chain.order_count)
+        world.count(Event::OrderWhilePartitioned);
+        if let Some(last_before) = self.ordered_in_partition_after.replace(world.chain.order_count)
             && world
                 .chain
                 .rentals
@@ -151,19 +151,19 @@ impl Checks {
                 .iter()
                 .any(|rental| rental.id > last_before && self.closed.contains(&rental.id))
         {
-            return Err("a blind controller orders a second replacement".to_owned());
+            return Err("a partitioned controller orders a second replacement".to_owned());
         }
         Ok(())
     }
 
     /// Visitors cannot reach a controller whose link is cut, which must not make the service shrink.
-    fn check_blind_target(&mut self, decision: &Decision, world: &World) -> Result<(), Violation> {
-        let is_blind = !world.has_link() && world.has_chain() && world.healthy().next().is_some();
+    fn check_partitioned_target(&mut self, decision: &Decision, world: &World) -> Result<(), Violation> {
+        let is_partitioned = !world.has_link() && world.has_chain() && world.healthy().next().is_some();
         let target = decision.status.target;
-        let present = is_blind.then(|| (target, world.settings.clone()));
-        match std::mem::replace(&mut self.blind_target, present) {
+        let present = is_partitioned.then(|| (target, world.settings.clone()));
+        match std::mem::replace(&mut self.partitioned_target, present) {
             Some((before, settings))
-                if is_blind && target < before && before > 1 && settings == world.settings =>
+                if is_partitioned && target < before && before > 1 && settings == world.settings =>
             {
                 Err(format!("the target falls from {before} to {target} while the controller's link is cut"))
             }

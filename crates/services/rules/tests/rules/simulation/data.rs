@@ -1,7 +1,7 @@
-//! The data of a service with volumes. It follows the replicas by the rules of succession, and does not hold them up.
+//! The data of a service with volumes. It follows the replicas by the rules of volume handover, and does not hold them up.
 
 use iono_service_rules::health::Losses;
-use iono_service_rules::succession::{Activity, LastSnapshot, Member, Roles, Step};
+use iono_service_rules::volume_handover::{Activity, LastSnapshot, Member, Roles, Step};
 use iono_service_rules::{Health, ReplicaId};
 
 use super::chain::Rental;

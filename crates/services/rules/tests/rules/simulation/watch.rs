@@ -8,7 +8,7 @@
 
 use std::time::Duration;
 
-use iono_health::{About, Change, Finding, Kind, Sight, Timing, Tracker};
+use iono_health::{About, Change, Finding, Kind, Timing, Tracker, Visibility};
 use iono_service_rules::health::{self, DATA_LOST, NO_CONTROLLER, NOTHING_SERVES, Outages, Vitals};
 use iono_service_rules::{Decision, State, Trial};
 use iono_time::{DAY, MINUTE};
@@ -216,12 +216,12 @@ impl Watch {
             let finding = About::new("chain", "the chain").finding(Kind::Chain, "", "", "");
             findings.push((Subject::Chain, finding.once_it_has_lasted()));
         }
-        let sight = |subject: &Subject| match subject {
-            Subject::Service if !is_read => Sight::Unseen,
-            Subject::Controller if !has_answered => Sight::Unseen,
-            Subject::Chain | Subject::Service | Subject::Controller => Sight::Seen,
+        let visibility = |subject: &Subject| match subject {
+            Subject::Service if !is_read => Visibility::Unseen,
+            Subject::Controller if !has_answered => Visibility::Unseen,
+            Subject::Chain | Subject::Service | Subject::Controller => Visibility::Seen,
         };
-        for (change, finding) in self.tracker.update(findings, sight, TIMING, now) {
+        for (change, finding) in self.tracker.update(findings, visibility, TIMING, now) {
             world.trace(format_args!("watch: {change:?} {}", finding.name));
             let is_news = matches!(change, Change::New | Change::Worse);
             self.owes_loss &= !(is_news && is_about(&finding, DATA_LOST));

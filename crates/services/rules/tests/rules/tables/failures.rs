@@ -1,4 +1,4 @@
-//! Failed replicas, a blind controller, and interruptions.
+//! Failed replicas, a partitioned controller, and interruptions.
 
 use iono_service_rules::{CloseReason, EndCause, Health, Memory, Phase, Problem, State};
 use iono_time::{HOUR, MINUTE};
@@ -101,7 +101,7 @@ fn when_the_link_returns_the_old_replicas_stay_and_the_replacement_goes() {
 }
 
 #[test]
-fn a_blind_controller_closes_the_replacement_that_it_cannot_reach_and_tries_again_after_an_hour() {
+fn a_partitioned_controller_closes_the_replacement_that_it_cannot_reach_and_tries_again_after_an_hour() {
     let mut scene = Scene::steady(2, 2);
     scene.cut_link();
     scene.after(30);

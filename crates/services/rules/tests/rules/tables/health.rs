@@ -5,7 +5,7 @@ use std::time::Duration;
 use iono_health::{Finding, Severity};
 use iono_service_rules::State;
 use iono_service_rules::health::{self, Losses, Outage, Outages, Readiness, Vitals};
-use iono_service_rules::succession::Roles;
+use iono_service_rules::volume_handover::Roles;
 use iono_time::{DAY, HOUR, MINUTE};
 
 const START_TIMEOUT: Duration = Duration::from_secs(15 * MINUTE);

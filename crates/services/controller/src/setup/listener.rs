@@ -5,8 +5,8 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr, TcpListener};
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_gateway::GatewayConfig;
 
-use super::request::EntranceOptions;
-use crate::description::{Entrance, HttpsSettings};
+use super::request::ListenerOptions;
+use crate::description::{HttpsSettings, ListenerSettings};
 
 const USUAL_ADDRESS: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 8080);
 /// A certificate authority checks a domain at this port.
@@ -14,33 +14,36 @@ const DOMAIN_HTTP_ADDRESS: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::UNS
 const DOMAIN_HTTPS_ADDRESS: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::UNSPECIFIED), 443);
 
 /// The settings with the owner's options in place of the earlier ones.
-pub(super) fn merge(options: &EntranceOptions, previous: Option<&Entrance>) -> Result<Entrance> {
-    let mut entrance = previous.cloned().unwrap_or_else(first_entrance);
+pub(super) fn merge(
+    options: &ListenerOptions,
+    previous: Option<&ListenerSettings>,
+) -> Result<ListenerSettings> {
+    let mut listener = previous.cloned().unwrap_or_else(first_listener);
     let takes_usual_address = previous.is_none() && options.starts_here && options.listen.is_none();
     if takes_usual_address && TcpListener::bind(USUAL_ADDRESS).is_err() {
-        entrance.listen.set_port(0);
+        listener.listen.set_port(0);
     }
-    if options.domain.is_some() && entrance.domain.is_none() {
-        entrance.listen = DOMAIN_HTTP_ADDRESS;
-        entrance.https = Some(HttpsSettings {
+    if options.domain.is_some() && listener.domain.is_none() {
+        listener.listen = DOMAIN_HTTP_ADDRESS;
+        listener.https = Some(HttpsSettings {
             listen: DOMAIN_HTTPS_ADDRESS,
             files: None,
             acme_directory: None,
             acme_contact: None,
         });
     }
-    entrance.domain = options.domain.clone().or(entrance.domain);
-    entrance.listen =
-        replace_address(options.listen, previous.map(|previous| previous.listen)).unwrap_or(entrance.listen);
-    entrance.metrics = replace_address(options.metrics, entrance.metrics).or(entrance.metrics);
-    entrance.max_wait_secs = options.max_wait_secs.map_or(entrance.max_wait_secs, u64::from);
-    entrance.max_waiting = options.max_waiting.map_or(entrance.max_waiting, usize::from);
+    listener.domain = options.domain.clone().or(listener.domain);
+    listener.listen =
+        replace_address(options.listen, previous.map(|previous| previous.listen)).unwrap_or(listener.listen);
+    listener.metrics = replace_address(options.metrics, listener.metrics).or(listener.metrics);
+    listener.max_wait_secs = options.max_wait_secs.map_or(listener.max_wait_secs, u64::from);
+    listener.max_waiting = options.max_waiting.map_or(listener.max_waiting, usize::from);
 
     let has_https_options = options.https.is_some()
         || options.certificate.is_some()
         || options.acme_directory.is_some()
         || options.acme_contact.is_some();
-    match &mut entrance.https {
+    match &mut listener.https {
         Some(https) => {
             let before = previous.and_then(|previous| previous.https.as_ref()).map(|https| https.listen);
             https.listen = replace_address(options.https, before).unwrap_or(https.listen);
@@ -56,12 +59,12 @@ pub(super) fn merge(options: &EntranceOptions, previous: Option<&Entrance>) -> R
         }
         None => {}
     }
-    Ok(entrance)
+    Ok(listener)
 }
 
-fn first_entrance() -> Entrance {
+fn first_listener() -> ListenerSettings {
     let defaults = GatewayConfig::default();
-    Entrance {
+    ListenerSettings {
         listen: USUAL_ADDRESS,
         domain: None,
         https: None,
@@ -82,31 +85,31 @@ fn replace_address(option: Option<SocketAddr>, before: Option<SocketAddr>) -> Op
 /// Chooses the ports that are left open, and refuses addresses at which the gateway could not listen. `held` has those
 /// that the service's running controller has.
 pub(super) fn take_addresses(
-    entrance: &mut Entrance,
-    options: &EntranceOptions,
-    held: Option<&Entrance>,
+    listener: &mut ListenerSettings,
+    options: &ListenerOptions,
+    held: Option<&ListenerSettings>,
 ) -> Result<()> {
     let held_ports: Vec<u16> =
         held.cloned().iter_mut().flat_map(|held| addresses(held)).map(|address| address.port()).collect();
 
     // They stay open until the end, so that two of the addresses cannot be the same.
-    let mut listeners = Vec::new();
-    for address in addresses(entrance) {
+    let mut sockets = Vec::new();
+    for address in addresses(listener) {
         let is_checked = options.starts_here && !held_ports.contains(&address.port());
         if is_checked || address.port() == 0 {
             let failure = format!("cannot listen on {address}");
             let hint = "nothing is paid; --listen, --https and --metrics take other addresses";
-            let listener = TcpListener::bind(*address).or_hint(ErrorKind::Usage, &failure, hint)?;
-            *address = listener.local_addr().or_fail(ErrorKind::Failed, &failure)?;
-            listeners.push(listener);
+            let socket = TcpListener::bind(*address).or_hint(ErrorKind::Usage, &failure, hint)?;
+            *address = socket.local_addr().or_fail(ErrorKind::Failed, &failure)?;
+            sockets.push(socket);
         }
     }
     Ok(())
 }
 
-fn addresses(entrance: &mut Entrance) -> Vec<&mut SocketAddr> {
-    let https = entrance.https.as_mut().map(|https| &mut https.listen);
-    [Some(&mut entrance.listen), https, entrance.metrics.as_mut()].into_iter().flatten().collect()
+fn addresses(listener: &mut ListenerSettings) -> Vec<&mut SocketAddr> {
+    let https = listener.https.as_mut().map(|https| &mut https.listen);
+    [Some(&mut listener.listen), https, listener.metrics.as_mut()].into_iter().flatten().collect()
 }
 
 #[cfg(test)]
@@ -115,8 +118,8 @@ mod tests {
 
     use super::*;
 
-    fn listening_at(address: &str) -> EntranceOptions {
-        EntranceOptions { starts_here: true, listen: address.parse().ok(), ..EntranceOptions::default() }
+    fn listening_at(address: &str) -> ListenerOptions {
+        ListenerOptions { starts_here: true, listen: address.parse().ok(), ..ListenerOptions::default() }
     }
 
     #[test]
@@ -138,25 +141,25 @@ mod tests {
     #[test]
     fn a_domain_is_served_at_the_usual_ports() {
         let options =
-            EntranceOptions { domain: Some("chat.example".to_owned()), ..EntranceOptions::default() };
-        let entrance = merge(&options, Some(&first_entrance())).unwrap();
-        assert_eq!(entrance.listen, DOMAIN_HTTP_ADDRESS);
-        assert_eq!(entrance.url(), "https://chat.example");
+            ListenerOptions { domain: Some("chat.example".to_owned()), ..ListenerOptions::default() };
+        let listener = merge(&options, Some(&first_listener())).unwrap();
+        assert_eq!(listener.listen, DOMAIN_HTTP_ADDRESS);
+        assert_eq!(listener.url(), "https://chat.example");
 
         let without_domain =
-            EntranceOptions { https: Some(DOMAIN_HTTPS_ADDRESS), ..EntranceOptions::default() };
+            ListenerOptions { https: Some(DOMAIN_HTTPS_ADDRESS), ..ListenerOptions::default() };
         assert!(merge(&without_domain, None).is_err());
-        assert!(merge(&without_domain, Some(&entrance)).unwrap() == entrance);
+        assert!(merge(&without_domain, Some(&listener)).unwrap() == listener);
     }
 
     #[test]
     fn removing_the_last_api_key_does_not_open_the_gateway() {
-        let mut entrance = first_entrance();
-        entrance.add_api_key("ci").unwrap();
-        entrance.add_api_key("ci").unwrap_err();
-        entrance.add_api_key("two words").unwrap_err();
-        entrance.remove_api_key("other").unwrap_err();
-        entrance.remove_api_key("ci").unwrap();
-        assert_matches!(entrance.access(), iono_gateway::Access::Keys(keys) if keys.is_empty());
+        let mut listener = first_listener();
+        listener.add_api_key("ci").unwrap();
+        listener.add_api_key("ci").unwrap_err();
+        listener.add_api_key("two words").unwrap_err();
+        listener.remove_api_key("other").unwrap_err();
+        listener.remove_api_key("ci").unwrap();
+        assert_matches!(listener.access(), iono_gateway::Access::Keys(keys) if keys.is_empty());
     }
 }

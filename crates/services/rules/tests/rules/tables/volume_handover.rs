@@ -1,8 +1,10 @@
 //! How the data of a service with volumes passes from one replica to the next.
 
-use iono_service_rules::succession::Activity::{self, AwaitingRestore, NotServing, Serving, Unreachable};
-use iono_service_rules::succession::LastSnapshot::{Impossible, Needless, Required, Tried};
-use iono_service_rules::succession::{Member, Roles, Step, Volumes, is_known_to_vault, lease_with_data};
+use iono_service_rules::volume_handover::Activity::{
+    self, AwaitingRestore, NotServing, Serving, Unreachable,
+};
+use iono_service_rules::volume_handover::LastSnapshot::{Impossible, Needless, Required, Tried};
+use iono_service_rules::volume_handover::{Member, Roles, Step, Volumes, is_known_to_vault, lease_with_data};
 use iono_service_rules::{CloseReason, EndCause, Health, State, Trial};
 use iono_time::{DAY, HOUR, MINUTE};
 

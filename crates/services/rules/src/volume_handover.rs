@@ -1,4 +1,4 @@
-//! Which replica of a service with volumes has its data, and how that passes to the next one.
+//! Volume handover: which replica of a service with volumes has its data, and how that passes to the next one.
 //!
 //! Only the **primary** gets requests, and only its volumes go into snapshots. A new replica waits until it has got the
 //! latest snapshot, and is then the **successor**. It becomes the primary when it serves. Meanwhile nobody gets

@@ -15,7 +15,7 @@ const MIN_MANIFEST_AGE_SECS: u64 = HOUR;
 const MIN_IMAGE_AGE: Duration = Duration::from_secs(DAY);
 
 /// Keeps the manifests of these orders, and these own images.
-pub(super) async fn tidy(
+pub(super) async fn collect(
     client: Client,
     folder: Folder,
     orders: Vec<u64>,
