@@ -27,7 +27,7 @@ pub(super) async fn run(context: &Context, args: args::Snapshot) -> Result<Repor
     let changes_vault = !matches!(args.command, Command::Ls { .. } | Command::Restore { .. });
     let report = perform(context, Arc::clone(&vault), args.command).await;
     if changes_vault && report.is_ok() {
-        upkeep::tidy(&vault, &context.output).await;
+        upkeep::collect_garbage(&vault, &context.output).await;
     }
     vault.close().await;
     report

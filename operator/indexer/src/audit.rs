@@ -18,7 +18,7 @@ use iono_storage_api::{Holder, HolderState, ServiceError};
 use iono_storage_rules::holders::audit::{Push, is_audit_due};
 use iono_storage_rules::holders::questions::{OpenAudit, Questions};
 use iono_storage_rules::holders::{AuditResult, Visit, silence};
-use iono_storage_rules::payroll::terms;
+use iono_storage_rules::payouts::terms;
 use iono_time::unix_now;
 use iono_vault::{Head, Piece};
 

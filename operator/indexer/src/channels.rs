@@ -11,7 +11,7 @@ use iono_storage_api::{Code, FundView, PreciseAmount, ServiceError, TokenUnits, 
 use iono_storage_rules::money::channels::{self as rules, Ending, MIN_RESERVE_CENTS, Reserve};
 use iono_storage_rules::money::earnings::Account;
 use iono_storage_rules::money::shortage::{self, Need};
-use iono_storage_rules::payroll::terms::follow_channel;
+use iono_storage_rules::payouts::terms::follow_channel;
 use iono_telemetry::fail_point;
 use iono_usage::{Channel, ChannelKey, SignedVoucher};
 

@@ -7,7 +7,7 @@ use iono_storage::{ObjectName, Vault, Versioning};
 use crate::output::Output;
 
 /// Merges small slices after an upload.
-pub(crate) async fn tidy(vault: &Arc<Vault>, output: &Output) {
+pub(crate) async fn collect_garbage(vault: &Arc<Vault>, output: &Output) {
     if let Err(failure) = vault.tidy().await {
         output.warn(&format!(
             "the objects are stored, but tidying the vault is left to the next put: {failure}"

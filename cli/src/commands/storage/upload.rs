@@ -106,7 +106,7 @@ async fn two_signals(output: Output, options: UploadOptions) {
 }
 
 async fn keep_up(vault: &Arc<Vault>, output: &Output, uploaded: &Uploaded) {
-    upkeep::tidy(vault, output).await;
+    upkeep::collect_garbage(vault, output).await;
     if uploaded.removed > 0 {
         upkeep::compact(vault, output).await;
     }

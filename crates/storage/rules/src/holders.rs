@@ -18,7 +18,7 @@
 //! | unheard | It held the vault before this indexer came, and has never answered it. |
 //! | awaited | It is silent, and has been absent for less than three days. |
 //! | steady | It has not been silent for a week. |
-//! | taking stock | The index does not know yet which copies it has. |
+//! | taking inventory | The index does not know yet which copies it has. |
 //!
 //! Times called `unix_now` go by the indexer's clock.
 

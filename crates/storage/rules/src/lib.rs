@@ -1,14 +1,14 @@
 //! The decisions of a vault's owner, its indexer and its holders. No I/O: a program loads its state, calls a rule, and
 //! carries out the answer. `docs/reference/storage.md` describes the rules.
 
-pub mod census;
 pub mod custody;
 pub mod expiry;
 pub mod freeing;
 pub mod holders;
+pub mod inventory;
 pub mod journal;
 pub mod money;
-pub mod payroll;
+pub mod payouts;
 pub mod pins;
 pub mod scrub;
 pub mod snapshot;

@@ -12,7 +12,6 @@ use serde::Serialize;
 
 use self::obstacles::Facts;
 pub use self::obstacles::Obstacle;
-use crate::census::{Copies, Effort};
 use crate::damage::{self, Damage, Watch};
 use crate::holders::HolderResponse;
 use crate::pay;
@@ -20,6 +19,7 @@ use crate::runs::{self, Overdue, Run};
 use crate::status::{self, Status};
 use crate::undo::{self, UndoStatus};
 use crate::vault::Vault;
+use crate::verification::{Copies, Effort};
 
 /// All that is known of a vault's health.
 #[derive(Debug, Clone, Serialize)]

@@ -46,7 +46,7 @@ pub(crate) async fn compact(vault: &Arc<Vault>) -> Result<usize> {
 }
 
 /// Makes one short step if one is due, and returns the number of slices that it has rewritten.
-pub(crate) async fn tidy(vault: &Arc<Vault>) -> Result<usize> {
+pub(crate) async fn collect_garbage(vault: &Arc<Vault>) -> Result<usize> {
     // Commands that run at once would each pay for reading the same slices. The lock only saves that money, so the
     // work goes on if the cache's folder is gone or has no locks.
     let lock = File::create(vault.cache_folder.join("tidy.lock"));

@@ -11,7 +11,6 @@ use tokio::io::AsyncWrite;
 
 use crate::access::{Access, CredentialAccess};
 use crate::catalog::{self, VaultSummary};
-use crate::census::Effort;
 use crate::checkup::{self, Checkup};
 use crate::credential::Credential;
 use crate::damage::{self, Damage};
@@ -32,6 +31,7 @@ use crate::snapshot::{self, SnapshotInfo};
 use crate::status::{self, Status};
 use crate::undo::{self, UndoStatus};
 use crate::vault::Vault;
+use crate::verification::Effort;
 use crate::versions::{self, Effect, Version, VersionId, VersionPage};
 use crate::write::{Write, WriteError};
 use crate::{checkpoints, compact, recover, runs};
@@ -175,7 +175,7 @@ impl Vault {
         self.require_writable()?;
         Box::pin(checkpoints::remove_abandoned(self)).await?;
         Box::pin(compact::remove_orphans(self)).await?;
-        Box::pin(compact::tidy(self)).await
+        Box::pin(compact::collect_garbage(self)).await
     }
 
     /// Writes a snapshot of the journal now, which [`Vault::compact`] does when one is due. With `allows_trimming`,

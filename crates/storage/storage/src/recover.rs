@@ -11,10 +11,10 @@ use iono_vault::{Head, Rollback, Signed};
 
 use crate::access::{Access, CredentialAccess, dialer};
 use crate::catalog::forgotten_by_indexer;
-use crate::enlist::enlist;
 use crate::history::{History, Seen};
 use crate::holders::Holders;
 use crate::index::Index;
+use crate::registration::register_vault;
 use crate::vault::Vault;
 use crate::{database, sharing};
 
@@ -40,7 +40,7 @@ pub(crate) async fn recover_with(
     }
     let terms = vault.terms.get();
     let manager = terms.fund.fund.settings.manager;
-    if let Err(failure) = enlist(&vault.journal.holders.dialer, &terms.signed, manager, note).await {
+    if let Err(failure) = register_vault(&vault.journal.holders.dialer, &terms.signed, manager, note).await {
         note(&format!(
             "{failure}; the vault can be read, and `iono storage init --indexer KEY@HOST:PORT` names another"
         ));

@@ -14,8 +14,8 @@ use iono_vault::{Descriptor, Endpoint, Manager, Price, Prices};
 use self::choices::{AskedLimit, Redundancy};
 use crate::access::{Access, Found, dialer};
 use crate::catalog::record_name;
-use crate::enlist::enlist;
 use crate::limit::fit_daily_limit;
+use crate::registration::register_vault;
 use crate::snapshot::require_indexers_that_follow;
 use crate::terms::indexer_failure;
 use crate::undo::require_indexers_that_enforce;
@@ -94,7 +94,7 @@ pub(crate) async fn init(
             note(&format!("raised the daily limit to {limit}, to fit the rent"));
         }
     }
-    enlist(&dialer, &signed, signed.descriptor.indexer.account, note).await?;
+    register_vault(&dialer, &signed, signed.descriptor.indexer.account, note).await?;
     let vault = Vault::open(access).await?;
     if let Err(failure) = record_name(&vault, &access.name).await {
         note(&format!("`iono storage vaults` lacks the vault's name until you repeat this: {failure}"));

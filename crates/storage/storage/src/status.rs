@@ -11,9 +11,9 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use self::costs::Promise;
-use crate::census::{self, Copies, Effort};
 use crate::undo;
 use crate::vault::Vault;
+use crate::verification::{self, Copies, Effort};
 
 /// What the journal, the chain and the indexer say of a vault.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
@@ -159,7 +159,7 @@ pub(crate) async fn examine(vault: &Vault, effort: Effort) -> Result<Examined> {
     let standby = descriptor.standby.as_ref().map(|standby| standby.endpoint.clone());
     let has_indexer_problem = report.problem.is_some();
     let mut problems: Vec<String> = report.problem.into_iter().collect();
-    let verification = Box::pin(census::verify(vault, effort)).await?;
+    let verification = Box::pin(verification::verify(vault, effort)).await?;
     problems.extend(verification.problem);
     if effort == Effort::Thorough {
         problems.extend(Box::pin(undo::problem(vault)).await?);

@@ -1,11 +1,11 @@
 //! Vaults whose indexer has an older database or none, and whose holders go back in time, are full or return.
 
 mod absences;
-mod census;
 mod first_start;
 mod holders;
 mod journal;
 mod machine;
+mod verification;
 
 use std::path::{Path, PathBuf};
 

@@ -6,7 +6,7 @@ use iono_storage_api::{PAGE_ITEMS, ServiceError};
 use iono_storage_rules::holders::AuditResult;
 use iono_storage_rules::holders::open_pages::Page;
 use iono_storage_rules::holders::questions::Questions;
-use iono_storage_rules::payroll::rent;
+use iono_storage_rules::payouts::rent;
 use iono_vault::{MIN_BILLED_BYTES, Piece};
 
 use super::Subject;

@@ -36,7 +36,7 @@ impl<'a> Attempt<'a> {
         let Subject { vault, provider, .. } = self.subject;
         let is_journal_read_anew = !vault.index.unused.is_checked(provider);
         if is_journal_read_anew && vault.members.get(provider).is_some_and(|member| member.is_unmeasured()) {
-            vault.members.update(provider, Member::begin_stocktaking).await?;
+            vault.members.update(provider, Member::begin_inventory).await?;
         }
         let mut result = match timeout(MAX_AUDIT_TIME, self.check_unused()).await {
             Ok(checked) => checked?,
@@ -47,7 +47,7 @@ impl<'a> Attempt<'a> {
         }
         // A sample from the part that is not compared yet could ask for a copy that has moved.
         let member = vault.members.get(provider).unwrap_or_default();
-        if member.is_taking_stock() && !member.notes.listed_until.is_zero() {
+        if member.is_taking_inventory() && !member.notes.listed_until.is_zero() {
             return Ok(result);
         }
         // The samples also follow a failure, since they find further copies that need a repair.
@@ -86,7 +86,7 @@ impl<'a> Attempt<'a> {
         // At a holder that lacks commits, a copy that they name could cancel out one that the index does not know.
         let has_whole_journal = state.head == vault.index.commits.head().await?;
         let has_same_count = has_whole_journal && integer(state.pieces) == counts.copies_at_holder;
-        if has_same_count && !member.is_taking_stock() {
+        if has_same_count && !member.is_taking_inventory() {
             vault.members.update(provider, |member| member.notes.listed_until = B256::ZERO).await?;
             return Ok(AuditResult::Passed);
         }
@@ -114,7 +114,7 @@ impl<'a> Attempt<'a> {
                 break;
             }
             vault.index.copies.remove_all(provider, &difference.lost).await?;
-            if !member.is_taking_stock() {
+            if !member.is_taking_inventory() {
                 lost_copies += difference.lost.len() as u64;
             }
             let new_copies = self.add_copies(difference.unknown).await?;
@@ -145,7 +145,7 @@ impl<'a> Attempt<'a> {
         }
         // A holder that lacks the last commits lists pieces that those have freed. It will keep and bill them.
         let mut result = AuditResult::Passed;
-        if vault.members.get(provider).is_some_and(|member| member.is_taking_stock()) {
+        if vault.members.get(provider).is_some_and(|member| member.is_taking_inventory()) {
             result = unused::add_page(self.subject, not_in_use, 0).await?;
         }
         let believed = self.subject.check_listed(&pieces).await;

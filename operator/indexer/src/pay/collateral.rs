@@ -5,7 +5,7 @@ use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::SeqCst;
 
 use iono_storage_api::{Code, FundView, ServiceError};
-use iono_storage_rules::payroll::collateral::{self, Gap};
+use iono_storage_rules::payouts::collateral::{self, Gap};
 
 use crate::channels::Channels;
 use crate::vault::Vault;

@@ -4,7 +4,7 @@ use alloy::primitives::aliases::U160;
 use iono_storage_api::{Code, FundView, ServiceError};
 use iono_storage_rules::holders::Member;
 use iono_storage_rules::money::channels::Coverage;
-use iono_storage_rules::payroll::payout::{
+use iono_storage_rules::payouts::payout::{
     expected_earnings, has_spent_channel, is_payable, note_full_payment, note_no_complaint, reserve,
     statement,
 };

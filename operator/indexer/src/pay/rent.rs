@@ -3,7 +3,7 @@
 use iono_storage_api::{FundView, HolderState, PreciseAmount, ServiceError};
 use iono_storage_rules::holders::{AuditResult, Visit};
 use iono_storage_rules::money::rent::{Claim, Finding};
-use iono_storage_rules::payroll::rent;
+use iono_storage_rules::payouts::rent;
 
 use crate::heartbeat::States;
 use crate::vault::Vault;

@@ -8,7 +8,7 @@ use iono_bindings::IUsageBook;
 use iono_storage_api::{FundView, HolderState, ServiceError, Statement};
 use iono_storage_rules::money::channels::is_left_over;
 use iono_storage_rules::money::handover::{self, Arrears};
-use iono_storage_rules::payroll::terms::{self, History, ProvenPayment, TermsResponse};
+use iono_storage_rules::payouts::terms::{self, History, ProvenPayment, TermsResponse};
 use iono_time::unix_now;
 
 use crate::channels::Channels;

@@ -16,8 +16,8 @@ use crate::money::earnings::Account;
 pub const REPLACE_AFTER_SECONDS: u64 = 3 * DAY;
 /// A holder is steady when it has not been silent for this time.
 const STEADY_AFTER_SECONDS: u64 = WEEK;
-/// Repairs wait for a stocktaking, so a holder must not be able to draw it out. Each audit lists for five minutes.
-const MAX_STOCKTAKING_AUDITS: u8 = 12;
+/// Repairs wait for an inventory, so a holder must not be able to draw it out. Each audit lists for five minutes.
+const MAX_INVENTORY_AUDITS: u8 = 12;
 /// No holder gains by stating more free bytes than this.
 pub(super) const MAX_COUNTED_FREE_BYTES: u64 = 10 << 40;
 /// Penalty points for a failed audit. An audit that passes takes one point away.
@@ -89,8 +89,9 @@ pub struct Notes {
     pub open_audit: Option<OpenAudit>,
     /// The root after which the next audit goes on comparing its list of pieces.
     pub listed_until: B256,
-    /// See [`Member::begin_stocktaking`].
-    pub stocktaking_audits_left: u8,
+    /// See [`Member::begin_inventory`].
+    #[serde(rename = "stocktaking_audits_left")]
+    pub inventory_audits_left: u8,
     /// It has said that it wants to leave.
     pub is_draining: bool,
     /// It has proven a commit of the vault that the journal lacks.
@@ -225,25 +226,25 @@ impl Member {
 
     /// Has the holder's whole list read, in one audit after the other. A journal names only the first holders of a slice,
     /// so an index that was read from it knows of no repair. The differences are then not the holder's fault.
-    pub fn begin_stocktaking(&mut self) {
+    pub fn begin_inventory(&mut self) {
         self.notes.listed_until = B256::ZERO;
-        self.notes.stocktaking_audits_left = MAX_STOCKTAKING_AUDITS;
+        self.notes.inventory_audits_left = MAX_INVENTORY_AUDITS;
     }
 
-    /// Whether this index has never counted its bytes. Only then may it take stock: a holder whose copies the index
+    /// Whether this index has never counted its bytes. Only then may it take inventory: a holder whose copies the index
     /// knows could otherwise drop them while the indexer is away, and get their rent.
     pub fn is_unmeasured(&self) -> bool {
         self.bytes == 0 && self.notes.measured_at.is_none()
     }
 
     /// Whether the index may be wrong about its copies.
-    pub fn is_taking_stock(&self) -> bool {
-        self.notes.stocktaking_audits_left > 0
+    pub fn is_taking_inventory(&self) -> bool {
+        self.notes.inventory_audits_left > 0
     }
 
-    /// Whether repairs and releases wait for its stocktaking, since they would go by copies that have moved.
+    /// Whether repairs and releases wait for its inventory, since they would go by copies that have moved.
     pub fn holds_up_repairs(&self) -> bool {
-        self.is_taking_stock() && self.health().counts()
+        self.is_taking_inventory() && self.health().counts()
     }
 
     /// Notes that an audit round has begun.
@@ -266,10 +267,10 @@ impl Member {
             AuditResult::Failed => self.penalise(),
         }
         let is_list_read = self.notes.listed_until.is_zero();
-        let audits_left = self.notes.stocktaking_audits_left.saturating_sub(1);
-        self.notes.stocktaking_audits_left = if is_list_read { 0 } else { audits_left };
+        let audits_left = self.notes.inventory_audits_left.saturating_sub(1);
+        self.notes.inventory_audits_left = if is_list_read { 0 } else { audits_left };
         // Otherwise a holder could stall until the next audit round, and fail two audits for the points of one.
-        self.owes_audit = is_overtaken || self.is_taking_stock();
+        self.owes_audit = is_overtaken || self.is_taking_inventory();
         self.notes.is_excuse_ended = false;
         self.end_silence();
     }

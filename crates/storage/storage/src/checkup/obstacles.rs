@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::Serialize;
 
-use crate::census::Copies;
+use crate::verification::Copies;
 
 /// Why reads or writes fail.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]

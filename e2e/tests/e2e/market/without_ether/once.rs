@@ -74,8 +74,13 @@ impl Scene {
     }
 
     /// Kills a command at each of its requests and repeats it, with each delivery of what the bundler has got by then.
-    /// `effects` counts how often the command has had its effect, and `tidy` follows each round.
-    async fn kill_at_each_step(&self, args: &[&str], effects: impl AsyncFn() -> u64, tidy: impl AsyncFn()) {
+    /// `effects` counts how often the command has had its effect, and `clean_up` follows each round.
+    async fn kill_at_each_step(
+        &self,
+        args: &[&str],
+        effects: impl AsyncFn() -> u64,
+        clean_up: impl AsyncFn(),
+    ) {
         for requests in 0.. {
             for delivery in DELIVERIES {
                 let before = effects().await;
@@ -85,7 +90,7 @@ impl Scene {
                     self.repeat(args, delivery).await;
                 }
                 assert_eq!(effects().await, before + 1, "{args:?} after {requests} requests, {delivery:?}");
-                tidy().await;
+                clean_up().await;
                 if !was_killed {
                     assert!(requests >= 3, "{args:?} has made only {requests} requests");
                     return;

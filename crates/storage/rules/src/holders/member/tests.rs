@@ -75,10 +75,10 @@ fn a_members_record_of_the_first_version_is_read() {
 }
 
 #[test]
-fn a_stocktaking_goes_on_in_each_round_until_the_list_or_the_patience_ends() {
+fn an_inventory_goes_on_in_each_round_until_the_list_ends_or_its_audits_are_used_up() {
     for (stretches, expected_audits) in [(1, 1), (3, 3), (200, 12)] {
         let mut member = Member { owes_audit: true, ..holder() };
-        member.begin_stocktaking();
+        member.begin_inventory();
         let mut audits = 0;
         while member.owes_audit {
             assert!(member.holds_up_repairs());

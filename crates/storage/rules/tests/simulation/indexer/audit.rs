@@ -4,7 +4,7 @@ use alloy::primitives::B256;
 use iono_storage_rules::holders::audit::{Push, is_audit_due, judge_admitted_loss};
 use iono_storage_rules::holders::questions::{OpenAudit, Questions};
 use iono_storage_rules::holders::{AuditResult, Member, Visit, silence};
-use iono_storage_rules::payroll::{rent, terms};
+use iono_storage_rules::payouts::{rent, terms};
 use iono_storage_rules::pins::has_been_locked;
 use iono_vault::{GRACE, Head, RETENTION};
 
@@ -62,7 +62,7 @@ pub(super) fn visit_all(
 
 fn audit(indexer: &mut Indexer, world: &mut World, provider: u32, head: Head) -> Step<AuditResult> {
     if !indexer.memory.checked.contains(&provider) && indexer.members[&provider].is_unmeasured() {
-        indexer.member(provider).begin_stocktaking();
+        indexer.member(provider).begin_inventory();
     }
     if let Err(code) = world.ask(indexer.party, provider, |_, _| Ok(()))? {
         return Ok(AuditResult::of_refusal(&code.because("refused")));
@@ -94,7 +94,7 @@ fn audit(indexer: &mut Indexer, world: &mut World, provider: u32, head: Head) ->
         return Ok(AuditResult::Unanswered);
     }
     let mut result =
-        compare_lists(index, provider, holder, head, indexer.members[&provider].is_taking_stock());
+        compare_lists(index, provider, holder, head, indexer.members[&provider].is_taking_inventory());
 
     if world.ask(indexer.party, provider, |_, _| Ok(()))?.is_err() {
         return Ok(result.max(AuditResult::Unanswered));
@@ -115,12 +115,12 @@ fn compare_lists(
     provider: u32,
     holder: &Holder,
     head: Head,
-    is_taking_stock: bool,
+    is_taking_inventory: bool,
 ) -> AuditResult {
     let copies = index.in_use_at(provider);
     let live = holder.files.iter().filter(|(_, file)| file.is_live());
     let has_whole_journal = holder.journal.head() == index.journal.head();
-    if has_whole_journal && live.clone().count() == copies.len() && !is_taking_stock {
+    if has_whole_journal && live.clone().count() == copies.len() && !is_taking_inventory {
         return AuditResult::Passed;
     }
     let listed: Vec<B256> = live.map(|(root, _)| *root).collect();
@@ -129,13 +129,13 @@ fn compare_lists(
     for copy in &copies {
         if !listed.contains(&copy.piece.root) && copy.added_by <= last_commit {
             index.remove(provider, copy.piece);
-            lost_copies += u64::from(!is_taking_stock);
+            lost_copies += u64::from(!is_taking_inventory);
         }
     }
     for root in listed {
         if let Some(piece) = index.piece(root) {
             index.set(provider, piece, Kept::InUse);
-        } else if is_taking_stock {
+        } else if is_taking_inventory {
             index.add_freed(provider, root);
         }
     }

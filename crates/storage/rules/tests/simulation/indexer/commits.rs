@@ -7,7 +7,7 @@ use iono_storage_api::Code;
 use iono_storage_rules::custody::Custodies;
 use iono_storage_rules::holders::repair::is_beyond_repair;
 use iono_storage_rules::journal::{CatchUp, Place, reading_order, support};
-use iono_storage_rules::payroll::{collateral, terms};
+use iono_storage_rules::payouts::{collateral, terms};
 use iono_vault::{Head, Slice};
 
 use super::index::Index;

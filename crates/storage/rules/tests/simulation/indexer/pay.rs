@@ -8,8 +8,8 @@ use iono_storage_rules::money::channels::is_left_over;
 use iono_storage_rules::money::handover::{Arrears, earliest_believed};
 use iono_storage_rules::money::rent::Claim;
 use iono_storage_rules::money::shortage::{self, Need};
-use iono_storage_rules::payroll::terms::{self, History, ProvenPayment, TermsResponse};
-use iono_storage_rules::payroll::{collateral, payout, rent};
+use iono_storage_rules::payouts::terms::{self, History, ProvenPayment, TermsResponse};
+use iono_storage_rules::payouts::{collateral, payout, rent};
 use iono_storage_rules::standby::is_takeover_near;
 use iono_usage::{ChannelKey, SignedVoucher};
 

@@ -9,7 +9,7 @@ use iono_storage_rules::holders::repair::wanted_copies;
 use iono_storage_rules::holders::roster::{self, Size};
 use iono_storage_rules::holders::{Choice, Visit};
 use iono_storage_rules::money::channels::{self, Ending, MIN_RESERVE_CENTS};
-use iono_storage_rules::payroll::terms::follow_channel;
+use iono_storage_rules::payouts::terms::follow_channel;
 use iono_usage::ChannelKey;
 
 use super::{Indexer, pay, pins};

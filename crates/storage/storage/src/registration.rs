@@ -19,7 +19,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Gives the descriptor to the indexer that is the fund's `manager`, and to its standby. Returns when the indexer has
 /// finished a round with it, and enough holders are healthy.
-pub(crate) async fn enlist(
+pub(crate) async fn register_vault(
     dialer: &Dialer,
     signed: &SignedDescriptor,
     manager: Address,

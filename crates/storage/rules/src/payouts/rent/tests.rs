@@ -2,7 +2,7 @@ use iono_time::{DAY, HOUR};
 
 use super::*;
 use crate::money::fixtures::{NOW, PRICES, TERABYTE, fund, precise};
-use crate::payroll::payout::{note_full_payment, note_no_complaint};
+use crate::payouts::payout::{note_full_payment, note_no_complaint};
 
 #[test]
 fn retention_begins_when_a_holder_could_know_what_is_freed() {

@@ -16,11 +16,11 @@ impl From<B256> for ShortRoot {
 
 /// The pieces that each holder says it has in use.
 #[derive(Debug, Default)]
-pub struct Census {
+pub struct Inventory {
     sorted_lists: Vec<Vec<ShortRoot>>,
 }
 
-impl Census {
+impl Inventory {
     /// Adds the whole list of one holder.
     pub fn add_list(&mut self, mut roots: Vec<ShortRoot>) {
         roots.sort_unstable();

@@ -6,12 +6,12 @@ fn pieces(letters: &str) -> Vec<Piece> {
 }
 
 /// Each word is the list of a holder.
-fn census(lists: &str) -> Census {
-    let mut census = Census::default();
+fn inventory(lists: &str) -> Inventory {
+    let mut inventory = Inventory::default();
     for list in lists.split_whitespace() {
-        census.add_list(pieces(list).iter().map(|piece| ShortRoot::from(piece.root)).collect());
+        inventory.add_list(pieces(list).iter().map(|piece| ShortRoot::from(piece.root)).collect());
     }
-    census
+    inventory
 }
 
 #[test]
@@ -23,7 +23,7 @@ fn extra_copies_hide_no_missing_replica() {
         ("a holder repeats itself", "aaa b b", 2),
         ("nobody answers", "", 3),
     ] {
-        assert_eq!(census(lists).missing_copies(&pieces("a"), 3), missing, "{what}");
+        assert_eq!(inventory(lists).missing_copies(&pieces("a"), 3), missing, "{what}");
     }
 }
 
@@ -36,6 +36,6 @@ fn a_holder_counts_for_one_shard_of_a_slice() {
         ("an accomplice lists all", "abcd", 3),
         ("both tricks", "abcd a a a", 2),
     ] {
-        assert_eq!(census(lists).missing_copies(&pieces("abcd"), 1), missing, "{what}");
+        assert_eq!(inventory(lists).missing_copies(&pieces("abcd"), 1), missing, "{what}");
     }
 }

@@ -8,22 +8,22 @@ use alloy::primitives::B256;
 use futures::TryStreamExt as _;
 use futures::future::join_all;
 use iono_storage_api::{Holder, PAGE_ITEMS, ServiceError};
-use iono_storage_rules::census::{Census, ShortRoot};
 use iono_storage_rules::holders::repair::wanted_copies;
+use iono_storage_rules::inventory::{Inventory, ShortRoot};
 use iono_vault::{DATA_SHARDS, Slice, decode};
 use serde::Serialize;
 use tokio::time::{Instant, timeout_at};
 
 use crate::vault::Vault;
 
-/// A vault with more slices gets no quick census. So many take ten pages of a holder's list.
+/// A vault with more slices gets no quick verification. So many take ten pages of a holder's list.
 const MAX_QUICK_SLICES: u64 = 20_000;
 /// Pages that a list may have beyond the vault's size, for what other machines write meanwhile.
 const SPARE_PAGES: u64 = 20;
 const QUICK_LISTING_TIME: Duration = Duration::from_secs(10);
 const THOROUGH_SECONDS_PER_PAGE: u64 = 3;
 
-/// How much a census may take.
+/// How much a verification may take.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Effort {
     /// A person waits for it. A holder that is slow or behind is taken to have its copies.
@@ -120,11 +120,11 @@ async fn compare(vault: &Vault, effort: Effort, max_pages: u64) -> Result<Findin
     let requests: Vec<_> = holders.values().map(|holder| read_list(holder, max_pages, deadline)).collect();
     let lists = join_all(requests).await;
 
-    let mut census = Census::default();
+    let mut inventory = Inventory::default();
     let mut unheard = vault.journal.holders.present_providers();
     for (provider, list) in holders.keys().zip(lists) {
         if let Some(list) = list {
-            census.add_list(list);
+            inventory.add_list(list);
             unheard.remove(provider);
         }
     }
@@ -143,7 +143,7 @@ async fn compare(vault: &Vault, effort: Effort, max_pages: u64) -> Result<Findin
             continue;
         }
         let copies_of_piece = wanted_copies(&slice, &descriptor);
-        let missing_copies = census.missing_copies(slice.pieces(), copies_of_piece);
+        let missing_copies = inventory.missing_copies(slice.pieces(), copies_of_piece);
         let copies = Copies::of(&slice, copies_of_piece, missing_copies);
         if weakest.is_none_or(|weakest| copies.margin() < weakest.margin()) {
             weakest = Some(copies);
