@@ -109,7 +109,7 @@ impl Iono {
         Ok(RunningCommand { lines, command: args.join(" "), _child: child })
     }
 
-    /// Lets `iono watch` look once without patience. Gives each message as its change and its finding, such as
+    /// Lets `iono watch` look once without a grace period. Gives each message as its change and its finding, such as
     /// `new lease:2:crash`.
     ///
     /// # Errors

@@ -92,7 +92,7 @@ async fn settings(context: &Context, args: &Watch, destinations: &Destinations) 
     let usual_file = state_file_in(&folder, &market, context.address().await?, destinations);
     let state_file = args.state.clone().unwrap_or(usual_file);
     let timing = Timing {
-        patience_seconds: args.patience.as_secs(),
+        grace_period_seconds: args.patience.as_secs(),
         reminder_seconds: Some(args.remind.as_secs()).filter(|seconds| *seconds > 0),
     };
     let interval = args.interval.map(|seconds| Duration::from_secs(seconds.into()));

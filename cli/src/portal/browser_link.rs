@@ -10,7 +10,7 @@ use crate::context::Context;
 /// How long the file is kept for the browser to read it.
 const FILE_LIFETIME: Duration = Duration::from_secs(60);
 /// An opener that has not failed within this time counts as working. Some end only with the browser.
-const OPENER_PATIENCE: Duration = Duration::from_secs(2);
+const OPENER_TIMEOUT: Duration = Duration::from_secs(2);
 /// One of these is set under X11, under Wayland, and in WSL, which uses the browser of Windows.
 const SCREEN_VARIABLES: [&str; 3] = ["DISPLAY", "WAYLAND_DISPLAY", "WSL_DISTRO_NAME"];
 
@@ -41,7 +41,7 @@ fn has_screen() -> bool {
 /// Hands a file to the program that the system has for it. Returns whether that has worked.
 async fn open_file(file: PathBuf) -> bool {
     let opening = tokio::task::spawn_blocking(move || ::open::that(file));
-    match tokio::time::timeout(OPENER_PATIENCE, opening).await {
+    match tokio::time::timeout(OPENER_TIMEOUT, opening).await {
         Ok(ended) => ended.is_ok_and(|opened| opened.is_ok()),
         Err(_still_runs) => true,
     }

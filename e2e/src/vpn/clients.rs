@@ -83,13 +83,14 @@ impl Connected {
         online.with_context(|| self.client.logs())
     }
 
-    /// It gives up when nothing has come for `patience` seconds.
+    /// It gives up when nothing has come for `idle_timeout_secs` seconds.
     ///
     /// # Errors
     /// When curl prints no counts.
-    pub async fn download(&self, bytes: u64, patience: u64) -> Result<Download> {
+    pub async fn download(&self, bytes: u64, idle_timeout_secs: u64) -> Result<Download> {
         let format = "'%{size_download} %{size_header} %{size_request} %{time_total}'";
-        let limits = format!("--connect-timeout {patience} --speed-limit 1 --speed-time {patience}");
+        let limits =
+            format!("--connect-timeout {idle_timeout_secs} --speed-limit 1 --speed-time {idle_timeout_secs}");
         let counts =
             self.curl(&format!("-4 {limits} -o /dev/null -w {format} {SITE_NAME}/{bytes} || true")).await?;
         let counts: Vec<f64> =

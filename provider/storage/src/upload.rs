@@ -24,11 +24,11 @@ use crate::{admission, expiry, pins};
 const MAX_UPLOADS: usize = 128;
 const MAX_UPLOADS_OF_VAULT: usize = 32;
 /// Longest wait for the sender's next bytes. It is longer than the sender, if that is a holder, waits for this one.
-const SENDER_PATIENCE: Duration = Duration::from_secs(45);
+const SENDER_TIMEOUT: Duration = Duration::from_secs(45);
 /// Longest wait for the next holder, if that is the last.
-const NEXT_PATIENCE: Duration = Duration::from_secs(15);
+const NEXT_HOLDER_TIMEOUT: Duration = Duration::from_secs(15);
 /// Added for each further holder, so that the one just before a stalled holder gives up first.
-const PATIENCE_PER_HOLDER: Duration = Duration::from_secs(2);
+const TIMEOUT_PER_HOLDER: Duration = Duration::from_secs(2);
 /// Longest time for a whole piece, which allows 16 MiB at 5 kB a second.
 const MAX_UPLOAD_TIME: Duration = Duration::from_secs(3_600);
 /// Chunks that may wait for the disk, and as many for the next holder.
@@ -142,8 +142,8 @@ impl Uploads {
         let Some((next, further)) = later_holders.split_first() else { return Vec::new() };
         let Ok(holder) = Holder::new(&self.parts.dialer, next.clone(), vault) else { return Vec::new() };
         let chunks = stream::poll_fn(move |context| queue.poll_recv(context));
-        let patience = NEXT_PATIENCE + PATIENCE_PER_HOLDER * further.len() as u32;
-        match holder.upload(grant, piece, chunks, patience).await {
+        let idle_timeout = NEXT_HOLDER_TIMEOUT + TIMEOUT_PER_HOLDER * further.len() as u32;
+        match holder.upload(grant, piece, chunks, idle_timeout).await {
             Ok(statements) => statements,
             Err(error) => {
                 tracing::debug!(%error, next = next.address(), "a piece was not passed on");
@@ -177,12 +177,12 @@ async fn receive(body: Body, piece: Piece, to_disk: mpsc::Sender<Bytes>, to_next
     let mut missing_bytes = piece.size as usize;
     let mut to_next = Some(to_next);
     while missing_bytes > 0 {
-        let Ok(Some(Ok(mut chunk))) = timeout(SENDER_PATIENCE, chunks.next()).await else { return };
+        let Ok(Some(Ok(mut chunk))) = timeout(SENDER_TIMEOUT, chunks.next()).await else { return };
         chunk.truncate(missing_bytes);
         missing_bytes -= chunk.len();
         // A next holder that stalls, or that does not exist, is left behind.
         if let Some(next) = &to_next
-            && next.send_timeout(chunk.clone(), 2 * NEXT_PATIENCE).await.is_err()
+            && next.send_timeout(chunk.clone(), 2 * NEXT_HOLDER_TIMEOUT).await.is_err()
         {
             to_next = None;
         }

@@ -14,7 +14,7 @@ const EPISODE_MEMORY_SECONDS: u64 = WEEK;
 #[derive(Debug, Clone, Copy)]
 pub struct Timing {
     /// How long a matter that often passes by itself has to last, and to stay away, until that is reported.
-    pub patience_seconds: u64,
+    pub grace_period_seconds: u64,
     /// After how long a finding that still holds is repeated; `None` for never.
     pub reminder_seconds: Option<u64>,
 }
@@ -138,10 +138,10 @@ impl<S> Tracker<S> {
     }
 
     /// Takes a finding that has held from its start until `ended_at`. Returns whether it has to be reported as an event,
-    /// since it has outlasted the patience and no look has reported it.
+    /// since it has outlasted the grace period and no look has reported it.
     pub fn note_past(&mut self, finding: &Finding, ended_at: u64, timing: Timing, now: u64) -> bool {
         let Some((episode, since)) = episode_of(finding).zip(finding.since) else { return false };
-        let has_lasted = ended_at.saturating_sub(since) >= timing.patience_seconds;
+        let has_lasted = ended_at.saturating_sub(since) >= timing.grace_period_seconds;
         has_lasted && self.episodes.insert(episode, now).is_none()
     }
 
@@ -214,7 +214,7 @@ impl<S> Entry<S> {
     }
 
     fn has_lasted(&self, since: u64, timing: Timing, now: u64) -> bool {
-        !self.finding().may_pass || now.saturating_sub(since) >= timing.patience_seconds
+        !self.finding().may_pass || now.saturating_sub(since) >= timing.grace_period_seconds
     }
 }
 

@@ -65,12 +65,12 @@ impl Shared {
 pub(crate) struct KeyFolder {
     path: PathBuf,
     /// How long an operation waits for its turn while no transaction of the key is mined.
-    patience: Duration,
+    lock_timeout: Duration,
 }
 
 impl KeyFolder {
-    pub(crate) fn new(path: PathBuf, patience: Duration) -> Self {
-        Self { path, patience }
+    pub(crate) fn new(path: PathBuf, lock_timeout: Duration) -> Self {
+        Self { path, lock_timeout }
     }
 
     /// Waits for a turn, which lasts until the file is closed. `None` means going on without one: a suspended process
@@ -79,7 +79,7 @@ impl KeyFolder {
         let file = self.open(&shared.file_name())?;
         let mut seen_block = self.last_block();
         let mut progressed_at = Instant::now();
-        while progressed_at.elapsed() < self.patience {
+        while progressed_at.elapsed() < self.lock_timeout {
             match file.try_lock() {
                 Ok(()) => return Some(file),
                 Err(TryLockError::WouldBlock) => on_wait(),

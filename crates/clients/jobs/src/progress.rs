@@ -7,7 +7,7 @@ use crate::follower_response::RunState;
 /// The exit code of a task that has exceeded its time limit, as with timeout(1).
 const TIMEOUT_CODE: u8 = 124;
 /// How long a task may take to start, and to end after it was stopped.
-const PATIENCE: Duration = Duration::from_secs(90);
+const GRACE_PERIOD: Duration = Duration::from_secs(90);
 
 /// How a task ended on all nodes.
 #[derive(Debug, PartialEq, Eq)]
@@ -87,7 +87,7 @@ impl Progress {
             None => elapsed,
         };
         let why = if self.has_started() { "the task cannot be stopped" } else { "the task does not start" };
-        (waited > PATIENCE).then_some(why)
+        (waited > GRACE_PERIOD).then_some(why)
     }
 }
 

@@ -19,7 +19,7 @@ use crate::machine_lock::MachineLock;
 use crate::ports::USUAL_CHAIN_PORT;
 use crate::request::{Request, Services};
 use crate::role::SUPERVISOR_NAME;
-use crate::running_daemons::STOP_PATIENCE;
+use crate::running_daemons::STOP_GRACE_PERIOD;
 use crate::slot::Slot;
 use crate::slot_registry::SlotRegistry;
 use crate::state::State;
@@ -29,7 +29,7 @@ use crate::{json_file, machine, ports, services, tenant};
 
 const POLL_PAUSE: Duration = Duration::from_millis(100);
 /// The supervisor has to save a chain that may be long, and to stop the daemons.
-const SUPERVISOR_STOP_PATIENCE: Duration = Duration::from_secs(180);
+const SUPERVISOR_STOP_GRACE_PERIOD: Duration = Duration::from_secs(180);
 
 /// What a user who waits for a command should know.
 #[derive(Debug, Clone, Copy)]
@@ -343,13 +343,13 @@ impl Devnet {
         let mut polls = Periodic::starting_now(POLL_PAUSE);
         while self.is_running() && polls.next().await {
             if let Some(supervisor) = Status::read(&self.folder).supervisor {
-                supervisor.end(SUPERVISOR_STOP_PATIENCE).await;
+                supervisor.end(SUPERVISOR_STOP_GRACE_PERIOD).await;
             }
         }
         let status = Status::read(&self.folder);
         let daemons = status.daemons.into_values().filter_map(|daemon| daemon.process);
         let left_behind: Vec<_> = daemons.chain(status.anvil).collect();
-        join_all(left_behind.iter().map(|process| process.end(STOP_PATIENCE))).await;
+        join_all(left_behind.iter().map(|process| process.end(STOP_GRACE_PERIOD))).await;
     }
 
     async fn delete_stopped(&self) -> Result<()> {

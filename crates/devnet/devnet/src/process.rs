@@ -38,9 +38,9 @@ impl Process {
         Self::find(self.pid).as_ref() == Some(self)
     }
 
-    /// Asks the process to end, and kills it if it has not after `patience`.
-    pub(crate) async fn end(&self, patience: Duration) {
-        self.signal_and_wait(Signal::SIGTERM, patience).await;
+    /// Asks the process to end, and kills it if it has not after `grace_period`.
+    pub(crate) async fn end(&self, grace_period: Duration) {
+        self.signal_and_wait(Signal::SIGTERM, grace_period).await;
         self.signal_and_wait(Signal::SIGKILL, KILL_TIMEOUT).await;
     }
 

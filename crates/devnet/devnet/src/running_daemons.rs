@@ -16,7 +16,7 @@ use crate::supervised::Supervised;
 use crate::{daemon, logs};
 
 /// The time that a daemon gets to end by itself.
-pub(crate) const STOP_PATIENCE: Duration = Duration::from_secs(20);
+pub(crate) const STOP_GRACE_PERIOD: Duration = Duration::from_secs(20);
 /// A provider first reads all blocks that it has missed, on a machine that starts a dozen programs.
 const READY_TIMEOUT: Duration = Duration::from_secs(180);
 const PROBE_PAUSE: Duration = Duration::from_millis(200);
@@ -140,7 +140,7 @@ impl Keeper {
             return exit.map(Some).or_fail(ErrorKind::Failed, format_args!("cannot wait for {name}"));
         }
         if let Some(process) = process {
-            process.end(STOP_PATIENCE).await;
+            process.end(STOP_GRACE_PERIOD).await;
         }
         let _ = child.wait().await;
         Ok(None)

@@ -7,12 +7,12 @@ use http::StatusCode;
 /// So many probes in a row have to fail, or to pass, before a replica leaves the rotation or returns. A single one
 /// can meet a connection that the replica is just closing.
 const PROBES_IN_A_ROW: u32 = 2;
-/// The pause between two probes. With [`LEAST_PATIENCE`], a replica that hangs is found within two seconds.
+/// The pause between two probes. With [`MIN_PROBE_TIMEOUT`], a replica that hangs is found within two seconds.
 const PROBE_PAUSE: Duration = Duration::from_millis(500);
 /// The pause before the probe that confirms a failure.
 const CONFIRMATION_PAUSE: Duration = Duration::from_millis(100);
 /// A probe is never late before this. It allows five round trips to a peer that is 250 ms away.
-const LEAST_PATIENCE: Duration = Duration::from_millis(1_250);
+const MIN_PROBE_TIMEOUT: Duration = Duration::from_millis(1_250);
 /// A slow probe is forgotten by this share with each further one, which halves it in about a minute.
 const FORGETTING_DIVISOR: u32 = 170;
 
@@ -176,13 +176,13 @@ impl ProbeRecord {
 /// How long a step of a probe may take before it is late. It grows for a replica that is far away or on a loaded
 /// machine, so that such a replica does not leave the rotation again and again.
 #[derive(Debug, Default)]
-pub(crate) struct Patience {
+pub(crate) struct AdaptiveTimeout {
     slowest_recent: Duration,
 }
 
-impl Patience {
+impl AdaptiveTimeout {
     pub(crate) fn limit(&self) -> Duration {
-        LEAST_PATIENCE.max(self.slowest_recent * 2)
+        MIN_PROBE_TIMEOUT.max(self.slowest_recent * 2)
     }
 
     /// Records how long a successful step took.
@@ -272,15 +272,15 @@ mod tests {
     }
 
     #[test]
-    fn patience_grows_with_a_slow_probe_and_returns_within_minutes() {
-        let mut patience = Patience::default();
-        patience.observe(Duration::from_millis(250));
-        assert!(PROBE_PAUSE + patience.limit() < Duration::from_secs(2));
-        patience.observe(Duration::from_secs(3));
-        patience.observe(Duration::from_millis(1));
-        assert_eq!(patience.limit(), Duration::from_secs(6));
+    fn the_timeout_grows_with_a_slow_probe_and_returns_within_minutes() {
+        let mut probe_timeout = AdaptiveTimeout::default();
+        probe_timeout.observe(Duration::from_millis(250));
+        assert!(PROBE_PAUSE + probe_timeout.limit() < Duration::from_secs(2));
+        probe_timeout.observe(Duration::from_secs(3));
+        probe_timeout.observe(Duration::from_millis(1));
+        assert_eq!(probe_timeout.limit(), Duration::from_secs(6));
         let probes_in_five_minutes = 600;
-        (0..probes_in_five_minutes).for_each(|_| patience.forget_a_little());
-        assert_eq!(patience.limit(), LEAST_PATIENCE);
+        (0..probes_in_five_minutes).for_each(|_| probe_timeout.forget_a_little());
+        assert_eq!(probe_timeout.limit(), MIN_PROBE_TIMEOUT);
     }
 }

@@ -13,7 +13,7 @@ use iono_proxy::activity::Activity;
 use iono_proxy::body::root_cause;
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::health::{Patience, ProbeResult, is_failure};
+use crate::health::{AdaptiveTimeout, ProbeResult, is_failure};
 use crate::member::Member;
 use crate::pool::{Connection, WorkerId};
 use crate::rotation::Rotation;
@@ -44,11 +44,11 @@ pub(crate) struct Prober {
     pub(crate) answers: Activity,
 }
 
-/// Opening a connection takes several times as long as a request, so each has its own patience.
+/// Opening a connection takes several times as long as a request, so each has its own timeout.
 #[derive(Default)]
-struct Patiences {
-    connection: Patience,
-    answer: Patience,
+struct ProbeTimeouts {
+    connection: AdaptiveTimeout,
+    answer: AdaptiveTimeout,
 }
 
 impl Prober {
@@ -58,12 +58,12 @@ impl Prober {
     }
 
     async fn probe_repeatedly(&self) {
-        let mut patiences = Patiences::default();
+        let mut timeouts = ProbeTimeouts::default();
         loop {
             self.member.pool.sweep();
-            patiences.connection.forget_a_little();
-            patiences.answer.forget_a_little();
-            let (result, answer) = match self.probe(&mut patiences).await {
+            timeouts.connection.forget_a_little();
+            timeouts.answer.forget_a_little();
+            let (result, answer) = match self.probe(&mut timeouts).await {
                 Ok(Some((response, connection))) => {
                     self.answers.touch();
                     (self.judge(response.status()), Some((response.into_body(), connection)))
@@ -86,18 +86,18 @@ impl Prober {
     /// Returns `None` when the probe has no result: the replica is busy with visitors, or was reported as late already.
     async fn probe(
         &self,
-        patiences: &mut Patiences,
+        timeouts: &mut ProbeTimeouts,
     ) -> Result<Option<(Response<Incoming>, Connection)>, String> {
         let pool = &self.member.pool;
         let mut connection = match pool.take_idle(self.worker, true) {
             Some(connection) => connection,
-            None => match self.watch(pool.open(self.worker), &mut patiences.connection).await {
+            None => match self.watch(pool.open(self.worker), &mut timeouts.connection).await {
                 Ok(connection) => connection,
                 Err(_) if self.member.activity.idle_time() < BUSY_WITHIN => return Ok(None),
                 Err(reason) => return Err(reason),
             },
         };
-        let answering = self.watch(connection.sender.send_request(self.request()), &mut patiences.answer);
+        let answering = self.watch(connection.sender.send_request(self.request()), &mut timeouts.answer);
         match timeout(ANSWER_TIMEOUT, answering).await {
             Ok(Ok(response)) => Ok(Some((response, connection))),
             Ok(Err(error)) => Err(format!("it broke the connection: {}", root_cause(&error))),
@@ -109,14 +109,14 @@ impl Prober {
     async fn watch<T, E>(
         &self,
         step: impl Future<Output = Result<T, E>>,
-        patience: &mut Patience,
+        probe_timeout: &mut AdaptiveTimeout,
     ) -> Result<T, E> {
         let started = Instant::now();
-        // A probe is given up before a longer patience would end, and its replica would never be found late.
-        let limit = patience.limit().min(ANSWER_TIMEOUT / 2);
+        // A probe is given up before a longer timeout would end, and its replica would never be found late.
+        let limit = probe_timeout.limit().min(ANSWER_TIMEOUT / 2);
         tokio::select! {
             biased;
-            result = step => result.inspect(|_| patience.observe(started.elapsed())),
+            result = step => result.inspect(|_| probe_timeout.observe(started.elapsed())),
             never = self.report_silence(limit) => match never {},
         }
     }

@@ -14,7 +14,7 @@ use crate::report::Condition;
 use crate::seal::SealedFields;
 
 /// A new host has another address, so a provider that only restarts gets this long to answer again.
-const PATIENCE: Duration = Duration::from_secs(60);
+const SILENCE_TIMEOUT: Duration = Duration::from_secs(60);
 const RETRY_PAUSE: Duration = Duration::from_secs(2);
 
 /// What there is of a service's host. The default is that of a service that has had none.
@@ -76,14 +76,14 @@ impl Survey {
     }
 }
 
-/// Asks a silent host again until [`PATIENCE`] is over.
+/// Asks a silent host again until [`SILENCE_TIMEOUT`] is over.
 async fn settled_condition(host: &Host, progress: Progress<'_>) -> Result<Condition> {
     let mut condition = host.condition().await?;
     if matches!(condition, Condition::Silent(_)) {
         progress("the host does not answer; waiting a minute before replacing it");
     }
     let started = Instant::now();
-    while matches!(condition, Condition::Silent(_)) && started.elapsed() < PATIENCE {
+    while matches!(condition, Condition::Silent(_)) && started.elapsed() < SILENCE_TIMEOUT {
         tokio::time::sleep(RETRY_PAUSE).await;
         condition = host.condition().await?;
     }

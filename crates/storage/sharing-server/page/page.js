@@ -10,7 +10,7 @@ const MAX_BYTES = 2 ** 30;
 // Ends the name of a folder, which comes as a tar archive.
 const FOLDER_SUFFIX = /\/\.tar$/;
 const ATTEMPTS = 6;
-const PATIENCE = 180_000;
+const REQUEST_TIMEOUT_MS = 180_000;
 
 const id = location.pathname.split("/").pop();
 const fragment = location.hash.slice(1);
@@ -44,7 +44,7 @@ function remembered(use) {
 async function request(path, options) {
   for (let attempt = 1; ; attempt++) {
     try {
-      const response = await fetch(path, { ...options, signal: AbortSignal.timeout(PATIENCE) });
+      const response = await fetch(path, { ...options, signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) });
       if (response.ok) return await response.arrayBuffer();
       const { message } = await response
         .json()

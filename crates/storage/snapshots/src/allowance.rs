@@ -23,22 +23,22 @@ const MIN_BYTES_PER_SECOND: f64 = 100_000.0;
 pub(crate) struct Allowance {
     volume_bytes: u64,
     received_bytes: u64,
-    patience: Duration,
+    idle_timeout: Duration,
 }
 
 impl Allowance {
     pub(crate) fn for_volumes(volume_bytes: u64) -> Self {
-        Self { volume_bytes, received_bytes: 0, patience: MAX_PAUSE }
+        Self { volume_bytes, received_bytes: 0, idle_timeout: MAX_PAUSE }
     }
 
     /// How long the next piece may take.
-    pub(crate) fn patience(&self) -> Duration {
-        self.patience
+    pub(crate) fn idle_timeout(&self) -> Duration {
+        self.idle_timeout
     }
 
     /// Counts a piece.
     pub(crate) fn count(&mut self, bytes: u64, waited: Duration) -> Result<()> {
-        self.patience = MAX_PAUSE.min(patience_after(self.patience, bytes, waited));
+        self.idle_timeout = MAX_PAUSE.min(idle_timeout_after(self.idle_timeout, bytes, waited));
         self.received_bytes += bytes;
         if self.received_bytes > self.volume_bytes.saturating_mul(MAX_ARCHIVE_MULTIPLE) {
             let why = format!(
@@ -56,20 +56,22 @@ impl Allowance {
 /// Returns when an upload has to be given up. `piece_bytes` has the size of each piece that the provider takes.
 pub(crate) async fn until_stalled(piece_bytes: impl Stream<Item = u64>, max_pause: Duration) {
     let mut piece_bytes = pin!(piece_bytes);
-    let mut patience = max_pause;
+    let mut idle_timeout = max_pause;
     loop {
         let asked = Instant::now();
-        match timeout(patience, piece_bytes.next()).await {
-            Ok(Some(bytes)) => patience = max_pause.min(patience_after(patience, bytes, asked.elapsed())),
+        match timeout(idle_timeout, piece_bytes.next()).await {
+            Ok(Some(bytes)) => {
+                idle_timeout = max_pause.min(idle_timeout_after(idle_timeout, bytes, asked.elapsed()))
+            }
             Ok(None) => return sleep(max_pause * FLUSH_PAUSES).await,
             Err(_) => return,
         }
     }
 }
 
-/// Waiting uses patience up and bytes restore it, so a trickle ends as silence does.
-fn patience_after(patience: Duration, bytes: u64, waited: Duration) -> Duration {
-    patience.saturating_sub(waited) + time_for(bytes)
+/// Waiting uses the timeout up and bytes restore it, so a trickle ends as silence does.
+fn idle_timeout_after(idle_timeout: Duration, bytes: u64, waited: Duration) -> Duration {
+    idle_timeout.saturating_sub(waited) + time_for(bytes)
 }
 
 pub(crate) fn too_slow() -> Error {
@@ -112,7 +114,7 @@ mod tests {
             let mut allowance = Allowance::for_volumes(1 << 40);
             allowance.count(1 << 39, SECOND).unwrap();
             (0..10 * MINUTE).for_each(|_| allowance.count(bytes_per_second, SECOND).unwrap());
-            assert_eq!(allowance.patience() < SECOND, is_given_up, "{bytes_per_second}");
+            assert_eq!(allowance.idle_timeout() < SECOND, is_given_up, "{bytes_per_second}");
         }
     }
 }

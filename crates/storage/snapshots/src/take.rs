@@ -126,7 +126,7 @@ async fn pass_on(
 ) -> Result<()> {
     loop {
         let asked = Instant::now();
-        let piece = timeout(allowance.patience(), archive.try_next()).await.map_err(|_| too_slow())??;
+        let piece = timeout(allowance.idle_timeout(), archive.try_next()).await.map_err(|_| too_slow())??;
         let Some(piece) = piece else { return Ok(()) };
         allowance.count(piece.len() as u64, asked.elapsed())?;
         for reader in &mut readers {

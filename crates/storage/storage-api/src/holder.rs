@@ -10,7 +10,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use futures::{Stream, StreamExt as _, stream};
-use iono_metered::peer::{Dialer, PATIENCE, Peer, read_answer, too_slow};
+use iono_metered::peer::{Dialer, PEER_TIMEOUT, Peer, read_answer, too_slow};
 use iono_metered::{Code, DrainState, ServiceError};
 use iono_usage::SignedVoucher;
 use iono_vault::{
@@ -29,7 +29,7 @@ use crate::types::{Attach, HolderState, KnownUndoTime, Offer, Pinning, Promise, 
 /// The header that has the signed grant of an upload, in Base64.
 pub const GRANT_HEADER: &str = "iono-grant";
 /// Longest time for which an upload may make no progress. It is longer than a holder waits for the next holder.
-const UPLOAD_PATIENCE: Duration = Duration::from_secs(60);
+const UPLOAD_IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 const UPLOAD_CHUNK_BYTES: usize = 256 << 10;
 /// Largest answer to an upload, which has a statement of each holder.
 const MAX_STATEMENTS_BYTES: usize = 8 << 10;
@@ -76,7 +76,7 @@ impl Holder {
 
     /// Has the holder keep the vault. It can be repeated.
     pub async fn attach(&self, attach: &Attach) -> Result<HolderState, ServiceError> {
-        self.peer.post(&self.path(""), attach, PATIENCE).await
+        self.peer.post(&self.path(""), attach, PEER_TIMEOUT).await
     }
 
     /// Asks what the holder has of the vault, and what it is owed.
@@ -96,7 +96,7 @@ impl Holder {
 
     /// Gives it commits that follow each other, and returns its checked statement about the last.
     pub async fn append(&self, commits: &[Signed<Commit>]) -> Result<Signed<Custody>, ServiceError> {
-        let signed: Signed<Custody> = self.peer.post(&self.path("/commits"), &commits, PATIENCE).await?;
+        let signed: Signed<Custody> = self.peer.post(&self.path("/commits"), &commits, PEER_TIMEOUT).await?;
         let custody = signed.verify(&self.endpoint.key)?;
         let acknowledged_hash = custody.head.map(|head| head.hash);
         let last_hash = commits.last().map(Signed::hash);
@@ -109,33 +109,33 @@ impl Holder {
     /// Returns those of the pieces that the holder has and promises to keep, or `None` if it is one of 0.3.0.
     pub async fn promise(&self, promise: &Promise) -> Result<Option<Vec<Piece>>, ServiceError> {
         let request = self.peer.request(Method::POST, &self.path("/promises")).body(encode(promise));
-        optional::send(request, PATIENCE).await
+        optional::send(request, PEER_TIMEOUT).await
     }
 
     /// The snapshots that it knows, or `None` if it is a holder of 0.3.0. They are not checked.
     pub async fn snapshots(&self) -> Result<Option<Snapshots>, ServiceError> {
-        optional::send(self.peer.request(Method::GET, &self.path("/snapshots")), PATIENCE).await
+        optional::send(self.peer.request(Method::GET, &self.path("/snapshots")), PEER_TIMEOUT).await
     }
 
     /// Gives it the indexer's snapshots. Returns false if it is a holder of 0.3.0.
     pub async fn give_snapshots(&self, snapshots: &Snapshots) -> Result<bool, ServiceError> {
         let request = self.peer.request(Method::POST, &self.path("/snapshots")).body(encode(snapshots));
-        Ok(optional::send::<()>(request, PATIENCE).await?.is_some())
+        Ok(optional::send::<()>(request, PEER_TIMEOUT).await?.is_some())
     }
 
     /// The undo time that it knows, or `None` if it is a holder of 0.3.0. The record is not checked.
     pub async fn undo_time(&self) -> Result<Option<KnownUndoTime>, ServiceError> {
-        optional::send(self.peer.request(Method::GET, &self.path("/undo-time")), PATIENCE).await
+        optional::send(self.peer.request(Method::GET, &self.path("/undo-time")), PEER_TIMEOUT).await
     }
 
     /// Gives it an undo time, which it keeps unless it has a later one.
     pub async fn give_undo_time(&self, signed: &SignedUndoTime) -> Result<(), ServiceError> {
-        self.peer.post(&self.path("/undo-time"), signed, PATIENCE).await
+        self.peer.post(&self.path("/undo-time"), signed, PEER_TIMEOUT).await
     }
 
     /// Whether it pins freed pieces, or `None` if it is a holder of 0.4.0, which deletes them in spite of a lock.
     pub async fn pinning(&self) -> Result<Option<Pinning>, ServiceError> {
-        optional::send(self.peer.request(Method::GET, &self.path("/pinning")), PATIENCE).await
+        optional::send(self.peer.request(Method::GET, &self.path("/pinning")), PEER_TIMEOUT).await
     }
 
     /// A page of the roots of its pieces that are not known to be damaged, in their order: those in use, or those that
@@ -177,7 +177,7 @@ impl Holder {
 
     /// Tells it that at most a page of pieces is no longer needed there.
     pub async fn release(&self, roots: &[B256]) -> Result<(), ServiceError> {
-        self.peer.post(&self.path("/releases"), &roots, PATIENCE).await
+        self.peer.post(&self.path("/releases"), &roots, PEER_TIMEOUT).await
     }
 
     /// Sends a piece to this holder, which passes it on to the `next`. Returns for each of them, this one first,
@@ -190,7 +190,7 @@ impl Holder {
         let starts = (0..data.len()).step_by(UPLOAD_CHUNK_BYTES);
         let chunks = stream::iter(starts)
             .map(move |start| data.slice(start..data.len().min(start + UPLOAD_CHUNK_BYTES)));
-        let statements = self.upload(&grant, piece, chunks, UPLOAD_PATIENCE).await?;
+        let statements = self.upload(&grant, piece, chunks, UPLOAD_IDLE_TIMEOUT).await?;
         let expected = Custody { vault: self.vault, head: None, pieces: vec![piece] };
         // Verifying takes time, so a holder cannot have more statements checked than a grant can name holders.
         let statements = &statements[..statements.len().min(Grant::MAX_HOLDERS)];
@@ -200,13 +200,13 @@ impl Holder {
         Ok(holders.iter().map(has_signed).collect())
     }
 
-    /// Sends a piece as it comes, and gives up when nothing has moved for `patience`. The statements are not checked.
+    /// Sends a piece as it comes, and gives up when nothing has moved for `idle_timeout`. The statements are not checked.
     pub async fn upload(
         &self,
         grant: &Signed<Grant>,
         piece: Piece,
         chunks: impl Stream<Item = Bytes> + Send + 'static,
-        patience: Duration,
+        idle_timeout: Duration,
     ) -> Result<Vec<Signed<Custody>>, ServiceError> {
         let moved_at = Arc::new(Mutex::new(Instant::now()));
         let chunks = chunks.map({
@@ -224,7 +224,7 @@ impl Holder {
             .body(Body::wrap_stream(chunks));
         let mut sending = std::pin::pin!(request.send());
         loop {
-            let deadline = *moved_at.lock() + patience;
+            let deadline = *moved_at.lock() + idle_timeout;
             if deadline <= Instant::now() {
                 return Err(too_slow());
             }
@@ -237,18 +237,18 @@ impl Holder {
 
     /// Gives the holder a voucher for its rent and traffic.
     pub async fn pay(&self, voucher: &SignedVoucher) -> Result<(), ServiceError> {
-        self.peer.post(&self.path("/vouchers"), voucher, PATIENCE).await
+        self.peer.post(&self.path("/vouchers"), voucher, PEER_TIMEOUT).await
     }
 
     /// Asks for the rent that no statement has dealt with. A holder of 0.3.0 gives no bill.
     pub async fn bill(&self) -> Result<Option<Bill>, ServiceError> {
-        optional::send(self.peer.request(Method::GET, &self.path("/bill")), PATIENCE).await
+        optional::send(self.peer.request(Method::GET, &self.path("/bill")), PEER_TIMEOUT).await
     }
 
     /// Gives the holder the indexer's account with its voucher. One of 0.3.0 takes only the voucher.
     pub async fn settle(&self, signed: &SignedStatement) -> Result<(), ServiceError> {
         let request = self.peer.request(Method::POST, &self.path("/statements")).body(encode(signed));
-        match optional::send::<()>(request, PATIENCE).await? {
+        match optional::send::<()>(request, PEER_TIMEOUT).await? {
             Some(()) => Ok(()),
             None => self.pay(&signed.statement.voucher).await,
         }

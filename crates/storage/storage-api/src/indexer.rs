@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use alloy::primitives::{Address, B256};
 use iono_metered::Refusal;
-use iono_metered::peer::{Dialer, PATIENCE, Peer, printable};
+use iono_metered::peer::{Dialer, PEER_TIMEOUT, Peer, printable};
 use iono_vault::{Commit, Endpoint, Signed, SignedDescriptor, SignedUndoTime, Snapshot};
 use reqwest::Method;
 use serde::Serialize;
@@ -17,7 +17,7 @@ use crate::types::{
 };
 
 /// Longest time for a request that changes something. The indexer may wait for holders meanwhile.
-const COMMIT_PATIENCE: Duration = Duration::from_secs(60);
+const COMMIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A connection to an indexer, for one vault. It is cheap to clone.
 #[derive(Clone)]
@@ -78,7 +78,7 @@ impl Indexer {
     /// The undo time that it knows, or `None` if it is an indexer of 0.3.0. The record is not checked.
     pub async fn undo_time(&self) -> Result<Option<KnownUndoTime>, Refusal> {
         let path = format!("vaults/{}/undo-time", self.vault);
-        optional::send(self.peer.request(Method::GET, &path), PATIENCE).await
+        optional::send(self.peer.request(Method::GET, &path), PEER_TIMEOUT).await
     }
 
     /// Gives it an undo time, which it keeps and passes on to the holders unless it has a later one.
@@ -114,11 +114,11 @@ impl Indexer {
     /// As [`Indexer::get`], or `None` if the indexer has no such route.
     pub async fn get_if_served<T: DeserializeOwned>(&self, path: &str) -> Result<Option<T>, Refusal> {
         let path = format!("vaults/{}{path}", self.vault);
-        optional::send(self.peer.request(Method::GET, &path), PATIENCE).await
+        optional::send(self.peer.request(Method::GET, &path), PEER_TIMEOUT).await
     }
 
     /// Sends a record; `path` follows that of the vault.
     pub async fn post<T: DeserializeOwned>(&self, path: &str, body: &impl Serialize) -> Result<T, Refusal> {
-        self.peer.post(&format!("vaults/{}{path}", self.vault), body, COMMIT_PATIENCE).await
+        self.peer.post(&format!("vaults/{}{path}", self.vault), body, COMMIT_TIMEOUT).await
     }
 }

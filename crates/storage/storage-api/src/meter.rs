@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use alloy::primitives::B256;
 use iono_metered::ServiceError;
-use iono_metered::peer::{PATIENCE, Peer};
+use iono_metered::peer::{PEER_TIMEOUT, Peer};
 use iono_time::unix_now;
 use iono_vault::{
     MAX_PIECE_BYTES, PublicKey, Receipt, SESSION_SECONDS, Session, Signed, SigningKey, UNRECEIPTED_BYTES,
@@ -166,7 +166,7 @@ impl Meter {
             }
         };
         let path = format!("vaults/{}/receipts", self.vault);
-        self.peer.post::<()>(&path, &Signed::new(&receipt, &self.key), PATIENCE).await?;
+        self.peer.post::<()>(&path, &Signed::new(&receipt, &self.key), PEER_TIMEOUT).await?;
         self.counts.lock().is_unconfirmed = false;
         Ok(())
     }

@@ -12,9 +12,9 @@ use tokio::time::timeout;
 /// Sends a request and reads a record. Returns `None` if the server has no such route.
 pub(crate) async fn send<T: DeserializeOwned>(
     request: RequestBuilder,
-    patience: Duration,
+    response_timeout: Duration,
 ) -> Result<Option<T>, ServiceError> {
-    let response = timeout(patience, request.send()).await.map_err(|_| too_slow())?;
+    let response = timeout(response_timeout, request.send()).await.map_err(|_| too_slow())?;
     let is_not_found = response.as_ref().is_ok_and(|response| response.status() == StatusCode::NOT_FOUND);
     match read_answer(response, MAX_BODY_BYTES).await {
         Ok(answer) => Ok(Some(decode(&answer)?)),

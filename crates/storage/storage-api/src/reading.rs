@@ -6,7 +6,7 @@ use bytes::Bytes;
 use futures::StreamExt as _;
 use futures::future::{BoxFuture, try_join_all};
 use futures::stream::FuturesUnordered;
-use iono_metered::peer::PATIENCE;
+use iono_metered::peer::PEER_TIMEOUT;
 use iono_metered::{Code, ServiceError};
 use iono_vault::{DATA_SHARDS, PROOF_BLOCK_BYTES, Piece, Slice, columns_of, restore_shard};
 use tokio::time::Instant;
@@ -135,7 +135,7 @@ impl Search<'_> {
         let answer = self.read_from(holder, piece, range).await;
         match &answer {
             Ok(_) => self.sources.note_success(provider),
-            Err(error) if error.code == Code::Unavailable && start.elapsed() >= PATIENCE => {
+            Err(error) if error.code == Code::Unavailable && start.elapsed() >= PEER_TIMEOUT => {
                 self.sources.note_timeout(provider);
             }
             Err(_) => {}

@@ -20,7 +20,7 @@ use crate::holders::HolderResponse;
 use crate::journal::{Journal, Synced};
 
 /// A holder that takes longer to name its date must not hold up the command.
-const BILL_PATIENCE: Duration = Duration::from_secs(3);
+const BILL_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Says that holders will delete a vault unless its owner acts.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -105,7 +105,7 @@ async fn creditor(answer: &HolderResponse, view: &FundView) -> Creditor {
     }
     let mut deletes_at = None;
     if state.is_unpaid {
-        deletes_at = match timeout(BILL_PATIENCE, answer.holder.bill()).await {
+        deletes_at = match timeout(BILL_TIMEOUT, answer.holder.bill()).await {
             Ok(Ok(Some(bill))) => bill.deletes_at,
             // The vault has not been unpaid for longer than since its last payment.
             _ => Some(state.paid_at.saturating_add(GRACE)),

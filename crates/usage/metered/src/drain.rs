@@ -4,7 +4,7 @@ use iono_records::SigningKey;
 use reqwest::Method;
 use serde::{Deserialize, Serialize};
 
-use crate::peer::{Dialer, PATIENCE, Peer};
+use crate::peer::{Dialer, PEER_TIMEOUT, Peer};
 use crate::service_error::ServiceError;
 
 /// A holder's answer to `GET /v1/drain`, in JSON. Holders of 0.3.0 do not know that request.
@@ -19,7 +19,7 @@ pub struct DrainState {
 impl DrainState {
     /// Asks a holder.
     pub async fn ask(holder: &Peer) -> Result<Self, ServiceError> {
-        Peer::json(holder.request(Method::GET, "drain"), PATIENCE).await
+        Peer::json(holder.request(Method::GET, "drain"), PEER_TIMEOUT).await
     }
 
     /// Asks the holder that a provider's own configuration names, which may have a private address.

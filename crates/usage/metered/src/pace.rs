@@ -9,7 +9,7 @@ use tokio::time::Instant;
 mod tests;
 
 /// The time that any request or answer may take, besides the time for its bytes.
-pub const PATIENCE: Duration = Duration::from_secs(15);
+pub const PEER_TIMEOUT: Duration = Duration::from_secs(15);
 const MIN_BYTES_PER_SECOND: usize = 16 << 10;
 
 /// Returns the time that `bytes` take at the lowest accepted speed, in whole seconds.
@@ -19,11 +19,11 @@ pub(crate) fn transfer_time(bytes: usize) -> Duration {
 
 /// Returns the time until which a server waits for the next chunk of a request's body.
 pub(crate) fn request_deadline(started: Instant, received_bytes: usize) -> Instant {
-    started + PATIENCE + transfer_time(received_bytes)
+    started + PEER_TIMEOUT + transfer_time(received_bytes)
 }
 
 /// Returns the time until which a client waits for the next chunk of an answer. A fast start earns a server no long
 /// pause, since the client could be asking another server meanwhile.
 pub(crate) fn answer_deadline(started: Instant, received_bytes: usize, now: Instant) -> Instant {
-    request_deadline(started, received_bytes).min(now + PATIENCE)
+    request_deadline(started, received_bytes).min(now + PEER_TIMEOUT)
 }

@@ -15,7 +15,7 @@ use tokio::time::{Instant, timeout, timeout_at};
 use url::{Host, Url};
 
 use self::bulk::BulkClient;
-pub use crate::pace::PATIENCE;
+pub use crate::pace::PEER_TIMEOUT;
 use crate::pace::{answer_deadline, transfer_time};
 use crate::service_error::{Code, ServiceError};
 
@@ -73,7 +73,7 @@ impl Dialer {
             .tls_backend_preconfigured(tls)
             .no_proxy()
             .redirect(redirect::Policy::none())
-            .connect_timeout(PATIENCE)
+            .connect_timeout(PEER_TIMEOUT)
             .pool_idle_timeout(POOL_TIMEOUT);
         if !self.allows_private {
             builder = builder.dns_resolver(Arc::new(PublicResolver));
@@ -112,13 +112,13 @@ impl Peer {
 
     /// Reads a record.
     pub async fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, ServiceError> {
-        let answer = send(self.request(Method::GET, path), PATIENCE, MAX_BODY_BYTES).await?;
+        let answer = send(self.request(Method::GET, path), PEER_TIMEOUT, MAX_BODY_BYTES).await?;
         Ok(decode(&answer)?)
     }
 
     /// Begins to read an answer of at most `limit` bytes.
     pub async fn get_chunks(&self, path: &str, limit: usize) -> Result<Chunks, ServiceError> {
-        let response = timeout(PATIENCE, self.begin_get(path, limit)).await.map_err(|_| too_slow())??;
+        let response = timeout(PEER_TIMEOUT, self.begin_get(path, limit)).await.map_err(|_| too_slow())??;
         Chunks::of_success(response, limit).await
     }
 
@@ -130,25 +130,25 @@ impl Peer {
         self.bulk.get(&url).await.map_err(|error| Code::Unavailable.because(error.root_cause()))
     }
 
-    /// Sends a request, and reads an answer in JSON. The server has `patience` to begin its answer.
+    /// Sends a request, and reads an answer in JSON. The server has `response_timeout` to begin its answer.
     pub async fn json<T: DeserializeOwned>(
         request: RequestBuilder,
-        patience: Duration,
+        response_timeout: Duration,
     ) -> Result<T, ServiceError> {
-        let answer = send(request, patience, MAX_JSON_BYTES).await?;
+        let answer = send(request, response_timeout, MAX_JSON_BYTES).await?;
         serde_json::from_slice(&answer)
             .map_err(|error| Code::Invalid.because(printable(&format!("the answer cannot be read: {error}"))))
     }
 
-    /// Sends a record, and reads one. The server has `patience` for its work, besides the time for the upload.
+    /// Sends a record, and reads one. The server has `response_timeout` for its work, besides the time for the upload.
     pub async fn post<T: DeserializeOwned>(
         &self,
         path: &str,
         body: &impl Serialize,
-        patience: Duration,
+        response_timeout: Duration,
     ) -> Result<T, ServiceError> {
         let body = encode(body);
-        let head_timeout = patience + transfer_time(body.len());
+        let head_timeout = response_timeout + transfer_time(body.len());
         let request = self.request(Method::POST, path).body(body);
         let answer = send(request, head_timeout, MAX_BODY_BYTES).await?;
         Ok(decode(&answer)?)

@@ -3,7 +3,7 @@
 use alloy::primitives::{B256, FixedBytes};
 use aws_lc_rs::agreement::{PrivateKey, X25519};
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
-use iono_metered::peer::{PATIENCE, Peer};
+use iono_metered::peer::{PEER_TIMEOUT, Peer};
 use rcgen::{KeyPair, PKCS_ECDSA_P256_SHA256};
 use reqwest::Method;
 use schemars::JsonSchema;
@@ -94,11 +94,11 @@ impl Pass {
         // This has the exit take the pass if it does not know it yet.
         self.usage().await.map_err(|refusal| self.failure(&refusal))?;
         let request = self.request(Method::PUT, &format!("/devices/{id}")).json(credential);
-        Peer::json(request, PATIENCE).await.map_err(|refusal| self.failure(&refusal))
+        Peer::json(request, PEER_TIMEOUT).await.map_err(|refusal| self.failure(&refusal))
     }
 
     pub(crate) async fn unregister(&self, id: u32) -> Result<()> {
-        let removed = Peer::json(self.request(Method::DELETE, &format!("/devices/{id}")), PATIENCE).await;
+        let removed = Peer::json(self.request(Method::DELETE, &format!("/devices/{id}")), PEER_TIMEOUT).await;
         removed.map_err(|refusal| self.failure(&refusal))
     }
 

@@ -6,7 +6,7 @@ use alloy::primitives::U256;
 use futures::{StreamExt as _, stream};
 use iono_client::providers::Provider;
 use iono_client::{Client, Error, ErrorKind, Result};
-use iono_metered::peer::{PATIENCE, Peer, printable};
+use iono_metered::peer::{PEER_TIMEOUT, Peer, printable};
 use iono_metered::{Code, Dialer, Market, ServiceError};
 use iono_primitives::Region;
 use iono_primitives::money::format_decimal;
@@ -113,7 +113,7 @@ async fn ask_for_offer(endpoint: &Endpoint, provider: u32) -> Result<LocatedOffe
     let explain = |error: ServiceError| failure(provider, &error);
     let peer = connect(endpoint, &SigningKey::random()).map_err(explain)?;
     let located: LocatedOffer =
-        Peer::json(peer.request(Method::GET, "exit"), PATIENCE).await.map_err(explain)?;
+        Peer::json(peer.request(Method::GET, "exit"), PEER_TIMEOUT).await.map_err(explain)?;
     if located.offer.provider != provider {
         let why = format!("provider {provider} names the exit of provider {}", located.offer.provider);
         return Err(Error::new(ErrorKind::Provider, why));

@@ -8,7 +8,7 @@ use std::path::Path;
 
 use futures::future::join_all;
 use iono_client::Result;
-use iono_metered::peer::{PATIENCE, Peer};
+use iono_metered::peer::{PEER_TIMEOUT, Peer};
 use iono_records::SigningKey;
 use reqwest::{Method, Url};
 
@@ -39,11 +39,11 @@ async fn public_addresses(rpcs: &[Url]) -> Vec<IpAddr> {
 async fn ask_exit(record: &Record, addresses: &[IpAddr]) -> Result<bool> {
     let exit = exits::connect(&record.endpoint, &SigningKey::of_pass(&record.signer()?))?;
     let path = format!("passes/{}", record.fund);
-    let usage: Usage = Peer::json(exit.request(Method::GET, &path), PATIENCE).await?;
+    let usage: Usage = Peer::json(exit.request(Method::GET, &path), PEER_TIMEOUT).await?;
     if usage.state != State::LimitReached {
         return Ok(false);
     }
     let request = exit.request(Method::PUT, &format!("{path}/rpc")).json(addresses);
-    Peer::json::<()>(request, PATIENCE).await?;
+    Peer::json::<()>(request, PEER_TIMEOUT).await?;
     Ok(true)
 }

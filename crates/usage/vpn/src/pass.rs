@@ -6,7 +6,7 @@ use alloy::primitives::B256;
 use alloy::signers::local::PrivateKeySigner;
 use iono_client::token::Token;
 use iono_client::{Client, Error, ErrorKind, Result};
-use iono_metered::peer::{PATIENCE, Peer};
+use iono_metered::peer::{PEER_TIMEOUT, Peer};
 use iono_metered::{Code, ServiceError};
 use iono_records::SigningKey;
 use iono_usage::{Channel, UsageBook};
@@ -47,12 +47,12 @@ impl Pass {
 
     /// Has the exit read the channel, and take the pass if it is new there.
     pub(crate) async fn refresh(&self) -> Result<Usage, ServiceError> {
-        Peer::json(self.request(Method::PUT, "").json(&self.record.terms), PATIENCE).await
+        Peer::json(self.request(Method::PUT, "").json(&self.record.terms), PEER_TIMEOUT).await
     }
 
     /// Asks the exit for its count. An exit that does not know the pass gets the terms.
     pub(crate) async fn usage(&self) -> Result<Usage, ServiceError> {
-        match Peer::json(self.request(Method::GET, ""), PATIENCE).await {
+        match Peer::json(self.request(Method::GET, ""), PEER_TIMEOUT).await {
             Err(ServiceError { code: Code::UnknownPass, .. }) => self.refresh().await,
             answer => answer,
         }

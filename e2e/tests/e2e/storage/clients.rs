@@ -175,7 +175,7 @@ async fn a_server_that_reaches_too_few_answers_503_and_skips_a_hung_indexer() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_server_does_not_wait_for_hung_holders_at_each_read() {
     /// How long one request waits for a holder.
-    const PATIENCE: Duration = Duration::from_secs(15);
+    const PEER_TIMEOUT: Duration = Duration::from_secs(15);
     let storage = vault(3).await;
     put(&storage, "default", "files/key", "old").await;
     let server = S3Server::start(&storage.owner).await.unwrap();
@@ -191,7 +191,7 @@ async fn a_server_does_not_wait_for_hung_holders_at_each_read() {
         let start = Instant::now();
         let response = request(&server, "files/key", &[]).await;
         assert!(response.status == 503 && response.body.contains("no holder gives piece"), "{response:?}");
-        (start.elapsed() < PATIENCE).then_some(())
+        (start.elapsed() < PEER_TIMEOUT).then_some(())
     };
     eventually("a read that waits for no holder", 3 * WAIT, fails_without_waiting).await.unwrap();
 

@@ -12,13 +12,13 @@ use crate::vpn::start;
 /// What a dollar buys.
 const DOLLAR_BYTES: u64 = 10_000_000;
 /// Seconds without a byte, after which a download counts as stopped.
-const PATIENCE: u64 = 3;
+const IDLE_TIMEOUT_SECS: u64 = 3;
 
 /// Downloads until the pass is used up, and returns the bytes that came.
 pub(crate) async fn use_up(net: &VpnNetwork, pass: &str, device: &Connected) -> u64 {
     let mut bytes = 0;
     while net.status(pass).await.unwrap()["state"] != "limit_reached" {
-        let download = device.download(5 * DOLLAR_BYTES, PATIENCE).await.unwrap();
+        let download = device.download(5 * DOLLAR_BYTES, IDLE_TIMEOUT_SECS).await.unwrap();
         assert!(!download.is_complete, "{}", net.exit_log());
         bytes += download.bytes;
     }
@@ -37,7 +37,7 @@ async fn traffic_stops_at_the_limit_also_while_the_daemon_hangs_and_goes_on_afte
     net.exit.daemon.as_ref().unwrap().signal(Signal::SIGSTOP).unwrap();
     let mut came = 0;
     while came < DOLLAR_BYTES * 9 / 10 {
-        came += tunnel.download(2 * DOLLAR_BYTES, PATIENCE).await.unwrap().bytes;
+        came += tunnel.download(2 * DOLLAR_BYTES, IDLE_TIMEOUT_SECS).await.unwrap().bytes;
     }
     net.exit.daemon.as_ref().unwrap().signal(Signal::SIGCONT).unwrap();
     came += use_up(&net, &pass, &tunnel).await;
@@ -86,7 +86,7 @@ async fn survive(kills: u64) {
             tokio::time::sleep(Duration::from_millis(rand::random_range(50..1_500))).await;
             exit.start(None).await.unwrap();
         };
-        let (download, ()) = tokio::join!(device.download(DOLLAR_BYTES / 3, PATIENCE), restart);
+        let (download, ()) = tokio::join!(device.download(DOLLAR_BYTES / 3, IDLE_TIMEOUT_SECS), restart);
         let mut payload = download.unwrap().payload;
         if kill % 2 == 0 {
             // The client notices by itself.

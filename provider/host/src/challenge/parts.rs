@@ -144,7 +144,7 @@ impl Challenges {
         let mut addresses = self.start_containers(slot, runtime, own).await?.into_iter();
         let left = Duration::from_secs(slot.work_ends_at().saturating_sub(now()));
         // A light node that hangs must leave time for the others.
-        let patience =
+        let light_node_timeout =
             Duration::from_secs((slot.times.answers_at - slot.times.secrets_until).max(60) * 2 / 3);
         let solving = all.iter().map(|(place, puzzle)| {
             let light_node = if let Place::Light(light_node) = place { Some(*light_node) } else { None };
@@ -157,7 +157,7 @@ impl Challenges {
                     }
                     (None, None) => anyhow::bail!("the part has no machine"),
                 };
-                let limit = if light_node.is_some() { patience } else { Duration::MAX };
+                let limit = if light_node.is_some() { light_node_timeout } else { Duration::MAX };
                 tokio::time::timeout(limit, solve(&mut connection, *puzzle, left)).await??;
                 Ok(Part { light_node, puzzle: *puzzle, connection })
             };

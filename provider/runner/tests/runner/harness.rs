@@ -22,7 +22,7 @@ use tokio_util::task::AbortOnDropHandle;
 
 /// 2023-11-14 22:13:20 UTC.
 pub(crate) const TIME: u64 = 1_700_000_000;
-pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
+pub(crate) const TEST_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A running `function-runner`.
 pub(crate) struct Node {
@@ -87,7 +87,7 @@ impl Node {
                 }
             }
         };
-        timeout(PATIENCE, settled).await.unwrap()
+        timeout(TEST_TIMEOUT, settled).await.unwrap()
     }
 
     pub(crate) async fn ready(&self) -> Status {
@@ -99,7 +99,7 @@ impl Node {
     /// Waits for a text in the log, and returns the rest of its line.
     pub(crate) async fn logged(&self, text: &str) -> String {
         let mut log = self.log.clone();
-        let is_found = timeout(PATIENCE, log.wait_for(|log| log.contains(text))).await.is_ok();
+        let is_found = timeout(TEST_TIMEOUT, log.wait_for(|log| log.contains(text))).await.is_ok();
         let log = self.log();
         assert!(is_found, "{text} is not in {log}");
         log.split_once(text).unwrap().1.lines().next().unwrap().into()

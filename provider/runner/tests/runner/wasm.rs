@@ -5,7 +5,7 @@ use tokio::process::Command;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};
 
-use crate::harness::{Node, PATIENCE, TIME, assert_error, assert_refused, call, describe, guest, write};
+use crate::harness::{Node, TEST_TIMEOUT, TIME, assert_error, assert_refused, call, describe, guest, write};
 
 fn numbers(output: Result<Vec<u8>, Failure>) -> Vec<u64> {
     output.unwrap().as_chunks().0.iter().copied().map(u64::from_le_bytes).collect()
@@ -113,6 +113,6 @@ async fn sigterm_does_not_wait_for_calls() {
     let running = tokio::spawn(async move { runner.call(&call("loop")).await });
     node.answer("echo").await;
     Command::new("sh").args(["-c", &format!("kill {}", node.process.id().unwrap())]).status().await.unwrap();
-    assert!(timeout(PATIENCE, node.process.wait()).await.unwrap().unwrap().success());
+    assert!(timeout(TEST_TIMEOUT, node.process.wait()).await.unwrap().unwrap().success());
     assert!(running.await.unwrap().is_err());
 }

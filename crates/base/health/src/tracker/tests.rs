@@ -7,7 +7,7 @@ use super::*;
 use crate::finding::Severity::{Critical, Info, Warning};
 use crate::finding::{About, Kind};
 
-const TIMING: Timing = Timing { patience_seconds: 300, reminder_seconds: Some(DAY) };
+const TIMING: Timing = Timing { grace_period_seconds: 300, reminder_seconds: Some(DAY) };
 
 #[derive(Debug, Clone, Copy)]
 enum Look {
@@ -114,7 +114,7 @@ fn only_reported_findings_are_open_and_ignored_ones_are_forgotten() {
 }
 
 #[test]
-fn the_patience_counts_from_a_known_start_unless_that_is_later_than_the_first_look() {
+fn the_grace_period_counts_from_a_known_start_unless_that_is_later_than_the_first_look() {
     let started_at = |since| finding().once_it_has_lasted().with_start(since);
     check(&started_at(700), TIMING, &[(1_000, Present(Critical, 0), Some(New))]);
     check(

@@ -24,7 +24,7 @@ async fn a_suspended_process_holds_nobody_up_for_ever() {
     let cache = tempfile::tempdir().unwrap();
     let folder = KeyFolder::new(cache.path().join("key"), Duration::from_secs(600));
     let _held = folder.lock(Shared::Funds, || {}).await.unwrap();
-    let impatient = KeyFolder { patience: POLL_INTERVAL, ..folder };
+    let impatient = KeyFolder { lock_timeout: POLL_INTERVAL, ..folder };
     assert!(impatient.lock(Shared::Funds, || {}).await.is_none());
 }
 

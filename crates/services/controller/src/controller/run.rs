@@ -32,7 +32,7 @@ const MEMORY_INTERVAL: Duration = Duration::from_secs(30);
 /// How long the requests in flight get to finish when the controller ends.
 const SHUTDOWN_GRACE: Duration = Duration::from_secs(30);
 /// A late node of the RPC may still show the end of an earlier service of the same name.
-const ENDED_PATIENCE: Duration = Duration::from_secs(10);
+const ENDED_GRACE_PERIOD: Duration = Duration::from_secs(10);
 
 /// What a controller's machine decides, in place of the description.
 #[derive(Debug, Clone, Default)]
@@ -195,7 +195,7 @@ impl Runner {
         if folder.is_asked_to_stop() {
             return Some("a command has asked for it");
         }
-        if !self.is_hosted && self.ended_since.is_some_and(|since| since.elapsed() > ENDED_PATIENCE) {
+        if !self.is_hosted && self.ended_since.is_some_and(|since| since.elapsed() > ENDED_GRACE_PERIOD) {
             return Some("the service has ended");
         }
         match folder.read(DESCRIPTION_FILE) {

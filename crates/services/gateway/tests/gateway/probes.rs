@@ -115,9 +115,10 @@ async fn a_replica_that_answers_only_probes_is_reported_until_it_serves_again() 
     ];
     let report = async |(fault, method): (Mode, Method)| {
         let service = Service::start(2).await;
-        let patience = if fault == Mode::HangsForVisitors { Duration::from_secs(3) } else { TEST_TIMEOUT };
+        let request_timeout =
+            if fault == Mode::HangsForVisitors { Duration::from_secs(3) } else { TEST_TIMEOUT };
         let visit_for_ever = async || loop {
-            let answer = service.request(method.clone(), "/").timeout(patience).send().await;
+            let answer = service.request(method.clone(), "/").timeout(request_timeout).send().await;
             let is_repeated = method == Method::GET && fault == Mode::FailsVisitors;
             assert!(!is_repeated || answer.unwrap().status() == 200);
             tokio::time::sleep(Duration::from_millis(20)).await;

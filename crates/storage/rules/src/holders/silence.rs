@@ -14,7 +14,7 @@ use super::member::{Member, MemberMap};
 /// If more time lies between two missed answers, the indexer was stopped or cut off, and knows nothing about it.
 const MAX_WATCHED_GAP_SECONDS: u64 = 2 * HOUR;
 
-/// The time of a round, and the indexer's patience.
+/// The time of a round, and the indexer's grace period.
 #[derive(Debug, Clone, Copy)]
 pub struct Clock {
     /// The time by the indexer's clock.

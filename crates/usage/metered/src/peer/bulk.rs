@@ -25,7 +25,7 @@ use tokio_rustls::rustls::ClientConfig;
 use tokio_rustls::rustls::pki_types::ServerName;
 use tower::{Service, ServiceExt as _};
 
-use super::{PATIENCE, POOL_TIMEOUT};
+use super::{PEER_TIMEOUT, POOL_TIMEOUT};
 
 /// The size of a connection's two buffers, one below TLS and one above it. Larger ones would not stay in the processor's
 /// cache together.
@@ -69,7 +69,7 @@ impl Connector {
         // Otherwise it refuses `https`, for which it has no TLS.
         tcp.enforce_http(false);
         tcp.set_nodelay(true);
-        tcp.set_connect_timeout(Some(PATIENCE));
+        tcp.set_connect_timeout(Some(PEER_TIMEOUT));
         let socket = tcp.oneshot(url).await?.into_inner();
 
         let buffered = BufReader::with_capacity(BUFFER_BYTES, socket);
@@ -89,7 +89,7 @@ impl Service<Uri> for Connector {
 
     fn call(&mut self, url: Uri) -> Self::Future {
         // The pool goes on connecting when its request has got another connection, so the request's limit is not enough.
-        let connecting = tokio::time::timeout(PATIENCE, self.clone().connect(url));
+        let connecting = tokio::time::timeout(PEER_TIMEOUT, self.clone().connect(url));
         Box::pin(async move { connecting.await? })
     }
 }

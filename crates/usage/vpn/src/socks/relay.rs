@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::time::Duration;
 
-use iono_metered::peer::PATIENCE;
+use iono_metered::peer::PEER_TIMEOUT;
 use shadowsocks::context::SharedContext;
 use shadowsocks::relay::socks5::{
     Address, Command, HandshakeRequest, HandshakeResponse, Reply, SOCKS5_AUTH_METHOD_NONE,
@@ -41,7 +41,7 @@ pub(super) struct Relay {
 impl Relay {
     pub(super) async fn serve(self: Arc<Self>, mut program: TcpStream) {
         // The program sees its connection end. Nothing is logged, since that would name what it visits.
-        if let Ok(Ok((exit, target))) = timeout(PATIENCE, self.connect(&mut program)).await {
+        if let Ok(Ok((exit, target))) = timeout(PEER_TIMEOUT, self.connect(&mut program)).await {
             let _ = self.copy(program, exit, target).await;
         }
     }

@@ -5,7 +5,7 @@ mod tests;
 
 use iono_client::size::format_bytes;
 use iono_client::{Error, ErrorKind, Result};
-use iono_metered::peer::{PATIENCE, Peer};
+use iono_metered::peer::{PEER_TIMEOUT, Peer};
 use iono_metered::{Code, ServiceError};
 use reqwest::Method;
 
@@ -44,7 +44,7 @@ impl Pass {
         let traffic = total;
         let voucher = self.book.vouchers().sign(&self.signer, terms.channel(self.id()), total, traffic);
         let voucher = voucher.map_err(|error| Code::Invalid.because(error))?;
-        Peer::json(self.request(Method::POST, "/vouchers").json(&voucher), PATIENCE).await
+        Peer::json(self.request(Method::POST, "/vouchers").json(&voucher), PEER_TIMEOUT).await
     }
 }
 

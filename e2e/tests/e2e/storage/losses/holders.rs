@@ -267,7 +267,7 @@ async fn unanswered_audits_expel_nobody_and_save_nobody() {
     storage.indexer.set("indexer.silence_seconds", "10").unwrap();
     storage.indexer.start(None).await.unwrap();
     make_unreadable();
-    storage.until_indexed("the end of the patience", has_health("silent")).await.unwrap();
+    storage.until_indexed("the end of the grace period", has_health("silent")).await.unwrap();
     assert_all_is_readable(&storage).await;
 }
 

@@ -6,7 +6,7 @@ use iono_time::MINUTE;
 /// Seconds for which a crashing workload is up, and then down.
 const CRASH_PERIOD_SECS: u64 = 20;
 /// A provider closes a lease that has no manifest or no image after this long.
-pub(super) const PROVIDER_PATIENCE_SECS: u64 = 30 * MINUTE;
+pub(super) const PROVIDER_GRACE_PERIOD_SECS: u64 = 30 * MINUTE;
 /// A provider closes a lease whose workload has never stayed up after this long.
 pub(super) const CRASH_LIMIT_SECS: u64 = 10 * MINUTE;
 

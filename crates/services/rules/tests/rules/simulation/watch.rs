@@ -2,7 +2,7 @@
 //!
 //! The findings and the tracker are the shipped ones. What they report is compared with the true state of the world:
 //!
-//! - Whenever nothing has served for longer than the patience, or data was lost, the next look has said so.
+//! - Whenever nothing has served for longer than the grace period, or data was lost, the next look has said so.
 //! - Whenever a look has no finding, all is well.
 //! - A service at its target raises no alarm.
 
@@ -23,7 +23,7 @@ use super::world::{Event, START, Violation, World};
 
 const SERVICE: &str = "chat";
 /// The defaults of `iono watch`.
-const TIMING: Timing = Timing { patience_seconds: 5 * MINUTE, reminder_seconds: Some(DAY) };
+const TIMING: Timing = Timing { grace_period_seconds: 5 * MINUTE, reminder_seconds: Some(DAY) };
 /// A controller saves its state this often.
 const SAVE_SECS: u64 = 30;
 
@@ -191,7 +191,7 @@ impl Watch {
             let is_waking = folder.reported.iter().any(|(vitals, _)| vitals.states.contains(&State::Waking));
             self.outage.get_or_insert(begun).is_expected |= is_waking;
         } else if let Some(outage) = self.outage.take() {
-            let is_long = world.now - outage.since > TIMING.patience_seconds;
+            let is_long = world.now - outage.since > TIMING.grace_period_seconds;
             self.owes_outage |= is_long && !outage.is_told && !outage.is_expected && !self.has_clock_jumped;
         }
     }
@@ -263,9 +263,10 @@ impl Watch {
         let Some(outage) = &mut self.outage else { return Ok(()) };
         let is_open = self.tracker.open().any(is_about_outage);
         outage.is_told |= is_open;
-        // With a wrong clock the patience begins at a look, and anew when the controller stops or returns.
-        let restarted_patience = 2 * (TIMING.patience_seconds + 2 * (self.pause_secs + MINUTE));
-        let allowed_secs = if self.has_clock_jumped { restarted_patience } else { TIMING.patience_seconds };
+        // With a wrong clock the grace period begins at a look, and anew when the controller stops or returns.
+        let restarted_grace_period = 2 * (TIMING.grace_period_seconds + 2 * (self.pause_secs + MINUTE));
+        let allowed_secs =
+            if self.has_clock_jumped { restarted_grace_period } else { TIMING.grace_period_seconds };
         let secs = now - outage.since;
         if secs > allowed_secs && !is_open {
             return Err(format!("nothing has served for {secs} s, and the watcher has not said so"));

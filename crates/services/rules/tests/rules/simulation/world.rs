@@ -12,7 +12,7 @@ use super::chain::{
     self, Call, Chain, Charge, Claimant, MAX_HOURLY_PRICE, ORDER_DEPOSIT, Rental, RunId, Stage, Transaction,
 };
 use super::faults::Fault;
-use super::market::{CRASH_LIMIT_SECS, Conduct, Image, PROVIDER_PATIENCE_SECS, Seller, Workload};
+use super::market::{CRASH_LIMIT_SECS, Conduct, Image, PROVIDER_GRACE_PERIOD_SECS, Seller, Workload};
 
 /// The time at which each history begins.
 pub(super) const START: u64 = 1_800_000_000;
@@ -184,7 +184,7 @@ impl World {
                 {
                     Some(EndCause::Workload(provider, Problem::Crashes))
                 }
-                _ if secs < PROVIDER_PATIENCE_SECS || !seller.answers() => None,
+                _ if secs < PROVIDER_GRACE_PERIOD_SECS || !seller.answers() => None,
                 Health::NotServing(problem @ Problem::ImageUnavailable) => {
                     Some(EndCause::Workload(provider, problem))
                 }
