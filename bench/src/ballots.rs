@@ -61,7 +61,7 @@ fn simulate(Market { book, slots, domain, logs }: &Market) -> Result<Vec<Figure>
     let agreeing = reports.iter().filter(is_right).count() as f64;
 
     let sizes: Vec<usize> = compact.iter().map(Vec::len).collect();
-    let sent = |name, what, closed| Figure::new(name, what, most_sent(&sizes, list.len(), closed), "MB");
+    let sent = |name, what, closed| Figure::new(name, what, max_sent(&sizes, list.len(), closed), "MB");
     let whole = megabytes(serde_json::to_vec(&ballots)?.len() * (OPERATORS as usize - 1));
     Ok(vec![
         Figure::new(
@@ -142,7 +142,7 @@ impl Slot {
 }
 
 /// Megabytes of the operator that sends most, when the last `closed` operators cannot be reached.
-fn most_sent(ballots: &[usize], list: usize, closed: u32) -> f64 {
+fn max_sent(ballots: &[usize], list: usize, closed: u32) -> f64 {
     let (submitter, reachable) = (SUBMITTER as usize - 1, ballots.len() - closed as usize);
     let mut sent = vec![0; ballots.len()];
     let mut exchange = |asking: usize, request: usize, answering: usize, answer: usize| {

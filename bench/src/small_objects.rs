@@ -105,17 +105,17 @@ async fn put_all(server: &S3Server, paths: &[String], body: &str) -> Result<()> 
 async fn measure_files(storage: &mut StorageNetwork, objects: u64) -> Result<Vec<Figure>> {
     // A server merges at its start, so its next round need not be waited for.
     let mut server = S3Server::of_vault(&storage.owner, OLD_VAULT).await?;
-    most_files_at_rest(storage).await?;
+    max_files_at_rest(storage).await?;
     server.terminate().await?;
-    let in_first_week = most_files_after_round(storage).await?;
+    let in_first_week = max_files_after_round(storage).await?;
     // Stopped holders bill nothing for these days, so they need not wait for that rent before they delete.
     for holder in &mut storage.holders {
         holder.kill().await;
     }
     storage.network.anvil.advance(8 * DAY).await?;
     // One round marks the expired pieces, and the next one deletes them.
-    most_files_after_round(storage).await?;
-    let files = most_files_after_round(storage).await?;
+    max_files_after_round(storage).await?;
+    let files = max_files_after_round(storage).await?;
 
     let what = format!("files of a holder for {} small objects", format_number(objects as f64));
     Ok(vec![
@@ -130,14 +130,14 @@ async fn measure_files(storage: &mut StorageNetwork, objects: u64) -> Result<Vec
 }
 
 /// Restarts the holders, since each begins with a round.
-async fn most_files_after_round(storage: &mut StorageNetwork) -> Result<usize> {
+async fn max_files_after_round(storage: &mut StorageNetwork) -> Result<usize> {
     for holder in &mut storage.holders {
         holder.start(None).await?;
     }
-    most_files_at_rest(storage).await
+    max_files_at_rest(storage).await
 }
 
-async fn most_files_at_rest(storage: &StorageNetwork) -> Result<usize> {
+async fn max_files_at_rest(storage: &StorageNetwork) -> Result<usize> {
     let mut earlier = Vec::new();
     loop {
         let mut counts = Vec::new();

@@ -42,7 +42,7 @@ async fn has_ended(network: &Network, order: U256) -> Result<bool> {
 
 /// The most that a wallet had spent, locked and reserved together at the end of any block, in the smallest unit of the
 /// test dollar. A daily limit bounds this in a wallet that is younger than a day.
-pub(super) async fn most_committed(network: &Network, wallet: u64) -> Result<U256> {
+pub(super) async fn max_committed(network: &Network, wallet: u64) -> Result<U256> {
     let chain = network.anvil.provider();
     let escrow = IEscrow::new(network.book.escrow, chain);
     let wallet = U256::from(wallet);

@@ -158,13 +158,13 @@ impl<'a, 'r> Scenario<'a, 'r> {
     async fn end(self) -> Result<ServiceFigures> {
         self.service.down().await?;
         let network = &self.net.network;
-        let most_committed = accounts::most_committed(network, self.service.wallet).await?;
+        let max_committed = accounts::max_committed(network, self.service.wallet).await?;
         let limit = U256::from(DAILY_LIMIT_DOLLARS) * U256::from(UNITS_PER_DOLLAR);
         let figures = ServiceFigures {
             service_orders: accounts::order_count(network).await?,
             service_leases_left: self.net.leases_left().await?,
-            service_most_committed: dollars(most_committed),
-            service_over_limit: dollars(most_committed.saturating_sub(limit)),
+            service_most_committed: dollars(max_committed),
+            service_over_limit: dollars(max_committed.saturating_sub(limit)),
             ..self.figures
         };
         let note = format!(

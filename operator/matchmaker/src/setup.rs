@@ -63,7 +63,7 @@ async fn join_quorum(
 ) -> Result<()> {
     let spon = setup.client().tokens().await?.by_id(0)?.clone();
     let wanted = spon.parse(stake).context("--stake")?;
-    let least = matching::least_weight(setup.client().chain()).await?;
+    let least = matching::min_weight(setup.client().chain()).await?;
     ensure!(wanted >= least, "--stake is too low: an operator needs {}", spon.show(least));
     let Some(key_file) = &config.key else {
         ask_for_key_settings(setup);

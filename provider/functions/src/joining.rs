@@ -16,7 +16,7 @@ use iono_functions::standing::Standing;
 use iono_rounds::Call;
 
 use self::terms::{GasCosts, Objection};
-use self::work_price::least_second_price;
+use self::work_price::min_second_price;
 use crate::files::fetch_from_peers;
 use crate::readiness::Readiness;
 use crate::version::{State, Version};
@@ -260,7 +260,7 @@ impl Joiner {
         let unknown = |error| Obstacle::Waiting(format!("waits for prices: {error}"));
         let one_dollar = context.prices.one_dollar(state.info.token).map_err(unknown)?;
         let needed =
-            self.version.split.gross(least_second_price(context.host.config().prices.cpu.0, one_dollar));
+            self.version.split.gross(min_second_price(context.host.config().prices.cpu.0, one_dollar));
         // The terms can cap a call's bill below what the definition's price says.
         let within_cap = U256::from(state.record.terms.maxBill) / U256::from(definition.seconds);
         if U256::from(definition.second_price).min(within_cap) < needed {

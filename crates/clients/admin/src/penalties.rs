@@ -74,8 +74,8 @@ pub async fn punish(client: &Client, punishment: Punishment) -> Result<Punished>
     let receipt = sent.map_err(|error| with_wait_for_judge(error, start, now))?;
 
     let slashed = receipt.event::<IPenalties::Punished>().map_or(Spon(0), |event| event.slashed.into());
-    let least_without_limit = stake * bp / U256::from(ABOVE_WHOLE_BP);
-    let is_limited = U256::from(slashed.0) < least_without_limit;
+    let min_without_limit = stake * bp / U256::from(ABOVE_WHOLE_BP);
+    let is_limited = U256::from(slashed.0) < min_without_limit;
     Ok(Punished { provider, slashed, is_limited, transactions: vec![receipt] })
 }
 

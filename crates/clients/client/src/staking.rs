@@ -226,8 +226,8 @@ impl Staking {
 
 /// A provider's least stake and half as much again. Below the least it may not bid and its leases do not renew, so one
 /// penalty must not bring it there.
-pub fn with_margin(least_stake: U256) -> U256 {
-    least_stake + least_stake / U256::from(2)
+pub fn with_margin(min_stake: U256) -> U256 {
+    min_stake + min_stake / U256::from(2)
 }
 
 /// Parses an amount of SPON and checks that the sender holds it.

@@ -90,11 +90,11 @@ impl GpuChoice {
         Ok(())
     }
 
-    /// The warning for a machine whose memory could have grown with the card from `least_memory`, and has not.
-    pub fn warning_of_size(&self, least_memory: &str, chosen: &Size) -> Option<&'static str> {
+    /// The warning for a machine whose memory could have grown with the card from `min_memory`, and has not.
+    pub fn warning_of_size(&self, min_memory: &str, chosen: &Size) -> Option<&'static str> {
         let warning = "the machine may be too small for the card: it grows by itself only without --budget, and as far \
                        as prices and free machines allow; set --cpus, --memory and --disk";
-        (self.sizes_memory && chosen.memory == least_memory).then_some(warning)
+        (self.sizes_memory && chosen.memory == min_memory).then_some(warning)
     }
 
     async fn choose(
@@ -143,9 +143,9 @@ impl GpuChoice {
         }
         let mut grown = size.clone();
         self.grow(&mut grown, with_kept_disk(chosen.size, needs, nodes.into()), &resources, nodes.into());
-        let least_takers = Takers::ask(client, &manifest_of(&size, terms, nodes)?, &options).await?;
+        let min_takers = Takers::ask(client, &manifest_of(&size, terms, nodes)?, &options).await?;
         let grown_takers = Takers::ask(client, &manifest_of(&grown, terms, nodes)?, &options).await?;
-        Ok(if grown_takers >= least_takers.max(Takers::Busy) { grown } else { size })
+        Ok(if grown_takers >= min_takers.max(Takers::Busy) { grown } else { size })
     }
 
     /// The model that says all that the tenant wants, if there is one.

@@ -39,9 +39,9 @@ impl UsualRate {
         let median = cheapest_first.get(cheapest_first.len() / 2)?;
         let highest_rent = median.rent_dollars_per_hour * MEDIAN_PRICE_FACTOR;
         let usual = cheapest_first.iter().filter(|price| price.rent_dollars_per_hour <= highest_rent);
-        let least_gas =
+        let min_gas =
             usual.min_by(|one, other| one.gas_dollars_per_hour.total_cmp(&other.gas_dollars_per_hour))?;
-        Self::above(least_gas, LOWEST_PRICE_FACTOR, token, full_seconds)
+        Self::above(min_gas, LOWEST_PRICE_FACTOR, token, full_seconds)
     }
 
     fn above(price: &ListedPrice, factor: f64, token: &Token, full_seconds: u32) -> Option<Self> {

@@ -147,7 +147,7 @@ pub async fn only_operator_of(chain: &Chain, owner: Address) -> Result<u32> {
 }
 
 /// The weight that an operator needs for a seat, in wei of SPON.
-pub async fn least_weight(chain: &Chain) -> Result<U256> {
+pub async fn min_weight(chain: &Chain) -> Result<U256> {
     chain.book.require(Stage::Quorum)?;
     let registry = IOperatorRegistry::new(chain.book.operator_registry, &chain.rpc);
     let wiring = registry.wiring().call().await.or_call("cannot read the least weight of an operator")?;

@@ -14,7 +14,7 @@ use crate::keys;
 use crate::network::{Network, quoted};
 
 /// With two providers an order gets competing bids.
-pub(crate) const LEAST_COUNT: u32 = 2;
+pub(crate) const MIN_COUNT: u32 = 2;
 const STAKE_SPON: u64 = 1_000;
 
 pub(crate) fn name(number: u32) -> String {

@@ -122,7 +122,7 @@ async fn replay_whole_market(rpc: &Rpc) -> Result<AddressBook> {
 }
 
 fn provider_count(services: &Services) -> u32 {
-    services::provider_count(services).max(providers::LEAST_COUNT)
+    services::provider_count(services).max(providers::MIN_COUNT)
 }
 
 /// The daemons on a running chain.

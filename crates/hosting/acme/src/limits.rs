@@ -73,7 +73,7 @@ mod tests {
         (0..7 * DAY).step_by(if succeeds { 600 } else { 30 }).filter(order).collect()
     }
 
-    fn most_within(times: &[u64], span: u64) -> usize {
+    fn max_within(times: &[u64], span: u64) -> usize {
         (0..times.len())
             .map(|first| times[first..].iter().take_while(|at| **at < times[first] + span).count())
             .max()
@@ -83,11 +83,11 @@ mod tests {
     #[test]
     fn no_sequence_of_requests_exceeds_the_authoritys_limits() {
         let one_name = |now| ("shop.example".to_owned(), now);
-        assert_eq!(most_within(&week(one_name, false), HOUR), 3);
+        assert_eq!(max_within(&week(one_name, false), HOUR), 3);
         assert_eq!(week(one_name, true).len(), 4);
         let names =
             |lease: fn(u64) -> u64| week(|now| (format!("{}.example", now % 9_000), lease(now)), false);
-        assert_eq!(most_within(&names(|now| now), 3 * HOUR), MAX_ORDERS_IN_THREE_HOURS);
-        assert_eq!(most_within(&names(|_| 7), 3 * HOUR), MAX_ORDERS_OF_LEASE_IN_THREE_HOURS);
+        assert_eq!(max_within(&names(|now| now), 3 * HOUR), MAX_ORDERS_IN_THREE_HOURS);
+        assert_eq!(max_within(&names(|_| 7), 3 * HOUR), MAX_ORDERS_OF_LEASE_IN_THREE_HOURS);
     }
 }

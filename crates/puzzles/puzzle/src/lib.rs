@@ -2,7 +2,8 @@
 //!
 //! A provider solves a [`Puzzle`] of the challenged size and publishes the [`Commitment`]. Then the members of the
 //! challenge ask, each with a nonce. The machine works for [`WORK_TIME`] on what depends on all nonces, and the
-//! [`PuzzleResponse`] proves how much it did: tasks on all asked cores, a walk through the asked memory, reads from the disk.
+//! [`PuzzleResponse`] proves how much it did: tasks on all asked cores, a walk through the asked memory, reads from
+//! the disk.
 //! A machine that lacks a part does less. Each member verifies the answer and looks at the time that it took.
 //!
 //! Puzzles of [`ROUNDS_VERSION`] are asked about in a [`Round`], so that several machines can prove one task together.

@@ -8,7 +8,7 @@ use crate::service_key::ServiceKey;
 use crate::status::Status;
 
 /// A controller extends a replica before less than this part of the ordered time is left, also when money is short.
-const LEAST_PART_LEFT: u64 = 4;
+const MIN_PART_LEFT: u64 = 4;
 
 /// The paid time of a replica.
 #[derive(Debug, Clone, Copy)]
@@ -37,7 +37,7 @@ impl ServiceKey {
 }
 
 fn is_kept_up(replicas: &[PaidTime], may_be_idle: bool) -> bool {
-    let is_paid_ahead = |replica: &PaidTime| replica.left_secs >= replica.ordered_secs / LEAST_PART_LEFT;
+    let is_paid_ahead = |replica: &PaidTime| replica.left_secs >= replica.ordered_secs / MIN_PART_LEFT;
     replicas.iter().all(is_paid_ahead) && (may_be_idle || !replicas.is_empty())
 }
 

@@ -104,11 +104,11 @@ pub async fn fit_daily_limit(description: &Description, access: &Access) -> Resu
     let volume_bytes = volumes.iter().map(|volume| volume.bytes).sum();
     let vault = Vault::open(access).await?;
     let undo_secs = u64::from(vault.undo_status().await?.days) * DAY;
-    vault.fit_daily_limit_to(most_billed_bytes(volume_bytes, snapshots, undo_secs)).await
+    vault.fit_daily_limit_to(max_billed_bytes(volume_bytes, snapshots, undo_secs)).await
 }
 
 /// Each snapshot is a full copy, and a pruned one is billed for the vault's undo time.
-fn most_billed_bytes(volume_bytes: u64, snapshots: &Snapshots, undo_secs: u64) -> u64 {
+fn max_billed_bytes(volume_bytes: u64, snapshots: &Snapshots, undo_secs: u64) -> u64 {
     // A new snapshot is stored before the oldest one is pruned.
     let stored = u64::from(snapshots.keep.get()) + 1;
     // A dishonest indexer can take the limit each day, so it does not follow an interval of minutes.
@@ -249,8 +249,8 @@ mod tests {
         {
             let keep = NonZeroU32::new(keep).unwrap();
             let snapshots = Snapshots { every_secs, keep, hook: None, credential: String::new() };
-            assert_eq!(most_billed_bytes(100, &snapshots, undo_secs), copies * 100, "every {every_secs} s");
-            assert_eq!(most_billed_bytes(u64::MAX, &snapshots, undo_secs), u64::MAX);
+            assert_eq!(max_billed_bytes(100, &snapshots, undo_secs), copies * 100, "every {every_secs} s");
+            assert_eq!(max_billed_bytes(u64::MAX, &snapshots, undo_secs), u64::MAX);
         }
     }
 }

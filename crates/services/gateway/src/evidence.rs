@@ -17,7 +17,7 @@ use tokio::time::Instant;
 const FAILURES_UNTIL_SUSPECTED: u32 = 3;
 /// So many compared requests have to fail here, and as many to be served elsewhere. A guess of all these tosses
 /// succeeds once in 65,536 times.
-const LEAST_COMPARISONS: u32 = 8;
+const MIN_COMPARISONS: u32 = 8;
 /// A trial can cost a visitor his request, so the pause between two doubles from the first to the longest.
 const FIRST_TRIAL_PAUSE: Duration = Duration::from_secs(5);
 const LONGEST_TRIAL_PAUSE: Duration = Duration::from_secs(300);
@@ -96,7 +96,7 @@ impl Evidence {
             Comparison::FailedElsewhere => self.refute(),
         }
         // Twice as many tries make each four times less likely to succeed, so all of them together stay unlikely.
-        let needed = LEAST_COMPARISONS + self.refutations.saturating_add(1).ilog2();
+        let needed = MIN_COMPARISONS + self.refutations.saturating_add(1).ilog2();
         if self.failed_here >= needed && self.served_elsewhere >= needed {
             self.trials = Some(Trials { next: now + FIRST_TRIAL_PAUSE, pause: FIRST_TRIAL_PAUSE });
         }

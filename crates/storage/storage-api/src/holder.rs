@@ -200,7 +200,8 @@ impl Holder {
         Ok(holders.iter().map(has_signed).collect())
     }
 
-    /// Sends a piece as it comes, and gives up when nothing has moved for `idle_timeout`. The statements are not checked.
+    /// Sends a piece as it comes, and gives up when nothing has moved for `idle_timeout`. The statements are not
+    /// checked.
     pub async fn upload(
         &self,
         grant: &Signed<Grant>,

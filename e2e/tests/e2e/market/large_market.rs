@@ -35,8 +35,8 @@ fn processor_times(market: &mut Market) -> [Duration; 2] {
 async fn follow_until(market: &mut Market, last_block: u64, phase: &str) {
     let started = Instant::now();
     let times_before = processor_times(market);
-    let mut most_behind = [0; 2];
-    let mut most_memory_kib = [0; 2];
+    let mut max_behind = [0; 2];
+    let mut max_memory_kib = [0; 2];
     loop {
         let head = market.network.anvil.head().await.unwrap();
         for (index, (name, daemon, metrics)) in daemons(market).into_iter().enumerate() {
@@ -44,8 +44,8 @@ async fn follow_until(market: &mut Market, last_block: u64, phase: &str) {
             let cursor = eventually("a daemon's metrics", TEST_TIMEOUT, read_cursor).await.unwrap();
             let behind = head.saturating_sub(cursor);
             assert!(behind <= MAX_BLOCKS_BEHIND, "the {name} is {behind} blocks behind:\n{}", daemon.logs());
-            most_behind[index] = behind.max(most_behind[index]);
-            most_memory_kib[index] = daemon.memory_kib().unwrap().max(most_memory_kib[index]);
+            max_behind[index] = behind.max(max_behind[index]);
+            max_memory_kib[index] = daemon.memory_kib().unwrap().max(max_memory_kib[index]);
         }
         if head >= last_block {
             break;
@@ -59,8 +59,8 @@ async fn follow_until(market: &mut Market, last_block: u64, phase: &str) {
         println!(
             "{name}, {phase} for {elapsed:.0?}: {time:.1?} of processor time ({share:.1}% of a core), at most {} MiB, \
              at most {} blocks behind",
-            most_memory_kib[index] / 1_024,
-            most_behind[index]
+            max_memory_kib[index] / 1_024,
+            max_behind[index]
         );
     }
 }

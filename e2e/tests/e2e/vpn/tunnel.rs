@@ -118,8 +118,8 @@ async fn assert_bounded(device: &Connected, urls: &str, burst_kib: u64) {
         assert!(started.elapsed() < WAIT, "{urls}: only {came_kib} KiB");
         came_kib += device.host.sh(&fetch).await.unwrap().trim().parse::<u64>().unwrap() / 1_024;
     }
-    let most_kib = burst_kib + 2 * (started.elapsed().as_secs() + 1);
-    assert!(came_kib <= most_kib, "{urls}: {came_kib} KiB, and {most_kib} are free");
+    let max_kib = burst_kib + 2 * (started.elapsed().as_secs() + 1);
+    assert!(came_kib <= max_kib, "{urls}: {came_kib} KiB, and {max_kib} are free");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -20,30 +20,30 @@ pub(super) fn plan(now: &LeaseSnapshot, watched_since: u64, timeouts: Timeouts) 
     }
     // After the restore of an old backup, time that was served and settled looks like an absence.
     let earliest = now.settled_to.min(chain_time(now, watched_since)).max(now.start);
-    let least_seconds = timeouts.pause.as_secs().max(1);
+    let min_seconds = timeouts.pause.as_secs().max(1);
     match now.state {
-        LeaseState::Active => plan_while_active(now, earliest, least_seconds),
+        LeaseState::Active => plan_while_active(now, earliest, min_seconds),
         LeaseState::Closed => {
             let debt = debt_at_close(now);
             let refund = Refund { from: debt.from.max(earliest), ..debt };
-            let refund = (refund.seconds() >= least_seconds).then_some(refund);
+            let refund = (refund.seconds() >= min_seconds).then_some(refund);
             Downtime { refund, ..now.downtime.without_debt() }
         }
         _ => now.downtime,
     }
 }
 
-fn plan_while_active(now: &LeaseSnapshot, earliest: u64, least_seconds: u64) -> Downtime {
+fn plan_while_active(now: &LeaseSnapshot, earliest: u64, min_seconds: u64) -> Downtime {
     let billed_to = now.chain_now.min(now.end);
     let owed = owed_range(now);
     let refund = Refund { from: owed.from.max(earliest), to: owed.to.min(billed_to) };
 
-    let is_settled = refund.from + least_seconds <= now.settled_to;
+    let is_settled = refund.from + min_seconds <= now.settled_to;
     let is_late = refund.to + MAX_PAUSE_DELAY_SECONDS < billed_to;
     // While an earlier refund is made up for, a pause cannot be dated back.
     let is_prepaid = now.settled_to + now.unbilled_seconds > billed_to;
     let needs_refund = is_settled || (!now.downtime.is_down && (is_late || is_prepaid));
-    if !needs_refund || refund.seconds() < least_seconds {
+    if !needs_refund || refund.seconds() < min_seconds {
         return now.downtime;
     }
     Downtime { refund: Some(refund), owed_seconds: owed.to - refund.to, ..now.downtime }

@@ -103,7 +103,7 @@ impl HostNode {
         words: &LeaseWords,
         price: Rate,
     ) -> anyhow::Result<Rate> {
-        let price = price.max(self.least_price(lease, words).await?);
+        let price = price.max(self.min_price(lease, words).await?);
         let now = self.view().head.timestamp;
         let mut rate = price;
         self.market().change_order(lease.into(), |tracked| {
@@ -116,7 +116,7 @@ impl HostNode {
     }
 
     /// The price below which the lease's renewals would not pay for their gas; 0 for a lease that does not renew.
-    async fn least_price(&self, lease: LeaseId, words: &LeaseWords) -> Result<Rate, ReadError> {
+    async fn min_price(&self, lease: LeaseId, words: &LeaseWords) -> Result<Rate, ReadError> {
         let Some((contract, gas)) = self.view().spending_keys.zip(self.gas_of_lease()) else {
             return Ok(Rate(0));
         };
@@ -125,7 +125,7 @@ impl HostNode {
         let Some(marked) = renewals.first().filter(|next| next.renewal.period > 0) else {
             return Ok(Rate(0));
         };
-        Ok(renewal::least_price(words, marked.renewal.period, self.token_price(words.token), gas))
+        Ok(renewal::min_price(words, marked.renewal.period, self.token_price(words.token), gas))
     }
 
     /// Checks that a renewal by so many seconds is worth its gas.

@@ -78,7 +78,7 @@ pub(crate) fn check(
 
 /// The least price in a quote for a lease that renews. Without it, an update would drop the gas that the lease has paid
 /// once, and its renewals would stop. It is never above the lease's present rate.
-pub(crate) fn least_price(lease: &LeaseWords, period_seconds: u32, token_price: u128, gas: Dollars) -> Rate {
+pub(crate) fn min_price(lease: &LeaseWords, period_seconds: u32, token_price: u128, gas: Dollars) -> Rate {
     let own_seconds = U256::from(period_seconds) * U256::from(own_basis_points(lease));
     let hourly = gas.0.saturating_mul(U256::from(HOUR * BASIS_POINTS)).div_ceil(own_seconds.max(U256::ONE));
     let covering = to_rate(Dollars(hourly), token_price).unwrap_or(Rate::MAX);

@@ -182,9 +182,9 @@ fn size_of(resources: &ServiceResources, percent: u8) -> Result<Size> {
 /// How a test that takes `test_mib` can run in a service of `service_mib`. At the present share it needs a service of
 /// `needed_mib`.
 fn memory_advice(service_mib: u32, test_mib: u32, needed_mib: u32) -> String {
-    let least_percent = (test_mib * 100).div_ceil(service_mib.max(1));
-    if least_percent <= u32::from(MAX_PERCENT) {
-        return format!("let the test use more of it: --percent {least_percent}");
+    let min_percent = (test_mib * 100).div_ceil(service_mib.max(1));
+    if min_percent <= u32::from(MAX_PERCENT) {
+        return format!("let the test use more of it: --percent {min_percent}");
     }
     format!(
         "the service is too small to be tested: give it {needed_mib}Mi in its manifest, and run `iono update LEASE FILE`"

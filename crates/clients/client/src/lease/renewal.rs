@@ -14,7 +14,7 @@ use crate::leases::{existing_lease, not_found, order_words, state_name};
 use crate::offers::gas_dollars_of;
 use crate::prices::{dollars, per_hour, rate_of_dollars};
 use crate::providers::Provider;
-use crate::spending_keys::limits::{Pricing, default_period, least_paying_period};
+use crate::spending_keys::limits::{Pricing, default_period, min_paying_period};
 use crate::spending_keys::{RenewalPlan, RenewalStatus, RenewalTerms, SpendingKey};
 use crate::time::format_span;
 use crate::tx::{Step, StepReceipt};
@@ -173,16 +173,16 @@ async fn period_for(
 ) -> Result<u32> {
     let token_price = key.token().price;
     let dollars_per_hour = dollars(lease.rate(), token_price);
-    let least_seconds = least_paying_period(dollars_per_hour, gas_dollars, lease.duration);
+    let min_seconds = min_paying_period(dollars_per_hour, gas_dollars, lease.duration);
     if let Some(seconds) = asked_seconds {
-        if seconds >= least_seconds {
+        if seconds >= min_seconds {
             return Ok(seconds);
         }
         let why = format!(
             "the rent of {} does not pay the provider's gas for a renewal",
             format_span(seconds.into())
         );
-        let least = format_span(least_seconds.into());
+        let least = format_span(min_seconds.into());
         return Err(Error::new(ErrorKind::Usage, why)
             .hint(format!("nothing was sent; name more than {least}, or no period")));
     }
@@ -194,5 +194,5 @@ async fn period_for(
     let amount_for_rent = daily_limit / U256::from(2);
     let seconds_in_limit =
         pricing.affordable_seconds(amount_for_rent, rate_of_dollars(rent_per_hour, token_price));
-    Ok(default_period(rent_per_hour, seconds_in_limit, plan.seconds).max(least_seconds))
+    Ok(default_period(rent_per_hour, seconds_in_limit, plan.seconds).max(min_seconds))
 }

@@ -237,7 +237,7 @@ impl<'a> Wanted<'a> {
         found
     }
 
-    /// Searches among these providers, and once more with a longer timeout if none has answered that it serves the manifest.
+    /// Searches among these providers, and again with a longer timeout if none has said that it serves the manifest.
     async fn search_among(&self, client: &Client, providers: &[&Provider]) -> Found {
         let samples =
             |timeout| providers.chunks(MAX_ASKED).map(|sample| ask_all(client, sample, timeout)).collect();

@@ -13,7 +13,7 @@ use crate::error::{Error, ErrorKind, Result};
 use crate::event::Event;
 use crate::manifest::Manifest;
 use crate::prices::rate_of_dollars;
-use crate::spending_keys::limits::{Pricing, RATE_DECIMALS, most_counted_seconds};
+use crate::spending_keys::limits::{Pricing, RATE_DECIMALS, max_counted_seconds};
 use crate::spending_keys::{KeyState, Limits, SpendingKey};
 use crate::token::Tokens;
 
@@ -54,7 +54,7 @@ impl Size {
             bounds.push((affordable(key.free, self.seconds), Bound::FreeBalance));
         }
         if let Some(whole_seconds) = self.renewal_seconds {
-            let counted_seconds = most_counted_seconds(self.seconds, whole_seconds);
+            let counted_seconds = max_counted_seconds(self.seconds, whole_seconds);
             bounds.push((affordable(key.limits.daily, counted_seconds), Bound::Renewals { counted_seconds }));
         }
         bounds.into_iter().min_by_key(|(rate, _)| *rate)

@@ -153,9 +153,9 @@ impl Draft<'_> {
         let max_charge = token.parse(&self.paymaster.max_charge.to_string())?;
         // A bundler's estimate would fail without naming the cause. No operation advances less than its call's gas.
         let call_alone = GasUse { transactions: 1, gas: self.call_gas, new_slots: 0 };
-        let least_advance = tariff.units_for(costs.expected_wei(call_alone));
-        self.check_advance(token, least_advance, max_charge)?;
-        if held < least_advance {
+        let min_advance = tariff.units_for(costs.expected_wei(call_alone));
+        self.check_advance(token, min_advance, max_charge)?;
+        if held < min_advance {
             return Err(self.too_few_tokens(token, held, usual_cost));
         }
         let highest_cost = usual_cost.saturating_mul(U256::from(MAX_COST_MULTIPLE)).min(max_charge);
@@ -308,7 +308,7 @@ impl Draft<'_> {
 
 /// A bundler's estimate with room for what can change before the block. The call gets what it would get as a
 /// transaction. With less it could run out of gas, and the EntryPoint charges a tenth of what a call leaves unused.
-fn with_margins(estimated: GasLimits, call_gas: u64, least_refund_gas: U64) -> GasLimits {
+fn with_margins(estimated: GasLimits, call_gas: u64, min_refund_gas: U64) -> GasLimits {
     let data_margin = estimated.pre_verification_gas / U64::from(PRE_VERIFICATION_MARGIN_DIVISOR);
     let paymaster_gas = estimated.paymaster_verification_gas_limit;
     GasLimits {
@@ -316,7 +316,7 @@ fn with_margins(estimated: GasLimits, call_gas: u64, least_refund_gas: U64) -> G
         verification_gas_limit: estimated.verification_gas_limit,
         call_gas_limit: U64::from(call_gas),
         paymaster_verification_gas_limit: paymaster_gas.saturating_add(U64::from(PAYMASTER_EXTRA_GAS)),
-        paymaster_post_op_gas_limit: estimated.paymaster_post_op_gas_limit.max(least_refund_gas),
+        paymaster_post_op_gas_limit: estimated.paymaster_post_op_gas_limit.max(min_refund_gas),
     }
 }
 

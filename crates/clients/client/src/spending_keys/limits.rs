@@ -125,7 +125,7 @@ impl Pricing {
 
 /// The most seconds of a renewing lease that count against the daily limit at once. A renewal comes when half a period
 /// is left, so the lease is then paid for one and a half periods ahead.
-pub(crate) fn most_counted_seconds(period_seconds: u64, whole_seconds: u64) -> u64 {
+pub(crate) fn max_counted_seconds(period_seconds: u64, whole_seconds: u64) -> u64 {
     (COUNTED_SECONDS + period_seconds * 3 / 2).min(whole_seconds)
 }
 
@@ -141,7 +141,7 @@ pub(crate) fn default_period(dollars_per_hour: f64, seconds_in_limit: u64, whole
 
 /// The shortest period for which a provider renews a running lease. It pays the gas of each renewal, and only does so if
 /// the period's rent covers that. The time that was paid so far always does, since its price contained that gas.
-pub(crate) fn least_paying_period(dollars_per_hour: f64, gas_dollars: f64, paid_seconds: u32) -> u32 {
+pub(crate) fn min_paying_period(dollars_per_hour: f64, gas_dollars: f64, paid_seconds: u32) -> u32 {
     let hours = gas_dollars / dollars_per_hour;
     paid_seconds.min((hours * HOUR as f64).ceil() as u32)
 }
@@ -201,9 +201,9 @@ mod tests {
     #[test]
     fn a_period_pays_the_providers_gas() {
         let month = MONTH as u32;
-        assert_eq!(u64::from(least_paying_period(0.25, 0.5, month)), 2 * HOUR);
-        assert_eq!(least_paying_period(0.0001, 0.5, month), month);
-        assert_eq!(least_paying_period(0.25, 0.0, month), 0);
+        assert_eq!(u64::from(min_paying_period(0.25, 0.5, month)), 2 * HOUR);
+        assert_eq!(min_paying_period(0.0001, 0.5, month), month);
+        assert_eq!(min_paying_period(0.25, 0.0, month), 0);
     }
 
     #[test]
@@ -216,7 +216,7 @@ mod tests {
                 let counted =
                     times.iter().filter(|time| *time <= now && now - *time < COUNTED_SECONDS).count();
                 assert!(
-                    counted as u64 * period <= most_counted_seconds(period, u64::MAX),
+                    counted as u64 * period <= max_counted_seconds(period, u64::MAX),
                     "{period} s at {now}"
                 );
             }

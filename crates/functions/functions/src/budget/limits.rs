@@ -34,8 +34,8 @@ impl Limits {
 
     /// Replaces that one of the needed limits. Over HTTP, the price limit still needs room for the version's gas.
     pub(crate) fn with_chosen(self, spender: Spender, limit: u128) -> Self {
-        let least_price = if matches!(spender, Spender::Key(_)) { self.with_room(None).price } else { 0 };
-        Self { price: limit.max(least_price), work: limit }
+        let min_price = if matches!(spender, Spender::Key(_)) { self.with_room(None).price } else { 0 };
+        Self { price: limit.max(min_price), work: limit }
     }
 
     /// Adds room for later versions to the needed limits. A former limit for work is not raised while it is enough.

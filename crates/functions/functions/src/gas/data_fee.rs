@@ -12,9 +12,9 @@ const ORACLE: Address = address!("0x420000000000000000000000000000000000000F");
 const REPORT_BYTES: usize = 350;
 const REPORT_BYTES_PER_NODE: usize = 50;
 /// The least gas that is repaid for a report, and so the least on which its sender earns a margin.
-const LEAST_GAS: usize = 65_000;
-const LEAST_GAS_PER_NODE: usize = 8_000;
-const LEAST_GAS_PER_OUTPUT_BYTE: usize = 13;
+const MIN_GAS: usize = 65_000;
+const MIN_GAS_PER_NODE: usize = 8_000;
+const MIN_GAS_PER_OUTPUT_BYTE: usize = 13;
 
 alloy::sol! {
     function getL1FeeUpperBound(uint256 size) external view returns (uint256);
@@ -33,5 +33,5 @@ pub(super) async fn per_gas(rpc: &DynProvider, nodes: usize, output_bytes: usize
     let question = TransactionRequest::default().to(ORACLE).input(input.into());
     let answer = rpc.call(question).await.or_fail(ErrorKind::Rpc, doing)?;
     let fee = getL1FeeUpperBoundCall::abi_decode_returns(&answer).or_fail(ErrorKind::Rpc, doing)?;
-    Ok(fee / U256::from(LEAST_GAS + LEAST_GAS_PER_NODE * nodes + LEAST_GAS_PER_OUTPUT_BYTE * output_bytes))
+    Ok(fee / U256::from(MIN_GAS + MIN_GAS_PER_NODE * nodes + MIN_GAS_PER_OUTPUT_BYTE * output_bytes))
 }

@@ -20,16 +20,16 @@ pub(super) fn check_types(definition: &FullDefinition, runs: &mut [Run]) {
 pub(super) fn agreeing(definition: &FullDefinition, runs: &[Run]) -> usize {
     let count_equal =
         |one: &Run| runs.iter().filter(|run| run.output == one.output && run.error == one.error).count();
-    let most_equal = runs.iter().map(count_equal).max().unwrap_or(0);
+    let max_equal = runs.iter().map(count_equal).max().unwrap_or(0);
     let Some(tolerance) = Tolerance::of(definition.deviation, definition.output.as_ref()) else {
-        return most_equal;
+        return max_equal;
     };
 
     let outputs: Vec<&[u8]> =
         runs.iter().filter_map(|run| run.output.as_ref()).map(|output| &output[..]).collect();
-    let Some(median) = tolerance.median(&outputs) else { return most_equal };
+    let Some(median) = tolerance.median(&outputs) else { return max_equal };
     let near_median = outputs.iter().filter(|output| tolerance.allows(&median, output)).count();
-    most_equal.max(near_median)
+    max_equal.max(near_median)
 }
 
 #[cfg(test)]

@@ -32,8 +32,8 @@ pub(super) struct GasTerms {
 
 impl GasSettings {
     pub(super) fn terms(&self, market: &GasMarket) -> GasTerms {
-        let least_default = if self.is_first_format { self.released_native_token } else { U256::ZERO };
-        let default_rate = (market.one_native_token * U256::from(NATIVE_PRICE_MULTIPLE)).max(least_default);
+        let min_default = if self.is_first_format { self.released_native_token } else { U256::ZERO };
+        let default_rate = (market.one_native_token * U256::from(NATIVE_PRICE_MULTIPLE)).max(min_default);
         let rate = self.native_token.unwrap_or(default_rate);
         let max_price = |multiple: u128| self.max_wei_per_gas.unwrap_or(market.wei_per_gas * multiple);
         if self.is_first_format || !market.has_meter {

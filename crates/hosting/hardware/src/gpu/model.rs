@@ -96,8 +96,8 @@ impl ProductName {
 /// The smallest of the sizes that a card with this much reported memory can have; `None` if it reports none.
 fn round_up_to_gib(memory_mib: u64, sizes_gib: impl IntoIterator<Item = u64>) -> Option<u64> {
     let reported_gib = memory_mib.div_ceil(1_024);
-    let least_gib = reported_gib - reported_gib / 100;
-    let sold_gib = sizes_gib.into_iter().filter(|size| *size >= least_gib).min();
+    let min_gib = reported_gib - reported_gib / 100;
+    let sold_gib = sizes_gib.into_iter().filter(|size| *size >= min_gib).min();
     (memory_mib > 0).then_some(sold_gib.unwrap_or(reported_gib))
 }
 

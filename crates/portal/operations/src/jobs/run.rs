@@ -128,9 +128,9 @@ impl Operations {
         }
         // The machine grows with its card only while the job has no budget, so the default one is set afterwards.
         if let Some(choice) = gpu_choice {
-            let least_memory = spec.size.memory.clone();
+            let min_memory = spec.size.memory.clone();
             Box::pin(choice.apply_to_job(&client, &mut spec)).await?;
-            if let Some(warning) = choice.warning_of_size(&least_memory, &spec.size) {
+            if let Some(warning) = choice.warning_of_size(&min_memory, &spec.size) {
                 feed.say(Level::Warning, warning);
             }
         }

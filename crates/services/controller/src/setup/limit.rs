@@ -73,10 +73,10 @@ pub(super) fn check(
 /// Without a listed price, only the fees are known to count.
 fn costs(order: &Quote, listed: Option<ListedPrice>) -> ReplicaCosts {
     // Providers list dollars, and the quote has the highest price both in dollars and in the token.
-    let most_for_lease: u128 = order.max_cost.units.saturating_to();
+    let max_for_lease: u128 = order.max_cost.units.saturating_to();
     let for_lease = |dollars_per_hour: f64| {
         let share = (dollars_per_hour / order.max_dollars_per_hour).clamp(0.0, 1.0);
-        (most_for_lease as f64 * share) as u128
+        (max_for_lease as f64 * share) as u128
     };
     let rent = listed.map_or(0, |price| for_lease(price.rent_dollars_per_hour));
     ReplicaCosts {

@@ -38,8 +38,8 @@ impl Connectivity {
         matches!(self, Self::Partitioned { .. })
     }
 
-    pub(crate) fn is_partitioned_for(self, least_secs: u64) -> bool {
-        matches!(self, Self::Partitioned { secs } if secs >= least_secs)
+    pub(crate) fn is_partitioned_for(self, min_secs: u64) -> bool {
+        matches!(self, Self::Partitioned { secs } if secs >= min_secs)
     }
 
     /// Whether a replica that does not answer now is really out of reach.

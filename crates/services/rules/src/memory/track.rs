@@ -77,7 +77,8 @@ pub(crate) struct Recent {
     pub(crate) draining_secs: Option<u64>,
     /// Why it is being closed. A close cannot be called back, so the replica is not used again.
     pub(crate) closing: Option<CloseReason>,
-    /// For how long its lease has run, if the controller has been partitioned since before that. It cannot have its manifest.
+    /// For how long its lease has run, if the controller has been partitioned since before that. It cannot have its
+    /// manifest.
     pub(crate) empty_secs: Option<u64>,
     /// Whether it waits for the volumes of a primary that serves.
     pub(crate) awaits_handover: bool,

@@ -59,11 +59,11 @@ fn a_gateway_counts_only_its_own_share() {
 fn a_quote_keeps_the_gas_of_one_renewal_in_each_period() {
     for fizz_share in [0, 8_000] {
         let ordered_for_an_hour = lease("1.8", fizz_share);
-        let least = least_price(&ordered_for_an_hour, DAY as u32, DOLLAR, dollars("0.36"));
+        let least = min_price(&ordered_for_an_hour, DAY as u32, DOLLAR, dollars("0.36"));
         assert!(least.0 * 23 < ordered_for_an_hour.rate);
         let updated = LeaseWords { rate: least.0, ..ordered_for_an_hour };
         assert_eq!(verdict(&updated, DAY, "0.36", Some("0.36")), "renew");
     }
     let cheap = lease("0.001", 0);
-    assert_eq!(least_price(&cheap, 60, DOLLAR, dollars("0.36")), cheap.rate());
+    assert_eq!(min_price(&cheap, 60, DOLLAR, dollars("0.36")), cheap.rate());
 }

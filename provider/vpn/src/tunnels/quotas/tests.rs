@@ -3,11 +3,11 @@ use super::*;
 #[test]
 fn merged_packets_count_at_most_one_percent_less_than_their_segments() {
     // The real headers have timestamps, as Linux sends them.
-    for (header, least_header) in [(52, 40), (72, 60)] {
+    for (header, min_header) in [(52, 40), (72, 60)] {
         for segments in 2..=45 {
             let merged = header + segments * (1_420 - header);
             let split = segments * 1_420;
-            let counted = with_headers(100 * merged, 100, least_header);
+            let counted = with_headers(100 * merged, 100, min_header);
             assert!((99 * split..=100 * split).contains(&counted), "{segments}");
         }
     }

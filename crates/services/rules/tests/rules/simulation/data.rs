@@ -1,4 +1,5 @@
-//! The data of a service with volumes. It follows the replicas by the rules of volume handover, and does not hold them up.
+//! The data of a service with volumes. It follows the replicas by the rules of volume handover, and does not hold
+//! them up.
 
 use iono_service_rules::health::Losses;
 use iono_service_rules::volume_handover::{Activity, LastSnapshot, Member, Roles, Step};

@@ -54,7 +54,7 @@ pub(super) struct History {
     status_version: Version,
     eventful_until: u64,
     /// Number of replicas that have to be healthy after each step.
-    least_healthy: usize,
+    min_healthy: usize,
     watch: Watch,
 }
 
@@ -74,7 +74,7 @@ impl History {
             self.reach_target()?;
             // An update in place stops the only replica, and `updates` has the bounds of that.
             let is_updated_in_place = self.world.settings.has_volumes && self.world.has_only_updates;
-            self.least_healthy =
+            self.min_healthy =
                 if is_updated_in_place { 0 } else { self.world.settings.min_replicas as usize };
         }
         self.suffer()?;
@@ -188,7 +188,7 @@ impl History {
 
     /// A service at its target keeps it through an extension, and orders only to part two replicas.
     fn stay_at_target(&mut self) -> Result<(), Violation> {
-        self.least_healthy = self.world.chain.rentals.len();
+        self.min_healthy = self.world.chain.rentals.len();
         let is_shared =
             self.status.as_ref().is_some_and(|status| status.also.contains(&State::SharedProvider));
         let orders_before = self.world.chain.order_count;
@@ -201,7 +201,7 @@ impl History {
 
     /// `iono service down` is interrupted after its claim, and the controller closes the rest.
     fn end_service(&mut self) -> Result<(), Violation> {
-        self.least_healthy = 0;
+        self.min_healthy = 0;
         self.world.chain.claimant = Some(Claimant::Ended);
         self.run_for(3 * MINUTE)?;
         match self.world.chain.rentals.len() {
@@ -237,8 +237,8 @@ impl History {
         }
         self.watch.step(self.controllers.iter().map(|(controller, _)| controller), &mut self.world)?;
         match self.world.healthy().count() {
-            healthy if healthy < self.least_healthy => {
-                Err(format!("only {healthy} replicas are healthy, and {} should be", self.least_healthy))
+            healthy if healthy < self.min_healthy => {
+                Err(format!("only {healthy} replicas are healthy, and {} should be", self.min_healthy))
             }
             _ => Ok(()),
         }

@@ -184,7 +184,7 @@ async fn no_call_takes_more_than_its_payers_limit() {
     assert_eq!(market.function.fill(on_chain, "0").await.unwrap_err().kind, ErrorKind::Refused);
 
     let mut session = None;
-    let mut most_taken = 0;
+    let mut max_taken = 0;
     for call in 0..CALLS {
         let before = market.funds().await;
         let mut granted = Granted::default();
@@ -198,9 +198,9 @@ async fn no_call_takes_more_than_its_payers_limit() {
         }
         let taken = before - market.funds().await;
         assert!(taken <= LIMIT, "seed {seed}: call {call} took {taken}");
-        most_taken = most_taken.max(taken);
+        max_taken = max_taken.max(taken);
     }
-    assert!(most_taken > LIMIT / 2, "seed {seed}: no call came near the limit");
+    assert!(max_taken > LIMIT / 2, "seed {seed}: no call came near the limit");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -59,7 +59,7 @@ impl History {
             status: None,
             status_version: Version(0),
             eventful_until: u64::MAX,
-            least_healthy: 0,
+            min_healthy: 0,
             watch: Watch::new(seed),
         }
     }
