@@ -35,7 +35,8 @@ pub struct Paymaster {
 }
 
 impl Paymaster {
-    /// That is enough for an order at 5 gwei, with ether at 3,000 dollars.
+    /// The default of a paymaster's `max_charge`, in whole tokens. It is enough for an order at 5 gwei, with ether at
+    /// 3,000 dollars.
     pub const DEFAULT_MAX_CHARGE: u32 = 50;
 }
 
@@ -115,9 +116,9 @@ pub fn delegate_in(code: &Bytes) -> Option<Address> {
 /// One user operation of a bundle, as the bundle's logs show it.
 #[derive(Debug, Clone)]
 pub struct BundledOperation<'a> {
-    /// The EntryPoint's record of it.
+    /// The event in which the EntryPoint has recorded the operation's outcome.
     pub outcome: IEntryPoint::UserOperationEvent,
-    /// The logs of its call, and of its paymaster's refund.
+    /// The logs of the operation's call, and of its paymaster's refund.
     pub logs: &'a [Log],
 }
 
@@ -145,13 +146,13 @@ impl<'a> BundledOperation<'a> {
         Self::all_in(logs).into_iter().find(|operation| operation.outcome.userOpHash == hash)
     }
 
-    /// What its paymaster has charged; `None` if that is a sponsor.
+    /// What the operation's paymaster has charged; `None` if the paymaster is a sponsor.
     #[must_use]
     pub fn charge(&self) -> Option<ITokenPaymaster::UserOperationSponsored> {
         self.logs.iter().rev().find_map(|log| logged_by(self.outcome.paymaster, log))
     }
 
-    /// The data with which its call has reverted.
+    /// The data with which the operation's call has reverted.
     #[must_use]
     pub fn revert_data(&self) -> Option<Bytes> {
         let reason = |log| logged_by::<IEntryPoint::UserOperationRevertReason>(ENTRY_POINT, log);

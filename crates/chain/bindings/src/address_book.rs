@@ -129,7 +129,7 @@ pub struct AddressBook {
     /// Trusted functions; older deployments have none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub function_book: Option<Address>,
-    /// Slashes their nodes for false reveals.
+    /// Slashes the nodes of functions for false reveals.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub function_judge: Option<Address>,
     /// The optional distributor by classes of work.
@@ -138,7 +138,7 @@ pub struct AddressBook {
     /// The split of call fees.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub call_fees: Option<Address>,
-    /// The wrapped stablecoin; it and those below are optional.
+    /// The wrapped stablecoin, if the market has one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stb: Option<Address>,
     /// Buys SPON with call fees, and burns it.
@@ -174,13 +174,13 @@ pub struct AddressBook {
     /// Releases the allocation for deposits.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deposits_lock: Option<Address>,
-    /// Releases that of the ecosystem.
+    /// Releases the allocation of the ecosystem.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ecosystem_lock: Option<Address>,
-    /// Releases that of the team.
+    /// Releases the allocation of the team.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub team_lock: Option<Address>,
-    /// Releases that of the investors.
+    /// Releases the allocation of the investors.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub investors_lock: Option<Address>,
     /// Pays the gas of keys that have no ether. Without it, every key needs ether.

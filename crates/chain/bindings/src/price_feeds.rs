@@ -23,7 +23,7 @@ pub struct PriceFeeds {
 }
 
 impl PriceFeeds {
-    /// Reads those of the native token and of the first `token_count` payment tokens, in one request.
+    /// Reads the price feeds of the native token and of the first `token_count` payment tokens, in one request.
     ///
     /// # Errors
     /// When the RPC fails.

@@ -29,7 +29,7 @@ pub enum Stage {
 }
 
 impl Stage {
-    /// All, in the order of `contracts/script/DeployStages.sol`.
+    /// All stages after the first, in the order of `contracts/script/DeployStages.sol`.
     pub const ALL: [Self; 6] =
         [Self::Slark, Self::Quorum, Self::Keys, Self::Usage, Self::Functions, Self::Subnets];
     /// The name of the first stage.
@@ -41,7 +41,7 @@ impl Stage {
         Self::ALL.into_iter().find(|stage| stage.name() == name)
     }
 
-    /// Its name in plans, commands and address books.
+    /// The stage's name in plans, commands and address books.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -54,7 +54,7 @@ impl Stage {
         }
     }
 
-    /// What users can do only with it.
+    /// What users can do only in a market that has this stage.
     #[must_use]
     pub fn purpose(self) -> &'static str {
         match self {
@@ -98,7 +98,7 @@ impl Stage {
         }
     }
 
-    /// A market has the stage once this contract has code.
+    /// The name of the stage's last contract. A market has the stage once this contract has code.
     #[must_use]
     pub fn last_contract(self) -> &'static str {
         self.contracts().last().copied().unwrap_or_default()

@@ -42,7 +42,8 @@ pub async fn view_many<C: SolCall>(
     Ok(results.into_iter().map(|result| C::abi_decode_returns(&result?).ok()).collect())
 }
 
-/// `arguments` has `length` bytes for each call.
+/// Calls the function `selector` of `contract` once for each `length` bytes of `arguments`. A result is `None` where
+/// the call reverts.
 pub(crate) async fn call_each(
     provider: &impl Provider,
     contract: Address,
@@ -73,7 +74,8 @@ pub(crate) async fn call_each(
     Ok(results)
 }
 
-/// Each result has four bytes before it: its length plus one, or zero for a revert.
+/// Splits the returned data into the results of the calls. Each result has four bytes before it: its length plus one,
+/// or zero for a revert.
 fn split(mut data: Bytes) -> Option<Vec<Option<Bytes>>> {
     let mut results = Vec::new();
     while !data.is_empty() {

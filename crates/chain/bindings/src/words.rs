@@ -114,13 +114,13 @@ packed_words! {
         id: u32 = 32,
         /// Trust tier, 1 (best) to 7.
         trust_tier: u8 = 4,
-        /// 0 unrated, else average × 100 + 1.
+        /// The provider's rating: 0 if it is unrated, else its average × 100 + 1.
         rating: u16 = 10,
         /// Times slashed, saturating.
         slashes: u8 = 8,
-        /// Whole SPON.
+        /// The provider's stake, in whole SPON.
         stake: u32 = 24,
-        /// Share of the time it was seen up, of 255.
+        /// The share of the time in which the provider was seen online, from 0 to 255.
         availability: u8 = 8,
         /// Area and zone; see `iono_primitives::Region`.
         region: u16 = 16,
@@ -134,7 +134,7 @@ packed_words! {
         free_gpus: u16 = 12,
         /// Mask of accepted payment tokens.
         tokens: u64 = 48,
-        /// [`profile_flags`].
+        /// The provider's flags, as bits of [`profile_flags`].
         flags: u16 = 16,
         /// Sixtieths of a unit that are free in addition to `free_units`.
         #[serde(default)]
@@ -149,13 +149,13 @@ packed_words! {
         provider: u32 = 32,
         /// Trust tier, 1 (best) to 7.
         trust_tier: u8 = 4,
-        /// 0 unrated, else average × 100 + 1.
+        /// The provider's rating: 0 if it is unrated, else its average × 100 + 1.
         rating: u16 = 10,
         /// Times slashed, saturating.
         slashes: u8 = 8,
-        /// Whole SPON.
+        /// The provider's stake, in whole SPON.
         stake: u32 = 24,
-        /// Share of the time it was seen up, of 255.
+        /// The share of the time in which the provider was seen online, from 0 to 255.
         availability: u8 = 8,
         /// Area and zone.
         region: u16 = 16,
@@ -163,7 +163,7 @@ packed_words! {
         attributes: u32 = 24,
         /// Id of the light node for which its gateway bids; 0 for the provider's own machines.
         fizz: u32 = 32,
-        /// 1e-18 whole tokens per second.
+        /// The rate of the bid, in 1e-18 whole tokens per second.
         rate: u128 = 80,
     ]}
 }
@@ -191,11 +191,11 @@ packed_words! {
         region: u16 = 16,
         /// 14 bits of attributes, then the lowest accepted trust tier (0 for any).
         requirements: u32 = 18,
-        /// [`order_flags`].
+        /// The order's flags, as bits of [`order_flags`].
         flags: u8 = 6,
         /// Size in units; see `Resources::units`.
         units: u16 = 16,
-        /// GPUs.
+        /// Number of GPUs that are ordered.
         gpus: u8 = 8,
     ][
         /// Highest rate that the tenant pays, in 1e-18 whole tokens per second.
@@ -232,14 +232,14 @@ packed_words! {
         duration: u32 = 32,
         /// Size in units.
         units: u16 = 16,
-        /// GPUs.
+        /// Number of GPUs that are leased.
         gpus: u8 = 8,
         /// Digits of the payment token.
         decimals: u8 = 8,
         /// Number of updates and manifest changes.
         manifest_version: u16 = 16,
     ][
-        /// 1e-18 whole tokens per second.
+        /// The rate of the lease, in 1e-18 whole tokens per second.
         rate: u128 = 80,
         /// End in unix seconds; for a pending lease, the deadline for its confirmation.
         end: u64 = 40,
@@ -263,9 +263,9 @@ packed_words! {
     TokenWord, 1 {[
         /// 1 enabled, 2 SPON (no payer and receiver fee), 4 disabled by a pause.
         flags: u8 = 8,
-        /// Digits.
+        /// Number of the token's decimals.
         decimals: u8 = 8,
-        /// 1e-8 dollars per whole token.
+        /// The price of a whole token, in 1e-8 dollars.
         price: u128 = 80,
         /// Fee for the keeper that resolves an order, in the smallest unit.
         match_fee: u128 = 80,

@@ -52,7 +52,7 @@ impl SecretKey {
         Zeroizing::new(self.0.to_bytes())
     }
 
-    /// Its public key.
+    /// The public key that belongs to this secret key.
     #[must_use]
     pub fn public_key(&self) -> PublicKey {
         PublicKey(self.0.sk_to_pk())

@@ -72,7 +72,7 @@ struct Batch<'a> {
     message: &'a [u8],
     keys: Vec<BlstKey>,
     signatures: Vec<BlstSignature>,
-    /// Little-endian, `FACTOR_BYTES` each.
+    /// The random factors of the shares, little-endian and `FACTOR_BYTES` each.
     factors: Vec<u8>,
 }
 

@@ -69,7 +69,8 @@ impl Announcements {
     }
 }
 
-/// On another fork, the same transaction can have the same place and another log. So the digest covers the content too.
+/// A hash of a log's position and content. The position alone is not enough: on another fork, the same transaction can
+/// have the same position and another log.
 fn digest(stored: &StoredLog) -> B256 {
     let mut hasher = Keccak256::new();
     hasher.update(stored.block.to_be_bytes());

@@ -6,11 +6,13 @@ use std::time::{Duration, Instant};
 /// A follower that has come no closer to the head for this long does not keep up. A busy moment of the machine is over
 /// sooner.
 const MAX_TIME_WITHOUT_PROGRESS: Duration = Duration::from_secs(30);
-/// It must also have tried this often, since the first read after an outage always finds a longer chain.
+/// The reads without progress after which a follower counts as not keeping up. One is too few, since the first read
+/// after an outage always finds a longer chain.
 const MAX_READS_WITHOUT_PROGRESS: u32 = 3;
-/// An endpoint on another continent answers in a quarter of this time.
+/// The round-trip time that counts as slow. An endpoint on another continent answers in a quarter of this time.
 const SLOW_ROUND_TRIP: Duration = Duration::from_secs(1);
-/// Free plans allow ten blocks or fewer for each `eth_getLogs`, and paid ones thousands.
+/// The number of blocks below which an endpoint's longest range counts as short. Free plans allow ten blocks or fewer
+/// for each `eth_getLogs`, and paid ones thousands.
 const SHORT_RANGE_BLOCKS: u64 = 100;
 
 /// How far a follower is behind the chain. It is shown as the reason of a failed health check.

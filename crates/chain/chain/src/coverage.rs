@@ -28,9 +28,9 @@ struct Record {
 /// Where a follower has to continue.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Restart {
-    /// After this block, which is stored or before the start.
+    /// Continue after this block, which is stored or before the start.
     Stored(u64),
-    /// After this final block, whose hash is no longer stored.
+    /// Continue after this final block, whose hash is no longer stored.
     Forgotten(BlockRef),
 }
 
@@ -52,7 +52,7 @@ pub(crate) struct Coverage {
     searched: u64,
     /// False until the store is known to lack nothing.
     pub(crate) is_complete: bool,
-    /// Found, but not committed yet.
+    /// A restart that was found, but is not committed yet.
     pub(crate) restart: Option<Restart>,
 }
 

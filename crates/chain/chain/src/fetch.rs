@@ -77,12 +77,12 @@ impl Fetcher {
         }
     }
 
-    /// Reads some of its contracts.
+    /// A fetcher that reads only these contracts.
     pub(crate) fn of(&self, contracts: Vec<Address>) -> Self {
         Self { selection: Arc::new(LogSelection::all_of(contracts)), ..self.clone() }
     }
 
-    /// The contracts that it reads.
+    /// The contracts whose logs this fetcher reads.
     pub(crate) fn contracts(&self) -> &[Address] {
         self.selection.contracts()
     }

@@ -92,7 +92,7 @@ pub struct Follower {
     is_shown: bool,
     /// Chain id and contract; `None` once the store is bound to the chain, at the first answer of an endpoint.
     unbound_deployment: Option<String>,
-    /// `None` unless earlier logs of added contracts are read.
+    /// Tracks whose logs the store has; `None` unless earlier logs of added contracts are read.
     coverage: Option<Coverage>,
     /// Until when the next update may wait for a log.
     rest_ends: Option<Instant>,
@@ -145,7 +145,7 @@ impl Follower {
         })
     }
 
-    /// Makes it the second follower of a daemon, which has no metrics.
+    /// Marks this follower as a daemon's second one, which reports no metrics.
     #[must_use]
     pub fn secondary(self) -> Self {
         Self { is_shown: false, ..self }
@@ -185,7 +185,7 @@ impl Follower {
         self.cursor
     }
 
-    /// As [`Rpc::block_scale`].
+    /// How many blocks count as one; see [`Rpc::block_scale`].
     #[must_use]
     pub fn block_scale(&self) -> BlockScale {
         self.heads.scale()
@@ -361,7 +361,8 @@ impl Follower {
         self.backlog = backlog;
     }
 
-    /// A failed request is repeated after the next poll. New blocks wait for it only when [`RECHECK_SLACK`] is used up.
+    /// Reads the logs of earlier blocks again if a recheck is due. A failed request is repeated after the next poll.
+    /// New blocks wait for it only when [`RECHECK_SLACK`] is used up.
     async fn recheck_between_blocks(&mut self, head: u64) -> Result<Option<u64>, FollowError> {
         let cursor = self.cursor.map(|cursor| cursor.number);
         let reader = RangeReader { fetcher: &self.fetcher, socket: &self.socket };

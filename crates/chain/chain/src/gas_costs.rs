@@ -19,9 +19,9 @@ const PROBE_ACCOUNT: Address = address!("0x00000000000000000000000000000000000de
 /// What some transactions need together.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct GasUse {
-    /// How many they are.
+    /// The number of transactions.
     pub transactions: u64,
-    /// Their gas, apart from that for new storage.
+    /// The gas of the transactions, without the gas for new storage.
     pub gas: u64,
     /// The storage slots that they fill for the first time.
     pub new_slots: u64,
@@ -72,7 +72,7 @@ impl GasPrice {
 pub struct GasCosts {
     /// The price of gas.
     pub price: GasPrice,
-    /// See [`measure_new_slot_gas`].
+    /// The gas for filling a new storage slot; see [`measure_new_slot_gas`].
     pub new_slot_gas: u64,
     /// What a rollup takes for publishing one transaction.
     pub l1_fee_wei: U256,

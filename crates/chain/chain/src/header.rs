@@ -10,9 +10,10 @@ pub(crate) struct BlockHeader {
     pub(crate) block: BlockRef,
     pub(crate) parent: B256,
     pub(crate) timestamp: u64,
-    /// Wei for a unit of gas.
+    /// The block's base fee, in wei per unit of gas.
     pub(crate) base_fee: Option<u64>,
-    /// `None` when it is empty although the block has transactions: some chains do not fill it.
+    /// The bloom filter of the block's logs. It is `None` when it is empty although the block has transactions: some
+    /// chains do not fill it.
     pub(crate) bloom: Option<Bloom>,
 }
 

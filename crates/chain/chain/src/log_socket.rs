@@ -120,7 +120,7 @@ struct Listener {
 struct Connection {
     provider: DynProvider,
     subscriptions: Vec<Subscription<RpcLog>>,
-    /// The ids are passed on as they came, since services differ in their form.
+    /// The ids of the server-side filters. They are passed on as they came, since services differ in their form.
     filter_ids: Vec<Value>,
 }
 

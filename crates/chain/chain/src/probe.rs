@@ -16,11 +16,12 @@ use crate::rpc_log::RpcLog;
 /// The time between two requests. With the reads of the head, it keeps a daemon below a request a second.
 pub(crate) const PROBE_INTERVAL: Duration = Duration::from_secs(2);
 
-/// Has no task of its own: the follower that waits first sends the request for all.
+/// Polls for new logs while followers rest. It has no task of its own: the follower that waits first sends the request
+/// for all.
 pub(crate) struct Probe {
     provider: DynProvider,
     interests: Mutex<Vec<Weak<Interest>>>,
-    /// Locked by the follower that waits.
+    /// The last response to a poll. It is locked by the follower that waits.
     last_answer: tokio::sync::Mutex<Option<LogsResponse>>,
 }
 

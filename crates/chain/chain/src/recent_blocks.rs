@@ -17,7 +17,8 @@ const MAX_BLOCKS: usize = 128;
 /// How long an endpoint counts as one that delivers logs late, which costs more requests.
 const LATE_LOGS_TIME: Duration = Duration::from_secs(3_600);
 
-/// Blocks are found by their hash, so a re-org makes none of them wrong.
+/// A cache of the newest blocks with their logs, which followers share. Blocks are found by their hash, so a re-org
+/// makes none of them wrong.
 #[derive(Default)]
 pub(crate) struct RecentBlocks(Mutex<State>);
 
@@ -30,7 +31,7 @@ struct State {
 
 struct Block {
     header: BlockHeader,
-    /// Those whose logs were read.
+    /// The contracts whose logs are read.
     contracts: Arc<[Address]>,
     logs: Vec<StoredLog>,
 }

@@ -43,7 +43,8 @@ pub(crate) async fn last_common_block(
     Ok(None)
 }
 
-/// An endpoint that does not have the block is behind, which is an error here.
+/// Whether the endpoint's chain has this block. An endpoint without a block of that number is behind, which is an error
+/// here.
 async fn is_canonical(fetcher: &Fetcher, block: BlockRef) -> Result<bool, FollowError> {
     Ok(fetcher.existing_header(block.number).await?.block.hash == block.hash)
 }

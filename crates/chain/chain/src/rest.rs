@@ -14,9 +14,10 @@ const MIN_PROBE_RANGE: u64 = 500;
 
 /// The blocks in which a log would be news to a follower.
 pub(crate) struct UnreadBlocks {
-    /// This is before the follower's next block, since an endpoint may have kept back the logs of its newest ones.
+    /// The first of these blocks. It is before the follower's next block, since an endpoint may have kept back the logs
+    /// of its newest ones.
     pub(crate) from: u64,
-    /// The blocks from there on whose logs it has.
+    /// The blocks after `from`, or at it, whose logs the follower has already.
     pub(crate) except: BTreeSet<u64>,
 }
 

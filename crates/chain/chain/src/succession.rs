@@ -49,7 +49,7 @@ pub enum SuccessionStatus {
 #[derive(Debug, Clone, Copy)]
 struct FormerMarket {
     spon: Address,
-    /// `None` if the market has no such rules, or the successor governs them already.
+    /// The former market's rules of rewards; `None` if it has none, or the successor governs them already.
     reward_rules: Option<Address>,
 }
 
@@ -122,7 +122,7 @@ async fn rules_not_under(
     Ok((present != authority).then_some(rules))
 }
 
-/// An address without code answers with no data.
+/// Turns the result of a call to an address without code, which returns no data, into `None`.
 fn unless_missing<T>(answer: Result<T, CallError>) -> Result<Option<T>, CallError> {
     match answer {
         Err(CallError::ZeroData(..)) => Ok(None),
@@ -130,7 +130,8 @@ fn unless_missing<T>(answer: Result<T, CallError>) -> Result<Option<T>, CallErro
     }
 }
 
-/// The contract takes governance's word for these addresses, so they are compared with the two markets here.
+/// Decides the status of a succession. The contract takes governance's word for these addresses, so they are compared
+/// with the two markets here.
 fn verify(
     successor: &Successor,
     is_handed_over: bool,

@@ -9,9 +9,9 @@ use tokio::sync::watch;
 /// What an account may currently do with a wallet's leases (`ILeaseAccess.access`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Rights {
-    /// Status, logs, events.
+    /// Whether the account may read status, logs and events.
     pub read: bool,
-    /// Manifest, shell, restart, copy.
+    /// Whether the account may send a manifest, open a shell, restart and copy files.
     pub write: bool,
     /// The wallet's revocation nonce; authorisations with another one are invalid.
     pub nonce: u64,
@@ -22,7 +22,7 @@ pub struct Rights {
 pub struct LeaseParty {
     /// The escrow wallet that pays for it.
     pub wallet: WalletId,
-    /// `false` after the lease was closed or has expired; then only reading is allowed.
+    /// Whether the lease is open. After it was closed or has expired, only reading is allowed.
     pub open: bool,
 }
 

@@ -96,7 +96,7 @@ impl UnsignedIdentity {
         self.authorisation.signing_hash(&self.domain)
     }
 
-    /// The same for wallets that show what they sign.
+    /// The authorisation as EIP-712 typed data, for wallets that show what they sign.
     #[must_use]
     pub fn typed_data(&self) -> TypedData {
         self.authorisation.typed_data(&self.domain)

@@ -142,7 +142,7 @@ fn decrypt(path: &Path, passphrase: &Passphrase) -> Result<PrivateKeySigner, Ide
     PrivateKeySigner::from_slice(secret.as_slice()).map_err(|_| failure("it holds no key".to_owned()))
 }
 
-/// The library accepts only a folder to write to, so it gets a temporary one.
+/// Encrypts a key as a keystore. The library accepts only a folder to write to, so it gets a temporary one.
 fn encrypt(
     path: &Path,
     secret: &Zeroizing<[u8; 32]>,

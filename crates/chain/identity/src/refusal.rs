@@ -19,7 +19,7 @@ pub enum Refusal {
     /// The authorisation cannot be read.
     #[error("the certificate's authorisation cannot be read: {0}")]
     BadAuthorisation(&'static str),
-    /// For another chain.
+    /// The authorisation is for another chain.
     #[error("the authorisation is for chain {theirs}, this provider serves chain {ours}")]
     WrongChain {
         /// Chain id in the authorisation.
@@ -27,7 +27,7 @@ pub enum Refusal {
         /// Chain id served here.
         ours: u64,
     },
-    /// For another deployment on this chain.
+    /// The authorisation is for another deployment on this chain.
     #[error("the authorisation names the registry {theirs}, this provider goes by {ours}")]
     WrongRegistry {
         /// LeaseAccess in the authorisation.
@@ -57,18 +57,18 @@ pub enum Refusal {
     /// The authorisation's lifetime is longer than this provider accepts.
     #[error("the authorisation lasts {lifetime} s, at most {limit} s are accepted")]
     TooLong {
-        /// Its lifetime in seconds.
+        /// The authorisation's lifetime, in seconds.
         lifetime: u64,
-        /// Limit in seconds.
+        /// The longest lifetime that this provider accepts, in seconds.
         limit: u64,
     },
-    /// The account did not sign it.
+    /// The account did not sign the authorisation.
     #[error("the authorisation is not signed by {account}")]
     BadSignature {
         /// The account that should have signed.
         account: Address,
     },
-    /// The wallet's owner revoked it.
+    /// The wallet's owner has revoked the authorisation.
     #[error(
         "the authorisation was revoked: it carries nonce {theirs}, escrow account {wallet} is at nonce {ours}"
     )]

@@ -20,7 +20,8 @@ use rustls_pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 use crate::authorisation::MAX_CERTIFICATE;
 use crate::{ClientIdentity, IdentityError, Pin, ServerIdentity};
 
-/// Prefers AES-128, as browsers do. It has 10 rounds where AES-256 has 14, and the keys of the certificates are no stronger.
+/// The cryptography for TLS. It prefers AES-128, as browsers do: that has 10 rounds where AES-256 has 14, and the keys
+/// of the certificates are no stronger.
 fn provider() -> Arc<CryptoProvider> {
     let mut provider = rustls::crypto::aws_lc_rs::default_provider();
     provider.cipher_suites.sort_by_key(|suite| suite.suite() != CipherSuite::TLS13_AES_128_GCM_SHA256);

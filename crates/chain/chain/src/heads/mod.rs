@@ -36,14 +36,15 @@ pub(crate) struct SeenHead {
     at: Instant,
 }
 
-/// Has no task of its own: the follower that waits for a head reads it for all.
+/// Reads the chain's head for all followers. It has no task of its own: the follower that waits for a head reads it for
+/// all.
 pub(crate) struct Heads {
     provider: DynProvider,
     poll: Duration,
     pace: Mutex<Pace>,
     fast_chain: Mutex<FastChainDetector>,
     latest: watch::Sender<Option<SeenHead>>,
-    /// Locked by the follower that waits.
+    /// The WebSocket that announces heads. It is locked by the follower that waits.
     socket: tokio::sync::Mutex<Socket>,
     newer_block: Notify,
     rollbacks: AtomicU64,
@@ -63,12 +64,12 @@ impl Heads {
         }
     }
 
-    /// `None` unless the last blocks came at regular times, whole seconds apart.
+    /// The time between two blocks; `None` unless the last blocks came at regular times, whole seconds apart.
     pub(crate) fn block_time(&self) -> Option<Duration> {
         self.pace.lock().block_time()
     }
 
-    /// `None` unless the chain makes several blocks a second at present.
+    /// The time between two blocks of a fast chain; `None` unless the chain makes several blocks a second at present.
     pub(crate) fn fast_block_time(&self) -> Option<Duration> {
         self.fast_chain.lock().block_time()
     }
@@ -97,7 +98,7 @@ impl Heads {
         latest.filter(|head| head.at.elapsed() < 2 * self.interval())
     }
 
-    /// As [`Heads::recent`], but on a fast chain also the head at which the followers rest.
+    /// The head that a follower has read lately, or on a fast chain the head at which the followers rest.
     pub(crate) fn followed(&self) -> Option<SeenHead> {
         let latest = *self.latest.borrow();
         let resting_at = latest.filter(|head| self.is_fast() && head.at.elapsed() < 2 * MAX_REST);

@@ -14,10 +14,10 @@ use crate::header::BlockHeader;
 /// The waits before the WebSocket is opened again.
 const RECONNECT: Backoff = Backoff::doubling(Duration::from_secs(3), Duration::from_secs(60));
 
-/// Without a URL it never announces anything.
+/// The WebSocket that announces new heads. Without a URL it never announces anything.
 pub(super) struct Socket {
     url: Option<Url>,
-    /// `None` while the socket is closed.
+    /// The header that was announced last; `None` while the socket is closed.
     announced: watch::Receiver<Option<BlockHeader>>,
     task: Option<JoinHandle<()>>,
 }

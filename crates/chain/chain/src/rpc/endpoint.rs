@@ -57,7 +57,7 @@ pub(super) struct Endpoint {
     url: Url,
     /// Host and port: URLs often carry a secret in their path.
     pub(super) name: String,
-    /// It returned the right chain id after its last failure.
+    /// Whether the endpoint has returned the right chain id since its last failure.
     verified: AtomicBool,
     answered: AtomicBool,
     state: Mutex<State>,

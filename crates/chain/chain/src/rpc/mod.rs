@@ -29,7 +29,8 @@ pub use pinned::pinned_provider;
 
 /// How long a daemon's call waits for an endpoint that works; short, since daemons retry by themselves.
 const DAEMON_TIMEOUT: Duration = Duration::from_secs(2);
-/// The same for the call of a command, which fails afterwards.
+/// How long a command's call waits for an endpoint that works; longer than a daemon's, since the command fails
+/// afterwards.
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(10);
 /// Wait before a block that no endpoint has is requested again.
 const RETRY_DELAY: Duration = Duration::from_millis(300);

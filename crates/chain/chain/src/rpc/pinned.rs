@@ -13,7 +13,7 @@ const STATE_METHODS: &[&str] = &["eth_call", "eth_estimateGas", "eth_getBalance"
 pub(super) struct LatestRead(Request<Vec<Value>>);
 
 impl LatestRead {
-    /// It is `None` for a request that reads no state, or names its block.
+    /// Recognises a request for the latest state; `None` for a request that reads no state, or names its block.
     pub(super) fn parse(request: &SerializedRequest) -> Option<Self> {
         let method = STATE_METHODS.iter().find(|method| **method == request.method())?;
         let params: Vec<Value> = serde_json::from_str(request.params()?.get()).ok()?;

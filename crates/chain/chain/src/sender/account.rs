@@ -74,7 +74,7 @@ impl Account {
         Ok(Nonces { latest, pending: pending.max(latest) })
     }
 
-    /// As [`transaction_with_nonce`].
+    /// The hash of the transaction that used a nonce of this account; see [`transaction_with_nonce`].
     pub(super) async fn transaction_with(
         &self,
         nonce: u64,
@@ -103,7 +103,7 @@ impl Account {
         })
     }
 
-    /// Whether it reverted because a guarded call failed that had not in the estimate.
+    /// Whether the transaction reverted because a guarded call failed that had not failed in the estimate.
     pub(super) async fn lacked_guarded_gas(&self, job: &Job, receipt: &TransactionReceipt) -> bool {
         let Some(attempt) = job.attempts.last() else { return false };
         let call = self.provider.call(self.request(job).with_gas_limit(attempt.gas));
@@ -136,7 +136,8 @@ impl Account {
         Ok(raw)
     }
 
-    /// Signing is deterministic (RFC 6979): the same attempt has the same hash after a restart.
+    /// Signs an attempt, and returns its hash and its raw transaction. Signing is deterministic (RFC 6979): the same
+    /// attempt has the same hash after a restart.
     pub(super) fn sign(
         &self,
         job: &Job,
@@ -159,7 +160,7 @@ impl Account {
         Ok((*signed.hash(), signed.encoded_2718().into()))
     }
 
-    /// After an error the transaction may have arrived or not.
+    /// Sends a signed transaction to a node. After an error, the transaction may or may not have arrived.
     pub(super) async fn broadcast(&self, raw: &Bytes) -> Result<Broadcast, TransportError> {
         match self.provider.send_raw_transaction(raw).await {
             Ok(_) => Ok(Broadcast::Accepted),

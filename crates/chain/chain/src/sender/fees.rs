@@ -7,7 +7,7 @@ use crate::SenderConfig;
 
 const GWEI: u128 = 1_000_000_000;
 
-/// Wei per unit of gas.
+/// The fees that a transaction offers, in wei per unit of gas.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Fees {
     pub(crate) max_fee: u128,
@@ -15,19 +15,20 @@ pub(crate) struct Fees {
 }
 
 impl Fees {
-    /// For a first attempt.
+    /// The fees of a first attempt: the node's estimate, up to the configured limit.
     pub(crate) fn first(estimate: &Eip1559Estimation, config: &SenderConfig) -> Self {
         let limit = u128::from(config.max_fee_gwei) * GWEI;
         let max_fee = estimate.max_fee_per_gas.min(limit);
         Self { max_fee, tip: estimate.max_priority_fee_per_gas.min(max_fee) }
     }
 
-    /// For a replacement of an attempt that paid `last`; `None` when it would exceed the limit.
+    /// The fees that replace an attempt which offered `last`; `None` when they would exceed the limit.
     pub(crate) fn replacing(last: Self, estimate: &Eip1559Estimation, config: &SenderConfig) -> Option<Self> {
         let limit = u128::from(config.max_fee_gwei) * GWEI;
         let raised = |fee: u128| (fee * (100 + u128::from(config.bump_percent))).div_ceil(100) + 1;
         let max_fee = raised(last.max_fee).max(estimate.max_fee_per_gas).min(limit);
         let tip = raised(last.tip).max(estimate.max_priority_fee_per_gas).min(max_fee);
+        // Nodes accept a replacement only if it raises both fees, so one that the limit has cut is not sent.
         (max_fee >= raised(last.max_fee) && tip >= raised(last.tip)).then_some(Self { max_fee, tip })
     }
 }

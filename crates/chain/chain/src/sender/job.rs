@@ -13,7 +13,7 @@ use super::MinedTransaction;
 pub(crate) struct Job {
     pub(crate) to: Address,
     pub(crate) data: Bytes,
-    /// Wei.
+    /// The wei that are sent with the call.
     pub(crate) value: U256,
     /// Transactions signed with the intent's nonce, oldest first; at most one of them is ever mined.
     #[serde(default)]
@@ -25,10 +25,10 @@ pub(crate) struct Job {
     /// A transaction with an earlier nonce was mined, and failed for lack of gas.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) ran_out_of_gas: bool,
-    /// A person waits for it; see [`super::Sender::for_command`].
+    /// Whether a person waits for the transaction; see [`super::Sender::for_command`].
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_command: bool,
-    /// It has failed because the account could not pay for it.
+    /// Whether the job has failed because the account could not pay for it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) lacked_funds: bool,
 }
@@ -38,9 +38,9 @@ pub(crate) struct Job {
 pub(crate) struct Attempt {
     pub(crate) hash: B256,
     pub(crate) gas: u64,
-    /// Wei per unit of gas.
+    /// The highest total fee that the transaction offers, in wei per unit of gas.
     pub(crate) max_fee: u128,
-    /// Wei per unit of gas.
+    /// The priority fee that the transaction offers, in wei per unit of gas.
     pub(crate) tip: u128,
     /// When it was signed, in unix seconds.
     pub(crate) at: u64,

@@ -43,13 +43,13 @@ pub struct Sender {
 /// A mined transaction. If a re-org removes its block, the sender sends it again.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MinedTransaction {
-    /// Its hash. Several may have been sent for the intent; one was mined.
+    /// The hash of the transaction. Several may have been sent for the intent, and this one was mined.
     pub transaction: B256,
-    /// Block it is in.
+    /// The number of the block that has the transaction.
     pub block: u64,
-    /// That block's hash.
+    /// The hash of the block that has the transaction.
     pub block_hash: B256,
-    /// Gas it used.
+    /// The gas that the transaction used.
     pub gas_used: u64,
     /// Wei paid per unit of gas.
     pub gas_price: u128,

@@ -3,7 +3,7 @@
 
 use alloy::transports::TransportError;
 
-/// The node has this very transaction.
+/// Parts of the error messages with which a node says that it has this very transaction.
 pub const ALREADY_KNOWN: &[&str] = &[
     "already known",
     "already imported",
@@ -13,7 +13,8 @@ pub const ALREADY_KNOWN: &[&str] = &[
     "already in mempool",
     "already exists",
 ];
-/// A mined transaction used this nonce: this one, or another.
+/// Parts of the error messages with which a node says that a mined transaction, this one or another, has used the
+/// nonce.
 pub const NONCE_USED: &[&str] = &[
     "nonce too low",
     "nonce is too low",
@@ -22,10 +23,11 @@ pub const NONCE_USED: &[&str] = &[
     "invalid nonce",
     "invalidnonce",
 ];
-/// Another pending transaction has this nonce, and this one does not pay enough to replace it.
+/// Parts of the error messages with which a node says that the transaction pays too little to replace a pending one
+/// with its nonce.
 pub const UNDERPRICED: &[&str] =
     &["replacement transaction underpriced", "replacementnotallowed", "replacement fee too low"];
-/// The account cannot pay for gas and value.
+/// Parts of the error messages with which a node says that the account cannot pay for gas and value.
 pub const INSUFFICIENT_FUNDS: &[&str] = &["insufficient funds", "insufficient balance", "out of gas money"];
 
 /// Whether a node's error message contains one of these phrases.

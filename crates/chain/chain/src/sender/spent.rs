@@ -17,9 +17,9 @@ const REMEMBERED_TRANSACTIONS: usize = 128;
 /// The cost of all transactions that were sent through one store.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct GasSpent {
-    /// Their cost, with a rollup's fees for L1.
+    /// The cost of all transactions in wei, with a rollup's fees for L1.
     pub wei: U256,
-    /// Their number.
+    /// The number of transactions.
     pub transactions: u64,
     latest: VecDeque<B256>,
 }
@@ -27,9 +27,9 @@ pub struct GasSpent {
 /// The cost of some transactions.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct GasOfCalls {
-    /// Their cost, with a rollup's fees for L1.
+    /// The cost of the transactions in wei, with a rollup's fees for L1.
     pub wei: U256,
-    /// How many there were.
+    /// The number of transactions.
     pub transactions: u64,
 }
 

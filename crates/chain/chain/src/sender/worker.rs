@@ -177,7 +177,7 @@ impl Worker {
             .map(|state| open.values().filter(|intent| intent.state == state).cloned().collect())
     }
 
-    /// Whether one of these was not queued at the last tick.
+    /// Remembers the queued intents, and returns whether one of them was not queued at the last tick.
     fn note_queued(&mut self, queued: &[Intent]) -> bool {
         let keys = queued.iter().map(|intent| intent.key.clone()).collect();
         let before = std::mem::replace(&mut self.queued, keys);

@@ -22,7 +22,7 @@ const PARALLEL_REQUESTS: usize = 16;
 pub(super) struct FinalityChecks {
     /// The head at each intent's last check.
     heads: HashMap<String, u64>,
-    /// The followers' rollbacks up to then.
+    /// The number of the followers' rollbacks at the last check.
     rollbacks: u64,
     last_check: Option<Instant>,
 }
@@ -85,7 +85,7 @@ impl Worker {
         Ok(Some(Receipts { head, found }))
     }
 
-    /// A mined intent may be final, not yet final, or removed by a re-org.
+    /// Checks the mined intents. Each may be final, not yet final, or removed by a re-org.
     pub(super) async fn check_mined(&mut self, receipts: Option<Receipts<'_>>) -> Result<(), TickError> {
         let Some(Receipts { head, found }) = receipts else { return Ok(()) };
         self.finality.last_check = Some(Instant::now());

@@ -23,7 +23,7 @@ const STRAY_NONCE_TIMEOUT: Duration = Duration::from_secs(60);
 /// What a node knows of a sent intent.
 pub(super) struct Lookup {
     receipt: Option<SealedReceipt>,
-    /// Whether it has the last attempt.
+    /// Whether the node has the transaction of the last attempt.
     is_known: bool,
 }
 
@@ -39,7 +39,7 @@ impl Worker {
         Ok(Lookup { is_known: receipt.is_some() || is_known?, receipt })
     }
 
-    /// A sent intent: it may be mined, pending, dropped, too cheap, or have lost its nonce to a stray
+    /// Checks a sent intent, which may be mined, pending, dropped or too cheap, or may have lost its nonce to a stray
     /// transaction.
     pub(super) async fn check_sent(
         &mut self,
@@ -68,6 +68,8 @@ impl Worker {
             if let Some(fees) = Fees::replacing(paid, &estimate, &self.config) {
                 tracing::info!(key = intent.key, nonce, max_fee = fees.max_fee, "raising the fee");
                 let raw = self.account.add_attempt(&mut job, nonce, last.gas, fees)?;
+                // The attempt is in the journal before it is broadcast. Otherwise, after a crash, its hash would be
+                // unknown, the nonce would seem taken by a stray transaction, and the call would be sent again.
                 self.write(intent, IntentState::Sent, Some(nonce), &job).await?;
                 fail_point("chain.before_replace");
                 let _ = self.broadcast(&intent.key, raw).await?;
