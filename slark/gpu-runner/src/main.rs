@@ -15,9 +15,9 @@ use nix::sys::signal::{SigSet, Signal};
 
 /// A connection without a request is closed after this time, which frees the card's memory.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(15 * 60);
-/// The provider needs one, and an engine's probes need others. Further connections are closed.
+/// The most open connections; further ones are closed. The provider needs one, and an engine's probes need others.
 const MAX_CONNECTIONS: usize = 8;
-/// After an error of the system, such as too many open files.
+/// The pause after an error of the system, such as too many open files.
 const RETRY_DELAY: Duration = Duration::from_millis(100);
 /// Where OpenCL's loader finds the names of drivers.
 const DRIVERS_FOLDER: &str = "/etc/OpenCL/vendors";
@@ -33,7 +33,7 @@ const NVIDIA_DRIVER: &str = "libnvidia-opencl.so.1";
     after_help = "Example:\n  slark-gpu-runner --listen 127.0.0.1:7401"
 )]
 struct Cli {
-    /// Where requests are served.
+    /// The address at which requests are served.
     #[arg(long, value_name = "ADDRESS", default_value_t = SocketAddr::from(([0, 0, 0, 0], RUNNER_PORT)))]
     listen: SocketAddr,
     /// Serve requests from standard input in place of a port, until it ends.
@@ -88,7 +88,8 @@ fn talk(stream: &TcpStream) -> io::Result<()> {
     serve(BufReader::new(stream), stream)
 }
 
-/// NVIDIA's container toolkit adds its driver to a container, but not the file that tells the loader about it.
+/// Points OpenCL's loader to NVIDIA's driver if no driver is configured. NVIDIA's container toolkit adds its driver to
+/// a container, but not the file that tells the loader about it.
 #[allow(unsafe_code)]
 fn default_to_nvidias_driver() {
     let has_file = fs::read_dir(DRIVERS_FOLDER).is_ok_and(|mut files| files.next().is_some());

@@ -21,7 +21,7 @@ use crate::slot::{ActiveSlot, Use};
 const SHORT_BODY: usize = 64 << 10;
 /// The largest number of longer bodies without a signature that are read at the same time.
 const MAX_UNSIGNED_BODIES: usize = 4;
-/// The largest number of those from one IPv4 address or IPv6 network.
+/// The largest number of long unsigned bodies that are read at the same time from one IPv4 address or IPv6 network.
 const MAX_UNSIGNED_BODIES_PER_CLIENT: usize = 2;
 const READ_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -29,7 +29,7 @@ const READ_TIMEOUT: Duration = Duration::from_secs(30);
 pub(crate) struct Caller {
     pub(crate) operator: u32,
     pub(crate) slot: Arc<ActiveSlot>,
-    /// Hash of the body that it has signed.
+    /// Hash of the body that the caller has signed.
     body: B256,
 }
 
@@ -55,7 +55,7 @@ impl Caller {
         Self::of(node, request)?.ok_or_else(|| unauthorised("only operators may ask this: sign the request"))
     }
 
-    /// Counts something that it may do only a few times.
+    /// Counts a request of a kind that the caller may make only a few times.
     pub(crate) fn spend(&self, what: Use) -> Result<(), HandlerError> {
         if self.slot.spend(self.operator, what) {
             return Ok(());
@@ -67,7 +67,7 @@ impl Caller {
         ))
     }
 
-    /// Reads the body that it has signed.
+    /// Reads the body that the caller has signed.
     pub(crate) async fn read(&self, request: Request, limit: usize) -> Result<Bytes, HandlerError> {
         self.spend(Use::Upload { turn: self.slot.turn_at(now()) })?;
         let body = read(request, limit).await?;

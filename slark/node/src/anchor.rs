@@ -40,12 +40,12 @@ pub(crate) fn missing_secrets(data_dir: &Path) -> String {
 
 /// What the registry has for the next era.
 enum Commitment {
-    /// Enough secrets.
+    /// The operator has committed to enough secrets.
     Lasting,
     /// The secrets end soon.
     Ending,
     Missing,
-    /// It is to secrets that are not in the store.
+    /// The operator has committed to secrets that are not in the store.
     Unknown,
 }
 

@@ -37,7 +37,7 @@ pub(crate) fn serve(listen: SocketAddr, node: Arc<Node>, rounds: Rounds, shutdow
     server::serve(listen, "ballots", routes, LIMITS, shutdown)
 }
 
-/// Anybody gets the signature of the summary that follows from the chain's logs.
+/// Signs an era's summary for anybody who asks, if it is the summary that follows from the chain's logs.
 async fn sign_era(
     State(node): State<Arc<Node>>,
     request: Request,

@@ -13,12 +13,12 @@ use crate::config::Config;
 pub(crate) struct Cli {
     #[command(flatten)]
     pub(crate) options: Options<Config>,
-    /// What to do.
+    /// The subcommand to run.
     #[command(subcommand)]
     pub(crate) command: Command,
 }
 
-/// What to do.
+/// The subcommands of `slark`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
     /// Makes the keys and the configuration, says what to fund, and registers the operator with its licenses; can be
@@ -38,11 +38,11 @@ pub(crate) enum Command {
         #[arg(long)]
         force: bool,
     },
-    /// Says what is missing before it can run; exits 1 when something is.
+    /// Says what is missing before the node can run; exits 1 when something is.
     Check,
     /// Follows the chain and challenges providers until it is asked to end.
     Run {
-        /// Names of the places at which IONO_FAILPOINT can kill this daemon.
+        /// Lists the places at which IONO_FAILPOINT can kill this daemon.
         #[arg(long, hide = true)]
         list_failpoints: bool,
     },
@@ -50,7 +50,7 @@ pub(crate) enum Command {
     Status,
     /// Writes a shell's completions to stdout.
     Completions {
-        /// Which shell.
+        /// The shell to write completions for.
         shell: Shell,
     },
 }

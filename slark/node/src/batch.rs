@@ -10,9 +10,9 @@ use crate::node::Node;
 
 /// The most gas of a transaction on chains with EIP-7825.
 const GAS_CAP: u64 = 1 << 24;
-/// Nodes of the chain relay transactions of up to 128 KiB.
+/// The most bytes of call data in one transaction. Nodes of the chain relay transactions of up to 128 KiB.
 const MAX_BYTES: usize = 120_000;
-/// More records never fit into these bytes.
+/// The most records in one transaction. More never fit into [`MAX_BYTES`].
 pub(crate) const MAX_RECORDS: usize = 512;
 
 /// The largest number up to `most` for which `call` fits into a transaction to `to`; at least 1.
@@ -38,7 +38,8 @@ pub(crate) async fn largest(
     Ok(search(most, fits).await)
 }
 
-/// Each try costs a request, so the result may be a sixteenth too small.
+/// Finds the largest count up to `most` that fits, by binary search. Each try costs a request, so the result may be a
+/// sixteenth too small.
 async fn search<F: Future<Output = bool>>(most: usize, fits: impl Fn(usize) -> F) -> usize {
     let (mut fitting, mut too_many, mut count) = (1, most + 1, most);
     while too_many > fitting + 1 + fitting / 16 {

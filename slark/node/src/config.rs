@@ -21,10 +21,10 @@ daemon_settings! {
     pub(crate) struct Config {
         /// The BLS key, and the interface for other operators.
         pub(crate) operator: OperatorConfig,
-        /// What it does besides its challenges.
+        /// What the node does besides its challenges.
         #[serde(default)]
         pub(crate) challenges: ChallengesConfig,
-        /// What it does after an era.
+        /// What the node does after an era has ended.
         #[serde(default)]
         pub(crate) eras: ErasConfig,
         /// Checks of providers through ordinary leases.
@@ -46,8 +46,8 @@ pub(crate) struct OperatorConfig {
     /// must lead here.
     #[serde(default = "OperatorConfig::default_listen")]
     pub(crate) listen: SocketAddr,
-    /// Whether it connects to providers and operators on private, loopback and link-local addresses; by default only on
-    /// a devnet.
+    /// Whether the node connects to providers and operators on private, loopback and link-local addresses; by default
+    /// only on a devnet.
     #[serde(default)]
     pub(crate) private_addresses: Option<bool>,
 }
@@ -66,7 +66,7 @@ pub(crate) struct ChallengesConfig {
     pub(crate) drand: Option<String>,
     /// Whether to settle the leases of providers that were down, so that their tenants get the money back.
     pub(crate) settle_leases: bool,
-    /// MiB that it sends and receives in a slot to measure the networks of providers.
+    /// MiB that the node sends and receives in a slot to measure the networks of providers.
     pub(crate) transfer_mib: u32,
 }
 

@@ -75,7 +75,7 @@ async fn newest_log(rpc: &Rpc, deployment: &Deployment, filter: &Filter) -> Resu
     Ok(None)
 }
 
-/// As [`newest_log`], for a registry of a release that lists no blocks.
+/// Searches all blocks for the registry's newest log that matches, for a registry of a release that lists no blocks.
 async fn search_all_blocks(rpc: &Rpc, deployment: &Deployment, filter: &Filter) -> Result<Option<Log>> {
     let head = rpc.provider().get_block_number().await?;
     let mut newest = None;

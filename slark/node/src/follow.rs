@@ -68,7 +68,8 @@ impl ChainHandler for ChainFollower {
         }
     }
 
-    /// Eras end with slots, so the chain's time that the keepers use is right whenever an era is due.
+    /// How long the follower may wait for a log without reading new blocks. Eras end with slots, so the chain's time
+    /// that the keepers use is right whenever an era is due.
     fn idle_time(&self) -> Duration {
         self.rest_timer.idle_time(|present| !self.slots_to_start(present).is_empty())
     }

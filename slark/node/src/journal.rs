@@ -11,7 +11,7 @@ const NAMESPACE: &str = "signed";
 struct Signed {
     slot: u64,
     turn: u64,
-    /// Of the report, which depends on the slot's seed.
+    /// The seed of the slot, on which the signed report depends.
     seed: B256,
     digest: B256,
 }

@@ -10,22 +10,22 @@ use serde::{Deserialize, Serialize};
 /// Result of the questions about a provider's solution.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Judgement {
-    /// Its answer proves all that was asked.
+    /// The provider's answer proves all that was asked.
     Passed,
-    /// It lacks these resources.
+    /// The provider lacks the resources in `missing`.
     Failed { missing: u8 },
-    /// It had no answer in time.
+    /// The provider had no answer in time.
     NotReady,
     /// A lease took the room after the slot began.
     Excused,
-    /// It could not be reached.
+    /// The provider could not be reached.
     Unreachable,
-    /// It cannot be judged, for example because too few operators sent secrets.
+    /// The provider cannot be judged, for example because too few operators sent secrets.
     Unclear,
 }
 
 impl Judgement {
-    /// It has proven nothing of what was asked.
+    /// The judgement of a provider that has proven nothing of what was asked.
     pub(crate) fn failed(size: &Size) -> Self {
         Self::Failed { missing: size.resources() }
     }
@@ -43,13 +43,13 @@ pub(crate) enum Attempt {
 
 /// An answer with the times that it took.
 pub(crate) struct TimedAnswer {
-    /// An [`PuzzleResponse`] as JSON.
+    /// The provider's [`PuzzleResponse`] as JSON.
     pub(crate) text: String,
-    /// The question.
+    /// The nonce that was sent as the question.
     pub(crate) nonce: B256,
-    /// Since the provider knew the question.
+    /// The time from when the provider knew the question until its answer arrived.
     pub(crate) response: Duration,
-    /// Of a small request.
+    /// The round-trip time of a small request to the provider.
     pub(crate) round_trip: Duration,
 }
 

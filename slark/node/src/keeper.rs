@@ -31,11 +31,11 @@ use crate::signatures::{SignatureRequest, collect};
 const POLL: Duration = Duration::from_millis(500);
 const RETRY_DELAY: Duration = Duration::from_secs(10);
 
-/// The task that sends.
+/// The task that sends the transactions which close eras, apply their records and claim for others.
 pub(crate) struct Keeper {
     node: Arc<Node>,
     manager: Address,
-    /// Whole SPON.
+    /// The smallest claim for somebody else that is worth its gas, in whole SPON.
     min_claim: u32,
     /// The closed era after which this process has claimed.
     claimed_after: Option<u32>,
@@ -101,7 +101,8 @@ impl Keeper {
         self.node.eras.borrow().closed.as_ref().map(|closed| closed.records.summary.era)
     }
 
-    /// The derived records lag a little behind the state.
+    /// The era that is due to be closed. One that is closed already is left out, since the derived records lag a little
+    /// behind the state.
     fn due(&self) -> Option<Arc<Due>> {
         let closed = self.node.state.borrow().ledger.closed.as_ref().map(|closed| closed.summary.era);
         self.node.eras.borrow().due.clone().filter(|due| Some(due.records.summary.era) > closed)

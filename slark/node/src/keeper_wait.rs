@@ -25,7 +25,7 @@ impl Wait {
         Self { since: now, seen, least: 0 }
     }
 
-    /// After another keeper was faster with the same records.
+    /// A wait of at least one turn, for a keeper that has seen another one apply the same records first.
     pub(crate) fn giving_way(now: u64, seen: Progress, turn: u64) -> Self {
         Self { least: turn, ..Self::new(now, seen) }
     }
@@ -43,7 +43,7 @@ impl Wait {
         self.since = if progress.era == seen.era { (self.since + earned).min(now) } else { now };
     }
 
-    /// Whether it is over for a keeper that leaves `delay` seconds to those before it.
+    /// Whether the wait is over for a keeper that leaves `delay` seconds to those before it.
     pub(crate) fn is_over(&self, now: u64, delay: u64) -> bool {
         now.saturating_sub(self.since) >= delay.max(self.least)
     }

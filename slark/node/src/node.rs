@@ -20,13 +20,13 @@ use crate::eras::Eras;
 use crate::secrets::Secrets;
 use crate::slot::ActiveSlots;
 
-/// Requests to providers at the same time. So many slow providers would have to wait for each other.
+/// The most requests to providers at the same time. Only when so many providers are slow do others have to wait.
 const REQUESTS: usize = 2_048;
 /// Transfers at the same time, which share this machine's bandwidth.
 const TRANSFERS: usize = 4;
-/// For a request to another operator.
+/// The timeout of a request to another operator.
 pub(crate) const PEER_TIMEOUT: Duration = Duration::from_secs(30);
-/// For a proposal, whose receiver has to fetch and count all ballots.
+/// The timeout of a proposal, whose receiver has to fetch and count all ballots.
 pub(crate) const PROPOSAL_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The operator with its keys, its view of the chain, and its limits.
@@ -42,7 +42,7 @@ pub(crate) struct Node {
     pub(crate) allows_private: bool,
     /// The newest state of the contracts.
     pub(crate) state: watch::Receiver<ChainState>,
-    /// The records that follow from it.
+    /// The records of eras that follow from the newest state.
     pub(crate) eras: watch::Receiver<Eras>,
     pub(crate) slots: ActiveSlots,
     pub(crate) limits: Limits,

@@ -17,15 +17,15 @@ const NAMESPACE: &str = "seen";
 pub(crate) struct Observation {
     /// Seed of the slot's first block. What was seen with another seed does not count.
     pub(crate) seed: B256,
-    /// It has answered any request.
+    /// Whether the provider has answered any request.
     pub(crate) answered: bool,
     /// Bit n is set when the heartbeat in the slot's nth third was not answered.
     pub(crate) silent: u8,
-    /// Whether it has taken this operator's secret; `None` when that was not sent in time.
+    /// Whether the provider has accepted this operator's secret; `None` when the secret was not sent in time.
     pub(crate) took_secret: Option<bool>,
-    /// For the first heartbeat that was answered.
+    /// The provider's receipt for the first heartbeat that it answered.
     pub(crate) heartbeat: Option<Receipt>,
-    /// For the answer to the question.
+    /// The provider's receipt for its answer to the question.
     pub(crate) answer: Option<Receipt>,
     pub(crate) judgement: Option<Judgement>,
     /// Milliseconds that the fastest request before the question took.
@@ -68,7 +68,7 @@ impl Observation {
         (is_online || vote != Vote::Down).then_some(entry)
     }
 
-    /// Stores it, so that it is in the ballot after a crash too.
+    /// Stores the observation, so that it is in the ballot after a crash too.
     pub(crate) async fn save(
         &self,
         store: &SharedStore,

@@ -51,7 +51,7 @@ impl PeerRequest {
         Self { timeout, ..self }
     }
 
-    /// Sends it once; an error when the operator cannot be reached.
+    /// Sends the request once; an error when the operator cannot be reached.
     pub(crate) async fn send(&self, node: &Node, slot: &ActiveSlot, receiver: u32) -> Result<PeerResponse> {
         let endpoint = node.endpoint_of(receiver).context("it has no endpoint")?;
         let sender = node.number().context("this node is no operator")?;

@@ -24,7 +24,7 @@ pub(crate) struct Proposal {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub(crate) struct ReportShare {
-    /// BLS signature of its digest in EIP-2537's encoding, 128 bytes.
+    /// The operator's BLS signature of the digest in EIP-2537's encoding, 128 bytes.
     pub(crate) signature: Bytes,
 }
 
@@ -46,7 +46,7 @@ impl Proposal {
             .is_ok_and(|signature| signature.verify(self.digest(domain).as_slice(), key))
     }
 
-    /// Ballots are identified by their signatures.
+    /// The digest that the submitter signs. It identifies the ballots by their signatures.
     fn digest(&self, domain: &Domain) -> B256 {
         let ballots = self.ballots.iter().flat_map(|ballot| ballot.signature.iter().copied());
         let ballots = keccak256(ballots.collect::<Vec<u8>>());

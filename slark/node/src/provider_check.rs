@@ -15,7 +15,7 @@ use crate::node::Node;
 use crate::observation::Observation;
 use crate::slot::ActiveSlot;
 
-/// For a small answer.
+/// The timeout of a request that has a small response.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// Attempts of each heartbeat.
 const HEARTBEAT_ATTEMPTS: usize = 3;
@@ -29,7 +29,7 @@ pub(crate) struct SlotSecrets {
     pub(crate) questions: B256,
 }
 
-/// One provider in one slot.
+/// The check of one provider in one slot.
 pub(crate) struct ProviderCheck {
     pub(crate) node: Arc<Node>,
     pub(crate) slot: Arc<ActiveSlot>,
@@ -54,7 +54,7 @@ impl SlotSecrets {
 }
 
 impl ProviderCheck {
-    /// `seen` is what was seen before a restart.
+    /// Prepares the check of a provider. `seen` is what was observed before a restart.
     pub(crate) fn new(
         node: Arc<Node>,
         slot: Arc<ActiveSlot>,

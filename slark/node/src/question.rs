@@ -18,14 +18,14 @@ use crate::round::RoundQuestion;
 const WARM_UP: u64 = 2;
 /// Small requests that are timed.
 const MEASURED_REQUESTS: usize = 3;
-/// For the answer to a question, on which the provider works for some seconds.
+/// The timeout of the answer to a question, on which the provider works for some seconds.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The question to one provider.
 pub(crate) struct Question<'a> {
     check: &'a ProviderCheck,
     task: Task,
-    /// Those that were not used yet, the next one last.
+    /// The nonces that were not used yet, the next one last.
     nonces: Vec<B256>,
     /// When the provider was first told the present nonce. Later attempts give it no more time.
     asked: Option<Instant>,
@@ -102,7 +102,8 @@ impl<'a> Question<'a> {
         }
     }
 
-    /// Providers without a speed remove their container after two turns.
+    /// Until when the provider is asked, in unix seconds. Providers without a speed remove their container after two
+    /// turns.
     fn deadline(&self) -> u64 {
         let times = self.check.times;
         if self.check.target.terms.is_some() { times.last_question() } else { times.answers_at + times.turn }
@@ -186,7 +187,7 @@ impl<'a> Question<'a> {
         }
     }
 
-    /// The provider has given up.
+    /// The result of an attempt after the provider has reported that it has given up.
     fn on_failure(&self, is_for_lease: bool) -> Attempt {
         if self.has_rules_3() {
             // This node may see the lease a little later.

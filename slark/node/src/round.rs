@@ -18,7 +18,7 @@ pub(crate) struct RoundQuestion<'a> {
     pub(crate) client: &'a Client,
     pub(crate) terms: Terms,
     pub(crate) task: Size,
-    /// Of the task's puzzle.
+    /// The seed of the task's puzzle.
     pub(crate) seed: B256,
 }
 

@@ -27,12 +27,12 @@ struct ChainRecord {
 pub(crate) struct Secrets {
     store: SharedStore,
     seed: Zeroizing<[u8; 32]>,
-    /// Oldest first.
+    /// The hash chains of secrets, oldest first.
     chains: RwLock<Vec<(ChainRecord, SecretChain)>>,
 }
 
 impl Secrets {
-    /// Loads them from the store; a new store gets a new seed.
+    /// Loads the seed and the chains from the store; a new store gets a new seed.
     pub(crate) async fn load(store: SharedStore) -> Result<Self> {
         let seed = match load_seed(&store).await? {
             Some(seed) => seed,

@@ -21,9 +21,9 @@ const RETRY: Backoff = Backoff::constant(Duration::from_secs(1));
 /// What all operators are asked.
 pub(crate) struct SignatureRequest {
     pub(crate) path: &'static str,
-    /// JSON.
+    /// The request's body, as JSON.
     pub(crate) body: Bytes,
-    /// What they have to sign.
+    /// The digest that the operators have to sign.
     pub(crate) digest: B256,
     /// Seconds of a turn.
     pub(crate) turn: u64,

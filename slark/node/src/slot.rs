@@ -47,7 +47,7 @@ pub(crate) struct ActiveSlot {
     pub(crate) times: SlotTimes,
     /// The set that signs the report.
     pub(crate) set: OperatorSet,
-    /// Its members in the sequence in which they may submit the report.
+    /// The set's members, in the sequence in which they may submit the report.
     turns: Vec<u32>,
     duties: BTreeMap<u32, Duties>,
     /// How often each operator has asked for something.
@@ -80,7 +80,7 @@ pub(crate) struct SlotStatus {
 }
 
 impl ActiveSlot {
-    /// `None` when the slot's era has no operators, or no provider is active.
+    /// Sets up the state of a slot; `None` when the slot's era has no operators, or no provider is active.
     pub(crate) fn new(
         slots: &Slots,
         first_block: u64,

@@ -9,13 +9,14 @@ use serde::Deserialize;
 #[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct SpotCheckConfig {
-    /// Whole tokens that it may spend in a day, such as "2.5". Without it there are no spot checks.
+    /// Whole tokens that the node may spend on spot checks in a day, such as "2.5". Without it there are no spot
+    /// checks.
     pub(crate) daily_budget: Option<String>,
     /// Symbol, number or address of the payment token; by default the market's only one besides SPON.
     pub(crate) token: Option<String>,
     /// Checks in a day, which share the budget equally.
     pub(crate) per_day: NonZeroU8,
-    /// What it orders: one service that stays idle.
+    /// The manifest that a spot check orders: one service that stays idle.
     pub(crate) manifest: Option<PathBuf>,
     /// Share of the service's memory and disk that the test uses.
     pub(crate) percent: u8,

@@ -25,7 +25,7 @@ const MAX_RELEASES: usize = 64;
 
 /// A transaction that is due.
 struct Job {
-    /// What it does.
+    /// A description of the transaction, for the log.
     name: String,
     /// Its name in the sender's journal, which sends each name once until its block is final.
     key: String,
@@ -41,10 +41,10 @@ impl Job {
     }
 }
 
-/// The task that sends.
+/// The task that sends the upkeep transactions that are due.
 pub(crate) struct Upkeep {
     node: Arc<Node>,
-    /// Whether it releases seized stake.
+    /// Whether this node releases seized stake.
     is_keeper: bool,
     /// Seconds for which the arbiter holds seized stake, once they are read.
     window: Option<u64>,
@@ -167,7 +167,7 @@ impl Upkeep {
     }
 }
 
-/// Waits until the state includes the transaction.
+/// Sends a job's transaction, and waits until the state includes it.
 async fn send(node: &Node, job: &Job) -> Result<()> {
     let mined = node.sender.submit_again(&job.key, job.to, job.call.clone()).await?;
     tracing::info!(job = job.name, block = mined.block, "sent");

@@ -30,7 +30,7 @@ struct Cli {
     /// Folder on the disk that is tested.
     #[arg(long, value_name = "FOLDER")]
     disk: PathBuf,
-    /// Where requests are served.
+    /// The address at which requests are served.
     #[arg(long, value_name = "ADDRESS", default_value_t = SocketAddr::from(([0, 0, 0, 0], RUNNER_PORT)))]
     listen: SocketAddr,
     /// Serve requests from standard input in place of a port, until it ends.

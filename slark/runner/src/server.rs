@@ -12,21 +12,21 @@ use parking_lot::{Condvar, Mutex};
 
 /// Maximum length of a request in bytes.
 const MAX_REQUEST: u64 = 8_192;
-/// Further connections wait.
+/// The most connections that are served at once. Further ones wait.
 const MAX_CONNECTIONS: usize = 256;
 /// A connection without a request is closed after this time.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
-/// After an error of the system, such as too many open files.
+/// The pause after an error of the system, such as too many open files.
 const RETRY_DELAY: Duration = Duration::from_millis(100);
 
 pub(crate) struct Server {
-    /// For the files of the puzzle.
+    /// The folder for the puzzle's files.
     folder: PathBuf,
     solved: Mutex<Option<Solved>>,
     /// Held while a puzzle is being solved.
     solving: Mutex<()>,
     activity: Mutex<Activity>,
-    /// A connection was closed.
+    /// Notified when a connection was closed.
     closed: Condvar,
 }
 

@@ -16,18 +16,18 @@ const DRAWS: usize = 8;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Claim {
-    /// Its work.
+    /// The work that the part claims to have done.
     pub done: Done,
-    /// SHA-256 of its proof, in hexadecimal.
+    /// SHA-256 of the part's proof, in hexadecimal.
     proof: String,
 }
 
 /// The answers of all parts.
 #[derive(Debug)]
 pub struct RoundAnswer {
-    /// A [`Claim`] of each, as JSON.
+    /// The [`Claim`] of each part, as JSON.
     pub claims: String,
-    /// The [`PuzzleResponse`] of each, as JSON.
+    /// The [`PuzzleResponse`] of each part, as JSON.
     pub proofs: Vec<String>,
 }
 

@@ -11,9 +11,9 @@ use tokio::io::{
 };
 use tokio::net::TcpStream;
 
-/// For an answer, on which the program works for some seconds.
+/// The timeout of an answer, on which the program works for some seconds.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(60);
-/// For the reply after the time for solving is over.
+/// How long the reply may take after the time for solving is over.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(10);
 /// Maximum size of a reply in bytes.
 const MAX_REPLY: u64 = 4 << 20;
@@ -24,7 +24,7 @@ pub enum RunnerError {
     /// The connection failed.
     #[error("`slark-runner` does not answer: {0}")]
     Unreachable(#[from] std::io::Error),
-    /// It took too long.
+    /// The program did not reply in time.
     #[error("`slark-runner` did not answer in time")]
     Late,
     /// The program reported an error.

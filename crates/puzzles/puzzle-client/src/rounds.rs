@@ -12,7 +12,7 @@ use tokio::time::{Instant, timeout_at};
 
 use crate::RoundAnswer;
 
-/// The first who joins waits so long for others.
+/// How long the first asker who joins a round waits for others.
 const JOIN_TIME: Duration = Duration::from_millis(500);
 /// Wait for the first nonce, and for the others after it.
 const NONCE_TIMES: (Duration, Duration) = (Duration::from_secs(5), Duration::from_millis(600));
@@ -24,10 +24,10 @@ const KEPT: usize = 8;
 /// Why somebody takes no part in a round.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum RoundError {
-    /// It has had its rounds.
+    /// The asker has opened as many rounds as it may.
     #[error("this operator has had its {MAX_ROUNDS} rounds")]
     TooMany,
-    /// The round went on without it, or has no answer.
+    /// The round went on without the asker, or has no answer.
     #[error("the round has begun without this nonce, or was broken off")]
     Missed,
 }
@@ -35,11 +35,11 @@ pub enum RoundError {
 /// A round with its answers so far.
 #[derive(Debug, Clone, Default)]
 pub struct Progress {
-    /// By asker.
+    /// The nonces of the round, by asker.
     pub nonces: BTreeMap<u32, [u8; 32]>,
-    /// To the short walk.
+    /// The answer to the short walk.
     pub walks: Option<Arc<RoundAnswer>>,
-    /// To the whole work.
+    /// The answer to the whole work.
     pub work: Option<Arc<RoundAnswer>>,
 }
 
@@ -65,7 +65,7 @@ struct State {
 pub struct Asked(watch::Sender<Progress>);
 
 impl Asked {
-    /// One of each asker.
+    /// The nonces of the round, one from each asker.
     #[must_use]
     pub fn nonces(&self) -> Vec<[u8; 32]> {
         self.0.borrow().nonces.values().copied().collect()

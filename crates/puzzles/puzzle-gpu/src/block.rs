@@ -6,7 +6,7 @@ type Row = [u32; 4];
 /// 32 bytes from which a stream of blocks follows.
 pub(crate) type Key = [u8; 32];
 
-/// 64 bytes.
+/// A block of 64 bytes, as four rows of four words.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Block(pub(crate) [Row; 4]);
 

@@ -23,7 +23,7 @@ pub enum RunnerError {
     /// The connection failed.
     #[error("`slark-gpu-runner` does not answer: {0}")]
     Unreachable(#[from] std::io::Error),
-    /// It took too long.
+    /// The program did not reply in time.
     #[error("the card did not answer in time: its driver may hang; look for its errors in the kernel's log")]
     Late,
     /// The program reported an error.
@@ -42,19 +42,19 @@ pub enum RunnerError {
 pub struct RemoteCard<S> {
     stream: S,
     timeout: Duration,
-    /// What its driver says.
+    /// The card as its driver describes it.
     pub info: CardInfo,
-    /// What it works on.
+    /// The puzzle that the card works on.
     pub puzzle: Puzzle,
 }
 
 /// A card with its speeds.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MeasuredCard {
-    /// What its driver says.
+    /// The card as its driver describes it.
     #[serde(flatten)]
     pub info: CardInfo,
-    /// What it has proven.
+    /// The speeds that the card has proven.
     #[serde(flatten)]
     pub speed: Speed,
 }
@@ -64,13 +64,13 @@ pub struct MeasuredCard {
 pub struct CardTask {
     /// Seed of the check.
     pub seed: [u8; 32],
-    /// Its number in the check.
+    /// The card's number in the check.
     pub card: u32,
-    /// Its number among the cards that the program sees.
+    /// The card's number among the cards that the program sees.
     pub device: u32,
-    /// MiB that its model has; `None` for what its driver says.
+    /// The memory of the card's model in MiB; `None` to go by what its driver says.
     pub memory_mib: Option<u64>,
-    /// For each reply, beside the time of a phase.
+    /// The timeout of each reply, in addition to the time of a phase.
     pub timeout: Duration,
 }
 
@@ -93,7 +93,7 @@ impl<S: AsyncBufRead + AsyncWrite + Unpin> RemoteCard<S> {
         Ok(Self { stream, timeout: task.timeout, info, puzzle })
     }
 
-    /// Has it work on a phase for some time.
+    /// Has the card work on a phase for some time.
     ///
     /// # Errors
     /// [`RunnerError`].
@@ -111,7 +111,7 @@ impl<S: AsyncBufRead + AsyncWrite + Unpin> RemoteCard<S> {
         }
     }
 
-    /// Has it open the rows and walks that a nonce chooses.
+    /// Has the card open the rows and walks that a nonce chooses.
     ///
     /// # Errors
     /// [`RunnerError`].
@@ -145,7 +145,7 @@ pub async fn measure<S: AsyncBufRead + AsyncWrite + Unpin>(
     Ok(measured)
 }
 
-/// The time of each card is that until the last one has answered.
+/// Has all cards work on a phase at once. The time of each card is the time until the last one has answered.
 async fn work_together<S: AsyncBufRead + AsyncWrite + Unpin>(
     cards: &mut [RemoteCard<S>],
     phase: Phase,

@@ -11,11 +11,11 @@ pub const RUNNER_PORT: u16 = 7_401;
 /// A card as its driver describes it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CardInfo {
-    /// The driver's name for it.
+    /// The driver's name for the card.
     pub name: String,
-    /// In hexadecimal digits; not all drivers have it.
+    /// The card's UUID in hexadecimal digits; not all drivers report one.
     pub uuid: Option<String>,
-    /// MiB of its memory.
+    /// The card's memory, in MiB.
     pub memory_mib: u64,
     /// Version of the driver.
     pub driver: String,

@@ -12,7 +12,7 @@ pub const VERSION: u8 = 1;
 /// How long a card works in each phase of a check.
 pub const PHASE_TIME: Duration = Duration::from_secs(10);
 
-/// Rows that are opened, and walks that are.
+/// The number of rows that an opening shows, and likewise of walks.
 pub(crate) const SAMPLES: usize = 32;
 /// The fewest rows or walks of a round.
 pub(crate) const MIN_SIZE: u32 = 64;
@@ -20,7 +20,7 @@ pub(crate) const MIN_SIZE: u32 = 64;
 pub(crate) const MAX_ROUNDS: u32 = 1 << 20;
 /// The part of a card's memory that is filled. The driver and the products need some of the rest.
 const FILLED_PERCENT: u64 = 80;
-/// 4 TiB.
+/// The most memory of a card that counts for a puzzle, in MiB. That is 4 TiB.
 const MAX_MEMORY_MIB: u64 = 1 << 22;
 
 /// The task of one card.
@@ -55,11 +55,11 @@ pub struct Commitment {
 /// A phase as its verifier has seen it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct TimedWork {
-    /// What the card could not know before.
+    /// The nonce of the phase, which the card could not know before.
     pub nonce: [u8; 32],
-    /// What the card has sent.
+    /// The commitment that the card has sent.
     pub commitment: Commitment,
-    /// From sending the nonce to receiving the commitment.
+    /// The time from sending the nonce to receiving the commitment.
     pub time: Duration,
 }
 
@@ -116,7 +116,7 @@ impl Phase {
 }
 
 impl Commitment {
-    /// Whether a card can have made it.
+    /// Whether a card can have made this commitment.
     pub(crate) fn is_possible(&self, phase: Phase) -> bool {
         let has_size = self.size.is_power_of_two() && (MIN_SIZE..=phase.max_size()).contains(&self.size);
         has_size && (1..=MAX_ROUNDS).contains(&self.rounds)

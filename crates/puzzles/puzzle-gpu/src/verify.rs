@@ -90,7 +90,7 @@ pub fn verify(
     })
 }
 
-/// `each` is the work for one row or walk.
+/// The proven work in a second. `each` is the work for one row or walk, and `wrong` the number of wrong samples.
 fn per_second(TimedWork { commitment, time, .. }: &TimedWork, each: u32, wrong: usize) -> u64 {
     let claimed: u128 = [commitment.rounds, commitment.size, each].map(u128::from).iter().product();
     let proven = claimed * (SAMPLES - wrong) as u128 / SAMPLES as u128;

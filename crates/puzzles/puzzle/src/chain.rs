@@ -33,7 +33,7 @@ pub(crate) struct Chain {
     pub(crate) busy: Duration,
 }
 
-/// Each chain has work of its own.
+/// Derives the salt of a chain, so that each chain has work of its own.
 pub(crate) fn chain_salt(salt: &Hash, number: usize) -> Hash {
     hash(&[b"chain", salt, &number.to_le_bytes()])
 }

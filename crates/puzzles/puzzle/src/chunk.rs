@@ -4,7 +4,7 @@ use argon2::{Algorithm, Argon2, Block, Params, Version};
 
 use crate::hash::{Hash, hash};
 
-/// 64 KiB.
+/// The number of words in a chunk, which has 64 KiB.
 pub(crate) const CHUNK_WORDS: usize = 8_192;
 pub(crate) const CHUNKS_PER_MIB: u64 = 16;
 /// Blocks of 1 KiB that Argon2d fills for a chunk.
@@ -18,12 +18,12 @@ pub(crate) struct ChunkMaker {
 }
 
 impl ChunkMaker {
-    /// Each purpose has chunks of its own.
+    /// A maker of the chunks for one purpose and seed. Each purpose has chunks of its own.
     pub(crate) fn new(purpose: &str, seed: &Hash) -> Self {
         Self::with_passes(purpose, seed, 1)
     }
 
-    /// Chunks that take so many times as long.
+    /// A maker whose chunks take `passes` times as long to make.
     pub(crate) fn with_passes(purpose: &str, seed: &Hash, passes: u32) -> Self {
         let params = Params::new(BLOCKS as u32, passes, 1, None).expect("constants within Argon2's limits");
         let argon2 = Argon2::new(Algorithm::Argon2d, Version::V0x13, params);

@@ -53,7 +53,8 @@ impl Compute {
         numbers(&hash)[0]
     }
 
-    /// Every machine rounds alike: the order of the operations is fixed, and no value is infinite.
+    /// Multiplies two pseudo-random matrices. Every machine rounds alike: the order of the operations is fixed, and no
+    /// value is infinite.
     fn multiply(&mut self, input: u64) -> u64 {
         let mut next = pseudo_random(input);
         let [a, b, product] = &mut self.matrices;

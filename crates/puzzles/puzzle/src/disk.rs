@@ -57,7 +57,7 @@ impl Content {
 }
 
 impl Disk {
-    /// Has no file.
+    /// A disk without a file, whose blocks are made anew when they are read.
     pub(crate) fn empty(puzzle: &Puzzle) -> Self {
         Self { puzzle: *puzzle, file: None }
     }

@@ -27,7 +27,7 @@ pub enum PuzzleError {
     /// The time is over.
     #[error("the time was over before the puzzle was solved: the machine is too slow for what it registered")]
     Late,
-    /// The answer is for others.
+    /// The answer is not for the verifier's nonce.
     #[error("the answer does not belong to this nonce")]
     Nonce,
 }

@@ -9,7 +9,7 @@ use crate::hash::{Hash, hash};
 pub const EXTENT_MIB: u32 = 32;
 /// Times that Argon2d goes through an extent.
 const PASSES: u32 = 16;
-/// Blocks of 1 KiB.
+/// The number of blocks of 1 KiB in an extent.
 const BLOCKS: u32 = EXTENT_MIB * 1_024;
 
 /// Makes the extents of one seed.

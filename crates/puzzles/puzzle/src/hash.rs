@@ -2,7 +2,7 @@
 
 use sha2::{Digest, Sha256};
 
-/// SHA-256.
+/// A SHA-256 hash.
 pub(crate) type Hash = [u8; 32];
 
 pub(crate) fn hash(parts: &[&[u8]]) -> Hash {

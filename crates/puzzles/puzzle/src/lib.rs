@@ -57,16 +57,16 @@ const MAX_CHAINS: u32 = 4_096;
 
 /// How long a machine works for an answer.
 pub const WORK_TIME: Duration = Duration::from_secs(2);
-/// The first who asks waits so long for others.
+/// How long the first asker waits for others, who then get the same answer.
 const GATHER_TIME: Duration = Duration::from_millis(250);
 
 /// What a provider has to solve.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Puzzle {
-    /// [`VERSION`] or [`ROUNDS_VERSION`].
+    /// The puzzle's version: [`VERSION`] or [`ROUNDS_VERSION`].
     pub version: u16,
-    /// Nobody knows it before the challenge.
+    /// The seed of the puzzle, which nobody knows before the challenge.
     #[serde(with = "hexadecimal")]
     pub seed: [u8; 32],
     /// The challenged size.

@@ -34,7 +34,7 @@ pub(crate) struct Memory {
 }
 
 impl Memory {
-    /// Holds nothing.
+    /// A memory that holds no chunks, so that each is made anew when it is read.
     pub(crate) fn empty(puzzle: &Puzzle) -> Self {
         let asked = u64::from(puzzle.size.memory_mib) * CHUNKS_PER_MIB * CHUNK_WORDS as u64;
         Self { puzzle: *puzzle, words: Vec::new(), rest: None, asked }

@@ -15,9 +15,9 @@ const DRAW_CHUNKS: usize = 16;
 /// Which of the steps that a proof shows are done again.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Samples {
-    /// Enough to find a machine that lacks something.
+    /// Redo enough steps to find a machine that lacks something.
     Some,
-    /// So that no other verifier can find a wrong one. With a disk it takes some seconds.
+    /// Redo all steps, so that no other verifier can find a wrong one. With a disk that takes some seconds.
     All,
 }
 

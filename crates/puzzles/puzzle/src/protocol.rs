@@ -15,7 +15,7 @@ pub enum RunnerRequest {
     Solve {
         /// The puzzle.
         solve: Puzzle,
-        /// Time for it.
+        /// The time that solving may take, in seconds.
         seconds: u32,
     },
     /// Asks for an answer.

@@ -33,7 +33,7 @@ pub struct PuzzleResponse {
 }
 
 impl PuzzleResponse {
-    /// What it proves if it is right.
+    /// The work that the answer proves if it is right.
     #[must_use]
     pub fn claimed(&self) -> Done {
         fn steps<W: Work>(proof: Option<&Proof>) -> u64 {
@@ -58,7 +58,7 @@ impl PuzzleResponse {
         self.askers.contains(&hash(&[nonce]))
     }
 
-    /// Without the proof that takes longest to verify.
+    /// The answer without the proof of the disk, which takes longest to verify.
     #[must_use]
     pub fn without_disk(self) -> Self {
         Self { disk: None, ..self }

@@ -20,7 +20,7 @@ pub const REFERENCE_SPEED: u32 = 4_500;
 const ALLOWANCE: Duration = Duration::from_secs(1);
 /// The short walk has the steps of so many seconds, and takes an honest machine a tenth of them.
 pub(crate) const SHORT_WALK: Duration = Duration::from_millis(1_500);
-/// Until then its answer has to be there.
+/// The time within which the answer to the short walk has to arrive.
 const SHORT_WALK_RESPONSE: Duration = Duration::from_secs(2);
 const MAX_WORK: Duration = Duration::from_secs(30);
 /// Steps of a walk that a core does in the time of a task at least, and the most that is asked of a core in a second.
@@ -44,10 +44,10 @@ pub struct Pace {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Round {
-    /// One of each asker.
+    /// The nonces of the round, one from each asker.
     #[serde(with = "hexadecimal")]
     pub nonces: Vec<Hash>,
-    /// How to work.
+    /// How long and how fast the machine has to work.
     pub pace: Pace,
     /// Asks for the short walk alone.
     pub is_short_walk: bool,

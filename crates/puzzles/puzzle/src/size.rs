@@ -35,7 +35,7 @@ const MIB_PER_OVERHEAD: u32 = 256;
 const EXTENT_MIB_PER_TENTH_AND_SECOND: f64 = 1.0;
 
 impl Size {
-    /// With less memory and disk space, if every honest machine is to solve the puzzle in this time.
+    /// This size, with memory and disk space reduced until every honest machine can solve the puzzle in `time`.
     #[must_use]
     pub fn within(self, time: Duration) -> Self {
         let half = time.as_secs_f64() / 2.0;

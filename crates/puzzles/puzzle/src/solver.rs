@@ -18,17 +18,17 @@ use crate::puzzle_response::{Commitment, PuzzleResponse, salt};
 use crate::round::SHORT_WALK;
 use crate::{GATHER_TIME, Puzzle, PuzzleError, Round, WORK_TIME};
 
-/// For which tasks wait before they look at the walk again.
+/// How long tasks pause before they check the walk's progress again.
 const PAUSE: Duration = Duration::from_millis(5);
 
 /// What a machine does that lacks a part of the asked memory, to measure how well that is found.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum MissingPart {
-    /// It makes the missing part anew whenever it is read.
+    /// The machine makes the missing part anew whenever it is read.
     MadeAnew,
-    /// It keeps the missing part on its disk.
+    /// The machine keeps the missing part on its disk.
     OnDisk,
-    /// It has no disk either, and makes its blocks anew as well.
+    /// The machine has no disk either, and makes its blocks anew as well.
     NoDisk,
 }
 
@@ -39,12 +39,12 @@ pub struct Solver {
     commitment: Commitment,
     memory: Memory,
     disk: Disk,
-    /// Those who wait for the next work.
+    /// The askers who wait for the next work.
     gathering: Mutex<Option<Group>>,
     working: Mutex<()>,
 }
 
-/// Some who ask at the same time. They get the same answer, so that more of them make no more work.
+/// Askers who ask at the same time. They get the same answer, so that more of them make no more work.
 #[derive(Debug, Default)]
 struct Group {
     askers: Vec<Hash>,
@@ -127,7 +127,7 @@ impl Solver {
         self.work(askers, round.pace.work(), [u64::MAX, steps, blocks])
     }
 
-    /// Each kind of work ends after the time, or after its number of steps.
+    /// Does the work for an answer, and proves it. Each kind of work ends after the time, or after its number of steps.
     fn work(&self, askers: Vec<Hash>, time: Duration, [tasks, steps, blocks]: [u64; 3]) -> PuzzleResponse {
         let salt = salt(&self.puzzle, &askers);
         let size = self.puzzle.size;

@@ -29,7 +29,7 @@ impl Tree {
         &self.leaves
     }
 
-    /// Zeros if there are no leaves.
+    /// The root of the tree; zeros if there are no leaves.
     pub(crate) fn root(&self) -> Hash {
         let peaks = self.peaks.iter().copied();
         peaks.rev().reduce(|right, left| hash(&[&left, &right])).unwrap_or_default()
@@ -61,7 +61,7 @@ pub(crate) struct Path<'a> {
 }
 
 impl<'a> Path<'a> {
-    /// `None` unless a tree with so many leaves has such a path.
+    /// The path of leaf `index` in a tree of `leaves` leaves; `None` if the siblings do not fit such a path.
     pub(crate) fn new(index: usize, leaves: usize, siblings: &'a [Hash]) -> Option<Self> {
         let (mut place, mut width, mut sides) = (index, leaves, Vec::new());
         while width > 1 {

@@ -40,7 +40,7 @@ pub struct Findings {
     pub size: Size,
     /// Time of all processor cores together that the provider says it used.
     pub busy_ms: u32,
-    /// What this puzzle requires of it.
+    /// The processor time that the puzzle requires at least, in milliseconds.
     pub min_busy_ms: u32,
     /// Tasks that the processor cores did; 0 if the proof is wrong.
     pub tasks: u64,
@@ -73,10 +73,10 @@ pub fn verify(
     verify_samples(puzzle, commitment, nonce, answer, Samples::Some)
 }
 
-/// As [`verify`], with a choice of how much is done again.
+/// Verifies an answer as [`verify`] does, with a choice of how many steps are done again.
 ///
 /// # Errors
-/// The same.
+/// If the puzzle cannot be proven, or the answer is not for this nonce.
 pub fn verify_samples(
     puzzle: &Puzzle,
     commitment: &Commitment,

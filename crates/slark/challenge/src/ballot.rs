@@ -18,14 +18,14 @@ const RECEIPT_SIGNATURE_BYTES: usize = 65;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub enum Vote {
-    /// It has what it had to prove, or answered a heartbeat if it was not challenged.
+    /// The provider has what it had to prove, or answered a heartbeat if it was not challenged.
     Passed,
-    /// It answered, but did not prove everything.
+    /// The provider answered, but did not prove everything.
     Failed {
-        /// What it did not prove: 1 CPU, 2 memory, 4 disk, 8 GPU. 0 says that it was not ready.
+        /// The resources that the provider did not prove: 1 CPU, 2 memory, 4 disk, 8 GPU. 0 says that it was not ready.
         missing: u8,
     },
-    /// It did not answer in the whole slot.
+    /// The provider did not answer in the whole slot.
     Down,
     /// Leases that were created after the slot began took the room.
     Excused,
@@ -40,7 +40,7 @@ pub struct Receipt {
     pub nonce: B256,
     /// Hash of the answer; zero for a heartbeat.
     pub content: B256,
-    /// By the provider's hot key over [`Domain::answer_digest`], 65 bytes.
+    /// The signature of the provider's hot key over [`Domain::answer_digest`], 65 bytes.
     pub signature: Bytes,
 }
 
@@ -52,14 +52,14 @@ pub struct BallotEntry {
     pub provider: ProviderId,
     /// What the operator found.
     pub vote: Vote,
-    /// Milliseconds that a request to it takes.
+    /// Milliseconds that a request to the provider takes.
     pub response_ms: u16,
     /// Mbit/s from the provider.
     pub download: u16,
     /// Mbit/s to the provider.
     pub upload: u16,
-    /// For the answer that it judges, otherwise for a heartbeat, if the provider answered one: whoever has signed
-    /// a receipt was not down. [`Vote::Passed`] does not count without it.
+    /// The provider's receipt for the answer that is judged, or else for a heartbeat if it answered one: whoever has
+    /// signed a receipt was not down. [`Vote::Passed`] does not count without it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub receipt: Option<Receipt>,
 }
@@ -74,10 +74,10 @@ pub struct Ballot {
     pub seed: B256,
     /// The operator.
     pub operator: u32,
-    /// Its secret of [`Step::Questions`](crate::Step::Questions). Without it no [`Vote::Passed`] counts.
+    /// The operator's secret of [`Step::Questions`](crate::Step::Questions). Without it no [`Vote::Passed`] counts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub secret: Option<B256>,
-    /// One for each provider at which it has seats, sorted by provider.
+    /// One entry for each provider at which the operator has seats, sorted by provider.
     pub entries: Vec<BallotEntry>,
     /// BLS signature over [`Domain::ballot_digest`] in EIP-2537's encoding, 128 bytes.
     pub signature: Bytes,
@@ -86,16 +86,16 @@ pub struct Ballot {
 /// Why a ballot is refused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum BallotError {
-    /// It has too many entries.
+    /// The ballot has too many entries.
     #[error("the ballot has {0} entries; at most {MAX_BALLOT_ENTRIES} are allowed")]
     TooManyEntries(usize),
-    /// Its entries are not sorted, or a provider has two.
+    /// The entries are not sorted, or a provider has two.
     #[error("the ballot's entries are not sorted by provider, or a provider has two")]
     Unsorted,
     /// A receipt's signature has a wrong length.
     #[error("the receipt of provider {0} has no signature of {RECEIPT_SIGNATURE_BYTES} bytes")]
     BadReceipt(ProviderId),
-    /// The operator's key has not signed it.
+    /// The operator's key has not signed the ballot.
     #[error("the ballot's signature is not by the operator's key, or is for another deployment")]
     BadSignature,
 }

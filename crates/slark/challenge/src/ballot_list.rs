@@ -15,7 +15,7 @@ use crate::{Ballot, Network};
 pub struct BallotList {
     /// Number of the submitter's turn.
     pub turn: u64,
-    /// Sorted by operator.
+    /// The names of the counted ballots, sorted by operator.
     pub ballots: Vec<BallotName>,
 }
 
@@ -23,9 +23,9 @@ pub struct BallotList {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct BallotName {
-    /// Its operator.
+    /// The operator that has signed the ballot.
     pub operator: u32,
-    /// Hash of its signature. A key has one signature for each content.
+    /// Hash of the ballot's signature. A key has one signature for each content.
     pub hash: B256,
 }
 

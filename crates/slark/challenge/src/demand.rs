@@ -28,7 +28,7 @@ const FILL_SPEED: u32 = 9_000;
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Demand {
     pub(crate) speed: RegisteredSpeed,
-    /// Whether it had a speed at the last report.
+    /// Whether the provider had a registered speed at the last report.
     was_timed: bool,
     /// A repeat is announced, so it cannot make up for a challenge that was drawn for an era.
     drawn: Drawn,
@@ -38,14 +38,14 @@ pub(crate) struct Demand {
     drawn_in: (u32, u64),
     /// The latest era in which it proved more than half of its cores and of its memory.
     most_proven_in: u32,
-    /// It is challenged in each slot until there is a result.
+    /// Whether the provider is challenged in each slot until there is a result.
     is_due: bool,
     missed: Option<Missed>,
     /// Failures in a row in which an answer showed that something is missing, at most 2.
     shortfalls: u8,
     /// Millicores and MiB of memory that it failed to prove and has not proven since, each with its capacity then.
     unproven: [(u32, u32); 2],
-    /// Such a lack has led to its suspension.
+    /// Whether a lack of hardware has led to the provider's suspension.
     is_suspended_for_lack: bool,
 }
 
@@ -70,7 +70,7 @@ struct Missed {
 }
 
 impl Demand {
-    /// A higher speed is tested at once.
+    /// Records a registered speed. A higher one than before is tested at once.
     pub(crate) fn set_speed(&mut self, speed: u32, era: u32) {
         if (1..speed).contains(&self.speed.highest()) {
             self.request();
@@ -93,7 +93,7 @@ impl Demand {
 }
 
 impl ListedProvider {
-    /// Its task in a slot, if it is challenged.
+    /// The provider's task in a slot, if it is challenged.
     pub(crate) fn task(&self, slots: &Slots, slot: u64, repeat_bp: u16, draw: &mut Draw) -> Option<Task> {
         let is_drawn = self.has_lot(slots, slot, draw) || draw.below(10_000) < repeat_bp.into();
         let has_failed = self.unproven() != [0; 2] || self.standing.failures != 0;
@@ -129,7 +129,7 @@ impl ListedProvider {
         self.demand.most_proven_in + 1 < era
     }
 
-    /// Its seats. Only answers that show a lack lead to those that can take stake.
+    /// The number of seats at the provider. Only answers that show a lack lead to the numbers that can take stake.
     pub(crate) fn seats(&self) -> usize {
         match (self.standing.failures, self.demand.shortfalls) {
             (0, _) => SEATS[0],
@@ -161,7 +161,8 @@ impl ListedProvider {
         self.demand.needs_next_pass() && self.has_lot(slots, slot, &mut draw)
     }
 
-    /// Capacity that is no longer registered need not be proven.
+    /// The millicores and MiB of memory that the provider still has to prove. Capacity that is no longer registered
+    /// need not be proven.
     fn unproven(&self) -> [u32; 2] {
         [0, 1].map(|resource| {
             let (failed, capacity) = self.demand.unproven[resource];
@@ -247,7 +248,7 @@ impl ListedProvider {
         is_drawn(self, slots, slot, draw) && self.demand.drawn_in.0 < slots.era(slot)
     }
 
-    /// Whether it is challenged in each slot.
+    /// Whether the provider is challenged in each slot.
     fn is_repeated(&self) -> bool {
         self.last_result.is_none()
             || self.standing.failures != 0

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::draw::Draw;
 
-/// Number of tiers.
+/// The number of license tiers.
 const TIERS: usize = 6;
 /// The trust tier of new providers, which every operator may challenge.
 pub(crate) const LOWEST_TRUST_TIER: u8 = 7;

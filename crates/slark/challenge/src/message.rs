@@ -26,7 +26,7 @@ mod typed {
 pub struct Domain {
     /// EIP-155 chain id.
     pub chain_id: u64,
-    /// `ChallengeManager`.
+    /// The address of `ChallengeManager`.
     pub manager: Address,
 }
 

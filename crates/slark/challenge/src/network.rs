@@ -35,9 +35,9 @@ pub struct Anchor {
 pub struct Network {
     /// The operators of Slark nodes and their sets.
     pub operators: Roster,
-    /// Which of them are silent or excluded.
+    /// Which operators are silent or excluded.
     pub presence: Presence,
-    /// As `ChallengeManager` announced it; 0 for one that did not.
+    /// The version of the rules that `ChallengeManager` has announced; 0 if it has announced none.
     rules_version: u32,
     schedule: Schedule,
     licenses: BTreeMap<u32, History<Licenses>>,
@@ -234,7 +234,7 @@ impl Network {
     }
 }
 
-/// Ids have 32 bits in the contracts.
+/// Converts a provider's id in an event. Ids have 32 bits in the contracts.
 fn to_id(provider: U256) -> ProviderId {
     ProviderId(provider.saturating_to())
 }

@@ -18,7 +18,7 @@ use crate::{ListedProvider, Network, Slots, Task, Vote};
 pub(crate) const SEATS: [usize; 3] = [5, 21, 61];
 /// Secrets on which a puzzle depends at least, when there are as many operators.
 const SECRETS: usize = 3;
-/// 3.00 stars as a profile stores them.
+/// A rating of 3.00 stars, as a profile stores it.
 const GOOD_RATING: u16 = 301;
 /// The shortest and the longest work of a round, which is the 360th part of a slot.
 const WORK_MS: (u64, u64) = (2_000, 10_000);
@@ -44,14 +44,14 @@ pub struct SlotPlan {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Target {
-    /// The operators that check it; one that was drawn several times has several seats.
+    /// The operators that check the provider; one that was drawn several times has several seats.
     pub seats: Vec<u32>,
-    /// What it has to prove; without a task it only answers heartbeats.
+    /// What the provider has to prove; without a task it only answers heartbeats.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub task: Option<Task>,
     /// Failures in a row before this slot.
     pub failures: u8,
-    /// `None` for a provider that gets puzzles of version 1.
+    /// How the provider is judged in rounds; `None` for a provider that gets puzzles of version 1.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub terms: Option<Terms>,
 }
@@ -60,15 +60,16 @@ pub struct Target {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Terms {
-    /// How long and how fast it has to work.
+    /// How long and how fast the provider has to work.
     pub pace: Pace,
-    /// Into how many parts it may split its task: one for each registered core.
+    /// Into how many parts the provider may split its task: one for each registered core.
     pub max_parts: u32,
-    /// It has been without a result for so long that leases excuse it no more.
+    /// Whether the provider has been without a result for so long that leases no longer excuse it.
     pub is_overdue: bool,
-    /// If a lease excuses this task, its capacity earns at most its fees.
+    /// Whether the provider's capacity earns at most its fees if a lease excuses this task.
     pub needs_pass: bool,
-    /// That holds for its next drawn challenge, whenever it comes.
+    /// Whether the provider's capacity earns at most its fees if a lease excuses its next drawn challenge, whenever
+    /// that comes.
     pub needs_next_pass: bool,
 }
 

@@ -23,16 +23,16 @@ pub struct ProviderCheckStatus {
     pub failures: u8,
     /// Slots in a row, up to the latest report, in which it did not answer.
     pub silent: u8,
-    /// `ChallengeManager` has suspended it, and nobody has lifted that.
+    /// Whether `ChallengeManager` has suspended the provider, and nobody has lifted the suspension.
     pub suspended: bool,
-    /// It has passed since it registered or was suspended.
+    /// Whether the provider has passed since it registered or was suspended.
     pub verified: bool,
 }
 
 /// A registered provider.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ListedProvider {
-    /// Signs its answers.
+    /// The account that signs the provider's answers.
     pub hot_key: Address,
     /// SHA-256 of its lease API's SubjectPublicKeyInfo.
     pub pin: B256,
@@ -40,7 +40,7 @@ pub struct ListedProvider {
     pub next_pin: B256,
     /// `host:port` of its lease API.
     pub endpoint: String,
-    /// What it offers on the market.
+    /// The capacity that the provider offers on the market.
     pub capacity: Resources,
     /// Its trust tier, rating, free capacity and flags.
     pub profile: ProfileWord,
@@ -50,7 +50,7 @@ pub struct ListedProvider {
     pub last_result: Option<u64>,
     /// The block in which it registered.
     pub first_block: u64,
-    /// Of its software, as announced; 0 if it was not.
+    /// The version of the provider's software, as it was announced; 0 if it was not.
     pub version: u32,
     pub(crate) demand: Demand,
     pub(crate) room: RoomHistory,
@@ -111,7 +111,7 @@ impl ListedProvider {
         self.last_result = Some(slot);
     }
 
-    /// `ChallengeManager` has suspended it.
+    /// Records that `ChallengeManager` has suspended the provider.
     pub(crate) fn suspend(&mut self) {
         (self.standing.suspended, self.standing.verified) = (true, false);
     }

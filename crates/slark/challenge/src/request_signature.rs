@@ -18,7 +18,7 @@ pub struct RequestSignature {
     pub seed: B256,
     /// keccak256 of the body.
     pub body: B256,
-    /// By the sender's BLS key; it also covers the [`Route`].
+    /// The signature of the sender's BLS key, which also covers the [`Route`].
     signature: Bytes,
 }
 
@@ -29,12 +29,12 @@ pub struct Route<'a> {
     pub domain: &'a Domain,
     /// The operator that receives.
     pub receiver: u32,
-    /// Such as `/v1/ballots`.
+    /// The request's path, such as `/v1/ballots`.
     pub path: &'a str,
 }
 
 impl RequestSignature {
-    /// Name of its HTTP header.
+    /// The name of the HTTP header that carries the signature.
     pub const HEADER: &str = "ionosphere-operator";
 
     /// Signs a request whose body has the hash `body`.

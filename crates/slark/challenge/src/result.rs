@@ -8,13 +8,13 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Outcome {
-    /// It has what it registered.
+    /// The provider has what it registered.
     Passed = outcome::PASSED as isize,
-    /// It passed for the first time, or for the first time after failures, silence or a suspension.
+    /// The provider passed for the first time, or for the first time after failures, silence or a suspension.
     Verified = outcome::VERIFIED as isize,
-    /// It answered, but has less than it registered.
+    /// The provider answered, but has less than it registered.
     Failed = outcome::FAILED as isize,
-    /// It did not answer in the whole slot.
+    /// The provider did not answer in the whole slot.
     Down = outcome::DOWN as isize,
 }
 
@@ -36,7 +36,8 @@ pub struct ProviderResult {
     pub provider: ProviderId,
     /// What most seats found.
     pub outcome: Outcome,
-    /// What it lacks: 1 CPU, 2 memory, 4 disk, 8 GPU. A failure with 0 says that it was not ready.
+    /// The resources that the provider lacks: 1 CPU, 2 memory, 4 disk, 8 GPU. A failure with 0 says that it was not
+    /// ready.
     pub missing: u8,
     /// Number of seats that decided.
     pub seats: u8,
@@ -44,7 +45,7 @@ pub struct ProviderResult {
     pub agreeing: u8,
     /// Percentage of its registered CPU, memory, disk and GPUs that it had to prove.
     pub asked: [u8; 4],
-    /// Milliseconds that a request to it takes; at most 4,095.
+    /// Milliseconds that a request to the provider takes; at most 4,095.
     pub response_ms: u16,
     /// Mbit/s from the provider.
     pub download: u16,
@@ -100,9 +101,9 @@ impl ProviderResult {
 pub struct OperatorVotes {
     /// The operator.
     pub operator: u32,
-    /// Its seats.
+    /// The number of the operator's seats.
     pub seats: u16,
-    /// Its seats whose vote was that of the majority.
+    /// The number of the operator's seats whose vote was that of the majority.
     pub agreeing: u16,
 }
 

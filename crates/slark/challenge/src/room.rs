@@ -24,7 +24,7 @@ pub(crate) struct RoomHistory {
 }
 
 impl RoomHistory {
-    /// So much was free until this block.
+    /// Records that the resources `free` were free until `block`.
     pub(crate) fn note_end(&mut self, block: u64, free: Resources) {
         let free = size_of(&free);
         self.earlier.retain(|(_, earlier)| !fits(&free, earlier));

@@ -15,7 +15,7 @@ pub(crate) struct Schedule {
     versions: History<u32>,
     /// The version of a new market until its operators are known to have it; 0 otherwise.
     first: u32,
-    /// 0 for never.
+    /// The era from which providers need a registered speed; 0 for never.
     speed_required_from: u32,
 }
 
@@ -35,7 +35,7 @@ impl Schedule {
         self.first != 0
     }
 
-    /// The operators of an era have the version of the new market.
+    /// Puts the new market's version of the rules in force from `era` on, whose operators are known to have it.
     pub(crate) fn begin(&mut self, era: u32) {
         self.versions.set(era, std::mem::take(&mut self.first));
     }
@@ -44,7 +44,7 @@ impl Schedule {
         self.speed_required_from = from_era;
     }
 
-    /// 0 while none is scheduled.
+    /// The version of the rules in an era; 0 while none is scheduled.
     pub(crate) fn version(&self, era: u32) -> u32 {
         self.versions.at(era).copied().unwrap_or(0)
     }

@@ -18,9 +18,9 @@ pub struct Slots {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct SlotTimes {
-    /// Until then a provider accepts the operators' secrets.
+    /// Until when a provider accepts the operators' secrets.
     pub secrets_until: u64,
-    /// Then all operators ask at once.
+    /// When all operators ask their questions, all at once.
     pub answers_at: u64,
     /// The end of the slot, and the start of the next one.
     pub end: u64,
@@ -102,7 +102,7 @@ impl Slots {
 }
 
 impl SlotTimes {
-    /// Until then operators wait for a solution, from version 3 of the rules on. A large machine that restarts when it
+    /// Until when operators wait for a solution, from version 3 of the rules on. A large machine that restarts when it
     /// is asked has time to fill its memory again.
     #[must_use]
     pub fn last_question(self) -> u64 {

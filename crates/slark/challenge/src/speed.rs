@@ -3,20 +3,21 @@
 use iono_puzzle::MIN_SPEED;
 use serde::{Deserialize, Serialize};
 
-/// As in `ChallengeRules.sol`.
+/// The highest speed that can be registered, as in `ChallengeRules.sol`.
 const MAX_SPEED: u32 = 1_000_000;
 /// The part of the measured speed that is registered. The rest is for busy moments.
 const MARGIN: f64 = 0.75;
 /// What a thread does while all others work as well, compared with when it has its core alone (SMT).
 const SHARED: f64 = 0.6;
-/// A smaller change is not worth a transaction.
+/// The factor by which a speed has to change to be worth a transaction.
 const STEP: f64 = 1.1;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct RegisteredSpeed {
-    /// 0 if it never registered one.
+    /// The speed that the provider registered last; 0 if it never registered one.
     latest: u32,
-    /// Since the last report. Plans use it, so that nobody shows tenants a speed that it lowers for each slot's start.
+    /// The highest speed since the last report. Plans use it, so that nobody shows tenants a speed that it lowers for
+    /// each slot's start.
     highest: u32,
     /// The last era in which the speed counts, after its removal.
     until: Option<u32>,
@@ -31,7 +32,7 @@ impl RegisteredSpeed {
         self.highest
     }
 
-    /// 0 removes it.
+    /// Records a speed that was registered in `era`. A speed of 0 removes the registration.
     pub(crate) fn set(&mut self, speed: u32, era: u32) {
         if speed == 0 {
             self.until.get_or_insert(era);

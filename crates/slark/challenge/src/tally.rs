@@ -17,7 +17,8 @@ use crate::{
 
 /// Results other than [`Outcome::Passed`] in a report that one transaction has to apply.
 const MAX_CONSEQUENCES: usize = 400;
-/// The same in a report that can be continued: nodes of the chain relay transactions of up to 128 KiB.
+/// Results other than [`Outcome::Passed`] in a report that can be continued in further transactions. Nodes of the chain
+/// relay transactions of up to 128 KiB.
 const MAX_CONTINUED_CONSEQUENCES: usize = 6_000;
 /// Seats of one operator that count for a slash, so that it needs three operators at least.
 const MAX_SEATS_FOR_SLASH: usize = 15;
@@ -110,7 +111,7 @@ pub(crate) fn count<'a>(
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum TallyDecision {
     Passed,
-    /// It did not prove its hardware. Seats that could not reach it agree.
+    /// The provider did not prove its hardware. Seats that could not reach it agree.
     Failed,
     Down,
     Excused,

@@ -14,16 +14,16 @@ use crate::draw::Draw;
 pub(crate) const MAX_PERCENT: u64 = 90;
 /// Smallest task, if that much is free.
 const MIN_MEMORY_MIB: u32 = 64;
-/// MiB; more would wear disks out.
+/// The most disk space that a task asks for, in MiB. More would wear disks out.
 const MAX_DISK_MIB: u32 = 4_096;
 
 /// What a challenged provider has to prove.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Task {
-    /// Percentage of its registered CPU, memory, disk and GPUs, rounded up.
+    /// The percentage of the provider's registered CPU, memory, disk and GPUs that is asked for, rounded up.
     pub asked: [u8; 4],
-    /// The same in cores and MiB. All are zero when leases use everything.
+    /// The resources that are asked for, in cores and MiB. All are zero when leases use everything.
     pub size: Size,
 }
 

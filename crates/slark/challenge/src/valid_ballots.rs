@@ -23,7 +23,7 @@ pub(crate) struct ValidBallots<'a> {
     network: &'a Network,
     domain: &'a Domain,
     plan: &'a SlotPlan,
-    /// By operator, with its secret if that is the one to which it committed.
+    /// The ballots by operator, each with its secret if that is the one to which the operator committed.
     ballots: BTreeMap<u32, (&'a Ballot, Option<B256>)>,
 }
 

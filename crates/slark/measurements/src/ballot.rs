@@ -17,7 +17,7 @@ pub struct Ballot {
     pub seed: B256,
     /// The operator.
     pub operator: u32,
-    /// Its votes on GPUs, as the bytes of a report.
+    /// The operator's votes on GPUs, as the bytes of a report.
     pub gpus: Bytes,
     /// The response times of other operators, as the bytes of a report.
     pub responses: Bytes,
@@ -28,13 +28,13 @@ pub struct Ballot {
 /// Why a ballot does not count.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum BallotError {
-    /// It is about another slot or seed.
+    /// The ballot is about another slot or seed.
     #[error("the ballot of operator {0} is for another slot or seed")]
     OtherSlot(u32),
-    /// Its operator has no say in this era.
+    /// The ballot's operator is not in the set of this era.
     #[error("operator {0} is not in the slot's set")]
     NotMember(u32),
-    /// It was changed, or signed with another key.
+    /// The ballot was changed, or signed with another key.
     #[error("the ballot is not signed by operator {0}")]
     WrongSignature(u32),
 }
@@ -70,7 +70,7 @@ impl Ballot {
         signature.map(drop).ok_or(BallotError::WrongSignature(self.operator))
     }
 
-    /// Its votes.
+    /// The ballot's votes, decoded.
     #[must_use]
     pub fn votes(&self) -> Report {
         Report::unpack(&self.gpus, &self.responses)

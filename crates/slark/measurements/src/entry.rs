@@ -32,7 +32,7 @@ pub struct GpuEntry {
     pub seats: u8,
     /// The model that the provider has registered.
     pub model: GpuModel,
-    /// Of the slowest card; zero unless it was measured.
+    /// The speeds of the slowest card; zero unless the cards were measured.
     pub speed: Speed,
 }
 
@@ -41,21 +41,21 @@ pub struct GpuEntry {
 pub struct ResponseEntry {
     /// The operator that was timed.
     pub operator: u32,
-    /// From a small request to its answer.
+    /// Milliseconds from a small request to its answer.
     pub millis: u16,
 }
 
 /// The measurements of a slot, each kind by ascending numbers.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Report {
-    /// By provider.
+    /// The measurements of GPUs, sorted by provider.
     pub gpus: Vec<GpuEntry>,
-    /// By operator.
+    /// The response times, sorted by operator.
     pub responses: Vec<ResponseEntry>,
 }
 
 impl GpuEntry {
-    /// Length of its bytes.
+    /// The length of an encoded entry, in bytes.
     pub const BYTES: usize = 40;
 
     /// An entry without cards and speeds.
@@ -72,7 +72,7 @@ impl GpuEntry {
         [&provider.0.to_be_bytes()[..], &small, &model.bytes(), speeds.as_flattened()].concat()
     }
 
-    /// `None` for an unknown outcome or an invalid model.
+    /// Decodes an entry; `None` for an unknown outcome or an invalid model.
     fn unpack(bytes: &[u8; Self::BYTES]) -> Option<Self> {
         let (provider, rest) = bytes.split_first_chunk()?;
         let (&[outcome, cards, version, seats], rest) = rest.split_first_chunk()?;
@@ -92,7 +92,7 @@ impl GpuEntry {
 }
 
 impl ResponseEntry {
-    /// Length of its bytes.
+    /// The length of an encoded entry, in bytes.
     pub const BYTES: usize = 6;
 
     fn pack(&self) -> Vec<u8> {

@@ -18,7 +18,7 @@ mod typed {
 pub struct Domain {
     /// EIP-155 chain id.
     pub chain_id: u64,
-    /// `Measurements`.
+    /// The address of `Measurements`.
     pub contract: Address,
 }
 

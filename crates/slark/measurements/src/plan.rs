@@ -20,11 +20,11 @@ pub struct GpuTarget {
 /// When the parts of a check begin, in unix seconds. In a slot of an hour these are minutes 30, 35 and 45.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct GpuTimes {
-    /// The challenge of the processors is over. Operators join, and the cards fill their memory.
+    /// When operators join and the cards fill their memory. The challenge of the processors is over by then.
     pub fills_at: u64,
-    /// All operators send their first nonces.
+    /// When all operators send their first nonces.
     pub asks_at: u64,
-    /// The provider ends the check.
+    /// When the provider ends the check.
     pub ends_at: u64,
 }
 

@@ -19,8 +19,8 @@ pub const REFERENCE_OWNERS: usize = 5;
 pub struct References(BTreeMap<(GpuModel, u8), Speed>);
 
 impl References {
-    /// From the entries of the last [`REFERENCE_ERAS`], each with its provider's owner. An owner counts once for a
-    /// model, with its own median. Providers with mixed models do not count.
+    /// Computes the references from the entries of the last [`REFERENCE_ERAS`], each with its provider's owner. An
+    /// owner counts once for a model, with its own median. Providers with mixed models do not count.
     pub fn new<'a>(entries: impl IntoIterator<Item = (Address, &'a GpuEntry)>) -> Self {
         let mut models: BTreeMap<(GpuModel, u8), BTreeMap<Address, Vec<Speed>>> = BTreeMap::new();
         for (owner, entry) in entries {

@@ -4,6 +4,7 @@ use iono_bindings::EraRules;
 
 use crate::math::{BP, mul_div};
 
+/// The most budgets that a class without any work carries over to the next era, as in `EraBudgets.sol`.
 const MAX_CARRIED_BUDGETS: u128 = 7;
 /// A tip is at most a thousandth of the licenses' budget, and all of an era are at most a tenth.
 const TIP_DIVISOR: u128 = 1_000;
@@ -12,20 +13,20 @@ const ALL_TIPS_DIVISOR: u128 = 10;
 /// Classes of rewards, in the order of the contracts' arrays.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Class {
-    /// For proven capacity.
+    /// Rewards for proven capacity.
     Liveness,
-    /// For fees.
+    /// Rewards for the fees that a provider has earned.
     Bonus,
-    /// For Slark licenses.
+    /// Rewards for Slark licenses.
     Licenses,
 }
 
 /// What an era pays, by class.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Funds {
-    /// Sums over its records.
+    /// For each class, the sum over the era's records.
     pub totals: [u128; 3],
-    /// What they get.
+    /// For each class, the amount that its records share.
     pub funds: [u128; 3],
 }
 
@@ -64,6 +65,7 @@ impl Budget {
         records: u32,
     ) -> (Funds, u128) {
         let [budgets @ .., mut minted] = rules.split.map(|part| mul_div(emission, part.into(), BP));
+        // There is one tip for each record, and one for closing the era.
         let count = if records == 0 { 0 } else { u128::from(records) + 1 };
         let tips = budgets[Class::Licenses as usize] / TIP_DIVISOR.max(ALL_TIPS_DIVISOR * count) * count;
         minted += tips;
@@ -74,6 +76,7 @@ impl Budget {
                 self.carried[class] = available.min(MAX_CARRIED_BUDGETS * budgets[class]);
                 return 0;
             }
+            // Licenses share their whole budget. Providers earn fixed rates, so no more than their total is minted.
             if class == Class::Licenses as usize {
                 minted += available;
                 return available + std::mem::take(&mut self.reporter_shares);

@@ -10,8 +10,9 @@ use crate::math::{self, mul_div};
 /// MiB that belong to a unit of capacity.
 const UNIT_MEMORY: u32 = 4_096;
 
-/// The scarcer resource counts, so the parts of a machine never sum to more than the whole. Cores count by their speed, so
-/// twice as many of half the speed are the same, and in whole tenths, as tasks ask for them.
+/// The capacity of these resources, in thousandths of units. The scarcer resource counts, so the parts of a machine
+/// never sum to more than the whole. Cores count by their speed, so twice as many of half the speed are the same, and
+/// in whole tenths, as tasks ask for them.
 pub(crate) fn of(resources: &Resources, speed: Option<u32>) -> u32 {
     let tenths = u128::from(resources.cpu / 100);
     let cores = speed

@@ -46,7 +46,7 @@ pub(crate) enum Event {
 }
 
 impl Event {
-    /// `None` for other contracts, and for unknown signatures such as those of a later release.
+    /// Decodes a log; `None` for other contracts, and for unknown signatures such as those of a later release.
     pub(crate) fn decode(book: &AddressBook, log: &Log) -> Result<Option<Self>, UndecodableEvent> {
         Ok(match log.address {
             from if from == book.lease_book => decode(log)?.map(Self::Lease),

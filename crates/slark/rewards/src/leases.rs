@@ -38,7 +38,7 @@ pub(crate) struct Running {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 struct Lease {
     words: LeaseWords,
-    /// `None` until it is confirmed.
+    /// When the lease started; `None` until it is confirmed.
     start: Option<u64>,
     /// Since when it is paused. That time cannot be settled.
     paused: Option<u64>,
@@ -81,7 +81,7 @@ impl Leases {
         self.prices.0.insert(token, price);
     }
 
-    /// `None` for an event that changes nothing.
+    /// Applies an event of a lease; `None` for an event that changes nothing.
     pub(crate) fn apply(&mut self, slots: &Slots, event: Event) -> Option<()> {
         match event {
             Event::LeaseCreated(e) => self.open(e.lease, [e.word0, e.word1]),

@@ -55,7 +55,7 @@ pub struct ClosedEra {
 /// What the logs say about the latest eras.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Ledger {
-    /// `None` before the first era is closed.
+    /// The latest closed era; `None` before the first era is closed.
     pub closed: Option<ClosedEra>,
     /// Providers and stakers for whom keepers claim.
     pub claiming_stakers: BTreeSet<(u32, Address)>,
@@ -63,13 +63,13 @@ pub struct Ledger {
     pub claiming_owners: BTreeSet<Address>,
     /// Stake that waits for its release.
     pub seizures: Seizures,
-    /// By first era.
+    /// The rules of rewards, by the first era in which they count.
     rules: BTreeMap<u32, EraRules>,
     min_versions: BTreeMap<u32, u32>,
     has_rules_2: bool,
     /// Whether a report was continued since the newest one.
     is_continued: bool,
-    /// By slot, from the latest closed era on.
+    /// The reported slots by number, from the latest closed era on.
     hours: BTreeMap<u64, Arc<Hour>>,
     newest_slot: u64,
     providers: BTreeMap<u32, ProviderHistory>,
@@ -261,7 +261,8 @@ impl Ledger {
         }
     }
 
-    /// The event follows that of the newest report. Its hour must not change afterwards, when the report is continued.
+    /// Adds a slash to the provider's hour in the newest report, whose event it follows. If the report was continued,
+    /// that hour must not change any more, so the slash is carried to the next one.
     fn add_slash(&mut self, provider: U256, slashed: U256) -> Option<()> {
         let slash = Slash { seized: slashed.saturating_to(), harms: self.history(provider).take_harms() };
         if self.is_continued {

@@ -16,13 +16,13 @@ const WORK_PER_SEAT: u128 = 1_000_000;
 #[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
 struct Use {
     owner: Address,
-    /// 0 for none.
+    /// The operator that uses the license; 0 for none.
     operator: u32,
     tier: u8,
 }
 
 impl Use {
-    /// Seats are drawn by the same weight, so a tier's multiplier counts once.
+    /// The license's weight by its tier. Seats are drawn by the same weight, so a tier's multiplier counts once.
     fn weight(self) -> u128 {
         8 + 2 * u128::from(self.tier)
     }
@@ -34,7 +34,7 @@ pub(crate) struct Licenses {
     latest: BTreeMap<u32, Use>,
     /// Licenses for whose change the event with the era has not come yet.
     changed: BTreeSet<u32>,
-    /// By license and first era.
+    /// The use of each license, by license and by the first era in which it counts.
     history: BTreeMap<u32, BTreeMap<u32, Use>>,
 }
 

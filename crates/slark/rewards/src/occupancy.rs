@@ -16,7 +16,7 @@ const UNUSED_SHIFT: usize = 248;
 struct Held {
     provider: u32,
     sixtieths: u32,
-    /// Unix seconds.
+    /// Since when the lease holds its capacity, in unix seconds.
     from: u64,
 }
 
@@ -25,7 +25,7 @@ struct Held {
 pub(crate) struct Occupancy {
     confirm_window: u64,
     open: BTreeMap<U256, Held>,
-    /// With the unix seconds at which they ended.
+    /// The capacity of ended leases, with the unix seconds at which they ended.
     ended: Vec<(Held, u64)>,
     /// An update comes after a settlement up to its time.
     last_settled: u64,

@@ -29,7 +29,7 @@ pub(crate) struct ProviderHour {
     is_outdated: bool,
     /// The price of its leases, if it was offline with some.
     lost_fees: Option<u128>,
-    /// `response_ms` is of this slot.
+    /// Whether the provider has passed in this slot, so that `response_ms` is of this slot.
     has_passed: bool,
     response_ms: u16,
     tier: u8,
@@ -57,16 +57,17 @@ pub(crate) struct ProviderHistory {
     pub(crate) has_announced: [bool; 2],
     /// The latest challenge that it passed, and its capacity then.
     passed: Option<(ProviderResult, u32)>,
-    /// Its slot.
+    /// The slot of the latest challenge that the provider passed.
     passed_in: u64,
-    /// The part of that capacity which no lease held, so that it was tested.
+    /// The part of the capacity in `passed` that no lease held, so that it was tested.
     tested: u32,
-    /// The same of the latest pass that was drawn for an era. Hardware can be borrowed for all others, which are announced.
+    /// The tested capacity in the latest pass that was drawn for an era. Hardware can be borrowed for all other
+    /// challenges, which are announced.
     tested_without_notice: Option<u32>,
     was_available: bool,
     /// Seconds and price by lease, in its failed slots in a row.
     harmed: BTreeMap<u64, (u32, u128)>,
-    /// For its next hour.
+    /// Slashes that are carried over to the provider's next hour.
     pub(crate) carried: Slash,
 }
 
@@ -87,13 +88,13 @@ impl Slash {
 
 /// What a slot's report and the other logs say about a provider.
 pub(crate) struct SlotFacts<'a> {
-    /// With the report applied.
+    /// The provider, with the slot's report applied.
     pub(crate) listed: &'a ListedProvider,
     pub(crate) result: Option<&'a ProviderResult>,
     pub(crate) activity: Activity,
     /// What no lease held when the slot began.
     pub(crate) testable: Resources,
-    /// Its software is older than the network's minimum.
+    /// Whether the provider's software is older than the network's minimum.
     pub(crate) is_outdated: bool,
     pub(crate) slot: u64,
     pub(crate) era: u32,

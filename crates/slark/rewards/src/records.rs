@@ -22,9 +22,9 @@ pub struct Proven<T> {
 pub struct EraRecords {
     /// What operators sign.
     pub summary: EraSummary,
-    /// Sorted by provider.
+    /// The records of providers, sorted by provider.
     pub providers: Vec<Proven<ProviderEra>>,
-    /// Sorted by license.
+    /// The records of licenses, sorted by license.
     pub licenses: Vec<Proven<LicenseEra>>,
 }
 

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, Serialize, Deserialize)]
 struct Held {
     judge: Address,
-    /// Unix seconds.
+    /// When the seized stake can be released, in unix seconds.
     release_at: u64,
     /// The reporter and the harms, once they are filed.
     claims: Option<(Address, Vec<Harm>)>,

@@ -14,13 +14,13 @@ const UNRATED: u16 = 300;
 /// What a tier asks for in each era.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Measure {
-    /// Basis points of the hours.
+    /// Uptime, in basis points of the hours.
     Uptime,
-    /// Basis points of the leases that ended.
+    /// Completed leases, in basis points of the leases that ended.
     Completion,
-    /// Milliseconds.
+    /// Response time, in milliseconds.
     Response,
-    /// Hundredths of a star.
+    /// The rating, in hundredths of a star.
     Rating,
     /// Attested standards of compliance.
     Audit,
@@ -74,18 +74,18 @@ pub fn requirements(rules: &EraRules, record: &ProviderEra, tier: u8, is_unrated
 /// Eras in a row after which a tier changes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Streaks {
-    /// In which a provider met the next tier.
+    /// Eras in a row in which a provider has to meet the next tier to be promoted.
     pub provider_promotion: u16,
-    /// In which a provider missed its own tier.
+    /// Eras in a row in which a provider has to miss its own tier to be demoted.
     pub provider_demotion: u16,
-    /// In which a license met the next tier.
+    /// Eras in a row in which a license has to meet the next tier to be promoted.
     pub license_promotion: u16,
-    /// In which a license missed its own tier.
+    /// Eras in a row in which a license has to miss its own tier to be demoted.
     pub license_demotion: u16,
 }
 
 impl Streaks {
-    /// Reads them from the rules.
+    /// Reads the lengths of the streaks from an era's rules.
     #[must_use]
     pub fn of(rules: &EraRules) -> Self {
         let [provider_promotion, provider_demotion, license_promotion, license_demotion] = rules.streaks;

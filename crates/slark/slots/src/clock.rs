@@ -9,7 +9,7 @@ use std::time::Duration;
 
 /// The clock may be set while a task waits, so it is read again after this time.
 const LONGEST_SLEEP: Duration = Duration::from_secs(30);
-/// The same for a test's clock.
+/// The longest sleep before a test's clock is read again.
 const LONGEST_TEST_SLEEP: Duration = Duration::from_millis(200);
 
 static CLOCK_FILE: LazyLock<Option<OsString>> = LazyLock::new(|| std::env::var_os("IONO_CLOCK_FILE"));
@@ -22,7 +22,7 @@ pub(crate) fn since_epoch() -> Duration {
     Duration::from_secs(seconds.expect("IONO_CLOCK_FILE names no file with unix seconds; only tests set it"))
 }
 
-/// Unix seconds.
+/// The present time, in unix seconds.
 #[must_use]
 pub fn now() -> u64 {
     since_epoch().as_secs()

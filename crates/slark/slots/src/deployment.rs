@@ -11,15 +11,15 @@ use iono_challenge::{Domain, Slots};
 pub struct Deployment {
     /// All contracts.
     pub book: AddressBook,
-    /// `SlarkRegistry`.
+    /// The address of `SlarkRegistry`.
     pub registry: Address,
     /// `ChallengeManager` with its chain.
     pub domain: Domain,
-    /// The calendar.
+    /// The calendar of slots.
     pub slots: Slots,
     /// Where the seeds come from.
     pub randomness: Address,
-    /// `LeaseBook`.
+    /// The address of `LeaseBook`.
     pub lease_book: Address,
     /// Seconds after which a lease's time can be settled.
     pub holdback: u64,

@@ -22,7 +22,7 @@ pub struct FirstBlocks {
 }
 
 impl FirstBlocks {
-    /// Knows no block yet.
+    /// An empty cache of first blocks for a deployment.
     #[must_use]
     pub fn new(provider: DynProvider, deployment: &Deployment) -> Self {
         let start_block = deployment.book.start_block;

@@ -45,7 +45,7 @@ async fn check_seeds_are_hashes(provider: &DynProvider, randomness: Address) -> 
     Ok(())
 }
 
-/// This must match `BlockHashRandomness.seedOf`.
+/// The seed that follows from a block's hash. It must match `BlockHashRandomness.seedOf`.
 fn seed_from_hash(block: u64, hash: B256) -> B256 {
     keccak256((hash, U256::from(block)).abi_encode())
 }

@@ -18,7 +18,7 @@ use serde::de::DeserializeOwned;
 /// Documents with the origin of each snapshot, and with its content. Their key is the block before which it was taken.
 const INDEX: &str = "snapshot";
 const CONTENT: &str = "snapshot-content";
-/// The newest one, and one for when a re-org removes that.
+/// The number of snapshots that are kept: the newest one, and one for when a re-org removes that.
 const KEPT: usize = 2;
 /// Blocks whose logs are read from the store at once.
 const RANGE: u64 = 50_000;
@@ -37,7 +37,7 @@ pub struct Snapshots {
 }
 
 impl Snapshots {
-    /// Those of this program and this market.
+    /// The snapshots of this program and this market in a store.
     #[must_use]
     pub fn new(store: SharedStore, book: &AddressBook) -> Self {
         let origin = program_identity().map(|program| keccak256(format!("{program} {book:?}")));

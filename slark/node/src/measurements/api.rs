@@ -38,7 +38,8 @@ async fn receive_ballot(State((node, rounds)): Shared, request: Request) -> Resu
     Ok(StatusCode::ACCEPTED)
 }
 
-/// A proposal is a list of ballots. Every member learns them from it, and must not publish its own choice of them first.
+/// Signs the report that follows from a proposal, which is a list of ballots. Only the present submitter may propose:
+/// every member learns the ballots from a proposal, and must not publish its own choice of them first.
 async fn receive_proposal(
     State((node, rounds)): Shared,
     request: Request,

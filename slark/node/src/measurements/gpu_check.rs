@@ -18,12 +18,12 @@ use crate::slot::ActiveSlot;
 
 /// Seconds before the first nonce at which the connection is opened.
 const WARM_UP: u64 = 3;
-/// Between questions whether the cards are ready.
+/// The pause between two requests that ask whether the cards are ready.
 const POLL: Duration = Duration::from_secs(5);
 /// Cards that are opened at the same time.
 const AT_ONCE: usize = 4;
 
-/// One provider in one slot.
+/// The check of one provider's GPUs in one slot.
 pub(super) struct GpuCheck<'a> {
     pub(super) node: &'a Node,
     pub(super) slot: &'a ActiveSlot,

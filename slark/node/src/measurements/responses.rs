@@ -14,7 +14,7 @@ use crate::slot::ActiveSlot;
 const REQUESTS: usize = 5;
 /// Operators that are asked at the same time.
 const AT_ONCE: usize = 16;
-/// For one request; far above the bound of any tier.
+/// The timeout of one request, which is far above the bound of any tier.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The times of all other members. Each operator takes them at a moment of its own, so that a line which is busy
@@ -32,7 +32,8 @@ pub(super) async fn measure(node: &Node, slot: &ActiveSlot, own: u32, times: Gpu
     entries
 }
 
-/// In milliseconds. A refusal takes as long as an answer.
+/// Measures an operator's response time in milliseconds. An error response counts too, since it takes as long as any
+/// other.
 async fn time(node: &Node, operator: u32) -> Option<u16> {
     let (endpoint, mut times) = (node.endpoint_of(operator)?, Vec::new());
     for _ in 0..REQUESTS {

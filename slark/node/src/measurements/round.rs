@@ -21,12 +21,12 @@ const MAX_REQUESTS: u8 = 16;
 pub(super) struct Round {
     pub(super) slot: Arc<ActiveSlot>,
     pub(super) domain: Domain,
-    /// This node's.
+    /// The number of this node's operator.
     pub(super) operator: u32,
     pub(super) targets: BTreeMap<ProviderId, GpuTarget>,
-    /// Verified, by operator.
+    /// The verified ballots, by operator.
     ballots: Mutex<BTreeMap<u32, Ballot>>,
-    /// By operator.
+    /// How many requests each operator has made about this slot.
     requests: Mutex<BTreeMap<u32, u8>>,
 }
 

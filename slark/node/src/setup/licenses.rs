@@ -18,13 +18,13 @@ const TRANSACTIONS_TO_BUY: u64 = 2;
 /// The licenses of an operator, as they are and as they will be.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct LicensePlan {
-    /// Those that the operator uses already.
+    /// The licenses that the operator uses already.
     used: BTreeSet<u32>,
-    /// The owner's unused ones that it gets.
+    /// The owner's unused licenses that the operator gets.
     to_bind: BTreeSet<u32>,
-    /// The number of those that are bought for it.
+    /// The number of licenses that are bought for the operator.
     to_buy: u32,
-    /// Their tier.
+    /// The tier of the licenses that are bought.
     tier: u8,
 }
 
@@ -56,8 +56,8 @@ impl LicensePlan {
         Ok(plan)
     }
 
-    /// `--licenses` is a total, so a second run neither binds nor buys more. Without it, the operator gets all unused
-    /// licenses of its owner.
+    /// Decides which licenses to bind and how many to buy. `--licenses` is a total, so a second run neither binds nor
+    /// buys more. Without it, the operator gets all unused licenses of its owner.
     fn decide(used: BTreeSet<u32>, unused: &BTreeSet<u32>, wanted: &LicenseArgs) -> Self {
         let missing = match wanted.licenses {
             Some(total) => (total as usize).saturating_sub(used.len()),

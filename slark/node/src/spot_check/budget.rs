@@ -8,13 +8,13 @@ use iono_database::{Change, SharedStore, StoreError};
 use iono_time::DAY;
 use serde::{Deserialize, Serialize};
 
-/// Its keys are the addresses of tokens.
+/// The store's namespace for what was spent. Its keys are the addresses of tokens.
 const NAMESPACE: &str = "spot-check-budget";
 
 #[derive(Default, Serialize, Deserialize)]
 struct Spent {
     day: u64,
-    /// In the token's smallest unit.
+    /// The amount that was spent on that day, in the token's smallest unit.
     amount: U256,
 }
 

@@ -5,7 +5,8 @@ use anyhow::{Context as _, Result};
 use iono_client::Client;
 use iono_client::order::Unfinished;
 
-/// Returns whether all have ended. An order that is in no block yet is left for a later call.
+/// Ends the orders and leases that earlier spot checks have left, and returns whether all have ended. An order that is
+/// in no block yet is left for a later call.
 pub(super) async fn close_leftovers(client: &Client) -> Result<bool> {
     let account = client.address().await?;
     let book = &client.chain().book;

@@ -25,21 +25,21 @@ use self::leftovers::close_leftovers;
 pub(crate) use self::settings::Settings;
 use crate::node::Node;
 
-/// Interval at which it looks for leftovers and for a check that is due.
+/// The interval at which the task looks for leftovers and for a spot check that is due.
 const POLL: Duration = Duration::from_secs(10);
 /// Providers that are tried until one can take the order.
 const CANDIDATES: usize = 16;
-/// From the order to the result, so that a slow provider cannot keep the lease open.
+/// The timeout of a spot check from its order to its result, so that a slow provider cannot keep the lease open.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(20 * 60);
-/// For closing the lease at shutdown; the next start continues.
+/// The timeout for closing the lease at shutdown. The next start continues what is left.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The task that rents.
+/// The task that runs spot checks by renting from providers.
 struct SpotChecks {
     node: Arc<Node>,
     settings: Settings,
     client: Client,
-    /// Unix seconds.
+    /// When the next spot check is due, in unix seconds.
     next_at: u64,
 }
 

@@ -28,10 +28,10 @@ pub enum ProveError {
          a container, NVIDIA's driver needs the capability `compute`, and AMD's must be in the image"
     )]
     NoDriver,
-    /// There are fewer cards.
+    /// The machine has no card with this number.
     #[error("there is no card {number}, since OpenCL finds only {found}: see what `clinfo` lists")]
     UnknownCard {
-        /// What was asked for, from 0.
+        /// The number of the card that was asked for, from 0.
         number: u32,
         /// The number of cards.
         found: usize,
@@ -41,9 +41,9 @@ pub enum ProveError {
     TooLittleMemory {
         /// The card's name.
         card: String,
-        /// The card's memory.
+        /// The card's memory, in MiB.
         memory_mib: u64,
-        /// What the puzzle needs.
+        /// The memory that the puzzle needs, in MiB.
         needed_mib: u32,
     },
     /// Others use too much of the card's memory.

@@ -11,7 +11,7 @@ use crate::{Commitment, Digest, Phase, Puzzle};
 
 /// Rounds grow until they take so long. Shorter ones leave the card idle, longer ones make openings slow.
 const ROUND_TIME: Duration = Duration::from_millis(20);
-/// Rounds never grow beyond it, since a card with a screen ends kernels that run for seconds.
+/// The longest time to which rounds grow, since a card with a screen ends kernels that run for seconds.
 const MAX_ROUND_TIME: Duration = Duration::from_millis(400);
 /// Words of a digest.
 const DIGEST_WORDS: usize = 8;

@@ -10,7 +10,8 @@ use super::{BLOCKS_PER_MIB, Content, Disk};
 use crate::chunk::CHUNK_WORDS;
 use crate::{Puzzle, PuzzleError};
 
-/// The disk has to keep up: otherwise the page cache hides how slow it is, and needs memory.
+/// The blocks that are written between two syncs. Without syncs the page cache would hide how slow the disk is, and
+/// would need memory.
 const SYNC_EVERY_BLOCKS: u64 = 32 * BLOCKS_PER_MIB;
 
 impl Disk {
