@@ -148,13 +148,15 @@ fn calls_for(exit: &Exit, observed: &Observed, tokens: &Tokens) -> Result<Vec<By
         let vouchers = Vec::from_iter(voucher_for(exit, record, channel, total)?);
         calls.push(IUsageBook::redeemCall { vouchers }.abi_encode().into());
     }
+    // The close comes after the redemption, since a closed channel pays nothing.
     if claim.close {
         calls.push(IUsageBook::closeCall { key: channel.key.clone() }.abi_encode().into());
     }
     Ok(calls)
 }
 
-/// The exit signs for a metered pass itself. For a verified pass it has only what the user has sent.
+/// The voucher to redeem for a pass. The exit signs for a metered pass itself. For a verified pass it has only what the
+/// user has sent.
 fn voucher_for(exit: &Exit, record: Record, channel: &Channel, total: U256) -> Result<Option<SignedVoucher>> {
     match record.terms.mode {
         Mode::Metered => {

@@ -64,7 +64,8 @@ pub(crate) async fn check(config: &Config, findings: &mut Findings) {
     findings.record("provider", named, |own| format!("it names {}", own.address()));
 }
 
-/// Users find an exit through its provider, so the provider has to name this exit's endpoint.
+/// The entry for this exit among its provider's services. Users find an exit through its provider, so the provider has
+/// to name this exit's endpoint.
 pub(crate) fn listing(config: &Config, key: &PrivateKeySigner) -> Result<Listing> {
     Listing::new(config.chain(), config.exit.provider, SERVICE, endpoint(config, key)?)
 }

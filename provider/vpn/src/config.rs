@@ -21,7 +21,8 @@ iono_daemon::daemon_settings! {
 }
 
 impl Config {
-    /// Passes pay the hot key's account, and devices know keys that follow from it. So no other key can serve them.
+    /// Describes the exit's data folder. Only the hot key can serve its passes: they pay that key's account, and
+    /// devices know keys that are derived from it.
     pub(crate) fn folder(&self) -> DataFolder {
         DataFolder {
             path: self.data_dir.clone(),
@@ -37,9 +38,10 @@ impl Config {
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct ExitSettings {
     enabled: bool,
-    /// Whether it serves WireGuard and OpenVPN besides Shadowsocks.
+    /// Whether the exit serves WireGuard and OpenVPN besides Shadowsocks.
     pub(crate) tunnels: bool,
-    /// The unspecified address stands for a missing setting. Without tunnels, the kernel then chooses the address.
+    /// The IPv4 address from which traffic leaves. The unspecified address stands for a missing setting. Without
+    /// tunnels, the kernel then chooses the address.
     pub(crate) outgoing_ipv4: Ipv4Addr,
     pub(crate) outgoing_ipv6: Option<Ipv6Addr>,
     pub(crate) abuse_contact: String,

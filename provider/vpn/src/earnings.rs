@@ -34,7 +34,7 @@ pub(crate) struct Earnings {
     gas_cost: String,
 }
 
-/// `billed` = `unredeemed` + `fee` + `in_escrow` + `on_key` + `paid_out`.
+/// The exit's earnings in one token, where `billed` = `unredeemed` + `fee` + `in_escrow` + `on_key` + `paid_out`.
 #[derive(Serialize)]
 struct InToken {
     token: String,

@@ -45,9 +45,9 @@ struct Cli {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Creates its key, and prints the line for the provider's configuration.
+    /// Creates the exit's key, and prints the line for the provider's configuration.
     Init,
-    /// Says what is missing before it can run; exits 1 when something is.
+    /// Says what is missing before the exit can run; exits 1 when something is.
     Check,
     /// Serves passes until it is asked to end.
     Run,
@@ -57,14 +57,14 @@ enum Command {
     Earnings,
     /// Has the daemon stop a pass, bill it, and return the rest to its user.
     End {
-        /// Its id, from `status`.
+        /// The id of the pass, from `status`.
         pass: B256,
     },
-    /// Lets it go on without data that is lost for good; until then it waits for its disk.
+    /// Lets the exit go on without data that is lost for good; until then it waits for its disk.
     AcceptLoss,
     /// Prints the completions for a shell.
     Completions {
-        /// Which shell.
+        /// The shell to print completions for.
         shell: clap_complete::Shell,
     },
 }

@@ -43,7 +43,7 @@ pub(crate) struct Pass {
     pub(crate) ended: CancellationToken,
     /// Whether this process listens at the pass's port.
     pub(crate) is_listening: AtomicBool,
-    /// Whether the store has an older record.
+    /// Whether the record has changed since it was last saved.
     pub(crate) is_changed: AtomicBool,
     /// The count of bytes that the store has.
     pub(crate) saved_bytes: AtomicU64,

@@ -25,7 +25,7 @@ const RESERVED_NETWORKS: &[&str] = &[
     "3fff::/16",
 ];
 
-/// The default allows nothing.
+/// Which addresses and ports devices may reach. The default allows nothing.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Policy {
     pub(crate) blocked: Vec<IpNet>,
@@ -33,7 +33,8 @@ pub(crate) struct Policy {
 }
 
 impl Policy {
-    /// `own` has the addresses of this machine, with the networks that they are in.
+    /// Builds the policy from the settings. `own` has the addresses of this machine, with the networks that they are
+    /// in.
     pub(crate) fn new(settings: &ExitSettings, own: impl IntoIterator<Item = IpNet>) -> Result<Self> {
         let mut blocked = settings.blocked_networks()?;
         for network in iono_net::PRIVATE_NETWORKS.into_iter().chain(iono_net::DOCUMENTATION_NETWORKS) {

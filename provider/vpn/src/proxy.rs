@@ -165,7 +165,7 @@ impl Proxy {
     }
 }
 
-/// The context remembers recent salts, so that nobody spends a pass by repeating its traffic.
+/// Makes a Shadowsocks context that remembers recent salts, so that nobody can use up a pass by replaying its traffic.
 fn context_without_replays() -> SharedContext {
     let mut context = Context::new(ServerType::Server);
     context.set_replay_attack_policy(ReplayAttackPolicy::Reject);

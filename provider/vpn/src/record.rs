@@ -49,7 +49,7 @@ pub(crate) struct Record {
 
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct Device {
-    /// The user chooses it, and it is unique within the pass.
+    /// The device's id, which the user chooses and which is unique within the pass.
     pub(crate) id: u32,
     /// The end of the device's addresses in a tunnel, which no other device has, or [`Device::NO_NUMBER`].
     pub(crate) number: u16,

@@ -61,7 +61,8 @@ pub(crate) async fn run(config: Config) -> Result<()> {
     drained.and(saved)
 }
 
-/// Each pass has two sockets, and so has each of its connections.
+/// Raises the limit of open files to the hard limit, since each pass has two sockets, and so has each of its
+/// connections.
 fn raise_limit_of_open_files() -> Result<()> {
     let (_, hard_limit) = getrlimit(Resource::RLIMIT_NOFILE)?;
     Ok(setrlimit(Resource::RLIMIT_NOFILE, hard_limit, hard_limit)?)

@@ -185,8 +185,8 @@ impl Tunnels {
         Ok(())
     }
 
-    /// The rules can be removed at any moment, also after this step has checked them. That is no reason to end the
-    /// tunnels.
+    /// Updates the kernel's quotas. If that fails because the firewall rules were removed, which can happen at any
+    /// moment, it restores them and retries instead of ending the tunnels.
     async fn update_quotas(&mut self, exit: &Exit, passes: &[Arc<Pass>]) -> Result<()> {
         let updated = self.quotas.update(&self.inside, passes).await;
         if updated.is_ok() || self.inner.is_intact(&self.inside).await {
@@ -198,7 +198,7 @@ impl Tunnels {
         self.quotas.update(&self.inside, passes).await
     }
 
-    /// The new rules have no quotas yet.
+    /// Replaces the firewall rules in the namespace. The new rules have no quotas yet.
     async fn load_inner_rules(&mut self, exit: &Exit, policy: Policy) -> Result<()> {
         self.inner = firewall::load_inner(&self.inside, &exit.settings, &policy).await?;
         *exit.policy.write() = policy;

@@ -9,7 +9,7 @@ use crate::columns::vault_id;
 
 /// The migration that adds domains to [`SCHEMA`](crate::SCHEMA).
 pub const DOMAINS_SCHEMA: &str = include_str!("domains.sql");
-/// A listing looks all of a vault's domains up at once.
+/// The most domains that the sites of one vault may claim, since a listing looks all of them up at once.
 const MAX_CLAIMS_OF_VAULT: i64 = 20;
 
 /// What DNS has said about a domain that it gives to a site.
@@ -26,7 +26,7 @@ pub(crate) struct ProvenDomain {
     pub(crate) points_here: bool,
 }
 
-/// Repeating it changes nothing.
+/// Stores a site's claim to a domain. Repeating it changes nothing.
 pub(crate) async fn add(database: &AnyPool, vault: B256, claim: &SiteDomain) -> Result<(), ServiceError> {
     let label = claim.site.label(vault);
     let mut writing = database.begin().await?;

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use flate2::Compression;
 use flate2::write::GzEncoder;
 
-/// A smaller file fits one packet anyway.
+/// The smallest file that is compressed. A smaller one fits one packet anyway.
 const MIN_COMPRESSED_BYTES: u64 = 1_024;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -16,13 +16,13 @@ pub(crate) enum Encoding {
 }
 
 impl Encoding {
-    /// `accepted` is the request's header `Accept-Encoding`.
+    /// Chooses the encoding of a response. `accepted` is the request's header `Accept-Encoding`.
     pub(crate) fn choose(accepted: &str, content_type: &str, bytes: u64) -> Self {
         let is_worth_it = bytes >= MIN_COMPRESSED_BYTES && is_compressible(content_type);
         if is_worth_it && accepted.split(',').any(accepts_gzip) { Self::Gzip } else { Self::Plain }
     }
 
-    /// This computes for some milliseconds for each megabyte.
+    /// Encodes a file's content. Compression takes some milliseconds of processor time for each megabyte.
     pub(crate) fn encode(self, plain: Bytes) -> io::Result<Bytes> {
         if self == Self::Plain {
             return Ok(plain);
@@ -34,13 +34,13 @@ impl Encoding {
     }
 }
 
-/// Pictures, films, fonts for the web and archives are compressed already.
+/// Whether a content type is worth compressing. Pictures, films, fonts for the web and archives are compressed already.
 fn is_compressible(content_type: &str) -> bool {
     content_type.starts_with("text/")
         || ["json", "xml", "javascript", "wasm"].iter().any(|format| content_type.ends_with(format))
 }
 
-/// A weight of zero refuses a coding.
+/// Whether an item of `Accept-Encoding` accepts gzip. A weight of zero refuses a coding.
 fn accepts_gzip(item: &str) -> bool {
     let (coding, weight) = item.split_once(';').unwrap_or((item, "q=1"));
     let weight = weight.split_once('=').and_then(|(_, number)| number.trim().parse::<f32>().ok());

@@ -26,7 +26,8 @@ use crate::traffic::Budget;
 const CLAIM_READS: u64 = 3;
 /// A claim may read so many bytes more, since each request for a small file costs a whole block.
 const CLAIM_SPARE_BYTES: u64 = 16 << 20;
-/// The page has the link's key, so it may load nothing from elsewhere, and be neither framed nor cached.
+/// The security headers of a link's page. The page has the link's key, so it may load nothing from elsewhere, and be
+/// neither framed nor cached.
 const SECURITY_HEADERS: [(&str, &str); 6] = [
     (
         "content-security-policy",
@@ -75,7 +76,7 @@ async fn preview(State(sharing): Shared, Path(id): Path<String>) -> Result<Json<
     Ok(Json(Preview { header: hex::encode(&link.header), downloads_left: link.downloads - claimed, expires }))
 }
 
-/// The client chooses the token, so it can repeat a request whose answer was lost.
+/// Claims one download of a link. The client chooses the token, so it can repeat a request whose answer was lost.
 async fn claim(
     State(sharing): Shared,
     Path(path): ClaimPath,

@@ -77,7 +77,7 @@ pub(crate) async fn of_vault(database: &AnyPool, vault: B256) -> Result<Vec<Link
     rows.iter().map(|row| StoredLink::read(row).map(StoredLink::status)).collect()
 }
 
-/// A link that is there already stays as it is.
+/// Stores a new link. A link that is there already stays as it is.
 pub(crate) async fn add(database: &AnyPool, vault: B256, link: &Link) -> Result<(), ServiceError> {
     let mut writing = database.begin().await?;
     sqlx::query(
@@ -157,7 +157,7 @@ pub(crate) async fn finish(database: &AnyPool, id: Id, token: &str) -> Result<()
     Ok(writing.commit().await?)
 }
 
-/// A link without downloads is readable as long as one of its claims.
+/// Ends a link whose downloads are all claimed at the time when its last claim ends.
 async fn end_with_claims(writing: &mut AnyConnection, id: Id) -> Result<(), ServiceError> {
     let end = sqlx::query(
         "UPDATE index_links SET readable_until = (SELECT MAX(expires) FROM index_claims WHERE link = $1)
@@ -213,6 +213,7 @@ pub(crate) async fn note_deleted(database: &AnyPool, stored: &StoredLink) -> Res
         .bind(stored.id.to_string())
         .execute(&mut *writing)
         .await?;
+    // A link that still has its copy is never forgotten, since its record names the slices that have to be deleted.
     let forget = sqlx::query("DELETE FROM index_links WHERE has_copy = 0 AND readable_until < $1");
     forget.bind(now() - HISTORY_SECONDS).execute(&mut *writing).await?;
     Ok(writing.commit().await?)

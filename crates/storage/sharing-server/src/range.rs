@@ -38,7 +38,7 @@ fn single_range(header: &str, size: u64) -> Option<Range<u64>> {
     (first <= last).then_some(first..end)
 }
 
-/// A number that is too large is still valid, and lies beyond every file.
+/// Parses a position in a `Range` header. A number that is too large is still valid, and lies beyond every file.
 fn number(text: &str) -> Option<u64> {
     let is_number = !text.is_empty() && text.bytes().all(|digit| digit.is_ascii_digit());
     is_number.then(|| text.parse().unwrap_or(u64::MAX))

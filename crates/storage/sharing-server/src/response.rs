@@ -22,7 +22,8 @@ pub(crate) fn header(request: &Parts, name: HeaderName) -> Option<&str> {
     request.headers.get(name)?.to_str().ok()
 }
 
-/// `read` gets one window after the other, as the client takes them. If the first fails, the answer says why.
+/// Responds with a file, or with the range of it that the request asks for. `read` gets one window after the other, as
+/// the client takes them. If the first fails, the response says why.
 pub(crate) async fn respond<Reading: Future<Output = Result<Bytes, Failure>> + Send + 'static>(
     request: &Parts,
     size: u64,
@@ -68,7 +69,7 @@ fn client_has(request: &Parts, etag: &str) -> bool {
     known.split(',').map(str::trim).any(|known| known == "*" || known.trim_start_matches("W/") == etag)
 }
 
-/// A client that resumes the download of another version gets the whole file.
+/// The range that a request asks for. A client that resumes the download of another version gets the whole file.
 fn wanted_range(request: &Parts, etag: &str, size: u64) -> Wanted {
     let is_same_version = header(request, IF_RANGE).is_none_or(|known| known == etag);
     match header(request, RANGE) {

@@ -20,7 +20,8 @@ use crate::service::Sharing;
 use crate::settings::Settings;
 use crate::{link_routes, site_routes};
 
-/// Each connection may hold a window of a file in memory. Loopback is the operator's proxy, which brings many clients.
+/// The connection limits of the public server. Each connection may hold a window of a file in memory. Loopback is the
+/// operator's proxy, which brings many clients.
 const LIMITS: ConnectionLimits =
     ConnectionLimits { total: 512, when_full: WhenFull::Close, per_client: 64, exempts_loopback: true };
 /// How long the head of a request is waited for, and a client that takes no data.
@@ -38,7 +39,7 @@ enum Origin {
 }
 
 impl Origin {
-    /// `host` is in small letters, and has no port.
+    /// Finds what a host stands for. `host` is in lower case, and has no port.
     fn of(host: &str, settings: &Settings) -> Self {
         if let Some((label, domain)) = host.split_once('.')
             && settings.sites_url.domain() == Some(domain)

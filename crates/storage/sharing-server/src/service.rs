@@ -52,7 +52,7 @@ pub struct Sharing {
 }
 
 impl Sharing {
-    /// Without settings it takes nothing new, and still deletes the copies of links that end.
+    /// Creates the service. Without settings it accepts nothing new, and still deletes the copies of links that end.
     pub fn new(
         database: AnyPool,
         settings: Option<Settings>,
@@ -199,7 +199,8 @@ impl Sharing {
     }
 }
 
-/// A holder sends and bills no less than one block, however few bytes a visitor asks for.
+/// The bytes that a read is charged as. A holder sends and bills no less than one block, however few bytes a visitor
+/// asks for.
 fn cost_of(bytes: u64) -> u64 {
     bytes.max(PROOF_BLOCK_BYTES.into())
 }

@@ -7,14 +7,15 @@ use parking_lot::Mutex;
 
 use crate::encoding::Encoding;
 
-/// A larger file is read from the holders as its visitor takes it.
+/// The largest file that is cached. A larger one is read from the holders as its visitor takes it.
 pub(crate) const MAX_FILE_BYTES: u64 = 4 << 20;
 const MAX_BYTES: usize = 128 << 20;
 /// An entry takes about this much memory beside its content.
 const ENTRY_BYTES: usize = 256;
 /// So many files are read for the cache at once.
 const CONCURRENT_LOADS: usize = 32;
-/// A vault whose holders are slow keeps its loads for long, so it gets only a part of them.
+/// The most files of one vault that are read for the cache at once. A vault whose holders are slow must not take all
+/// loads.
 const CONCURRENT_LOADS_OF_VAULT: usize = 4;
 
 /// Names a file's content. Its owner states the hash, so that counts only within the owner's site.
@@ -61,7 +62,8 @@ impl SiteCache {
         self.entries.lock().by_use.get(key).cloned()
     }
 
-    /// It is `None` while too many files are read. Nobody waits for a load, so slow holders delay only their own sites.
+    /// Takes the right to read a file into the cache; `None` while too many files are read. Nobody waits for a load, so
+    /// slow holders delay only their own sites.
     pub(crate) fn begin_load(&self, vault: B256) -> Option<Load<'_>> {
         let mut loads = self.loads.lock();
         let own_loads = loads.iter().filter(|other| **other == vault).count();

@@ -40,7 +40,8 @@ impl Source {
         Ok(([(CONTENT_TYPE, content_type)], response).into_response())
     }
 
-    /// It is `None` for a request that the cache does not serve, and while the cache is busy with other files.
+    /// Responds with the whole file from the cache; `None` for a request that the cache does not serve, and while the
+    /// cache is busy with other files.
     async fn respond_from_cache(
         &self,
         request: &Parts,
@@ -80,7 +81,8 @@ impl Source {
         respond(request, size, &tag, window).await
     }
 
-    /// Each encoding has a tag of its own, so that no client joins a range of one with the other.
+    /// The file's entity tag. Each encoding has a tag of its own, so that no client joins a range of one with the
+    /// other.
     fn tag(&self, encoding: Encoding) -> String {
         match encoding {
             Encoding::Plain => format!("{:x}", self.file.hash),

@@ -61,7 +61,7 @@ async fn answer(sharing: Arc<Sharing>, label: String, mut request: Parts) -> Res
     Ok(response)
 }
 
-/// A script or a picture that is missing must not get a page in its place.
+/// Whether a request asks for a page. A script or a picture that is missing must not get a page in its place.
 fn asks_for_page(request: &Parts) -> bool {
     let has_extension = request.uri.path().rsplit('/').next().is_some_and(|name| name.contains('.'));
     !has_extension || header(request, ACCEPT).is_some_and(|types| types.contains("text/html"))

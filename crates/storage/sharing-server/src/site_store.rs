@@ -74,7 +74,7 @@ fn unsigned(row: &AnyRow, column: &str) -> Result<u64, ServiceError> {
     Ok(row.try_get::<i64, _>(column)?.unsigned_abs())
 }
 
-/// Changes nothing if this version or a later one is served.
+/// Publishes a version of a site. It changes nothing if this version or a later one is served.
 pub(crate) async fn publish(database: &AnyPool, vault: B256, site: &Site) -> Result<(), ServiceError> {
     let label = site.name.label(vault);
     let mut writing = database.begin().await?;

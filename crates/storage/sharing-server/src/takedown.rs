@@ -13,9 +13,9 @@ use crate::{domain_store, link_store, site_store};
 /// What an operator has taken down.
 #[derive(Debug, Serialize)]
 pub struct Removed {
-    /// Either `link` or `site`.
+    /// What was taken down: either `link` or `site`.
     pub kind: &'static str,
-    /// The vault that it belonged to.
+    /// The vault that the link or the site belonged to.
     pub vault: B256,
 }
 
@@ -39,7 +39,8 @@ pub async fn remove_reported(
     Ok(Removed { kind: "link", vault: link.vault })
 }
 
-/// A stranger's domain can begin with the label of somebody else's site, so only its proof tells what is served there.
+/// The label of the site that is served at a host. A stranger's domain can begin with the label of somebody else's
+/// site, so only its proof tells what is served there.
 async fn label_at(
     database: &AnyPool,
     settings: Option<&Settings>,

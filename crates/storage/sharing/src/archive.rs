@@ -51,13 +51,13 @@ impl Entry {
         Self { kind: EntryType::Regular, mode: plain_mode(mode), size, modified }
     }
 
-    /// The number of bytes of its content.
+    /// The size of the entry's content, in bytes.
     #[must_use]
     pub fn size(self) -> u64 {
         self.size
     }
 
-    /// The bytes before its content. The path begins with the name of the shared folder.
+    /// The bytes before the entry's content. The path begins with the name of the shared folder.
     pub fn head(self, path: &Path) -> io::Result<Vec<u8>> {
         let mut header = tar::Header::new_gnu();
         header.set_entry_type(self.kind);
@@ -71,7 +71,7 @@ impl Entry {
         Ok(std::mem::take(builder.get_mut()))
     }
 
-    /// The zeros after its content.
+    /// The zeros after the entry's content.
     #[must_use]
     pub fn padding(self) -> &'static [u8] {
         let length = self.size.next_multiple_of(BLOCK_BYTES) - self.size;
@@ -153,7 +153,8 @@ fn write_file(entry: &mut tar::Entry<'_, impl Read>, path: &Path) -> io::Result<
     Ok(entry.size())
 }
 
-/// A sender must not make a program that runs with its recipient's rights, or that others can change.
+/// Reduces a file's mode to that of a plain file or of a program. A sender must not make a program that runs with its
+/// recipient's rights, or that others can change.
 fn plain_mode(mode: u32) -> u32 {
     if mode & OWNER_EXECUTES == 0 { FILE_MODE } else { PROGRAM_OR_FOLDER_MODE }
 }

@@ -7,7 +7,8 @@ use serde::{Deserialize, Serialize};
 
 /// Each extent takes a request to a holder, so a file may have only one for so many bytes.
 const BYTES_PER_EXTENT: u64 = 1 << 20;
-/// Even a small file can begin at the end of one slice and go on in the next.
+/// The extents that a file may have beyond those for its size. Even a small file can begin at the end of one slice and
+/// go on in the next.
 const SPARE_EXTENTS: u64 = 2;
 
 /// A part of an object without its key.

@@ -10,7 +10,7 @@ use url::Host;
 use crate::site::SiteName;
 
 const PROOF_PREFIX: &str = "_ionosphere.";
-/// A name in DNS has at most 253 bytes, and that of the proof is the longer one.
+/// The longest domain name. A name in DNS has at most 253 bytes, and the name of the proof adds a prefix.
 const MAX_NAME_BYTES: usize = 253 - PROOF_PREFIX.len();
 const MAX_LABEL_BYTES: usize = 63;
 

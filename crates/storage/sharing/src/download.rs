@@ -23,7 +23,7 @@ const BLOCKS_PER_REQUEST: u64 = 64;
 /// A file or a folder that a link gave.
 #[derive(Debug, Serialize)]
 pub struct Downloaded {
-    /// Where it is.
+    /// The path of the downloaded file or folder.
     pub path: PathBuf,
     /// The size of the file, or of all files of the folder.
     pub bytes: u64,
@@ -80,7 +80,7 @@ pub async fn download(link: &LinkUrl, to: &Path, progress: &(dyn Fn(u64, u64) + 
     Ok(Downloaded { path, bytes })
 }
 
-/// Returns the size of all files. After a failure, only the archive is left.
+/// Unpacks a downloaded archive, and returns the size of all files. After a failure, only the archive is left.
 async fn unpack(archive_path: PathBuf, folder: PathBuf) -> Result<u64> {
     let hint =
         format!("its tar archive is {}; the same command tries again within a day", archive_path.display());

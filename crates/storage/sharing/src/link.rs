@@ -20,7 +20,8 @@ pub struct Link {
     pub header: Bytes,
     /// The link's key, sealed by the vault's, so that the owner can list names and URLs.
     pub sealed_key: Bytes,
-    /// See [`LinkKey::verifier`](crate::LinkKey::verifier).
+    /// The value with which the indexer checks a recipient's proof; see
+    /// [`LinkKey::verifier`](crate::LinkKey::verifier).
     pub verifier: B256,
     /// The link's own copy of the file.
     pub content: Content,

@@ -59,17 +59,17 @@ pub struct LinkStatus {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum LinkState {
-    /// It has downloads left.
+    /// The link has downloads left.
     Open,
     /// All downloads are claimed, and one is not finished.
     Claimed,
     /// All downloads are over.
     Used,
-    /// Its time ended first.
+    /// The link expired before its downloads were used up.
     Expired,
-    /// Its owner ended it.
+    /// The link's owner ended it.
     Revoked,
-    /// The indexer's operator ended it.
+    /// The indexer's operator ended the link.
     Removed,
 }
 

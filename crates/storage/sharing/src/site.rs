@@ -84,7 +84,7 @@ pub struct Site {
 /// A published file.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SiteFile {
-    /// See [`is_site_path`].
+    /// The file's path within the site; see [`is_site_path`].
     pub path: String,
     /// The BLAKE3 hash of the plain bytes, which is served as the ETag.
     pub hash: B256,

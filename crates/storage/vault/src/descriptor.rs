@@ -45,13 +45,13 @@ pub struct Descriptor {
     pub key: PublicKey,
     /// The indexer, which may read and copy the vault's pieces.
     pub indexer: Manager,
-    /// The indexer that replaces it when `UsageBook` lets it.
+    /// The indexer that replaces the present one when `UsageBook` lets it.
     pub standby: Option<Manager>,
     /// The number of holders of each slice that is not coded.
     pub replicas: u8,
-    /// Whether large slices are ten shards.
+    /// Whether large slices are erasure-coded into ten shards.
     pub is_coded: bool,
-    /// No holder with a higher price is kept.
+    /// The highest prices that the owner pays. No holder with a higher price is kept.
     pub ceiling: Prices,
 }
 
@@ -86,7 +86,7 @@ impl Descriptor {
         keys
     }
 
-    /// Whether it may replace another: a vault keeps its key and its redundancy.
+    /// Whether this descriptor may replace `old`: a vault keeps its key and its redundancy.
     #[must_use]
     pub fn continues(&self, old: &Self) -> bool {
         self.key == old.key && self.replicas == old.replicas && self.is_coded == old.is_coded
@@ -141,7 +141,7 @@ impl Descriptor {
 /// A descriptor with the signature of the fund's owner.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SignedDescriptor {
-    /// Not to be trusted before [`SignedDescriptor::verify`].
+    /// The descriptor, which is not to be trusted before [`SignedDescriptor::verify`].
     pub descriptor: Descriptor,
     signature: Bytes,
 }

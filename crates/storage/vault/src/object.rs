@@ -31,7 +31,7 @@ impl ObjectName {
     /// What the names of the buckets' records begin with.
     pub const BUCKETS: &str = "/buckets/";
 
-    /// Follows S3's rules.
+    /// Makes an object's name, if the bucket and the key follow S3's rules.
     pub fn new(bucket: &str, key: &str) -> Result<Self, FormatError> {
         if !is_bucket_name(bucket) {
             Err(FormatError::Invalid(
@@ -116,7 +116,7 @@ impl From<ObjectName> for String {
 /// All that is needed to read an object.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Object {
-    /// Unix seconds of its upload.
+    /// When the object was uploaded, in Unix seconds.
     pub modified: u64,
     /// The BLAKE3 root of its ciphertext; for several parts, the hash of their roots.
     pub hash: B256,

@@ -17,7 +17,7 @@ use crate::buffers;
 pub const MAX_PIECE_BYTES: u32 = 16 << 20;
 /// The least that is verified at once. It is a part of the format.
 pub const PROOF_BLOCK_BYTES: u32 = 16 << 10;
-/// The same size as the library states it: 2^4 of BLAKE3's chunks of 1 KiB.
+/// [`PROOF_BLOCK_BYTES`] as the library states it: 2^4 of BLAKE3's chunks of 1 KiB.
 const BLOCK_SIZE: BlockSize = BlockSize::from_chunk_log(4);
 /// What a proof has for a subtree of several blocks: the hashes of its two halves.
 const HASH_PAIR_BYTES: usize = 2 * blake3::OUT_LEN;
@@ -25,9 +25,9 @@ const HASH_PAIR_BYTES: usize = 2 * blake3::OUT_LEN;
 /// What a holder keeps in one file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Piece {
-    /// The BLAKE3 hash of its bytes.
+    /// The BLAKE3 hash of the piece's bytes.
     pub root: B256,
-    /// The number of its bytes.
+    /// The size of the piece, in bytes.
     pub size: u32,
 }
 
@@ -75,7 +75,8 @@ impl Piece {
         }
     }
 
-    /// The same proof without hashing the data, so that only its reader notices a damage. `None` if it cannot be read.
+    /// Builds the proof of a range without hashing the data, so that only its reader notices damage. `None` if the data
+    /// cannot be read.
     ///
     /// The library's encoder reads each block with a system call of its own, and then copies it. This leaves gaps between
     /// the hashes, and fills all of them with one call.

@@ -20,9 +20,9 @@ const RANDOM_BITS: u32 = 24;
 pub struct Receipt {
     /// The vault whose pieces were read.
     pub vault: B256,
-    /// The holder that sent them.
+    /// The holder that sent the bytes.
     pub holder: PublicKey,
-    /// Tells readers apart.
+    /// The reader's session, which tells readers apart.
     pub session: Session,
     /// All bytes that were sent since the session began.
     pub bytes: u64,

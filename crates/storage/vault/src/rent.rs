@@ -6,5 +6,5 @@ use iono_time::DAY;
 pub const RETENTION: u64 = 7 * DAY;
 /// Seconds for which holders keep an unpaid vault, or a copy that only the indexer has released.
 pub const GRACE: u64 = 30 * DAY;
-/// A piece is billed as at least this, since its file takes a block.
+/// The fewest bytes for which a piece is billed, since its file takes a block.
 pub const MIN_BILLED_BYTES: u32 = 4_096;

@@ -11,7 +11,7 @@ use crate::piece::Piece;
 pub const DATA_SHARDS: usize = 6;
 /// The number of shards of a coded slice.
 pub const SHARDS: usize = 10;
-/// A smaller slice is always replicated.
+/// The smallest slice that is erasure-coded, in bytes. A smaller one is always replicated.
 pub const MIN_CODED_BYTES: usize = 1 << 20;
 /// Largest number of replicas of a slice that is not coded.
 pub(crate) const MAX_REPLICAS: usize = 7;
@@ -21,7 +21,7 @@ const COLUMN_BYTES: u32 = 64;
 /// Ciphertext of one or more objects.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Slice {
-    /// Its name and size. Without shards, each replica is this piece.
+    /// The slice's root and size. Without shards, each replica is this piece.
     pub piece: Piece,
     /// The shards of a coded slice. A replicated one has none.
     pub shards: Vec<Piece>,
@@ -32,7 +32,7 @@ pub struct Slice {
 }
 
 impl Slice {
-    /// What holders keep of it.
+    /// The pieces that holders keep of the slice: its shards, or the slice itself if it is replicated.
     #[must_use]
     pub fn pieces(&self) -> &[Piece] {
         if self.shards.is_empty() { std::slice::from_ref(&self.piece) } else { &self.shards }

@@ -90,7 +90,7 @@ impl UndoTime {
 /// An undo time with the signature of the fund's owner.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SignedUndoTime {
-    /// Not to be trusted before [`SignedUndoTime::verify`].
+    /// The undo time, which is not to be trusted before [`SignedUndoTime::verify`].
     pub time: UndoTime,
     signature: Bytes,
 }

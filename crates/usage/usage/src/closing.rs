@@ -17,7 +17,7 @@ const CHANNELS_PER_TRANSACTION: usize = 100;
 /// How far the closing of a fund has come.
 #[derive(Debug, Clone, Serialize)]
 pub struct Closed {
-    /// The fund.
+    /// The id of the fund.
     pub fund: B256,
     /// What this run paid to the owner.
     pub withdrawn: Amount,

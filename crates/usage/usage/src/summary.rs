@@ -43,9 +43,9 @@ impl fmt::Display for Payee {
 /// A fund with its open channels.
 #[derive(Debug, Clone, Serialize)]
 pub struct FundSummary {
-    /// Its id.
+    /// The id of the fund.
     pub fund: B256,
-    /// Symbol of its token.
+    /// The symbol of the fund's token.
     pub token: String,
     /// What can be reserved or withdrawn.
     pub free: Amount,
@@ -66,19 +66,19 @@ pub struct FundSummary {
 /// An open channel.
 #[derive(Debug, Clone, Serialize)]
 pub struct ChannelSummary {
-    /// Its id.
+    /// The id of the channel.
     pub channel: B256,
     /// Who is paid.
     pub payee: Payee,
     /// Who signs vouchers besides the fund's owner.
     pub signer: Address,
-    /// The most that it pays in total.
+    /// The most that the channel pays in total.
     pub limit: Amount,
-    /// What was redeemed.
+    /// The amount that the payee has redeemed.
     pub paid: Amount,
     /// The part of `paid` that was for traffic.
     pub traffic: Amount,
-    /// Unix seconds at which its notice ends.
+    /// When the channel's notice ends, in Unix seconds.
     pub closes_at: Option<u64>,
 }
 

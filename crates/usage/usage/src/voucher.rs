@@ -41,11 +41,11 @@ pub fn net_of(paid: U256) -> U256 {
 /// What a voucher adds to the ledgers, in the token's smallest unit.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Payment {
-    /// For the payee.
+    /// The amount that goes to the payee.
     pub net: U256,
-    /// For the foundation.
+    /// The fee that goes to the foundation.
     pub fee: U256,
-    /// For the traffic pool, from which the payee can win it back.
+    /// The amount that goes to the traffic pool, from which the payee can win it back.
     pub pooled: U256,
 }
 

@@ -23,19 +23,19 @@ const PAYMENT_MAY_COME_FOR: u64 = DAY;
 /// How far the closing of a pass has come.
 #[derive(Debug, Clone, Serialize)]
 pub struct Closed {
-    /// The pass.
+    /// The id of the pass.
     pub pass: B256,
-    /// What the exit has redeemed.
+    /// The amount that the exit has redeemed.
     pub paid: Amount,
-    /// What this run has returned.
+    /// The amount that this run has returned to the owner.
     pub withdrawn: Amount,
     /// What the channel holds until its notice ends.
     pub reserved: Amount,
-    /// Unix seconds from which another run returns that.
+    /// When another run can return the reserved amount, in Unix seconds.
     pub repeat_at: Option<u64>,
-    /// Why the exit has not closed it.
+    /// Why the exit has not closed the channel.
     pub exit_failure: Option<String>,
-    /// What was sent.
+    /// The transactions that were sent.
     pub transactions: Vec<StepReceipt>,
 }
 
@@ -53,6 +53,7 @@ impl Pass {
             Some(channel) => self.close_channel(channel, &token).await?,
             None => self.give_up_payment(&token)?,
         };
+        // The folder has the pass's terms and key, which a later run needs. So it stays while any money is reserved.
         let is_all_back = closed.repeat_at.is_none() && closed.reserved.units.is_zero();
         if is_all_back && !self.client.is_dry_run() {
             self.folder.remove_all()?;
@@ -81,6 +82,8 @@ impl Pass {
 
     /// Closes a pass that the chain does not show, unless its payment may still come.
     fn give_up_payment(&self, token: &Token) -> Result<Closed> {
+        // The caller deletes the pass's files after this. A payment that is mined later would then reserve money for a
+        // pass whose key is gone.
         if unix_now() < self.record.bought_at + PAYMENT_MAY_COME_FOR {
             let message = "the chain does not show the pass, whose payment may still come";
             let hint = "nothing was sent; run this again later, and after a day it deletes the pass";

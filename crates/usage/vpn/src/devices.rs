@@ -28,9 +28,9 @@ struct OwnDevice {
 /// A device in a list.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct DeviceRow {
-    /// As the user has named it; its number if this machine has no file for it.
+    /// The name that the user gave the device, or its number if this machine has no file for it.
     pub name: String,
-    /// `None` without that file.
+    /// The protocol by which the device connects; `None` if this machine has no file for the device.
     pub protocol: Option<Protocol>,
 }
 

@@ -27,30 +27,30 @@ const LIST_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// An exit that has answered.
 pub struct Exit {
-    /// Where it is.
+    /// The exit's address and public key.
     pub endpoint: Endpoint,
-    /// What it asks.
+    /// The exit's price, and the traffic that it allows.
     pub offer: Offer,
 }
 
 /// An exit in a list.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct ExitRow {
-    /// Its provider.
+    /// The id of the provider that runs the exit.
     pub provider: u32,
-    /// As the provider states it.
+    /// The exit's region, as its provider states it.
     pub region: String,
-    /// The provider's, from 1 (best) to 7.
+    /// The provider's trust tier, from 1 (best) to 7.
     pub trust_tier: u8,
-    /// Dollars for a gigabyte.
+    /// The price of a gigabyte, in dollars.
     pub price: String,
-    /// The least dollars of a new pass.
+    /// The smallest spending limit of a new pass, in dollars.
     pub min_limit: String,
-    /// Whether it takes new passes.
+    /// Whether the exit accepts new passes.
     pub has_room: bool,
-    /// Whether it reaches IPv6 addresses.
+    /// Whether devices can reach IPv6 addresses through the exit.
     pub ipv6: bool,
-    /// First and last of each range of ports that devices may reach.
+    /// The first and the last port of each range that devices may reach.
     pub ports: Vec<(u16, u16)>,
     /// Where to report abuse.
     pub abuse_contact: String,
@@ -60,10 +60,10 @@ pub struct ExitRow {
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 #[non_exhaustive]
 pub struct LocatedExit {
-    /// Where its traffic leaves, by its own word.
+    /// The country in which traffic leaves the exit, as the exit itself states it.
     #[schemars(with = "Option<String>")]
     pub country: Option<Country>,
-    /// Its provider and its offer.
+    /// The exit's provider and offer.
     #[serde(flatten)]
     pub exit: ExitRow,
 }
@@ -83,7 +83,8 @@ impl Exit {
         Ok(exits.into_iter().map(|located| located.exit).collect())
     }
 
-    /// Lists the same exits with their countries. If a `country` is given, it lists only those that state it.
+    /// Lists the exits of a region that answer, with their countries. With a `country`, it lists only the exits that
+    /// state it.
     pub async fn locate(
         client: &Client,
         region: Region,

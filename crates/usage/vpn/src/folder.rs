@@ -31,9 +31,9 @@ pub(crate) struct Record {
     pub(crate) provider: u32,
     pub(crate) endpoint: Endpoint,
     pub(crate) terms: Terms,
-    /// Signs the vouchers of a verified pass. The key in the terms follows from it.
+    /// The private key that signs the vouchers of a verified pass. The key in the terms is derived from it.
     pub(crate) secret: B256,
-    /// Unix seconds.
+    /// When the pass was bought, in Unix seconds.
     pub(crate) bought_at: u64,
 }
 

@@ -65,18 +65,19 @@ pub(crate) struct Tunnel {
 /// All that a device needs, its secret included.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Profile {
-    /// The device's.
+    /// The device's name.
     pub name: String,
-    /// Which client reads it.
+    /// The protocol of the client that reads the profile.
     pub protocol: Protocol,
-    /// The content of the file.
+    /// The content of the client's configuration file.
     pub text: String,
-    /// The same as an `ss://` link, for Shadowsocks.
+    /// The profile as an `ss://` link. Only Shadowsocks has one.
     pub link: Option<String>,
 }
 
 impl Profile {
-    /// `address` is `HOST:PORT` of the exit's endpoint.
+    /// Builds a device's profile from its secret and the exit's response. `address` is `HOST:PORT` of the exit's
+    /// endpoint.
     pub(crate) fn new(
         name: &str,
         protocol: Protocol,
@@ -167,7 +168,7 @@ impl Profile {
     }
 }
 
-/// The filter keeps the server from replacing the profile's MTU with its own.
+/// The settings in an OpenVPN profile. The filter keeps the server from replacing the profile's MTU with its own.
 fn openvpn_settings(host: &str, port: u16, mtu: u16, resolvers: &[String]) -> String {
     let mut text = format!(
         "client\n\

@@ -48,17 +48,17 @@ pub struct Purchase<'a> {
     pub token: Option<&'a str>,
     /// Who signs the bill.
     pub mode: Mode,
-    /// Dollars for a gigabyte, above which nothing is bought.
+    /// The highest acceptable price of a gigabyte, in dollars. Nothing is bought at a higher one.
     pub max_price: &'a str,
 }
 
 /// A pass after a payment.
 #[derive(Debug, Serialize)]
 pub struct Bought {
-    /// Its state.
+    /// The status of the pass after the payment.
     #[serde(flatten)]
     pub status: PassStatus,
-    /// What was sent.
+    /// The transactions that were sent.
     pub transactions: Vec<StepReceipt>,
 }
 

@@ -28,15 +28,15 @@ use crate::profile::host_of;
 use crate::terms::Mode;
 use crate::wire::{Access, Cipher, Credential, State};
 
-/// The older cipher is used, since the library's client of the 2022 ciphers pads its first message with memory that it
-/// has not cleared.
+/// The Shadowsocks cipher between the SOCKS server and the exit. The older cipher is used, since the library's client
+/// of the 2022 ciphers pads its first message with memory that it has not cleared.
 const CIPHER: Cipher = Cipher::Chacha20;
 /// The time between two questions to the exit, unless a voucher is due sooner.
 const QUESTION_PAUSE: Duration = Duration::from_secs(2);
 /// How long connections may read what is still on its way when the server stops.
 const STOP_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// A server that listens.
+/// A local SOCKS5 server that sends its connections through the exit of a pass.
 pub struct Socks {
     pass: Pass,
     listener: TcpListener,
@@ -94,7 +94,7 @@ impl Socks {
         Self { on_warning: Box::new(warn), ..self }
     }
 
-    /// Where it listens.
+    /// The address at which the SOCKS server listens.
     pub fn address(&self) -> Result<SocketAddr> {
         self.listener.local_addr().or_fail(ErrorKind::Failed, "the server has no address")
     }

@@ -24,7 +24,7 @@ const WARNING_PERCENT: u128 = 80;
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 #[non_exhaustive]
 pub struct PassReport {
-    /// Says that traffic will stop soon, and what to do.
+    /// A warning that traffic will stop soon, with what to do about it.
     pub warning: Option<String>,
     /// The pass as it is now.
     #[serde(flatten)]
@@ -41,36 +41,36 @@ impl From<PassStatus> for PassReport {
 /// The state, traffic and cost of a pass.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct PassStatus {
-    /// The id of its fund.
+    /// The id of the pass, which is also that of its fund.
     #[schemars(with = "String")]
     pub pass: B256,
-    /// Who has paid for it.
+    /// The account that has paid for the pass.
     #[schemars(with = "String")]
     pub owner: Address,
-    /// Whose exit it is for.
+    /// The id of the provider whose exit the pass is for.
     pub provider: u32,
     /// Who signs the bill.
     pub mode: Mode,
     /// Whether traffic flows.
     pub state: State,
-    /// Why not, and what to do.
+    /// Why no traffic flows, and what to do about it.
     pub reason: Option<String>,
-    /// The symbol of its token.
+    /// The symbol of the token in which the pass is paid.
     pub token: String,
-    /// Of a gigabyte.
+    /// The price of a gigabyte.
     pub price: Amount,
-    /// The most that it can cost.
+    /// The most that the pass can cost.
     pub limit: Amount,
-    /// By the exit's count, or what the exit has redeemed if that is more. Without `used_bytes`, the true cost may be
-    /// higher.
+    /// The cost so far: the price of the bytes that the exit has counted, or what it has redeemed if that is more.
+    /// Without `used_bytes`, the true cost may be higher.
     pub cost: Amount,
-    /// What the exit has redeemed.
+    /// The amount that the exit has redeemed.
     pub paid: Amount,
-    /// By the exit's count; `None` if it does not answer.
+    /// The bytes that the exit has counted; `None` if it does not answer.
     pub used_bytes: Option<u64>,
-    /// What the limit buys.
+    /// The bytes that the limit buys.
     pub limit_bytes: u64,
-    /// Without those of `iono vpn socks`.
+    /// The devices of the pass, without the one that `iono vpn socks` uses.
     pub devices: Vec<DeviceRow>,
 }
 

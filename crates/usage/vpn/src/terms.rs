@@ -16,9 +16,9 @@ const GIGABYTE: u64 = 1_000_000_000;
 #[serde(rename_all = "snake_case")]
 #[schemars(rename = "PassMode")]
 pub enum Mode {
-    /// The exit, by its own count. For stock clients.
+    /// The exit signs the bill, by its own count. This mode works with stock clients.
     Metered = 0,
-    /// The user, for what both ends have counted. Only for `iono vpn socks`.
+    /// The user signs the bill, for what both ends have counted. Only `iono vpn socks` can do that.
     Verified = 1,
 }
 
@@ -49,7 +49,7 @@ pub struct Terms {
     pub key: PublicKey,
     /// The price of a gigabyte in either direction, in the token's smallest unit.
     pub price: U256,
-    /// Who signs.
+    /// Who signs the bill.
     pub mode: Mode,
 }
 

@@ -24,32 +24,32 @@ pub const STATUS_PAGE: Ipv4Addr = Ipv4Addr::new(10, 213, 0, 1);
 /// The most addresses of RPCs that a pass at its limit may name.
 pub const MAX_RPC_ADDRESSES: usize = 32;
 
-/// `GET /v1/exit`.
+/// An exit's offer with its country: the response to `GET /v1/exit`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct LocatedOffer {
     /// What the exit asks.
     #[serde(flatten)]
     pub offer: Offer,
-    /// Where its traffic leaves, if it states that.
+    /// The country in which traffic leaves the exit, if the exit states it.
     pub country: Option<Country>,
 }
 
 /// What an exit asks, and what it allows.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Offer {
-    /// The provider that it belongs to.
+    /// The id of the provider that runs the exit.
     pub provider: u32,
-    /// The payee of passes.
+    /// The exit's account, which is the payee of passes.
     pub account: Address,
-    /// For new passes.
+    /// The price of a gigabyte for new passes.
     pub price: DollarPrice,
-    /// The least that a new pass reserves.
+    /// The smallest spending limit of a new pass, in cents.
     pub min_limit_cents: u64,
-    /// Whether it takes new passes.
+    /// Whether the exit accepts new passes.
     pub has_room: bool,
-    /// Whether it reaches IPv6 addresses.
+    /// Whether devices can reach IPv6 addresses through the exit.
     pub ipv6: bool,
-    /// First and last of each range of ports that devices may reach.
+    /// The first and the last port of each range that devices may reach.
     pub ports: Vec<(u16, u16)>,
     /// Where to report abuse.
     pub abuse_contact: String,
@@ -60,7 +60,7 @@ pub struct Offer {
 #[serde(rename_all = "snake_case")]
 #[schemars(rename = "PassState")]
 pub enum State {
-    /// It flows.
+    /// Traffic flows.
     Active,
     /// The limit is used up.
     LimitReached,
@@ -72,39 +72,39 @@ pub enum State {
     ExitFailing,
     /// The user or the exit's owner has ended the pass.
     Ended,
-    /// The exit does not answer, or refuses the pass. Also for states of later releases.
+    /// The exit does not answer, refuses the pass, or reports a state that this release does not know.
     #[serde(other)]
     Unknown,
 }
 
-/// A pass as its exit has it.
+/// The state and the traffic of a pass, as its exit reports them.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Usage {
     /// Whether traffic flows.
     pub state: State,
-    /// Bytes in both directions.
+    /// The bytes that the pass has used, in both directions together.
     pub used: u64,
     /// Bytes that the channel's limit buys.
     pub limit: u64,
     /// Bytes that the highest voucher pays, on a verified pass.
     pub signed: u64,
-    /// The ids of its devices.
+    /// The ids of the pass's devices.
     pub devices: Vec<u32>,
 }
 
 /// The ciphers of Shadowsocks. Both have keys of 32 bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Cipher {
-    /// Every client has it.
+    /// The cipher `chacha20-ietf-poly1305`, which every client supports.
     #[serde(rename = "chacha20-ietf-poly1305")]
     Chacha20,
-    /// Newer clients have it.
+    /// The cipher `2022-blake3-aes-256-gcm`, which newer clients support.
     #[serde(rename = "2022-blake3-aes-256-gcm")]
     Aes2022,
 }
 
 impl Cipher {
-    /// As the library names it.
+    /// The Shadowsocks library's name for this cipher.
     #[must_use]
     pub fn kind(self) -> CipherKind {
         match self {
@@ -128,21 +128,21 @@ impl Cipher {
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", tag = "protocol")]
 pub enum Credential {
-    /// A peer.
+    /// A WireGuard peer.
     Wireguard {
-        /// Its public key.
+        /// The device's public key.
         key: B256,
     },
-    /// A client with a certificate.
+    /// An OpenVPN client, which authenticates with a certificate.
     Openvpn {
-        /// Its public key on P-256, uncompressed.
+        /// The device's public key on P-256, uncompressed.
         key: FixedBytes<65>,
     },
-    /// A client with a password.
+    /// A Shadowsocks client, which authenticates with a password.
     Shadowsocks {
-        /// Its cipher.
+        /// The cipher that the device uses.
         cipher: Cipher,
-        /// See [`Cipher::key`].
+        /// The secret from which [`Cipher::key`] derives the device's key.
         secret: B256,
     },
 }
@@ -151,31 +151,31 @@ pub enum Credential {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", tag = "protocol")]
 pub enum Access {
-    /// To WireGuard.
+    /// How a WireGuard device connects.
     Wireguard {
-        /// For UDP.
+        /// The exit's UDP port for WireGuard.
         port: u16,
         /// The exit's public key.
         key: B256,
-        /// The device's, in the tunnel.
+        /// The device's addresses inside the tunnel.
         addresses: (Ipv4Addr, Ipv6Addr),
-        /// Reached through the tunnel.
+        /// The DNS resolvers, which the device reaches through the tunnel.
         resolvers: Vec<IpAddr>,
     },
-    /// To OpenVPN.
+    /// How an OpenVPN device connects.
     Openvpn {
-        /// For UDP.
+        /// The exit's UDP port for OpenVPN.
         port: u16,
-        /// The certificate that has signed the exit's, in DER.
+        /// The certificate of the authority that has signed the exit's certificate, in DER.
         authority: Bytes,
-        /// The device's, in DER.
+        /// The device's certificate, in DER.
         certificate: Bytes,
-        /// Reached through the tunnel.
+        /// The DNS resolvers, which the device reaches through the tunnel.
         resolvers: Vec<IpAddr>,
     },
-    /// To Shadowsocks.
+    /// How a Shadowsocks device connects.
     Shadowsocks {
-        /// For TCP and UDP.
+        /// The port of the pass at the exit, for both TCP and UDP.
         port: u16,
     },
 }

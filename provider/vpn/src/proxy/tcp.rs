@@ -27,7 +27,7 @@ const HEADER_BYTES: usize = 27;
 const LENGTH_BYTES: usize = 2;
 /// The most connections of one client that have not shown a key yet.
 const MAX_STRANGERS_OF_A_CLIENT: usize = 256;
-/// The most such connections of all clients.
+/// The most connections of all clients together that have not shown a key yet.
 const MAX_STRANGERS: usize = 32_768;
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(15);
 const RESOLVE_TIMEOUT: Duration = Duration::from_secs(15);
@@ -39,7 +39,7 @@ const PAYMENT_TIMEOUT: Duration = Duration::from_secs(600);
 /// The pause between two looks at a first message that has arrived in part.
 const PEEK_PAUSE: Duration = Duration::from_millis(50);
 const KEEPALIVE: Duration = Duration::from_secs(120);
-/// The buffer holds four chunks of the older cipher.
+/// The size of a relay buffer, which holds four chunks of the older cipher.
 const BUFFER_BYTES: usize = 4 * 0x3fff;
 /// The most that waits in a device's socket. It is billed, and is lost if the device hangs up.
 const MAX_UNSENT_BYTES: u32 = 128 << 10;

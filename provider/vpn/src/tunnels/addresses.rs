@@ -9,12 +9,13 @@ pub(crate) const NUMBERS: RangeInclusive<u16> = 2..=65_001;
 pub(super) const GATEWAY: u16 = 1;
 /// The port in the namespace to which the firewall leads requests to the API.
 pub(super) const API_PORT: u16 = 7_420;
-/// The port to which it leads those for the status page. Listening at port 80 would take another capability.
+/// The port in the namespace to which the firewall leads requests for the status page. Listening at port 80 would take
+/// another capability.
 pub(super) const STATUS_PAGE_PORT: u16 = 8_080;
 
 pub(crate) const WIREGUARD: Network = Network { interface: "iono-wg", prefix: [10, 213, 0], bits: 16 };
 pub(super) const OPENVPN: Network = Network { interface: "iono-ovpn", prefix: [10, 214, 0], bits: 16 };
-/// Between the namespace and the host. Only this one is seen on the host.
+/// The network that links the namespace to the host. It is the only one that is visible on the host.
 pub(super) const LINK: Network = Network { interface: "iono-vpn", prefix: [198, 18, 213], bits: 30 };
 
 /// The number of the device that has this address in either tunnel.

@@ -20,8 +20,8 @@ use super::namespace::Namespace;
 use super::status_page;
 use crate::exit::Exit;
 
-/// The firewall limits the connections of each pass. A limit for each client would count all devices of IPv6 as one,
-/// since they share a network.
+/// The connection limits of the servers inside the tunnels. The firewall limits the connections of each pass. A limit
+/// for each client would count all devices of IPv6 as one, since they share a network.
 const LIMITS: ConnectionLimits = ConnectionLimits {
     total: 10_000,
     when_full: WhenFull::Close,

@@ -79,7 +79,8 @@ pub(super) async fn nft(place: &Namespace, script: &str) -> Result<()> {
     place.run("nft", &["--file", "-"], script).await.map(drop)
 }
 
-/// The host accepts nothing from the namespace, and gives its packets the outgoing address.
+/// Loads the host's firewall rules. The host accepts nothing from the namespace, and gives its packets the outgoing
+/// address.
 pub(super) async fn load_outer(host: &Namespace, settings: &ExitSettings) -> Result<Table> {
     let link = LINK.interface;
     let v4 = settings.outgoing_ipv4;
@@ -110,7 +111,8 @@ pub(super) async fn remove_outer(host: &Namespace) -> Result<()> {
     nft(host, &format!("delete table {TABLE}\n")).await
 }
 
-/// Docker and UFW drop what is forwarded, and no other table can overrule that. The rules name only the link.
+/// Lets iptables forward the link's packets. Docker and UFW drop forwarded packets, and no other table can overrule
+/// that.
 pub(super) async fn allow_in_iptables(host: &Namespace) -> Result<()> {
     let link = LINK.interface;
     for program in ["iptables", "ip6tables"] {
@@ -127,7 +129,8 @@ pub(super) async fn allow_in_iptables(host: &Namespace) -> Result<()> {
     Ok(())
 }
 
-/// A packet gets the mark of its device's pass, by which it is limited and counted. The maps are empty at first.
+/// Loads the namespace's firewall rules. A packet gets the mark of its device's pass, by which it is limited and
+/// counted. The maps are empty at first.
 pub(super) async fn load_inner(
     inside: &Namespace,
     settings: &ExitSettings,

@@ -14,7 +14,7 @@ use tokio::sync::oneshot;
 
 /// How long a program may run, and a server may take to start.
 const TIMEOUT: Duration = Duration::from_secs(60);
-/// A server dies with the thread, and cannot enter or make namespaces.
+/// The arguments of `setpriv` with which a server dies with its parent thread, and cannot enter or make namespaces.
 const SETPRIV: &str = "--pdeathsig KILL --no-new-privs --inh-caps -sys_admin --ambient-caps -sys_admin";
 
 /// Work for the thread in the namespace.

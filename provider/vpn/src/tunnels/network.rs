@@ -77,7 +77,7 @@ fn require_forwarding(setting: &str) -> Result<()> {
     Ok(())
 }
 
-/// The kernel removes the interfaces of an earlier process only after some time.
+/// Deletes the interfaces of an earlier process, since the kernel removes them only after some time.
 pub(super) async fn remove_leftovers(host: &Namespace) {
     for network in [LINK, WIREGUARD, OPENVPN] {
         // Usually there is none.

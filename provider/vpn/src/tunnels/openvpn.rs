@@ -33,7 +33,7 @@ pub(super) struct Openvpn {
 /// A question of the server that is being read.
 #[derive(Default)]
 struct Question {
-    /// `None` while the server's lines need no answer.
+    /// The handshake that the server asks about; `None` while its lines need no answer.
     asked_for: Option<Handshake>,
     /// The name in the client's certificate.
     name: String,

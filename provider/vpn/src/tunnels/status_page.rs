@@ -61,7 +61,7 @@ fn pass_of(exit: &Exit, address: IpAddr) -> Option<Arc<Pass>> {
         .find(|pass| pass.record().devices.iter().any(|device| device.number == number))
 }
 
-/// Nothing is escaped, since the page has only numbers and this program's own words.
+/// Renders the status page as HTML. Nothing is escaped, since the page has only numbers and this program's own words.
 fn render(usage: &Usage) -> String {
     let notice = match (usage.state.reason(), usage.warning()) {
         (Some(reason), _) => format!("No traffic flows, because {reason}."),

@@ -38,7 +38,8 @@ async fn start_wireguard_go(host: &Namespace) -> Result<Server> {
 }
 
 impl Wireguard {
-    /// The interface is down until it is in the namespace. Its socket stays on the host.
+    /// Creates the WireGuard interface on the host. It is down until it is moved into the namespace, and its socket
+    /// stays on the host.
     pub(super) async fn start(host: &Namespace, exit: &Exit) -> Result<Self> {
         let port = exit.settings.wireguard_port;
         // The port is tried first, since `wireguard-go` would run on without it.

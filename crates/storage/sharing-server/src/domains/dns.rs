@@ -14,7 +14,7 @@ use iono_sharing::{DnsState, DomainName};
 use crate::domain_store::Proof;
 use crate::settings::DomainSettings;
 
-/// An owner's request waits for two queries in a row.
+/// The timeout of one DNS query. An owner's request waits for two queries in a row.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(super) struct Dns {
@@ -24,7 +24,7 @@ pub(super) struct Dns {
 }
 
 pub(super) enum Finding {
-    /// A failure of DNS takes no domain from its site.
+    /// The lookup has failed. That takes no domain from its site.
     Unanswered,
     Answered(Option<Proof>),
 }
@@ -50,7 +50,8 @@ impl Dns {
         Self { host: settings.host.clone(), resolver: StubResolver::from_conf(config) }
     }
 
-    /// If the domain's records name several of these labels, the first one gets it.
+    /// Looks up which of the claiming sites DNS gives the domain to. If its records name several of these labels, the
+    /// first one gets it.
     pub(super) async fn find(&self, domain: &DomainName, claimants: Vec<String>) -> Finding {
         match self.proof(domain, claimants).await {
             Ok(proof) => Finding::Answered(proof),
@@ -96,7 +97,8 @@ impl Dns {
         Ok(addresses)
     }
 
-    /// A name that does not exist gives an answer without records. Any other error code is a failure.
+    /// Sends one DNS query. A name that does not exist gives an answer without records. Any other error code is a
+    /// failure.
     async fn query(&self, name: &str, kind: Rtype) -> Result<Answer> {
         let name: Name<Vec<u8>> = name.parse()?;
         let answer = self.resolver.query((name, kind)).await?;

@@ -16,7 +16,7 @@ use crate::domain_store::ProvenDomain;
 
 /// Each authority has a folder, which is named after so many bytes of the hash of its URL.
 const FOLDER_NAME_BYTES: usize = 8;
-/// The authority's reason can quote a stranger's server.
+/// The longest reason for a failed order that is kept, since the authority's reason can quote a stranger's server.
 const MAX_PROBLEM_CHARACTERS: usize = 500;
 const WAITING: &str = "the next order waits, since the authority limits how often it is asked";
 
@@ -25,7 +25,7 @@ const WAITING: &str = "the next order waits, since the authority limits how ofte
 pub(super) struct Issued {
     expires: u64,
     renew_at: u64,
-    /// Why there is no newer one.
+    /// Why no newer certificate was issued.
     pub(super) problem: Option<String>,
 }
 

@@ -114,7 +114,7 @@ async fn receive(request: RequestBuilder, max_bytes: usize) -> Result<HttpRespon
     Ok(HttpResponse { status: response.status(), body })
 }
 
-/// The message leaves out the URL, which has the claim's token.
+/// Converts a failed request into an error whose message leaves out the URL, which has the claim's token.
 fn or_no_answer<T>(result: reqwest::Result<T>) -> Result<T> {
     result.map_err(reqwest::Error::without_url).or_fail(ErrorKind::Provider, "the indexer does not answer")
 }

@@ -71,7 +71,8 @@ impl Relay {
         Ok((exit, request.address))
     }
 
-    /// It reads to the end of what the exit sends, also for a program that is gone: then both have the same count.
+    /// Relays bytes in both directions between a program and the exit. It reads all that the exit sends, even after the
+    /// program is gone, so that both ends count the same bytes.
     async fn copy(&self, mut program: TcpStream, exit: TcpStream, target: Address) -> io::Result<()> {
         program.set_nodelay(true)?;
         exit.set_nodelay(true)?;
