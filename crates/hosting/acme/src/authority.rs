@@ -16,15 +16,15 @@ use iono_proxy::tls::Certificates;
 use crate::store::Store;
 
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
-/// While the authority validates and signs.
+/// Backoff for polling an order while the authority validates it and signs the certificate.
 const POLLS: RetryPolicy = RetryPolicy::new().backoff(1.5).timeout(Duration::from_secs(75));
 
 /// Which certificate authority is asked. The default is Let's Encrypt.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AuthoritySettings {
-    /// The URL of its directory.
+    /// The URL of the authority's ACME directory.
     pub directory: String,
-    /// An e-mail address for its notices.
+    /// An e-mail address for the authority's notices.
     pub contact: Option<String>,
     /// PEM file with the root certificate of a private authority's own server.
     pub root_certificate: Option<PathBuf>,

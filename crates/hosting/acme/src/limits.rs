@@ -7,7 +7,7 @@ use iono_time::{DAY, HOUR};
 use serde::{Deserialize, Serialize};
 
 const MAX_ORDERS_IN_THREE_HOURS: usize = 200;
-/// So one lease cannot use up the orders of all.
+/// Maximum number of certificate orders for one lease in three hours, so that it cannot use up the orders of all.
 const MAX_ORDERS_OF_LEASE_IN_THREE_HOURS: usize = 20;
 /// The wait after a failure. It doubles with each further one, up to a day.
 const FIRST_WAIT: u64 = HOUR / 4;

@@ -11,7 +11,7 @@ use crate::authority::{Authority, AuthoritySettings};
 use crate::limits::RateLimits;
 use crate::store::Store;
 
-/// For one order, from its creation to its certificate.
+/// Timeout for one order, from its creation to its certificate.
 const ORDER_TIMEOUT: Duration = Duration::from_secs(180);
 
 /// The orders at one authority. Times are unix seconds.

@@ -14,7 +14,7 @@ use crate::limits::RateLimits;
 
 const ACCOUNT_FILE: &str = "account.json";
 const LIMITS_FILE: &str = "orders.json";
-/// Has a file for each name, with chain and key.
+/// Name of the folder that has a file with chain and key for each host name.
 const CERTIFICATES: &str = "certificates";
 
 /// The folders that orders write to, given the authority's own.
@@ -61,7 +61,7 @@ impl Store {
         Ok(store)
     }
 
-    /// A file that is missing or damaged is made anew.
+    /// Reads a stored file; `None` if it is missing or damaged, so that it is made anew.
     fn read<T: DeserializeOwned>(&self, name: &str) -> Option<T> {
         serde_json::from_slice(&fs::read(self.0.join(name)).ok()?).ok()
     }

@@ -18,7 +18,7 @@ pub struct Disk {
     pub name: String,
     /// The disk's own name; empty when it has none.
     pub model: String,
-    /// Bytes.
+    /// Size of the disk in bytes.
     pub size: u64,
     /// HDD when it rotates, NVMe by its driver, else SSD.
     pub class: StorageClass,
@@ -77,8 +77,8 @@ fn class_of(source: &SystemRoot, name: &str) -> StorageClass {
 }
 
 impl DiskSpace {
-    /// A directory that does not exist yet, as before the engine is installed, has the space of its nearest
-    /// existing parent.
+    /// Reads the space on the file system of `path`. A directory that does not exist yet, as before the engine is
+    /// installed, has the space of its nearest existing parent.
     pub(crate) fn read(source: &SystemRoot, path: &Path) -> Result<Self, HardwareError> {
         let read = |why: std::io::Error| HardwareError::Read { path: path.to_owned(), why };
         let existing = existing_folder(path);
@@ -110,7 +110,7 @@ pub fn total_and_free_bytes(folder: &Path) -> std::io::Result<(u64, u64)> {
     Ok((total, free))
 }
 
-/// Linux counts blocks in 64 bits, and macOS in 32.
+/// Converts a number of blocks to bytes. Linux counts blocks in 64 bits, and macOS in 32.
 fn bytes_of(blocks: impl Into<u64>, block_bytes: u64) -> u64 {
     blocks.into().saturating_mul(block_bytes)
 }

@@ -58,7 +58,7 @@ impl Hardware {
         Self::discover_from(&source, data, &[&Nvml, &amd])
     }
 
-    /// The same with another root and other sources of GPUs.
+    /// Detects hardware like [`Self::discover`], but below another root and from other sources of GPUs.
     ///
     /// # Errors
     /// As [`Hardware::discover`].

@@ -45,7 +45,7 @@ fn mount(line: &str) -> Option<Mount> {
     })
 }
 
-/// Blanks in paths are written as \040.
+/// Parses a path of `mountinfo`, in which blanks are written as \040.
 fn path(written: &str) -> PathBuf {
     PathBuf::from(written.replace("\\040", " "))
 }

@@ -15,14 +15,14 @@ pub const AGENT_PORT: u16 = 9_105;
 pub struct Report {
     /// The agent's version.
     pub version: String,
-    /// Its clock: milliseconds since 1970.
+    /// The agent's clock, in milliseconds since 1970.
     pub clock: u64,
     /// Hardware and benchmark of the machine.
     #[serde(flatten)]
     pub machine: MachineInfo,
-    /// Its current state.
+    /// The machine's current load, free memory, temperature and fans.
     pub condition: Condition,
-    /// Whether the configured addresses can be reached from there.
+    /// Whether the configured addresses can be reached from the agent's machine.
     pub reach: Vec<AddressCheck>,
     /// Containers get the volumes that their images declare (`VOLUME`) without a size limit.
     #[serde(default)]
@@ -93,8 +93,8 @@ impl Benchmark {
 /// Whether an address can be reached.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AddressCheck {
-    /// `host:port`.
+    /// The address that was tried, as `host:port`.
     pub address: String,
-    /// Why it cannot be reached.
+    /// Why the address cannot be reached; `None` if it can.
     pub problem: Option<String>,
 }

@@ -8,15 +8,15 @@ pub enum HardwareError {
     /// A file or folder could not be read.
     #[error("cannot read {path}: {why}")]
     Read {
-        /// Which.
+        /// Path of the file or folder.
         path: PathBuf,
-        /// What the system says.
+        /// The operating system's error.
         why: std::io::Error,
     },
     /// A file has unexpected content.
     #[error("{path} is not understood: {what}")]
     Malformed {
-        /// Which.
+        /// Path of the file or folder.
         path: PathBuf,
         /// What is missing or wrong.
         what: &'static str,
@@ -30,13 +30,13 @@ pub struct SystemRoot {
 }
 
 impl SystemRoot {
-    /// This machine.
+    /// The root directory of this machine.
     #[must_use]
     pub fn system() -> Self {
         Self::at(Path::new("/"))
     }
 
-    /// Another root.
+    /// Uses `root` in place of this machine's root directory.
     #[must_use]
     pub fn at(root: &Path) -> Self {
         Self { root: root.to_owned() }

@@ -12,9 +12,9 @@ const MAX_REDIRECTS: usize = 5;
 /// Addresses that a registry may have.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum AllowedAddresses {
-    /// The provider's owner named it.
+    /// Any address, since the provider's owner has named the registry.
     Any,
-    /// At a public address.
+    /// Public addresses only.
     Public,
 }
 

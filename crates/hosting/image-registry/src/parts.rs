@@ -12,7 +12,7 @@ use crate::client::documents::{Documents, describe};
 use crate::client::{Login, Reference, Registry};
 use crate::platforms::{build_for, within};
 
-/// Engines run no image with more layers.
+/// Maximum number of layers of an image; engines run none with more.
 const MAX_LAYERS: usize = 128;
 /// How long a download may stall.
 const STALL_TIMEOUT: Duration = Duration::from_secs(60);
@@ -21,7 +21,7 @@ const LOCAL_ARCHITECTURE: &str = if cfg!(target_arch = "aarch64") { "arm64" } el
 /// A layer or a configuration. Both digests are only the registry's word.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Part {
-    /// The digest of its unpacked bytes, by which engines know it.
+    /// The digest of the part's unpacked bytes, by which engines know it.
     pub content: BlobDigest,
     /// The digest under which the registry stores it.
     pub blob: BlobDigest,
@@ -35,7 +35,7 @@ pub struct RemoteImage<'a> {
 }
 
 impl RemoteImage<'_> {
-    /// The parts of its build for this machine.
+    /// The layers and the configuration of the image's build for this machine.
     ///
     /// # Errors
     /// Why the registry does not tell.

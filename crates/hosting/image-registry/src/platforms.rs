@@ -14,9 +14,9 @@ use crate::client::{Login, Reference, Registry, RegistryResponse};
 
 /// An order waits this long for a registry that does not answer.
 const MANIFEST_TIMEOUT: Duration = Duration::from_secs(2);
-/// For each configuration, once the registry has answered.
+/// Timeout for reading each configuration, once the registry has answered.
 const CONFIGURATION_TIMEOUT: Duration = Duration::from_secs(5);
-/// For an answer on which it depends what runs.
+/// Timeout for a response that decides which image runs.
 const PATIENT_TIMEOUT: Duration = Duration::from_secs(8);
 /// Largest number of entries that are read of an index.
 const MAX_ENTRIES: usize = 64;
@@ -32,7 +32,7 @@ pub type ImageBuilds = BTreeMap<String, Environment>;
 /// What a tenant has to know of an image to choose a provider for it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ImageSummary {
-    /// Its builds for Linux.
+    /// The image's builds for Linux.
     pub builds: ImageBuilds,
     /// The size of its compressed layers, for amd64 if it has several builds; 0 if the registry does not tell.
     pub download_bytes: u64,
@@ -41,11 +41,11 @@ pub struct ImageSummary {
 /// What a registry says of an image's name.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Resolution {
-    /// The digest that it has now.
+    /// The digest that the name has now.
     Digest(String),
-    /// It has no such image, or not for this login: its message.
+    /// The registry has no such image, or not for this login; with its message.
     Refused(String),
-    /// It does not tell.
+    /// The registry's response does not say whether it has the image.
     Unknown,
 }
 
@@ -189,7 +189,8 @@ pub(crate) fn build_for<'a>(wanted: &str, entries: &'a [Value]) -> Option<&'a Va
     exact.or_else(|| entries.iter().find(|entry| architecture(entry).is_some()))
 }
 
-/// `None` for another system, and for an attestation, whose system is `unknown`.
+/// The architecture of a platform for Linux; `None` for another system, and for an attestation, whose system is
+/// `unknown`.
 fn linux_architecture(platform: &Value) -> Result<Option<String>, String> {
     let is_name = |name: &&str| {
         (1..=MAX_ARCHITECTURE_BYTES).contains(&name.len()) && name.bytes().all(|byte| byte.is_ascii_graphic())

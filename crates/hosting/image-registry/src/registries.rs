@@ -33,9 +33,9 @@ pub struct OwnAccess {
 /// What an engine is told to pull.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Source {
-    /// The image's name there.
+    /// The image's name at the registry or mirror.
     pub image: String,
-    /// The login for it.
+    /// The login for that registry, if one is used.
     pub login: Option<Credentials>,
 }
 
@@ -158,7 +158,7 @@ impl Registries {
         }
     }
 
-    /// A pull makes requests of both kinds.
+    /// The longest wait that the registry has asked for, of a lookup or a download: a pull makes both kinds of request.
     fn remaining_wait(&self, source: &Source) -> Option<Duration> {
         let methods = [Method::HEAD, Method::GET].into_iter();
         methods.filter_map(|method| self.waits.remaining(&source.request(method))).max()

@@ -23,7 +23,7 @@ pub struct Capacity {
 /// A machine on which replicas can be placed.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct NodeCapacity {
-    /// Its name in assignments and messages.
+    /// The machine's name in assignments and messages.
     pub name: String,
     /// Capacity that is still free.
     pub free: Capacity,

@@ -24,9 +24,9 @@ pub enum Dimension {
 pub struct Shortage {
     /// The resource that is missing on the machine that comes closest.
     pub dimension: Dimension,
-    /// How much of it is missing there, in the resource's unit.
+    /// How much of the resource is missing on that machine, in the resource's unit.
     pub missing: u64,
-    /// That machine; `None` when there are no machines.
+    /// Name of the machine that comes closest; `None` when there are no machines.
     pub node: Option<String>,
     /// Number of machines considered: those with the requested GPUs, or all when none has them. 1 makes the
     /// message say "the only node with …".
@@ -142,7 +142,7 @@ fn model_prefix(model: GpuModel) -> String {
     if model == GpuModel::ANY { String::new() } else { format!("{} ", model.as_str()) }
 }
 
-/// `an a100`, `2 h100`, `a GPU`.
+/// Words for a number of GPUs in a message: `an a100`, `2 h100`, `a GPU`.
 fn gpus_phrase(gpus: u32, model: GpuModel) -> String {
     let name = model.as_str();
     match (gpus, name) {

@@ -9,7 +9,7 @@ use tokio::time::Instant;
 #[derive(Debug)]
 pub struct Activity {
     created: Instant,
-    /// Milliseconds since `created`.
+    /// Time of the last transfer, in milliseconds since `created`.
     last: AtomicU64,
 }
 

@@ -37,7 +37,7 @@ pub struct TimedBody {
 }
 
 impl TimedBody {
-    /// `limit` is the longest silence of the sender.
+    /// Wraps a body. `limit` is the longest silence of the sender.
     pub fn new(body: Incoming, limit: Duration) -> Self {
         Self { body, limit, sleep: None, waiting: false }
     }

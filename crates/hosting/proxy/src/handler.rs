@@ -43,12 +43,12 @@ pub struct HeadLimits {
     pub bytes: usize,
     /// Maximum number of header fields.
     pub fields: usize,
-    /// For receiving it, counted from the connection or the previous response; also for a TLS handshake.
+    /// Timeout for receiving the head, counted from the connection or the previous response; also for a TLS handshake.
     pub timeout: Duration,
 }
 
 impl HeadLimits {
-    /// Enough for browsers with many cookies on a slow line.
+    /// The default limits, which are enough for browsers with many cookies on a slow line.
     pub const DEFAULT: Self = Self { bytes: 32 * 1024, fields: 100, timeout: Duration::from_secs(15) };
 }
 

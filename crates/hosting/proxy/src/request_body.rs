@@ -25,7 +25,7 @@ pub struct RequestBody {
 }
 
 impl RequestBody {
-    /// `send_timeout` is the longest silence of the client.
+    /// Wraps a request's body of at most `max_bytes`. `send_timeout` is the longest silence of the client.
     pub fn new(body: Incoming, max_bytes: u64, send_timeout: Duration) -> Arc<Self> {
         Arc::new(Self {
             slot: Mutex::new(Some(body)),

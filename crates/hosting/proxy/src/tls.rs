@@ -87,7 +87,7 @@ impl Certificate {
 #[derive(Debug, Default)]
 struct Store {
     hosts: HashMap<String, Certificate>,
-    /// Those from a certificate authority by ACME. Configured ones come first.
+    /// Certificates from a certificate authority by ACME, by host. Configured ones take precedence.
     issued: HashMap<String, Certificate>,
     /// Answers to the authority's HTTP-01 challenges, by token.
     challenges: HashMap<String, String>,

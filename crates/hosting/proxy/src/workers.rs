@@ -10,8 +10,8 @@ use std::time::Duration;
 use tokio::runtime::{Builder, Handle};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
-/// Shorter than the usual timeouts of a request. Tokio wakes a thread whenever a new timer expires before all
-/// others. With this timer always pending, requests rarely cause that.
+/// Interval of the timer that each worker keeps pending. Shorter than the usual timeouts of a request. Tokio wakes a
+/// thread whenever a new timer expires before all others. With this timer always pending, requests rarely cause that.
 const TICK_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Keeps a timer pending for ever; see [`TICK_INTERVAL`].

@@ -34,7 +34,7 @@ pub enum AddressesError {
     Exhausted {
         /// Number of free addresses.
         free: usize,
-        /// How many more the lease needs.
+        /// Number of further addresses that the lease needs.
         wanted: usize,
     },
     /// The file cannot be used.

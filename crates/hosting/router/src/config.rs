@@ -46,10 +46,10 @@ pub struct Limits {
     pub header_bytes: usize,
     /// Maximum number of header fields of a request.
     pub headers: usize,
-    /// For receiving a request's head, counted from the connection or the previous response; also for a TLS
+    /// Timeout for receiving a request's head, counted from the connection or the previous response; also for a TLS
     /// handshake.
     pub header_timeout: Duration,
-    /// For opening a connection to a replica.
+    /// Timeout for opening a connection to a replica.
     pub connect_timeout: Duration,
     /// How long a request waits for a replica while there is none, as during the update of a service with a
     /// volume.
@@ -117,28 +117,28 @@ pub enum RetryCase {
     Error,
     /// The replica did not answer in time.
     Timeout,
-    /// It answered with this status.
+    /// The replica answered with status 500.
     #[serde(rename = "500")]
     Http500,
-    /// It answered with this status.
+    /// The replica answered with status 502.
     #[serde(rename = "502")]
     Http502,
-    /// It answered with this status.
+    /// The replica answered with status 503.
     #[serde(rename = "503")]
     Http503,
-    /// It answered with this status.
+    /// The replica answered with status 504.
     #[serde(rename = "504")]
     Http504,
-    /// It answered with this status.
+    /// The replica answered with status 403.
     #[serde(rename = "403")]
     Http403,
-    /// It answered with this status.
+    /// The replica answered with status 404.
     #[serde(rename = "404")]
     Http404,
-    /// It answered with this status.
+    /// The replica answered with status 429.
     #[serde(rename = "429")]
     Http429,
-    /// Never.
+    /// No request is retried.
     Off,
 }
 

@@ -20,7 +20,8 @@ use tokio::time::Instant;
 
 use crate::Limits;
 
-/// Shorter than the keep-alive timeouts of common Python and JavaScript servers.
+/// How long an idle connection to a replica is kept: less than the keep-alive timeouts of common Python and JavaScript
+/// servers.
 const IDLE_TIMEOUT: Duration = Duration::from_millis(1_500);
 /// Maximum number of idle connections to one port of a replica.
 const MAX_IDLE: usize = 128;

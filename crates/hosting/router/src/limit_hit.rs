@@ -7,11 +7,11 @@ use iono_primitives::LeaseId;
 /// A request that the router has refused for a limit that the tenant can raise.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct LimitHit {
-    /// The lease.
+    /// The lease that the request was for.
     pub lease: LeaseId,
     /// The host name of the request.
     pub host: String,
-    /// The limit.
+    /// The limit that the request exceeded.
     pub limit: HttpLimit,
 }
 

@@ -16,20 +16,20 @@ use crate::saved_file::{SavedFile, SavedFileError, VERSION};
 /// An exposed port of a lease, to which a port of the node is assigned.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct PortKey {
-    /// The lease.
+    /// The lease that exposes the port.
     pub lease: LeaseId,
-    /// The service.
+    /// Name of the service that exposes the port.
     pub service: String,
-    /// The port on which its containers listen.
+    /// The port on which the service's containers listen.
     pub port: u16,
-    /// Transport.
+    /// Whether the port is for TCP or UDP.
     pub protocol: Protocol,
 }
 
 /// A port of the node that is assigned to a lease.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PortLease {
-    /// What it is assigned to.
+    /// The exposed port to which the node's port is assigned.
     #[serde(flatten)]
     pub key: PortKey,
     /// The node's port.

@@ -6,8 +6,8 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Protocol {
-    /// A stream.
+    /// TCP, which carries a stream of bytes.
     Tcp,
-    /// Datagrams.
+    /// UDP, which carries datagrams.
     Udp,
 }

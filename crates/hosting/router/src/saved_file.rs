@@ -23,9 +23,9 @@ pub enum SavedFileError {
     /// It cannot be read or written.
     #[error("the {} file {} cannot be used: {source}; check its disk, its owner and its permissions", .file.what[0], .file.path.display())]
     Unusable {
-        /// The file.
+        /// The file that cannot be used.
         file: SavedFile,
-        /// The error.
+        /// The operating system's error.
         source: io::Error,
     },
     /// It cannot be parsed. It is not overwritten, since that would change what tenants have.
@@ -34,7 +34,7 @@ pub enum SavedFileError {
         .file.what[0], .file.path.display(), .file.what[1]
     )]
     Damaged {
-        /// The file.
+        /// The file that cannot be used.
         file: SavedFile,
         /// What is wrong with it.
         reason: String,

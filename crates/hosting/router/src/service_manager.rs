@@ -50,8 +50,8 @@ impl ServiceManager {
     }
 }
 
-/// A socket's inode is the same in every process. It is also short, and all names must fit in one variable of the
-/// environment.
+/// The name under which the manager stores a socket: its inode. A socket's inode is the same in every process. It is
+/// also short, and all names must fit in one variable of the environment.
 fn name_of(socket: &Socket) -> io::Result<u64> {
     Ok(File::from(socket.as_fd().try_clone_to_owned()?).metadata()?.ino())
 }

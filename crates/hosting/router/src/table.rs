@@ -23,33 +23,33 @@ pub enum Route {
     Host {
         /// DNS name, without port.
         host: String,
-        /// The service.
+        /// Name of the service that gets the traffic.
         service: String,
-        /// The port on which its containers listen.
+        /// The port on which the service's containers listen.
         port: u16,
         /// How requests are handled.
         options: HttpOptions,
     },
     /// A port of the node.
     Port {
-        /// Transport.
+        /// Whether the port is for TCP or UDP.
         protocol: Protocol,
         /// The node's port, from [`crate::PortLeases`].
         listen: u16,
-        /// The service.
+        /// Name of the service that gets the traffic.
         service: String,
-        /// The port on which its containers listen.
+        /// The port on which the service's containers listen.
         port: u16,
     },
     /// A port of a leased address.
     Address {
-        /// Transport.
+        /// Whether the port is for TCP or UDP.
         protocol: Protocol,
         /// The address, from [`crate::AddressLeases`], and the port that the tenant chose.
         listen: SocketAddr,
-        /// The service.
+        /// Name of the service that gets the traffic.
         service: String,
-        /// The port on which its containers listen.
+        /// The port on which the service's containers listen.
         port: u16,
     },
 }

@@ -11,7 +11,7 @@ use tokio::time::Instant;
 use crate::socket_store::SocketStore;
 use crate::table::RoutingTable;
 
-/// The time in which routes and ports are expected back.
+/// How long after a restart the routes and ports of leases are expected to be set again.
 const TAKEOVER_TIME: Duration = Duration::from_secs(60);
 /// How often a waiting visitor looks again.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -21,12 +21,13 @@ const CLOSE_INTERVAL: Duration = Duration::from_secs(1);
 #[derive(Debug, Clone)]
 pub(crate) struct Takeover {
     end: Instant,
-    /// Visitors of ended leases wait in vain, so they must leave connections for the others.
+    /// Limits the number of visitors that wait for their route. Visitors of ended leases wait in vain, so they must
+    /// leave connections for the others.
     waiting_places: Arc<Semaphore>,
 }
 
 impl Takeover {
-    /// Without inherited sockets, it is over at once.
+    /// Begins the takeover of the previous process's sockets. Without inherited sockets, it is over at once.
     pub(crate) fn begin(sockets: &SocketStore, max_connections: usize) -> Self {
         let length = if sockets.has_inherited() { TAKEOVER_TIME } else { Duration::ZERO };
         Self { end: Instant::now() + length, waiting_places: Arc::new(Semaphore::new(max_connections / 2)) }

@@ -13,7 +13,7 @@ use crate::traffic::Traffic;
 use crate::volumes::VolumeTrial;
 use crate::{nvidia_toolkit, volumes};
 
-/// What gVisor needs, and what happens without it.
+/// The arguments that gVisor needs, each with what happens without it.
 const GVISOR_ARGUMENTS: [(&str, &str); 2] = [
     ("--network=host", "with gVisor's own network stack no name resolves on Docker's networks"),
     (
@@ -122,7 +122,7 @@ fn is_installed(program: &str) -> bool {
     std::env::split_paths(&path).any(|dir| dir.join(program).is_file())
 }
 
-/// `toolkit` is the result of [`nvidia_toolkit::check`].
+/// Reports whether containers can get GPUs. `toolkit` is the result of [`nvidia_toolkit::check`].
 fn gpu(info: &SystemInfo, toolkit: Result<String, String>) -> Enforcement {
     let way = if !cdi_cards(info).is_empty() {
         "by CDI"

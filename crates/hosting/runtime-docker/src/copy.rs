@@ -20,10 +20,10 @@ use crate::engine::labels::Container;
 use crate::engine::{Engine, to_runtime_error};
 use crate::users::process_user;
 
-/// The same for each copy: the engine unpacks one archive of a container at a time, and the next copy removes what a
-/// killed provider has left.
+/// Name of the temporary file of a copy. All copies use the same: the engine unpacks one archive of a container at a
+/// time, and the next copy removes what a killed provider has left.
 const TEMPORARY_NAME: &str = ".iono-upload.part";
-/// Most temporary files of a copy; each takes a request to remove.
+/// Maximum number of temporary files of a copy; each takes a request to remove.
 const MAX_TEMPORARY_FILES: usize = 1_000;
 
 /// Whether the engine's calls would miss files. They work beneath a tmpfs, and a sandbox keeps its files to itself.

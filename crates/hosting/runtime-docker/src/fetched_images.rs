@@ -34,12 +34,12 @@ impl FetchedImages {
         Self { engine, dir, held: Mutex::default() }
     }
 
-    /// File names omit `sha256:`.
+    /// The file that records a fetched image. Its name omits `sha256:`.
     fn file(&self, id: &str) -> PathBuf {
         self.dir.join(id.rsplit(':').next().unwrap_or(id))
     }
 
-    /// The folder for the claims of their layers.
+    /// The folder for the claims on the layers of fetched images.
     pub(crate) fn claims_dir(&self) -> PathBuf {
         self.dir.join("claims")
     }

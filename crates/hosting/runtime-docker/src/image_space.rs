@@ -82,7 +82,7 @@ impl ImageSpace {
         self.would_be_low(path, 0)
     }
 
-    /// Whether it would be below the minimum after so many more bytes.
+    /// Whether the free space on the disk of `path` would be below the minimum after writing `bytes` more.
     pub(crate) fn would_be_low(&self, path: &Path, bytes: u64) -> bool {
         device_and_free_bytes(path).is_ok_and(|(_, free)| free < self.disk_floor.saturating_add(bytes))
     }

@@ -97,7 +97,7 @@ impl LayerClaims {
             .map_err(|error| disk_error("write", file, &error))
     }
 
-    /// `None` if the reader may use the layer.
+    /// What a reader has to show before it may use a layer; `None` if it may use the layer already.
     pub(crate) fn demand(&self, layer: BlobDigest, reader: Reader) -> Result<Option<Demand>, RuntimeError> {
         if self.file(layer, Reader::Public, SHOWN).exists() || self.file(layer, reader, SHOWN).exists() {
             return Ok(None);

@@ -15,7 +15,8 @@ use iono_runtime::RuntimeError;
 
 use crate::engine::{Engine, to_runtime_error};
 
-/// An honest build also deletes a file now and then, and is not paused for it.
+/// Number of attempts to measure a layer while its container runs. An honest build also deletes a file now and then,
+/// and is not paused for it.
 const ATTEMPTS: usize = 3;
 /// What the walk counts for an empty file: the size of its inode. This bounds the number of files.
 const MIN_FILE_BYTES: u64 = 256;

@@ -21,7 +21,8 @@ use crate::engine::{Engine, http_status, ignore_missing, to_runtime_error};
 use crate::mtu;
 use crate::subnets::Ipv4Network;
 
-/// The engine frees a container's address a moment after it has reported the container as removed.
+/// Retries of the removal of a network. The engine frees a container's address a moment after it has reported the
+/// container as removed.
 const REMOVAL_RETRY: Backoff = Backoff::constant(Duration::from_millis(20)).attempts(51);
 
 /// The kind of a trial's network in its labels.
@@ -100,7 +101,7 @@ impl Networks {
         Ok(NetworkPlan { subnet: free, exists: false, mtu: mtu::for_new_network(&networks, Path::new("/")) })
     }
 
-    /// Two providers on one engine start their search at different positions.
+    /// Where the search for a free subnet starts. Two providers on one engine start at different positions.
     fn seed(&self, lease: LeaseId) -> u64 {
         u64::from_str_radix(self.engine.names.owner_hash(), 16)
             .unwrap_or(0)

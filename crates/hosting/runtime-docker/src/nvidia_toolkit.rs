@@ -5,7 +5,8 @@ use std::time::Duration;
 use iono_runtime::isolation::{check_nvidia_toolkit, first_safe_nvidia_toolkit};
 use tokio::process::Command;
 
-/// These come in separate packages with the same version, and a machine may have only one.
+/// The programs of NVIDIA's container toolkit that tell its version. These come in separate packages with the same
+/// version, and a machine may have only one.
 const PROGRAMS: [&str; 2] = ["nvidia-ctk", "nvidia-container-cli"];
 const TIMEOUT: Duration = Duration::from_secs(4);
 
@@ -28,7 +29,7 @@ pub(crate) async fn check() -> Result<String, String> {
     judge(&outputs)
 }
 
-/// By what the installed programs print for `--version`: the first line ends with it.
+/// Checks the toolkit's version in what the installed programs print for `--version`: the first line ends with it.
 fn judge(outputs: &[String]) -> Result<String, String> {
     let needed = first_safe_nvidia_toolkit();
     let mut found = format!("the toolkit is not in PATH, so make sure that it is {needed} or later");

@@ -28,13 +28,13 @@ use crate::volumes::Volumes;
 /// Interval between two checks of the egress guard.
 const GUARD_CHECK_INTERVAL: Duration = Duration::from_secs(60);
 
-/// Smaller limits are not enforced: the engine writes a little for every container.
+/// The smallest disk limit that is enforced, in bytes: the engine writes a little for every container.
 const MIN_LIMIT: u64 = 1 << 20;
 /// Files on the host that the engine creates for each container, and that the container can write to.
 const ENGINE_FILES: [&str; 3] = ["hosts", "hostname", "resolv.conf"];
 /// After a pause for a measurement, a container runs so many times as long before the next one.
 const RUN_PER_PAUSE: u32 = 20;
-/// A tenant whose pauses take long must not win more time than this to write.
+/// The longest time for which a container goes unmeasured, so that long pauses win a tenant no more time to write.
 const MAX_UNMEASURED: Duration = Duration::from_secs(30);
 /// Failed measurements in a row that make a problem. A single one may have met a container that was just ending.
 const FAILURES_OF_A_PROBLEM: u32 = 2;
@@ -64,7 +64,7 @@ pub(crate) struct DiskWatch {
     events: Arc<Events>,
     volumes: Arc<Volumes>,
     image_space: Arc<ImageSpace>,
-    /// By the id of the container.
+    /// The last measurement of each running container, by its id.
     measured: Mutex<HashMap<String, Measured>>,
 }
 

@@ -82,7 +82,7 @@ impl Secrets {
     }
 }
 
-/// A crash leaves no incomplete secret.
+/// Writes a secret's file atomically, so that a crash leaves no incomplete secret.
 fn write(path: &Path, content: &[u8], user: &str) -> std::io::Result<()> {
     let (mode, owner) = mode_and_owner(user);
     iono_files::replace_with(path, mode, |file| {

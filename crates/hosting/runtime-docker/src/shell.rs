@@ -23,7 +23,8 @@ impl ReplicaShell for ContainerShell {
         exec::start(&self.engine, &self.container.id, command, None, None).await
     }
 
-    /// The writable layer and the image's own volumes share a limit that is only measured.
+    /// Bytes that the container may still write below a folder. The writable layer and the image's own volumes share a
+    /// limit that is only measured.
     async fn room(&self, real_folder: &str) -> Result<Option<u64>, RuntimeError> {
         let Self { engine, volumes, container } = self;
         let is_below = |mount: &str| Path::new(real_folder).starts_with(mount);

@@ -274,7 +274,7 @@ async fn change(wanted: &[Chain], obsolete: &[String]) -> Result<(), RuntimeErro
     firewall.change(wanted, obsolete).await.map_err(failed)
 }
 
-/// No tenant can cause this, so it is no refusal of a workload.
+/// Converts an error of the firewall. No tenant can cause one, so it is no refusal of a workload.
 fn failed(error: FirewallError) -> RuntimeError {
     RuntimeError::Engine(error.to_string())
 }

@@ -12,12 +12,13 @@ use nix::sys::statvfs::statvfs;
 use crate::engine::to_runtime_error;
 use crate::shell::ContainerShell;
 
-/// The engine does not answer for a container while an archive of it is read or written.
+/// Timeout for a container's statistics. The engine does not answer for a container while an archive of it is read or
+/// written.
 const STATS_TIMEOUT: Duration = Duration::from_secs(5);
-/// So near its limit of processes, a container fails to run a script.
+/// With only this many processes left below its limit, a container fails to run a script.
 const SPARE_PROCESSES: u64 = 10;
 
-/// `layer` is the last measured size of its writable layer.
+/// Measures what a container uses. `layer` is the last measured size of its writable layer, in bytes.
 pub(crate) async fn measure(shell: ContainerShell, layer: Option<u64>) -> Result<Usage, RuntimeError> {
     let ContainerShell { engine, container, volumes } = &shell;
     let options = StatsOptionsBuilder::default().stream(false).one_shot(true).build();

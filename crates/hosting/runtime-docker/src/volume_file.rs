@@ -52,8 +52,8 @@ pub(crate) async fn archive(mounts: &[MountPoint], path: &str) -> Option<ByteStr
     Some(until_error.boxed())
 }
 
-/// Follows no link and opens no device or pipe, whatever the tenant renames meanwhile. `openat2` would do this in one
-/// call, but systemd's `RestrictSUIDSGID=` blocks it.
+/// Opens a regular file inside a volume. Follows no link and opens no device or pipe, whatever the tenant renames
+/// meanwhile. `openat2` would do this in one call, but systemd's `RestrictSUIDSGID=` blocks it.
 fn open_beneath(volume: &Path, relative: &Path) -> Option<File> {
     let flags = OFlag::O_PATH | OFlag::O_CLOEXEC;
     let step = |folder: OwnedFd, part| match part {

@@ -33,7 +33,7 @@ pub(crate) struct VolumeId {
 }
 
 impl VolumeId {
-    /// Names of services and volumes are DNS labels, which have no dot.
+    /// Parses the text form of a volume's id. Names of services and volumes are DNS labels, which have no dot.
     fn parse(text: &str) -> Option<Self> {
         let parts: Vec<&str> = text.split('.').collect();
         let [lease, service, replica, name] = parts[..] else { return None };
@@ -80,7 +80,7 @@ pub(crate) struct Records {
 }
 
 impl Records {
-    /// `dir` need not exist yet.
+    /// The records in `dir`, which need not exist yet.
     pub(crate) fn new(engine: Arc<Engine>, dir: PathBuf) -> Self {
         Self { prefix: format!("iono-{}-made-", engine.names.owner_hash()), engine, dir }
     }

@@ -31,8 +31,8 @@ type Record = BTreeMap<String, Binding>;
 #[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct Binding {
     volume: String,
-    /// A provisioner of local disks wipes a released volume and offers it again under the same name. So only this
-    /// tells a new claim from the old one.
+    /// The claim's uid. A provisioner of local disks wipes a released volume and offers it again under the same name.
+    /// So only this tells a new claim from the old one.
     claim_uid: String,
 }
 
@@ -192,7 +192,8 @@ fn claims_of(pod: &Pod) -> Vec<String> {
     volumes.filter_map(|volume| Some(volume.persistent_volume_claim.as_ref()?.claim_name.clone())).collect()
 }
 
-/// A claim whose volume was deleted still names it, but has the phase `Lost`.
+/// What a claim is bound to; `None` unless its phase is `Bound`. A claim whose volume was deleted still names it, but
+/// has the phase `Lost`.
 fn binding(claim: PersistentVolumeClaim) -> Option<Binding> {
     let is_bound = claim.status?.phase? == "Bound";
     is_bound.then_some(Binding { volume: claim.spec?.volume_name?, claim_uid: claim.metadata.uid? })

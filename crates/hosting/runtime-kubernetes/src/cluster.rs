@@ -48,7 +48,7 @@ pub(crate) struct Cluster {
 }
 
 impl Cluster {
-    /// `identity_file` stores which cluster this is.
+    /// Prepares the connection to a cluster. `identity_file` stores which cluster this is.
     pub(crate) fn new(config: Config, names: Names, identity_file: PathBuf) -> (Self, StoreWriters) {
         let (cache, writers) = ClusterCache::new();
         let api = ApiConnection::new(config, identity_file);

@@ -138,7 +138,7 @@ fn node_of(pod: &Pod) -> Option<&str> {
     pod.spec.as_ref()?.node_name.as_deref()
 }
 
-/// `None` once the pod has ended, since another one may have got its address.
+/// A pod's address; `None` once the pod has ended, since another one may have got its address.
 fn address_of(pod: &Pod) -> Option<Ipv4Addr> {
     let status = pod.status.as_ref().filter(|_| !matches!(phase(pod), "Succeeded" | "Failed"))?;
     let of_each_family = status.pod_ips.iter().flatten().map(|address| &address.ip);

@@ -68,8 +68,8 @@ impl Names {
     }
 }
 
-/// A StatefulSet labels its pods with its own name, a dash and ten digits; a label value has at most 63
-/// characters.
+/// Maximum length of a StatefulSet's name. A StatefulSet labels its pods with its own name, a dash and ten digits; a
+/// label value has at most 63 characters.
 const MAX_STATEFUL_SET_NAME: usize = 52;
 /// Longest label value.
 pub(crate) const MAX_LABEL_LENGTH: usize = 63;

@@ -30,13 +30,13 @@ pub(crate) use pod::{ROUTED_CONDITION, own_login_secret, template_label, volume_
 /// An object as sent to the API server.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Object {
-    /// `v1`, `apps/v1` …
+    /// The object's API version, such as `v1` or `apps/v1`.
     pub api_version: &'static str,
-    /// `Deployment` …
+    /// The object's kind, such as `Deployment`.
     pub kind: &'static str,
     /// Plural in its URL, such as `deployments`.
     pub plural: &'static str,
-    /// `None` for objects without a namespace.
+    /// The object's namespace; `None` for kinds that have none.
     pub namespace: Option<String>,
     /// Object name.
     pub name: String,

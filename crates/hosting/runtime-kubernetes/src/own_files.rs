@@ -21,7 +21,8 @@ impl OwnFiles {
         Self { logs: own("logs"), cluster_identity: own("cluster") }
     }
 
-    /// Removes both, and the folders up to the runtime's own if that leaves them empty.
+    /// Removes the saved logs and the cluster's identity, and the folders up to the runtime's own if that leaves them
+    /// empty.
     pub(crate) fn remove(&self) -> Result<(), RuntimeError> {
         remove_dir(&self.logs)?;
         if let Err(error) = fs::remove_file(&self.cluster_identity)

@@ -4,9 +4,9 @@ use k8s_openapi::api::core::v1::{ContainerStatus, Pod};
 
 /// Reasons of the kubelet for processes that could not be started.
 pub(crate) const START_ERRORS: [&str; 3] = ["StartError", "ContainerCannotRun", "RunContainerError"];
-/// Its reasons for containers that could not be created.
+/// Reasons of the kubelet for containers that could not be created.
 const CREATE_ERRORS: [&str; 2] = ["CreateContainerConfigError", "CreateContainerError"];
-/// Its reasons for a failed pull, which it repeats later.
+/// Reasons of the kubelet for a failed pull, which it repeats later.
 const PULL_ERRORS: [&str; 3] = ["ErrImagePull", "ImagePullBackOff", "RegistryUnavailable"];
 
 pub(crate) fn name_of(pod: &Pod) -> &str {

@@ -23,7 +23,7 @@ use crate::{KubernetesConfig, own_pod};
 /// Value of the label `part` on these pods.
 const PART: &str = "prefetch";
 const MISSING_COMMAND: &str = "/ionosphere-only-pulls-this-image";
-/// Enough for 30 GB at 10 MB a second.
+/// Timeout for pulling an image to a node: enough for 30 GB at 10 MB a second.
 const PULL_TIMEOUT: Duration = Duration::from_secs(3_600);
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
 
@@ -143,7 +143,7 @@ impl PullingPod {
     }
 }
 
-/// `None` while the node is pulling.
+/// The result of a pod's pull; `None` while the node is pulling.
 fn outcome_of_pull(pod: &Pod) -> Option<Result<(), String>> {
     if let Some(why) = pull_error(pod) {
         return Some(Err(why));
@@ -158,7 +158,8 @@ fn outcome_of_pull(pod: &Pod) -> Option<Result<(), String>> {
     (phase(pod) == "Failed").then(|| Err("the node has refused the pod".to_owned()))
 }
 
-/// A node lists only its 50 largest images by default. For a smaller one, the pod finds it there.
+/// Whether a node lists an image with this digest. A node lists only its 50 largest images by default. For a smaller
+/// one, the pod finds it there.
 fn lists_image(node: &Node, digest: &str) -> bool {
     let images = node.status.iter().flat_map(|status| status.images.iter().flatten());
     let mut names = images.flat_map(|image| image.names.iter().flatten());

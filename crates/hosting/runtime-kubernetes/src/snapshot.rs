@@ -28,7 +28,7 @@ pub(crate) use terminations::Terminations;
 /// Cached objects with the owner's labels.
 #[derive(Debug, Default)]
 pub(crate) struct ClusterSnapshot {
-    /// One for each lease.
+    /// The namespaces, one for each lease.
     pub(crate) namespaces: Vec<Arc<Namespace>>,
     /// Services that run permanently without persistent volumes.
     pub(crate) deployments: Vec<Arc<Deployment>>,

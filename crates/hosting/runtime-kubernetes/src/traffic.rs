@@ -23,9 +23,10 @@ use crate::objects::{CUT, ExistingState, OUTSIDE_POLICIES};
 #[derive(Debug)]
 pub(crate) struct Traffic {
     cluster: Arc<Cluster>,
-    /// `None` in a cluster without guards.
+    /// The client of the nodes' guards; `None` in a cluster without guards.
     guards: Option<Guards>,
-    /// `None` until the provider has stated one. Guards keep their rules until then.
+    /// The limits that the provider has stated last; `None` until it has stated some. Guards keep their rules until
+    /// then.
     policy: Mutex<Option<TrafficPolicy>>,
     /// What this process has cut or restored. The namespace's annotation has it for the next one.
     cuts: Mutex<HashMap<LeaseId, bool>>,

@@ -18,27 +18,27 @@ use crate::{ByteStream, RuntimeError};
 
 /// Bytes buffered between reader and writer.
 const PIPE_BYTES: usize = 256 << 10;
-/// Most bytes before the content of an entry. The parser holds its long names and attributes in memory.
+/// Maximum number of bytes before the content of an entry. The parser holds its long names and attributes in memory.
 const MAX_HEADER_BYTES: u64 = 1 << 20;
 
 /// A user and its group, by their ids in the container.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct UserIds {
-    /// The user.
+    /// Numeric id of the user.
     pub uid: u32,
-    /// Its group.
+    /// Numeric id of the group.
     pub gid: u32,
 }
 
 /// An entry of the old archive.
 pub struct Entry<'a> {
-    /// Its header, with the size of its content.
+    /// The entry's header, with the size of its content.
     pub header: Header,
-    /// Its path, without a leading `/` or `./`.
+    /// The entry's path, without a leading `/` or `./`.
     pub path: PathBuf,
     /// The target of a link.
     pub link: Option<PathBuf>,
-    /// Its content; an early end is an error.
+    /// The entry's content; an early end is an error.
     pub content: &'a mut dyn Read,
 }
 
@@ -52,7 +52,8 @@ impl Entry<'_> {
         self.header.entry_type().is_file()
     }
 
-    /// Gives it to `user`. An archive carries the ids of the tenant's machine, which mean nothing in the container.
+    /// Makes `user` the entry's owner. An archive carries the ids of the tenant's machine, which mean nothing in the
+    /// container.
     pub fn chown(&mut self, user: UserIds) {
         self.header.set_uid(user.uid.into());
         self.header.set_gid(user.gid.into());
@@ -60,7 +61,7 @@ impl Entry<'_> {
         drop(self.header.set_username("").and(self.header.set_groupname("")));
     }
 
-    /// Adds it to the new archive.
+    /// Appends the entry to the new archive.
     ///
     /// # Errors
     /// When either archive fails.

@@ -55,9 +55,9 @@ pub enum BlobError {
 /// How much of a blob is stored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Stored {
-    /// The number of its first bytes.
+    /// Number of bytes, from the start of the blob, that are stored.
     pub bytes: u64,
-    /// Whether it is whole and verified.
+    /// Whether the blob is complete and its digest was verified.
     pub complete: bool,
 }
 

@@ -26,7 +26,8 @@ impl Workload {
     }
 }
 
-/// A lease pays for one model, so a service that names none gets that of the others.
+/// The GPU model of a manifest's lease. A lease pays for one model, so a service that names none gets that of the
+/// others.
 fn gpu_model(manifest: &LeaseManifest) -> GpuModel {
     let mut gpus = manifest.services.iter().filter_map(|service| service.resources.gpu.as_ref());
     gpus.find(|gpu| !gpu.model.is_empty()).and_then(|gpu| gpu.model.parse().ok()).unwrap_or_default()

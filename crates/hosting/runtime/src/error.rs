@@ -15,7 +15,7 @@ pub enum RuntimeError {
     /// The image is neither on the node nor available from its registry.
     #[error("image `{image}` is not available: {reason}; {}", image_hint(.image))]
     ImageUnavailable {
-        /// As the manifest names it.
+        /// The image as the manifest names it.
         image: String,
         /// The engine's or registry's message.
         reason: String,
@@ -24,7 +24,7 @@ pub enum RuntimeError {
     /// tenant can name a registry of its own, and so cause this at will.
     #[error("the registry {registry} does not serve `{image}` now: {reason}; it will be asked again")]
     RegistryUnavailable {
-        /// As the manifest names it.
+        /// The image as the manifest names it.
         image: String,
         /// The registry's host.
         registry: String,
@@ -43,7 +43,7 @@ pub enum RuntimeError {
     /// keep running.
     #[error("service `{service}` is not ready: {reason}")]
     NotReady {
-        /// The service.
+        /// Name of the service that was not ready.
         service: String,
         /// What is known: still starting, or the last exit.
         reason: String,
@@ -52,7 +52,7 @@ pub enum RuntimeError {
     /// [`crate::Runtime::try_container`] tells whose fault it is.
     #[error("service `{service}` cannot be started: {reason}")]
     CannotStart {
-        /// The service.
+        /// Name of the service whose container cannot start.
         service: String,
         /// The engine's message.
         reason: String,

@@ -11,9 +11,9 @@ use serde::{Deserialize, Serialize};
 /// Resources of a machine.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct MachineResources {
-    /// Millicores.
+    /// CPU in millicores.
     pub cpu: u64,
-    /// MiB.
+    /// Memory in MiB.
     pub memory: u64,
     /// MiB of disk.
     pub storage: u64,
@@ -56,7 +56,7 @@ pub struct Disk {
 /// One machine that runs workloads.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Machine {
-    /// Its name.
+    /// The machine's name.
     pub name: String,
     /// Everything that workloads may use there.
     pub all: MachineResources,
@@ -91,13 +91,13 @@ pub enum AgentStatus {
     /// No agent is installed.
     #[default]
     Missing,
-    /// It does not answer.
+    /// The agent does not answer.
     #[serde(rename = "silent")]
     Unreachable {
-        /// The error.
+        /// The error of the last request to the agent.
         why: String,
     },
-    /// It answers.
+    /// The agent answers, with this report.
     #[serde(rename = "known")]
     Answered(Box<AgentAnswer>),
 }
@@ -116,9 +116,9 @@ pub struct AgentAnswer {
 /// Bandwidth between this machine and another, in Mbit/s.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Bandwidth {
-    /// From the node: what its leases send.
+    /// Mbit/s from the node to this machine, which is the direction in which its leases send.
     pub from_node: u64,
-    /// To the node.
+    /// Mbit/s from this machine to the node.
     pub to_node: u64,
 }
 

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 /// The observed state of one lease.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ObservedLease {
-    /// The lease.
+    /// Id of the lease.
     pub lease: LeaseId,
     /// Hash of the manifest that was applied last; empty when only leftovers exist (a volume, a sealed manifest).
     pub manifest_hash: String,
@@ -31,9 +31,9 @@ impl ObservedLease {
 /// The observed state of one service.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ObservedService {
-    /// The service's name.
+    /// Name of the service.
     pub name: String,
-    /// Requested replicas.
+    /// Number of replicas that the manifest asks for.
     pub desired: u32,
     /// Replicas whose ports accept connections (or that run, when they have none).
     pub ready: u32,
@@ -56,7 +56,7 @@ pub struct Replica {
     pub id: String,
     /// 0-based number within the service.
     pub index: u32,
-    /// Its state.
+    /// The state of the container.
     pub state: ReplicaState,
     /// Address on the lease's own network, reachable from the host; it never changes during the container's life.
     pub address: Option<IpAddr>,
@@ -82,9 +82,9 @@ pub const STABLE_AFTER: Duration = Duration::from_secs(60);
 /// Exits of a replica in quick succession.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Crashes {
-    /// How many.
+    /// Number of exits in a row.
     pub count: u32,
-    /// Time of the first one, milliseconds since 1970.
+    /// Time of the first of these exits, in milliseconds since 1970.
     pub since: u64,
 }
 
@@ -129,9 +129,9 @@ pub enum ReplicaState {
 pub struct Exit {
     /// Exit code; 128 + signal when killed.
     pub code: i64,
-    /// Why.
+    /// Why the process ended.
     pub reason: ExitReason,
-    /// Milliseconds since 1970.
+    /// When the process ended, in milliseconds since 1970.
     pub at: u64,
 }
 
@@ -139,9 +139,9 @@ pub struct Exit {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum ExitReason {
-    /// By itself with code 0.
+    /// The process ended by itself with code 0.
     Completed,
-    /// By itself with another code, or by a signal of its own.
+    /// The process ended by itself with another code, or by a signal of its own.
     Failed,
     /// It used more memory than its limit.
     OutOfMemory,
@@ -190,7 +190,7 @@ pub enum Limit {
 /// Whether a limit is enforced here.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Enforcement {
-    /// Which limit.
+    /// The limit that this entry is about.
     pub limit: Limit,
     /// Whether the runtime enforces it on this node.
     pub enforced: bool,

@@ -5,7 +5,7 @@ use iono_primitives::LeaseId;
 /// A fault of the provider's machine.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Problem {
-    /// What it is about.
+    /// The kind of fault.
     pub kind: ProblemKind,
     /// What is wrong, and what the machine's owner can do.
     pub message: String,

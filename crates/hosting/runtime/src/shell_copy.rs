@@ -17,11 +17,12 @@ use crate::archive::{self, Entry, UserIds};
 use crate::shell::{self, Finished, ReplicaShell, connection_lost};
 use crate::{ByteStream, ExecOutput, OutputKind, RuntimeError, now};
 
-/// Most bytes of the paths of all folders with files, which are held in memory.
+/// Maximum size in bytes of the paths of all folders with files, which are held in memory.
 const MAX_FOLDER_BYTES: usize = 8 << 20;
 
 const EXTRACT_SCRIPT: &str = r#"[ -d "$1" ] || exit 44; exec tar -xf - -C "$1""#;
-/// With `-o` the files belong to the user who runs `tar`, also if that is root.
+/// Unpacks an archive into the folder `$1`. With `-o` the files belong to the user who runs `tar`, also if that is
+/// root.
 const IN_PLACE_SCRIPT: &str = r#"[ -d "$1" ] || exit 44; umask 0; exec tar -xof - -C "$1""#;
 const ARCHIVE_SCRIPT: &str = r#"p=${1%/}; [ -e "${p:-/}" ] || exit 44; d=${p%/*}; n=${p##*/}; exec tar -cf - -C "${d:-/}" -- "${n:-.}""#;
 /// The beginning of the script that ends a copy; a call of `move` or `discard` for each folder follows. Staging folders

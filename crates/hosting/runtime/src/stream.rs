@@ -11,7 +11,7 @@ use crate::RuntimeError;
 
 /// Chunks of a tar archive.
 pub type ByteStream = BoxStream<'static, Result<Bytes, RuntimeError>>;
-/// Log lines.
+/// A stream of log lines.
 pub type LogStream = BoxStream<'static, Result<LogLine, RuntimeError>>;
 /// Events of one lease.
 pub type EventStream = BoxStream<'static, Event>;
@@ -53,13 +53,13 @@ pub const MAX_LOG_LINE_BYTES: usize = 128 << 10;
 /// A line that a container wrote, without its line end.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LogLine {
-    /// Milliseconds since 1970.
+    /// When the line was written, in milliseconds since 1970.
     pub at: u64,
-    /// The service.
+    /// Name of the service that wrote the line.
     pub service: String,
-    /// The replica's number.
+    /// Number of the replica within its service, from 0.
     pub replica: u32,
-    /// Which output.
+    /// Whether the line went to standard output or standard error.
     pub kind: OutputKind,
     /// The text; bytes that are not UTF-8 are replaced.
     pub text: String,
@@ -70,15 +70,15 @@ pub struct LogLine {
 pub struct Event {
     /// Increases by one with every event of this runtime.
     pub sequence: u64,
-    /// Milliseconds since 1970.
+    /// When the event happened, in milliseconds since 1970.
     pub at: u64,
-    /// The lease.
+    /// The lease that the event belongs to.
     pub lease: LeaseId,
-    /// The service, where it concerns one.
+    /// Name of the service, if the event concerns one.
     pub service: Option<String>,
-    /// The replica, where it concerns one.
+    /// Number of the replica, if the event concerns one.
     pub replica: Option<u32>,
-    /// Its kind.
+    /// The kind of event.
     pub kind: EventKind,
     /// A description for people.
     pub message: String,
@@ -121,18 +121,18 @@ pub enum EventKind {
 /// Size of a terminal in characters.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TtySize {
-    /// Lines.
+    /// Height of the terminal in lines.
     pub rows: u16,
-    /// Columns.
+    /// Width of the terminal in columns.
     pub columns: u16,
 }
 
 /// A command to run in a replica.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ExecRequest {
-    /// The service.
+    /// Name of the service that the replica belongs to.
     pub service: String,
-    /// Its replica; the first ready one when `None`.
+    /// Number of the replica; the first ready one when `None`.
     pub replica: Option<u32>,
     /// Program and arguments.
     pub command: Vec<String>,
@@ -142,7 +142,7 @@ pub struct ExecRequest {
     pub user: Option<String>,
 }
 
-/// To a running command.
+/// Input to a running command.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ExecInput {
     /// Bytes for its standard input.
@@ -153,7 +153,7 @@ pub enum ExecInput {
     Resize(TtySize),
 }
 
-/// From a running command.
+/// Output of a running command.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ExecOutput {
     /// Bytes that it wrote.

@@ -16,7 +16,7 @@ use crate::{LogLine, LogStream, OutputKind, RuntimeError, now};
 const SEND_INTERVAL: Duration = Duration::from_millis(200);
 /// How often new replicas are looked for.
 const LIST_INTERVAL: Duration = Duration::from_secs(1);
-/// Most replicas that are followed.
+/// Maximum number of replicas whose output is followed.
 const MAX_REPLICAS: usize = 16;
 /// Bytes that are kept of the end of a line.
 const MAX_LINE_BYTES: usize = 1_024;
@@ -29,24 +29,24 @@ pub type OutputStream = BoxStream<'static, (OutputKind, Bytes)>;
 /// A replica whose process runs.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct RunningReplica {
-    /// The engine's name of it.
+    /// The engine's name of the replica.
     pub id: String,
-    /// Its service.
+    /// Name of the service.
     pub service: String,
-    /// Its number.
+    /// Number of the replica within its service, from 0.
     pub replica: u32,
 }
 
 /// The replicas whose output is followed.
 #[async_trait]
 pub trait OutputSources: Send + Sync + 'static {
-    /// The current ones.
+    /// Lists the replicas that run now.
     ///
     /// # Errors
     /// When the engine does not answer; following continues.
     async fn list(&self) -> Result<Vec<RunningReplica>, RuntimeError>;
 
-    /// Attaches to one. An engine blocks the process while its output is not read.
+    /// Attaches to the output of one replica. An engine blocks the process while its output is not read.
     ///
     /// # Errors
     /// [`RuntimeError::Refused`] if the engine does not allow it, which ends following.

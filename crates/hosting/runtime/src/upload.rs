@@ -47,22 +47,22 @@ chmod "$mode" "$part" && mv -f "$part" "./$name"
 /// A file that is uploaded.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Upload {
-    /// Its absolute path in the replica.
+    /// The file's absolute path in the replica.
     pub path: String,
-    /// Stands for its content: only an upload with the same id continues this one.
+    /// Identifies the file's content: only an upload with the same id continues this one.
     pub id: String,
-    /// Its size in bytes.
+    /// Size of the whole file in bytes.
     pub size: u64,
-    /// Its permissions.
+    /// The file's permission bits.
     pub mode: u32,
-    /// Its time of modification, seconds since 1970.
+    /// The file's modification time, in seconds since 1970.
     pub modified: u64,
 }
 
 /// How far an upload has come.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct UploadState {
-    /// The position at which it continues.
+    /// The byte offset at which the upload continues.
     pub offset: u64,
     /// Whether the destination has the upload's size and time already.
     pub destination_matches: bool,
@@ -71,7 +71,7 @@ pub struct UploadState {
 }
 
 impl Upload {
-    /// Its folder, its name, and the name of the partial file.
+    /// The file's folder, its name, and the name of the partial file.
     fn names(&self) -> (&str, &str, String) {
         let (folder, name) = self.path.rsplit_once('/').unwrap_or_default();
         let hash = |text: &str| alloy::hex::encode(&Sha256::digest(text)[..12]);
@@ -88,7 +88,8 @@ impl Upload {
         }
     }
 
-    /// Where it continues; `None` if the image lacks the programs for it or its user the right, so that the file has to come in an archive.
+    /// Finds where the upload continues; `None` if the image lacks the programs for it or its user the right, so that
+    /// the file has to come in an archive.
     ///
     /// # Errors
     /// [`RuntimeError::NotFound`] for its folder, [`RuntimeError::Refused`] if a folder has its name.

@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use crate::shell::{self, ReplicaShell};
 
-/// Most replicas of a lease that are measured.
+/// Maximum number of replicas of a lease that are measured.
 pub const MAX_MEASURED_REPLICAS: usize = 64;
-/// A replica may be too busy to run a script.
+/// Timeout for a measuring script, since a replica may be too busy to run it.
 const SCRIPT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Prints lines of a key and numbers, from cgroups of version 1 or 2. Only `df`, for the arguments, starts a process;
@@ -40,36 +40,36 @@ done
 /// What one replica uses; `None` for what is not known.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Usage {
-    /// Its service.
+    /// Name of the service.
     pub service: String,
-    /// Its number.
+    /// Number of the replica within its service, from 0.
     pub replica: u32,
-    /// When it was measured, milliseconds since 1970.
+    /// When the replica was measured, in milliseconds since 1970.
     pub at: u64,
     /// Processor time since its start.
     pub cpu: Option<Duration>,
     /// Bytes of memory, without cached files that can be dropped.
     pub memory: Option<u64>,
-    /// Processes and threads.
+    /// Number of processes and threads in the replica.
     pub processes: Option<u64>,
     /// Whether no further process can be started.
     pub cannot_fork: bool,
     /// Bytes received and sent since its start.
     pub network: Option<(u64, u64)>,
-    /// Its writable layer at `/`, and its volumes.
+    /// Usage of the replica's writable layer, at `/`, and of its volumes.
     pub disks: Vec<DiskUsage>,
-    /// Its cards.
+    /// Usage of each of the replica's GPUs.
     pub gpus: Vec<GpuUsage>,
 }
 
 /// The use of one mount.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DiskUsage {
-    /// Its path in the replica.
+    /// Path of the mount in the replica.
     pub path: String,
-    /// Bytes of its files.
+    /// Bytes that the files in the mount take.
     pub used: u64,
-    /// Bytes that can be added.
+    /// Bytes that can still be written to the mount.
     pub free: u64,
 }
 

@@ -21,9 +21,10 @@ use crate::{
 
 /// The manifest hash of replicas that an engine runs only to restore volumes.
 pub const STAND_IN_HASH: &str = "restore";
-/// Two empty blocks end a tar archive.
+/// The two empty blocks that end a tar archive.
 static END: [u8; 1_024] = [0; 1_024];
-/// The headers of many small files can make an archive larger than its volume.
+/// How many times as large as its volume an archive may be. The headers of many small files can make an archive larger
+/// than its volume.
 const MAX_ARCHIVE_MULTIPLE: u64 = 2;
 /// Empties the folder `$1`, and unpacks an archive whose top folder has the same name.
 const REPLACE_SCRIPT: &str = r#"cd "$1" && rm -rf ./* ./.[!.]* ./..?* && umask 0 && tar -xf - -C .. && sync"#;
@@ -31,18 +32,18 @@ const REPLACE_SCRIPT: &str = r#"cd "$1" && rm -rf ./* ./.[!.]* ./..?* && umask 0
 /// One persistent volume of one replica.
 #[derive(Debug, Clone)]
 pub struct PersistentVolume {
-    /// The lease.
+    /// The lease that the volume belongs to.
     pub lease: LeaseId,
-    /// The service.
+    /// The service that mounts the volume.
     pub service: Arc<Service>,
-    /// Its replica.
+    /// Number of the replica within its service, from 0.
     pub replica: u32,
-    /// The volume.
+    /// The volume as the service declares it.
     pub volume: Volume,
 }
 
 impl PersistentVolume {
-    /// Those of all replicas of a workload.
+    /// The persistent volumes of all replicas of a workload.
     #[must_use]
     pub fn all(workload: &Workload) -> Vec<Self> {
         let mut all = Vec::new();
@@ -59,7 +60,7 @@ impl PersistentVolume {
         all
     }
 
-    /// Its folder in a snapshot.
+    /// The volume's folder in a snapshot.
     #[must_use]
     pub fn folder(&self) -> String {
         format!("{}/{}/{}", self.service.name, self.replica, self.volume.name)

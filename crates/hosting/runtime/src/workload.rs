@@ -82,7 +82,7 @@ pub struct Service {
     pub command: Vec<String>,
     /// Replaces the image's arguments when not empty.
     pub args: Vec<String>,
-    /// Environment.
+    /// Environment variables, by name.
     pub env: BTreeMap<String, Secret>,
     /// Secrets that appear as read-only files, kept in memory only.
     pub secrets: Vec<SecretFile>,
@@ -229,9 +229,9 @@ impl Service {
 /// Limits of one replica. [`crate::Capabilities`] says which of them the backend enforces.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ServiceLimits {
-    /// Millicores.
+    /// CPU in millicores.
     pub cpu_millis: u32,
-    /// MiB; there is no swap on top.
+    /// Memory in MiB; there is no swap on top.
     pub memory_mib: u32,
     /// MiB that the container's own writable layer may hold.
     pub ephemeral_mib: u32,
@@ -245,7 +245,7 @@ pub struct ServiceLimits {
     pub pids: u32,
     /// GPUs of every replica.
     pub gpus: u8,
-    /// Their model, for an engine that chooses the devices itself.
+    /// The model of the GPUs, for an engine that chooses the devices itself.
     // No part of the hash of a service, so that containers of earlier releases are not replaced for it.
     #[serde(skip)]
     pub gpu_model: GpuModel,
@@ -284,7 +284,7 @@ impl Default for ServiceLimits {
 pub struct Port {
     /// The container's port.
     pub number: u16,
-    /// Transport.
+    /// Whether the port is for TCP or UDP.
     pub protocol: Protocol,
     /// The number at which the lease's other services reach it (`as` in the manifest).
     pub external: u16,
@@ -330,7 +330,7 @@ pub struct Volume {
     pub size_mib: u32,
     /// Where its data is stored.
     pub kind: VolumeKind,
-    /// Mounted read-only.
+    /// Whether the volume is mounted read-only.
     pub read_only: bool,
 }
 

@@ -22,13 +22,13 @@ pub struct NodeState {
 /// A lease with pods on a node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct GuardedLease {
-    /// Its id.
+    /// Id of the lease.
     pub lease: LeaseId,
     /// The addresses of its pods on this node.
     pub local: BTreeSet<Ipv4Addr>,
     /// The addresses of its pods on all nodes.
     pub peers: BTreeSet<Ipv4Addr>,
-    /// Its limits.
+    /// The limits on the lease's traffic.
     pub rules: TrafficRules,
     /// Whether its network is cut.
     pub is_cut: bool,

@@ -6,7 +6,8 @@ use std::time::Duration;
 use rand::RngExt as _;
 
 const INITIAL_DELAY: Duration = Duration::from_millis(100);
-/// Short enough that a light node reconnects within five seconds after its network returns.
+/// The longest delay between two attempts: short enough that a light node reconnects within five seconds after its
+/// network returns.
 const MAX_DELAY: Duration = Duration::from_secs(3);
 
 #[derive(Debug)]

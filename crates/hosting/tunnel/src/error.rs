@@ -50,7 +50,7 @@ pub enum TunnelError {
     /// The gateway sent a goodbye.
     #[error("the gateway ended the tunnel: {}", describe(*reason))]
     ClosedByGateway {
-        /// Its reason.
+        /// Why the connection is closed.
         reason: GoodbyeReason,
         /// Seconds to wait before the next attempt.
         retry_after: u16,

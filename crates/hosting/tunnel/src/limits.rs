@@ -14,7 +14,7 @@ pub struct Limits {
     pub handshakes: usize,
     /// Maximum number of concurrent handshakes from one address (gateway).
     pub handshakes_per_address: usize,
-    /// For connecting, the TLS handshake and the first frame together.
+    /// Timeout for connecting, the TLS handshake and the first frame together.
     pub handshake_timeout: Duration,
     /// Maximum number of streams of one light node; each uses one data connection.
     pub streams: usize,
@@ -30,7 +30,8 @@ pub struct Limits {
     pub idle_timeout: Duration,
     /// Maximum number of UDP flows of one exposed port.
     pub flows: usize,
-    /// Maximum number of them that have not been answered yet. Spoofed addresses can evict only these (gateway).
+    /// Maximum number of UDP flows of one exposed port that have not been answered yet. Spoofed addresses can evict
+    /// only these (gateway).
     pub unanswered_flows: usize,
     /// A flow without traffic in both directions for this long is removed. At least two minutes (RFC 4787, 4.3).
     pub flow_idle_timeout: Duration,

@@ -18,7 +18,7 @@ use crate::read_ahead::ReadAhead;
 use crate::wire::{EndReason, Header, Kind, Message, WireError};
 use crate::{TunnelError, socket};
 
-/// For reading the rest of a frame after its first bytes, and for writing one.
+/// Timeout for reading the rest of a frame after its first bytes, and for writing one.
 const FRAME_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Splits the bytes that were read into frames.

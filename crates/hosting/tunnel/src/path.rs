@@ -16,9 +16,9 @@ use crate::socket::{self, Losses};
 /// second: detecting loss early shortens the slow phase.
 const MIN_CHECK_BYTES: u64 = 16 * 1024;
 const MAX_CHECK_BYTES: u64 = 128 * 1024;
-/// A path is lossy after at least this many losses ...
+/// Minimum number of lost segments before a path counts as lossy.
 const MIN_LOSSES: u64 = 3;
-/// ... if there was at least one loss in this many segments.
+/// A path counts as lossy only if it has lost at least one in this many segments.
 const MAX_SEGMENTS_PER_LOSS: u64 = 300;
 /// At most one loss in this many segments, plus one, counts in each check. An overflowing queue loses many
 /// segments at once and then none for long, while a lossy path loses some in every check.
@@ -104,9 +104,9 @@ impl CongestionControl {
 #[derive(Debug, Default)]
 struct LossCounter {
     sampled_at: Option<Instant>,
-    /// Bytes sent by then. Written bytes may wait in the kernel for long, so those are not used.
+    /// Bytes sent until the last sample. Written bytes may wait in the kernel for long, so those are not used.
     sent: u64,
-    /// Segments retransmitted by then.
+    /// Segments retransmitted until the last sample.
     retransmitted: u32,
     lost: u32,
 }

@@ -10,9 +10,10 @@ use tokio::sync::oneshot;
 use tun_rs::{AsyncDevice, DeviceBuilder};
 
 const NAME: &str = "iono0";
-/// Leaves room for WireGuard over IPv6 on a path of 1,460 bytes, as some clouds have.
+/// MTU of a container's interface. It leaves room for WireGuard over IPv6 on a path of 1,460 bytes, as some clouds
+/// have.
 const MTU: u16 = 1_380;
-/// A network has 256 members with 256 addresses each.
+/// Prefix length of a private network, which has 256 members with 256 addresses each.
 const PREFIX: u8 = 16;
 
 /// A network interface of a container. It disappears when this is dropped.
@@ -28,7 +29,7 @@ impl Interface {
         Path::new("/dev/net/tun").exists()
     }
 
-    /// Makes one in the network namespace that has this file.
+    /// Creates an interface with this address in the network namespace that has this file.
     ///
     /// # Errors
     /// Without `CAP_SYS_ADMIN` and `CAP_NET_ADMIN`, or if the namespace has one already.

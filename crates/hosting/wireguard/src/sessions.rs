@@ -8,11 +8,11 @@ use boringtun::noise::rate_limiter::RateLimiter;
 use boringtun::noise::{Packet, Tunn, TunnResult};
 use boringtun::x25519::{PublicKey, StaticSecret};
 
-/// Larger packets are dropped. A container cannot raise its interface's MTU.
+/// Maximum size of a packet in bytes; larger ones are dropped. A container cannot raise its interface's MTU.
 pub(crate) const MAX_PACKET: usize = 2_048;
-/// WireGuard's header and tag.
+/// Bytes that WireGuard's header and tag add to a packet.
 const OVERHEAD: usize = 32;
-/// Seconds; keeps a path through NAT open.
+/// Seconds between keepalives, which keep a path through NAT open.
 const KEEPALIVE: u16 = 25;
 /// Handshakes a second, above which a sender has to prove its address.
 const HANDSHAKE_RATE: u64 = 100;
@@ -20,11 +20,11 @@ const HANDSHAKE_RATE: u64 = 100;
 /// Another member of the network.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Peer {
-    /// Its addresses are those with the same first three bytes.
+    /// The peer's subnet: its addresses are those with the same first three bytes.
     pub subnet: Ipv4Addr,
-    /// Its public key.
+    /// The peer's public key.
     pub public_key: [u8; 32],
-    /// Where it is reached, until it sends from elsewhere.
+    /// Where the peer is reached, until it sends from elsewhere.
     pub endpoint: SocketAddr,
 }
 
@@ -148,7 +148,7 @@ impl Sessions {
     }
 }
 
-/// Whether there was something to send.
+/// Sends a result's packet to the peer, and returns whether there was one.
 fn send(result: TunnResult<'_>, peer: &Peer, output: &mut impl Output) -> bool {
     let TunnResult::WriteToNetwork(datagram) = result else { return false };
     output.send(datagram, peer.endpoint);

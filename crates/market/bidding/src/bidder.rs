@@ -20,11 +20,11 @@ pub struct OpenOrder {
     pub kind: OrderKind,
     /// The blocks in which it takes bids.
     pub window: BiddingWindow,
-    /// Who may bid on it.
+    /// Which providers may bid on the order.
     pub audience: Audience,
-    /// How many bids of other providers it has.
+    /// Number of bids that other providers have placed on the order.
     pub bids: u32,
-    /// The highest score among those bids, without the points for chance.
+    /// The highest score among the bids of other providers, without the random component.
     pub best_score: u64,
     /// The score of this provider's offer; `None` while a script or a light node has not named the price.
     pub own_score: Option<u64>,
@@ -71,7 +71,7 @@ pub struct Bidder {
 #[derive(Debug, Clone, Copy)]
 struct WatchedOrder {
     kind: OrderKind,
-    /// It is fixed when the order is first seen.
+    /// The probabilities of bidding on the order, which are fixed when it is first seen.
     chance: Chance,
     highest_chance: f64,
     own_score: Option<u64>,
@@ -154,7 +154,8 @@ impl Bidder {
         watched.highest_chance
     }
 
-    /// Providers that have to choose do so in different rounds, so that the later ones see which orders still lack a bid.
+    /// Whether this provider's turn to bid on the order has come. Providers that have to choose do so in different
+    /// rounds, so that the later ones see which orders still lack a bid.
     fn is_turn_for(&self, order: &OpenOrder, conditions: &Conditions) -> bool {
         if order.is_direct() || !order.takes_last_room {
             return true;
@@ -170,8 +171,8 @@ impl OpenOrder {
         self.audience == Audience::Direct
     }
 
-    /// Whether it has no bid, or a single one that this provider may beat. Otherwise whoever bid first on a rare kind of
-    /// order could ask its highest rate.
+    /// Whether the order has no bid, or a single one that this provider may beat. Otherwise whoever bid first on a rare
+    /// kind of order could ask its highest rate.
     fn lacks_competition(&self) -> bool {
         self.bids == 0 || (self.bids == 1 && self.may_beat_best_bid())
     }
@@ -180,7 +181,7 @@ impl OpenOrder {
         self.own_score.is_none_or(|own| own > self.best_score)
     }
 
-    /// Whether it has enough bids, and one of them is at least as good as this provider's.
+    /// Whether the order has enough bids, and one of them is at least as good as this provider's.
     fn needs_no_further_bid(&self) -> bool {
         self.bids >= TARGET_BIDS && !self.may_beat_best_bid()
     }

@@ -12,21 +12,21 @@ const BIDS_ON_UNKNOWN_KIND: f64 = 10.0;
 const MAX_WIDENING: f64 = 8.0;
 /// How many times as often a provider should bid if its offer would have beaten the winner's.
 const BETTER_OFFER_BOOST: f64 = 4.0;
-/// The same, however many bids there were.
+/// The minimum of the boost for an offer that would have beaten the winner's, however many bids there were.
 const MIN_BETTER_OFFER_BOOST: f64 = 2.0;
 /// The weight of one order against all earlier ones of its kind.
 const LEARNING_RATE: f64 = 0.1;
-/// So many bids are no accident: the market has changed, and what was learned before is wrong.
+/// Number of bids on one order that is no accident: the market has changed, and what was learned before is wrong.
 const FLOOD_OF_BIDS: u32 = 10 * TARGET_BIDS;
-/// Tenants choose the kinds, so their number is bounded.
+/// Maximum number of kinds of orders that are remembered. Tenants choose the kinds, so the number needs a bound.
 const MAX_KINDS: usize = 1_000;
 
 /// The probabilities with which a provider bids on one order.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(crate) struct Chance {
-    /// In the first round, and whenever the order has enough competition.
+    /// The probability in the first round, and whenever the order has enough competition.
     pub(crate) usual: f64,
-    /// In the last round, if the order lacks competition.
+    /// The probability in the last round, if the order lacks competition.
     widest: f64,
 }
 

@@ -1,8 +1,9 @@
 //! Divides an order's bidding window into rounds.
 
-/// The shortest window still has a second round, for an order that got no bid in the first.
+/// Minimum number of rounds of a window. The second round is for an order that got no bid in the first.
 const MIN_ROUNDS: u64 = 2;
-/// More rounds would spread bids little better. The usual window of five blocks keeps its last one for slow providers.
+/// Maximum number of rounds of a window. More rounds would spread bids little better. The usual window of five blocks
+/// keeps its last one for slow providers.
 const MAX_ROUNDS: u64 = 4;
 
 /// The blocks in which an order takes bids.
@@ -17,7 +18,7 @@ pub struct BiddingWindow {
 /// One of the rounds of a window.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Round {
-    /// Its number, from 0.
+    /// Number of the round, from 0.
     pub(crate) index: u64,
     /// How many rounds the window has.
     pub(crate) count: u64,
@@ -35,7 +36,8 @@ impl BiddingWindow {
 }
 
 impl Round {
-    /// 0 in the first round and 1 in the last. A window's only round counts as its last.
+    /// How far the window has advanced: 0 in the first round and 1 in the last. A window's only round counts as its
+    /// last.
     pub(crate) fn progress(self) -> f64 {
         if self.count == 1 { 1.0 } else { self.index as f64 / (self.count - 1) as f64 }
     }

@@ -14,7 +14,7 @@ pub const MAX_ADDRESS_BYTES: usize = 150;
 pub struct AbusePolicy {
     /// The mail address or HTTPS URL at which the provider takes reports of abuse.
     pub abuse_contact: Option<String>,
-    /// The HTTPS URL of the terms under which it rents.
+    /// The HTTPS URL of the provider's terms of service.
     pub terms: Option<String>,
 }
 
@@ -29,7 +29,7 @@ impl AbusePolicy {
         }
     }
 
-    /// The entries of [`Hosting::features`] that state it.
+    /// The entries of [`Hosting::features`] that state this policy.
     #[must_use]
     pub fn to_features(&self) -> Vec<String> {
         let contact = self.abuse_contact.iter().map(|contact| format!("{CONTACT_PREFIX}{contact}"));

@@ -15,35 +15,35 @@ use crate::{ApiError, LeaseAccesses};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Action {
-    /// PUT manifest.
+    /// Sending the manifest.
     PutManifest,
-    /// GET manifest.
+    /// Reading the manifest.
     GetManifest,
-    /// GET status.
+    /// Reading the lease's status.
     Status,
-    /// GET logs.
+    /// Reading logs.
     Logs,
-    /// GET events, or GET accesses.
+    /// Reading events or the access log.
     Events,
-    /// The shell.
+    /// Running a command in a replica.
     Shell,
-    /// POST quote.
+    /// Asking for the price of new terms.
     Quote,
-    /// POST restart.
+    /// Restarting replicas.
     Restart,
-    /// PUT files, or a request about blobs.
+    /// Copying files into a replica, or a request about blobs.
     CopyIn,
-    /// GET files.
+    /// Copying files out of a replica.
     CopyOut,
-    /// GET files after the lease's end.
+    /// Copying files out of the volumes that are kept after the lease's end.
     CopyKept,
-    /// DELETE volumes.
+    /// Deleting the volumes that are kept after the lease's end.
     DeleteKept,
     /// A forwarded connection.
     Forward,
-    /// GET stats.
+    /// Reading the resource usage of replicas.
     Stats,
-    /// PUT or DELETE network.
+    /// Joining or leaving a private network.
     Network,
 }
 
@@ -60,7 +60,7 @@ impl Action {
         }
     }
 
-    /// Its name in the access log.
+    /// The action's name in the access log.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -102,11 +102,11 @@ pub struct AccessRecord {
     pub at: u64,
     /// The network address of the caller.
     pub peer: SocketAddr,
-    /// The lease.
+    /// The lease that the request was about.
     pub lease: LeaseId,
-    /// The action.
+    /// What the caller asked for.
     pub action: Action,
-    /// The outcome.
+    /// Whether the access was allowed, refused or cut off.
     pub outcome: Outcome,
     /// The authenticated wallet; `None` when authentication failed.
     pub wallet: Option<WalletId>,

@@ -36,11 +36,11 @@ pub use self::speed::{Direction, Speed, SpeedTest};
 use crate::light::light_node_name;
 use crate::types::*;
 
-/// Retries after transient errors.
+/// Maximum number of retries after transient errors.
 const RETRIES: usize = 3;
 /// The wait before the first retry. Each further one is twice as long.
 const FIRST_RETRY_DELAY: Duration = Duration::from_millis(300);
-/// For a small response. Longer than the provider's own timeout, so that its error message arrives.
+/// Timeout for a small response. Longer than the provider's own timeout, so that its error message arrives.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(90);
 /// A provider closes a connection that is idle for ten seconds. The client drops it earlier, so that no request meets one
 /// that is being closed.
@@ -55,7 +55,7 @@ type RequestResult = http::Result<Request<Body>>;
 #[derive(Clone)]
 pub struct Client {
     http: hyper_util::client::legacy::Client<Connector, Body>,
-    /// For WebSockets.
+    /// Opens the connections of WebSockets.
     connector: Connector,
     /// Where connections go, and how they are secured.
     target: (Uri, Arc<rustls::ClientConfig>),

@@ -17,7 +17,7 @@ pub struct ErrorBody {
     pub code: Cow<'static, str>,
     /// What failed and why.
     pub message: String,
-    /// What to do.
+    /// What the caller can do about the error.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub hint: String,
 }

@@ -9,7 +9,7 @@ use bytes::Bytes;
 
 use crate::ApiError;
 
-/// Most bytes of a request: an input of 1 MiB in hexadecimal digits, and what belongs to it.
+/// Maximum size of a request to a function, in bytes: an input of 1 MiB in hexadecimal digits, and what belongs to it.
 pub const MAX_FUNCTION_REQUEST: usize = (2 << 20) + (64 << 10);
 
 /// A provider's nodes of functions.

@@ -26,7 +26,8 @@ pub(crate) fn compress(
     })
 }
 
-/// The plain bytes come in small pieces however well they were packed, so their reader decides how many it takes.
+/// Decompresses a gzip stream. The plain bytes come in small pieces however well they were packed, so their reader
+/// decides how many it takes.
 pub(crate) fn decompress(packed: ByteStream) -> ByteStream {
     let start = Decompression { packed, unread: Bytes::new(), decoder: Some(GzDecoder::new(Vec::new())) };
     try_unfold(start, |mut state| async move { Ok(state.next_piece().await?.map(|piece| (piece, state))) })
@@ -36,7 +37,7 @@ pub(crate) fn decompress(packed: ByteStream) -> ByteStream {
 struct Decompression {
     packed: ByteStream,
     unread: Bytes,
-    /// `None` after the end.
+    /// The decoder; `None` after the end of the stream.
     decoder: Option<GzDecoder<Vec<u8>>>,
 }
 

@@ -105,7 +105,7 @@ pub(crate) async fn get_manifest(
     Ok((headers, manifest.canonical().clone()).into_response())
 }
 
-/// State, services, addresses, money left.
+/// Returns the lease's state, services, addresses and remaining paid time.
 #[cfg_attr(test, utoipa::path(get, path = "/v1/leases/{lease}/status", tag = "lease",
     params(("lease" = u64, Path)),
     responses((status = 200, description = "The lease now", body = LeaseStatus), Failed)))]
@@ -174,7 +174,7 @@ pub(crate) async fn shell(
     Ok(shell_socket::respond(upgrade, session, open, &shared))
 }
 
-/// The provider's signed price for new terms.
+/// Returns the provider's signed price for new terms of the lease.
 #[cfg_attr(test, utoipa::path(post, path = "/v1/leases/{lease}/quote", tag = "lease",
     params(("lease" = u64, Path)),
     request_body = QuoteRequest,

@@ -33,15 +33,15 @@ pub struct Limits {
     /// Average number of requests about challenges per second from one address. A transfer counts as one more for
     /// each MiB.
     pub challenge_rate: NonZeroU32,
-    /// Maximum burst of them.
+    /// Maximum burst of requests about challenges from one address.
     pub challenge_burst: NonZeroU32,
     /// Maximum number of open shells, streams and copies of one wallet.
     pub streams_per_wallet: usize,
     /// Maximum size of a file upload, in bytes. By default only the lease's disk limits it.
     pub upload_bytes: u64,
-    /// For the TLS handshake, and separately for receiving a request's head.
+    /// Timeout for the TLS handshake, and separately for receiving a request's head.
     pub header_timeout: Duration,
-    /// For a request until the head of its response; streams may then continue.
+    /// Timeout for a request until the head of its response; streams may then continue.
     pub request_timeout: Duration,
     /// A shell is closed when its client sends nothing for this long, not even answers to pings.
     pub silence: Duration,
@@ -67,7 +67,7 @@ impl Default for Limits {
     }
 }
 
-/// Forwarded connections of one wallet. A browser or an editor opens many.
+/// Maximum number of open forwarded connections of one wallet. A browser or an editor opens many.
 const MAX_FORWARDS_PER_WALLET: usize = 256;
 
 type Keyed<K> = RateLimiter<K, DefaultKeyedStateStore<K>, DefaultClock>;

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use crate::guard::OpenStream;
 use crate::{ApiError, ErrorBody};
 
-/// The media type.
+/// Media type of a stream with one JSON object on each line.
 pub(crate) const MEDIA_TYPE: &str = "application/x-ndjson";
 /// After this time without data an empty line is sent, so that the client knows that the connection works.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(15);

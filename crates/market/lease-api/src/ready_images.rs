@@ -7,7 +7,7 @@ const FEATURE_PREFIX: &str = "ready=";
 /// An image that a provider has pulled in advance, by its own statement.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ReadyImage {
-    /// Its name as a manifest would have it, such as `postgres:17`.
+    /// The image's name as a manifest would have it, such as `postgres:17`.
     pub name: String,
     /// The digest that the provider has under that name.
     pub digest: String,

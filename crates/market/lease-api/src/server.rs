@@ -32,7 +32,7 @@ pub struct LeaseApi {
     pub authenticator: Authenticator,
     /// Stores the access log.
     pub audit: Arc<dyn Audit>,
-    /// Limits.
+    /// Limits on connections, request rates and sizes, and timeouts.
     pub limits: Limits,
     /// Forwards connections to light nodes; `None` for servers that do not.
     pub light_nodes: Option<Arc<dyn LightNodes>>,

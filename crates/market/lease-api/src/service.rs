@@ -15,9 +15,9 @@ use crate::{
 
 /// The data of a tar archive.
 pub type ByteStream = BoxStream<'static, Result<Bytes, ApiError>>;
-/// Log lines.
+/// A stream of a lease's log lines.
 pub type LogStream = BoxStream<'static, Result<LogLine, ApiError>>;
-/// Events.
+/// A stream of a lease's events.
 pub type EventStream = BoxStream<'static, Result<LeaseEvent, ApiError>>;
 
 /// The operations of a provider. Every method may fail with [`ApiError::unavailable`] when the chain or the

@@ -22,9 +22,9 @@ pub const MAX_WORDS: usize = 256;
 /// Size of a terminal in characters.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TtySize {
-    /// Lines.
+    /// Height of the terminal in lines.
     pub rows: u16,
-    /// Columns.
+    /// Width of the terminal in columns.
     pub columns: u16,
 }
 
@@ -37,9 +37,9 @@ impl Default for TtySize {
 /// A command to run, and the replica to run it in.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ShellRequest {
-    /// The service.
+    /// Name of the service that the replica belongs to.
     pub service: String,
-    /// Its replica; the first ready one when `None`.
+    /// Number of the replica; the first ready one when `None`.
     pub replica: Option<u32>,
     /// Program and arguments, at least one word and at most [`MAX_WORDS`].
     pub command: Vec<String>,
@@ -83,9 +83,9 @@ pub struct ShellSession<E> {
 pub enum ClientControl {
     /// `{"type":"resize","rows":24,"columns":80}`
     Resize {
-        /// Lines.
+        /// Height of the terminal in lines.
         rows: u16,
-        /// Columns.
+        /// Width of the terminal in columns.
         columns: u16,
     },
     /// `{"type":"eof"}`: end of standard input.

@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 
 use crate::{ApiError, MAX_SEAT_TRANSFER};
 
-/// For both directions.
+/// Bytes that one operator may transfer in a slot, in both directions together.
 const BUDGET: u64 = 2 * MAX_SEAT_TRANSFER;
 
 /// The budgets of the latest slot. Callers must have checked that the operator has a seat in the present slot.
@@ -19,7 +19,7 @@ pub(crate) struct TransferBudget(Mutex<(u64, HashMap<u32, Seat>)>);
 #[derive(Default)]
 struct Seat {
     address: Option<IpAddr>,
-    /// Bytes of that address, and of all others together.
+    /// Bytes transferred by `address`. `others` counts those of all other addresses together.
     own: u64,
     others: u64,
 }

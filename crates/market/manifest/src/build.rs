@@ -53,7 +53,7 @@ pub struct BindMount {
 /// What an image is made from.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum BuildBase {
-    /// The key `build`.
+    /// A Dockerfile, which the key `build` names.
     Dockerfile(Dockerfile),
     /// An image of a registry or of the tenant's machine.
     Image(String),
@@ -65,11 +65,11 @@ pub enum BuildBase {
 pub struct Dockerfile {
     /// The folder whose files the build can use.
     pub context: PathBuf,
-    /// The Dockerfile.
+    /// Path of the Dockerfile.
     pub path: PathBuf,
     /// The stage to build, if not the last one.
     pub target: Option<String>,
-    /// The values of its `ARG`s.
+    /// The values of the Dockerfile's `ARG`s, by name.
     pub args: BTreeMap<String, Secret>,
 }
 

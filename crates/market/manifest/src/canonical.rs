@@ -112,8 +112,8 @@ fn write(value: &Value, bytes: &mut Vec<u8>) {
     }
 }
 
-/// `serde_json` escapes strings as RFC 8785 does: `"`, `\` and control characters, the latter in their short form
-/// where one exists and as `\u00xx` otherwise.
+/// Appends a scalar in its canonical form. `serde_json` escapes strings as RFC 8785 does: `"`, `\` and control
+/// characters, the latter in their short form where one exists and as `\u00xx` otherwise.
 fn write_scalar(value: &Value, bytes: &mut Vec<u8>) {
     bytes.extend_from_slice(value.to_string().as_bytes());
 }

@@ -44,7 +44,7 @@ pub struct Deployment {
     pub format: Format,
     /// `profiles.name`, a label that the tenant chose.
     pub name: Option<String>,
-    /// Kind of machine that may serve it.
+    /// Kind of machine that may serve the deployment.
     pub mode: Mode,
     /// Lease time in seconds; optional in Akash's dialects.
     pub duration: Option<u32>,
@@ -62,7 +62,7 @@ pub struct Deployment {
     pub providers: Vec<String>,
     /// Names of leased IP endpoints, sorted.
     pub endpoints: Vec<String>,
-    /// Sorted by name.
+    /// The deployment's services, sorted by name.
     pub services: Vec<DeploymentService>,
     /// Highest price that the tenant pays.
     pub price: Price,
@@ -112,7 +112,7 @@ pub enum SecretTarget {
 pub struct OrderPlan {
     /// Totals over all services.
     pub resources: Resources,
-    /// One per service, in the manifest's order.
+    /// The resources of each service, in the manifest's order.
     pub groups: Vec<Group>,
     /// Preferred region.
     pub region: Region,
@@ -139,7 +139,7 @@ impl OrderPlan {
 }
 
 impl Deployment {
-    /// The version of its canonical form, which the provider has to serve.
+    /// The version of the deployment's canonical manifest, which the provider has to serve.
     #[must_use]
     pub fn manifest_version(&self) -> u16 {
         self.services.iter().map(|entry| entry.service.version()).max().unwrap_or(LeaseManifest::VERSION)

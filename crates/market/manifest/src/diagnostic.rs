@@ -19,11 +19,11 @@ pub enum Severity {
 /// One problem and its position.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, schemars::JsonSchema)]
 pub struct Diagnostic {
-    /// Counted from 1.
+    /// Line of the problem in the file, counted from 1.
     pub line: u32,
-    /// Counted from 1, in characters.
+    /// Column of the problem, counted from 1, in characters.
     pub column: u32,
-    /// How serious it is.
+    /// How serious the problem is.
     pub severity: Severity,
     /// The problem, and how to fix it.
     pub message: String,

@@ -19,7 +19,7 @@ const BLANKS: [char; 2] = [' ', '\t'];
 #[derive(Debug, Default)]
 #[non_exhaustive]
 pub struct EnvFile {
-    /// Of a name that stands twice, the last value counts.
+    /// The variables by name. If a name appears twice, the last value counts.
     pub variables: BTreeMap<String, Secret>,
     /// The lines that use a variable which is not set.
     pub warnings: Vec<Diagnostic>,

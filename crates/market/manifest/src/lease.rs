@@ -20,7 +20,7 @@ use crate::{MAX_TEXT_BYTES, Secret};
 pub struct LeaseManifest {
     /// Names of leased IP endpoints that ports refer to; a provider without an address pool refuses them.
     pub endpoints: Vec<String>,
-    /// At least one, sorted by name. The groups of the order have the same sequence.
+    /// The lease's services: at least one, sorted by name. The groups of the order have the same sequence.
     pub services: Vec<Service>,
     /// Version of the format: the lowest that has all its fields, see [`Service::version`].
     pub version: u16,
@@ -47,7 +47,7 @@ pub struct Service {
     pub credentials: Option<Credentials>,
     /// When the image is pulled.
     pub pull_policy: PullPolicy,
-    /// Replicas.
+    /// Number of replicas.
     pub count: u16,
     /// Resource limits of each replica.
     pub resources: ServiceResources,
@@ -67,10 +67,10 @@ pub struct Service {
     /// Seconds between the signal to stop and the kill. The signal comes so long before the paid end. Version 2.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stop_grace: Option<u32>,
-    /// Whether its process is never restarted, and the lease ends with it. Version 3.
+    /// Whether the service's process is never restarted, and the lease ends with it. Version 3.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub run_once: bool,
-    /// Whether it has no shell, no copies, no public port and no way out of its lease. Version 4.
+    /// Whether the service has no shell, no copies, no public port and no way out of its lease. Version 4.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub sealed: bool,
 }
@@ -79,9 +79,9 @@ pub struct Service {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct User {
-    /// Its id.
+    /// Numeric id of the user.
     pub uid: u32,
-    /// Its group; that of the image's user database when `None`.
+    /// Numeric id of the group; that of the image's user database when `None`.
     pub gid: Option<u32>,
 }
 
@@ -96,9 +96,9 @@ impl std::fmt::Display for User {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Ready {
-    /// A request that has to succeed; without one, its ports have to accept connections.
+    /// A request that has to succeed; without one, the replica's ports have to accept connections.
     pub http: Option<HttpProbe>,
-    /// Seconds that it may take.
+    /// Seconds that a new replica may take to become ready.
     pub within: u32,
 }
 
@@ -106,7 +106,7 @@ pub struct Ready {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct HttpProbe {
-    /// Path and query.
+    /// Path and query of the request.
     pub path: String,
     /// Port in the container.
     pub port: u16,
@@ -116,9 +116,9 @@ pub struct HttpProbe {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ServiceResources {
-    /// Millicores.
+    /// CPU in millicores.
     pub cpu: u32,
-    /// MiB, shared memory included.
+    /// Memory in MiB, shared memory included.
     pub memory: u32,
     /// MiB for the container's writable layer.
     pub ephemeral: u32,
@@ -163,12 +163,12 @@ pub struct Credentials {
 /// When the image is pulled from the registry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, Default)]
 pub enum PullPolicy {
-    /// At every start.
+    /// The image is pulled at every start.
     Always,
-    /// Only if the machine does not have it.
+    /// The image is pulled only if the machine does not have it.
     #[default]
     IfNotPresent,
-    /// Never: the machine must have it.
+    /// The image is never pulled: the machine must have it.
     Never,
 }
 
@@ -193,9 +193,9 @@ pub struct Expose {
     /// Port that URLs and other services use (`as` in the file).
     #[serde(rename = "as")]
     pub external: u16,
-    /// Protocol from outside.
+    /// The protocol by which the port is reached from outside.
     pub protocol: Protocol,
-    /// Whether it is reachable from outside the lease.
+    /// Whether the port is reachable from outside the lease.
     pub global: bool,
     /// Whether the public port must have the number `external`. A provider that cannot offer it reports an error.
     pub public_port: bool,
@@ -205,7 +205,7 @@ pub struct Expose {
     pub accept: Vec<String>,
     /// Services of the lease that may connect; empty for all.
     pub to: Vec<String>,
-    /// Used for [`Protocol::Http`] only.
+    /// How the router forwards requests to the port; used for [`Protocol::Http`] only.
     pub http_options: HttpOptions,
 }
 
@@ -257,24 +257,24 @@ pub enum VolumeKind {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Volume {
-    /// RFC 1123 label, unique in the service.
+    /// The volume's name: an RFC 1123 label that is unique in the service.
     pub name: String,
     /// Absolute path in the container.
     pub mount: String,
-    /// MiB.
+    /// Size of the volume in MiB.
     pub size: u32,
     /// Required storage class.
     pub class: StorageClass,
     /// Kind of storage.
     pub kind: VolumeKind,
-    /// Whether it is mounted read-only.
+    /// Whether the volume is mounted read-only.
     pub read_only: bool,
 }
 
 impl LeaseManifest {
-    /// The first version, which all providers serve.
+    /// The first version of the manifest's format, which all providers serve.
     pub const VERSION: u16 = 1;
-    /// The newest version.
+    /// The newest version of the manifest's format.
     pub const NEWEST_VERSION: u16 = 5;
 
     /// Whether its services run once. Either all do, or none.

@@ -31,7 +31,7 @@ impl FileKind {
     }
 }
 
-/// Both Compose and Akash have the versions 2.0 and 2.1, so the sections decide.
+/// Whether a file is a Compose file. Both Compose and Akash have the versions 2.0 and 2.1, so the sections decide.
 fn is_compose(root: &YamlNode) -> bool {
     let has = |key| root.get(key).is_some();
     let version = root.get("version").and_then(YamlNode::as_text);

@@ -32,7 +32,8 @@ pub(crate) fn read(document: Value) -> Result<Project, Diagnostic> {
     Ok(Project { deployment, builds: Vec::new(), architecture: None })
 }
 
-/// Messages about a value quote it, and it may be a secret.
+/// The diagnostic for JSON that is no lease manifest. The parser's messages about a value quote it, and it may be a
+/// secret, so only those about keys are passed on.
 fn malformed(error: &serde_json::Error) -> Diagnostic {
     let message = error.to_string();
     let is_about_key = message.starts_with("missing field") || message.starts_with("unknown field");

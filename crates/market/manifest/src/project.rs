@@ -11,11 +11,11 @@ use crate::deployment::Deployment;
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub struct Project {
-    /// What it asks for. A file of another kind than [`FileKind::Manifest`] is translated to ICL.
+    /// The deployment that the file asks for. A file of another kind than [`FileKind::Manifest`] is translated to ICL.
     pub deployment: Deployment,
     /// The images to make. Their services have [`crate::UNBUILT_IMAGE`].
     pub builds: Vec<Build>,
-    /// The only processor that it accepts.
+    /// The only processor architecture that the file accepts, if it names one.
     pub architecture: Option<&'static str>,
 }
 

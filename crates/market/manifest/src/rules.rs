@@ -6,7 +6,7 @@ use crate::limits::MAX_TEXT_BYTES;
 
 pub(crate) type RuleResult = Result<(), String>;
 
-/// Names of services, volumes and secrets: RFC 1123 labels.
+/// Checks the name of a service, volume or secret: an RFC 1123 label.
 pub(crate) fn label(name: &str) -> RuleResult {
     let inner = |b: u8| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'-';
     if name.is_empty()
@@ -22,13 +22,13 @@ pub(crate) fn label(name: &str) -> RuleResult {
     Ok(())
 }
 
-/// Names of endpoints, which may have underscores on Akash.
+/// Checks the name of an endpoint, which may have underscores on Akash.
 pub(crate) fn endpoint(name: &str) -> RuleResult {
     label(&name.replace('_', "-"))
         .map_err(|_| format!("`{name}` is no endpoint name: use up to 63 of a-z, 0-9, - and _"))
 }
 
-/// Names of environment variables.
+/// Checks the name of an environment variable.
 pub(crate) fn env_name(name: &str) -> RuleResult {
     let first = |b: u8| b.is_ascii_alphabetic() || matches!(b, b'_' | b'-' | b'.');
     let inner = |b: u8| first(b) || b.is_ascii_digit();
@@ -41,7 +41,7 @@ pub(crate) fn env_name(name: &str) -> RuleResult {
     Ok(())
 }
 
-/// Command-line arguments and values of environment variables.
+/// Checks a command-line argument or the value of an environment variable.
 pub(crate) fn text(text: &str) -> RuleResult {
     if text.len() > MAX_TEXT_BYTES {
         return Err(format!("{} bytes are too long, the most is {MAX_TEXT_BYTES}", text.len()));
@@ -99,7 +99,7 @@ pub fn image(reference: &str) -> Result<(), String> {
     if parts.iter().all(good) { Ok(()) } else { bad("its path has lower-case letters, digits, _, . and -") }
 }
 
-/// Paths at which a volume or a secret may be mounted.
+/// Checks a path at which a volume or a secret is mounted.
 pub(crate) fn mount(path: &str) -> RuleResult {
     let bad = |why: &str| Err(format!("`{path}` cannot be a mount: {why}"));
     if !path.starts_with('/') || path == "/" || path.len() > 255 {
@@ -120,7 +120,7 @@ pub(crate) fn mount(path: &str) -> RuleResult {
     Ok(())
 }
 
-/// Host names that the router should accept.
+/// Checks a host name that the router should accept.
 pub(crate) fn host(name: &str) -> RuleResult {
     let name = name.strip_suffix('.').unwrap_or(name);
     let labels = name.split('.').all(|part| label(part).is_ok());
@@ -130,7 +130,7 @@ pub(crate) fn host(name: &str) -> RuleResult {
     Ok(())
 }
 
-/// Ids that all engines accept.
+/// Checks that all engines accept the ids of a user.
 pub(crate) fn user(user: &User) -> RuleResult {
     if i32::try_from(user.uid.max(user.gid.unwrap_or(0))).is_err() {
         return Err(format!("user: ids are at most {}", i32::MAX));
@@ -138,7 +138,7 @@ pub(crate) fn user(user: &User) -> RuleResult {
     Ok(())
 }
 
-/// The path of a readiness probe, which becomes part of a request line.
+/// Checks the path of a probe, which becomes part of a request line.
 pub(crate) fn probe_path(key: &str, path: &str) -> RuleResult {
     let is_plain = |b: u8| b.is_ascii_alphanumeric() || b"-._~!$&'()*+,;=:@/?%".contains(&b);
     if !path.starts_with('/') || path.starts_with("//") || path.len() > 255 || !path.bytes().all(is_plain) {
@@ -147,7 +147,7 @@ pub(crate) fn probe_path(key: &str, path: &str) -> RuleResult {
     Ok(())
 }
 
-/// Limits on a tenant's options for the router.
+/// Checks a tenant's options for the router against their limits.
 pub(crate) fn http_options(options: &HttpOptions) -> RuleResult {
     const HOUR: u32 = 3_600_000;
     const CASES: [&str; 11] =
@@ -173,7 +173,7 @@ pub(crate) fn http_options(options: &HttpOptions) -> RuleResult {
     Ok(())
 }
 
-/// Host names of image registries with a login.
+/// Checks the host name of an image registry with a login.
 pub(crate) fn credentials_host(host: &str) -> RuleResult {
     let inner = |b: u8| b.is_ascii_alphanumeric() || matches!(b, b'-' | b'.' | b':' | b'/');
     if host.is_empty() || host.len() > 255 || !host.bytes().all(inner) {

@@ -7,7 +7,8 @@ use std::str::FromStr;
 use alloy::hex;
 use serde::{Deserialize, Serialize};
 
-/// RFC 2606 reserves `.invalid`, so a provider that takes this for a registry finds none.
+/// The beginning of the name of every uploaded image. RFC 2606 reserves `.invalid`, so a provider that takes this for a
+/// registry finds none.
 const IMAGE_PREFIX: &str = "uploaded.invalid/image@";
 
 /// The SHA-256 of a blob, written as `sha256:` and 64 hexadecimal digits in lower case.

@@ -11,13 +11,15 @@ const MICRODOLLARS_PER_CORE: u128 = 30_000;
 const MICRODOLLARS_PER_MEMORY_GIB: u128 = 6_000;
 const MICRODOLLARS_PER_DISK_GIB: u128 = 500;
 const MICRODOLLARS_PER_GPU: u128 = 3_000_000;
-/// Providers spread their gas over the ordered time. This is about three times that of a lease at 1 gwei.
+/// Millionths of a dollar that the default price allows for a provider's gas, which providers spread over the ordered
+/// time. This is about three times the gas of a lease at 1 gwei.
 const GAS_MICRODOLLARS: u128 = 1_200_000;
-/// A gateway has twice the gas, and covers it from its share of the price, such as a fifth.
+/// Millionths of a dollar that the default price allows for gas on a light node. A gateway has twice the gas, and
+/// covers it from its share of the price, such as a fifth.
 const LIGHT_NODE_GAS_MICRODOLLARS: u128 = 10 * GAS_MICRODOLLARS;
-/// An order without a duration lasts a day.
+/// Duration in seconds of an order that names none: a day.
 const USUAL_SECONDS: u32 = 86_400;
-/// A rate counts in 1e-18 dollars.
+/// Units of a rate, which counts in 1e-18 dollars, in one millionth of a dollar.
 const RATE_UNITS_PER_MICRODOLLAR: u128 = 1_000_000_000_000;
 
 /// Checks the services together, and adds the terms.

@@ -183,7 +183,7 @@ fn check_mounts(service: &Service) -> RuleResult {
     }
 }
 
-/// Shared memory counts against the memory limit, so it cannot be larger.
+/// Checks the size of a service's shared memory. Shared memory counts against the memory limit, so it cannot be larger.
 pub(crate) fn check_shared_memory(volumes: &[Volume], memory: u32) -> RuleResult {
     let ram =
         volumes.iter().filter(|volume| volume.kind == VolumeKind::Ram).map(|volume| u64::from(volume.size));

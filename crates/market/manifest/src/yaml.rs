@@ -11,7 +11,7 @@ use serde_saphyr::{Location, Spanned};
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::limits::{MAX_ALIASES, MAX_DEPTH, MAX_DOCUMENTS, MAX_FILE_BYTES, MAX_NODES};
 
-/// Bytes of all scalars; those behind an alias count at each use.
+/// Maximum size in bytes of all scalars together; those behind an alias count at each use.
 const MAX_SCALAR_BYTES: usize = 2 * MAX_FILE_BYTES;
 /// Number of bytes after a scalar that are searched for a comment.
 const COMMENT_LOOKAHEAD: usize = 256;
@@ -73,7 +73,7 @@ impl YamlNode {
         })
     }
 
-    /// The position of that value, or else of this node.
+    /// The position of the value under `path`, or else of this node.
     pub(crate) fn position_at(&self, path: &str) -> Position {
         self.get(path).unwrap_or(self).position
     }

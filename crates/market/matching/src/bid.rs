@@ -42,7 +42,7 @@ impl Bid {
         field!(self.trust_tier)
     }
 
-    /// 0 if unrated, otherwise the average × 100 + 1.
+    /// The provider's rating: 0 if unrated, otherwise the average × 100 + 1.
     #[inline]
     #[must_use]
     pub fn rating(&self) -> u64 {

@@ -80,7 +80,7 @@ pub struct ScoringTerms {
 /// Score of a bid. The highest score wins; among equal scores the highest ticket wins.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct BidScore {
-    /// Σ weight × component.
+    /// The sum of all components, each multiplied by its weight.
     pub score: u64,
     /// Random number of the provider for this order.
     pub ticket: U256,

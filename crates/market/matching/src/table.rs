@@ -24,7 +24,7 @@ pub fn slot_of(order: u64, provider: u32) -> usize {
 pub enum BidOutcome {
     /// The slot was free.
     New,
-    /// It replaced the bid of this provider.
+    /// The new bid replaced the bid of this provider.
     Replaced(u32),
     /// It was rejected: this provider's bid is at least as good, or is the bidder's own and cheaper or better.
     Outbid(u32),

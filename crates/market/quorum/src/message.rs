@@ -50,9 +50,9 @@ pub struct Anchor {
 /// An order's result.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct OrderResult {
-    /// The order.
+    /// Id of the order.
     pub order: OrderId,
-    /// The best of its bids.
+    /// The order's winning bid.
     pub bid: Bid,
     /// The leaf of this result in the Merkle tree.
     pub leaf: B256,

@@ -100,7 +100,7 @@ impl SharePool {
         self.valid.keys().copied()
     }
 
-    /// The set.
+    /// The set of operators whose shares this pool collects.
     #[must_use]
     pub fn set(&self) -> &OperatorSet {
         &self.set

@@ -12,13 +12,13 @@ use crate::{Anchor, Domain, MerkleTree, OrderResult, ShareResult, SignedShare, m
 /// An order after the close of bidding, with its stored bids by slot.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ClosedOrder {
-    /// Its id.
+    /// Id of the order.
     pub order: OrderId,
-    /// Its stored words.
+    /// The order's two words as the order book stores them.
     pub words: [U256; 2],
-    /// Weights of its policy version.
+    /// Weights of the order's policy version.
     pub weights: Weights,
-    /// Its bids.
+    /// The order's stored bids.
     pub bids: Vec<Bid>,
 }
 

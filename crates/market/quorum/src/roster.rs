@@ -14,14 +14,14 @@ use crate::{Member, OperatorSet};
 /// One operator.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Operator {
-    /// Its public key; the registry has verified the proof of possession.
+    /// The operator's public key; the registry has verified the proof of possession.
     #[serde(with = "key_bytes")]
     pub key: PublicKey,
-    /// URL of its daemon; empty when none was announced.
+    /// URL of the operator's daemon; empty when none was announced.
     pub endpoint: String,
-    /// It was slashed, so that no quorum may count it.
+    /// Whether the operator was slashed, so that no quorum may count it.
     pub ejected: bool,
-    /// Its weights with the eras from which they count, by the registry's index.
+    /// The operator's weights with the eras from which they count, by the registry's index.
     weights: Vec<Weight>,
 }
 
@@ -130,7 +130,7 @@ impl Roster {
     }
 }
 
-/// Numbers, eras and points have 32 bits in the contract.
+/// Converts an operator's number, an era or a point, all of which have 32 bits in the contract.
 fn to_u32(value: U256) -> u32 {
     value.saturating_to()
 }

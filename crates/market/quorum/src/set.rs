@@ -9,13 +9,13 @@ use iono_bls::{BlsError, PublicKey, Signature};
 /// An operator in a set.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Member {
-    /// Its number in `OperatorRegistry`.
+    /// The operator's number in `OperatorRegistry`.
     pub operator: u32,
-    /// Index of its weight in the set's era.
+    /// Index in `OperatorRegistry` of the operator's weight in the set's era.
     pub point: u32,
-    /// Wei of SPON.
+    /// The operator's weight, in wei of SPON.
     pub weight: u128,
-    /// Its possession was proved to the registry.
+    /// The operator's public key, whose possession was proved to the registry.
     pub key: PublicKey,
 }
 
@@ -30,11 +30,11 @@ impl Member {
 /// The operators that may match the orders of an era.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OperatorSet {
-    /// The era.
+    /// The era whose orders the set may match.
     pub era: u32,
     /// Index of the set in `OperatorRegistry`.
     pub point: u32,
-    /// Its members, in any order.
+    /// The operators of the set, in any order.
     pub members: Vec<Member>,
 }
 

@@ -29,7 +29,7 @@ pub struct SignedShare {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct ShareResult {
-    /// The order.
+    /// Id of the order.
     pub order: OrderId,
     /// The bid's packed word.
     pub bid: U256,

@@ -9,7 +9,7 @@ use alloy::primitives::{B256, keccak256};
 pub struct MerkleTree(Vec<Vec<B256>>);
 
 impl MerkleTree {
-    /// `None` without leaves.
+    /// Builds the tree over these leaves; `None` without leaves.
     #[must_use]
     pub fn new(leaves: Vec<B256>) -> Option<Self> {
         if leaves.is_empty() {

@@ -18,13 +18,13 @@ const MONTHLY_TRAFFIC: &str = "monthly-traffic-mib=";
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct TrafficLimits {
-    /// TCP ports of other machines to which it cannot connect.
+    /// TCP ports of other machines to which the lease cannot connect.
     pub closed_ports: BTreeSet<u16>,
-    /// How many connections it may open in a second.
+    /// Maximum number of connections that the lease may open in a second.
     pub connections_per_second: Option<u32>,
-    /// Megabits a second, in each direction.
+    /// Maximum bandwidth of the lease in Mbit/s, in each direction.
     pub bandwidth_mbit: Option<u32>,
-    /// MiB that it may send and receive together in 30 days.
+    /// MiB that the lease may send and receive together in 30 days.
     pub monthly_traffic_mib: Option<u32>,
 }
 

@@ -36,7 +36,7 @@ const NAMES: [(&str, &str); 14] = [
 /// A file that a container needs to compute on a card.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DeviceFile {
-    /// Its absolute path.
+    /// Absolute path of the device file.
     pub path: String,
     /// The group that may use it; `None` when this process does not see the file.
     pub group: Option<u32>,

@@ -14,16 +14,16 @@ const VENDORS: [(&str, &str, &str); 2] = [("0x10de", "nvidia", "nvidia"), ("0x10
 pub struct GpuWithoutDriver {
     /// `nvidia` or `amd`.
     pub vendor: String,
-    /// Its PCI address.
+    /// The card's PCI address.
     pub address: String,
     /// The driver in use instead, such as `nouveau`, or `vfio-pci` for a virtual machine.
     pub driver: Option<String>,
-    /// The driver that it needs.
+    /// The driver that the card needs.
     pub needs: String,
 }
 
 impl GpuWithoutDriver {
-    /// All of them, by address.
+    /// Finds all cards that lack their vendor's driver, sorted by PCI address.
     #[must_use]
     pub fn read_all(source: &SystemRoot) -> Vec<Self> {
         let addresses = source.names("sys/bus/pci/devices").into_iter();

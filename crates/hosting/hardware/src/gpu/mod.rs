@@ -17,16 +17,16 @@ pub struct Gpu {
     pub vendor: String,
     /// The market's name, with interface and memory: `a100-sxm-80gi`.
     pub model: GpuModel,
-    /// The vendor's name.
+    /// The name that the vendor gives the card.
     pub name: String,
     /// The id in the vendor's tools: NVIDIA's UUID, AMD's PCI address.
     pub id: String,
-    /// MiB of its memory; 0 if it shares the machine's.
+    /// MiB of the card's memory; 0 if it shares the machine's.
     pub memory: u64,
     /// What an image can require of its driver.
     #[serde(default)]
     pub driver: GpuDriver,
-    /// Why containers cannot compute on it, and what to do.
+    /// Why containers cannot compute on the card, and what to do.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unusable: Option<String>,
 }

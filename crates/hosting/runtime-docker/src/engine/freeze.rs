@@ -39,7 +39,8 @@ impl Engine {
         if state.paused == Some(true) { Err(to_runtime_error(error)) } else { Ok(()) }
     }
 
-    /// The engine runs no command in a paused container.
+    /// Waits until this process has resumed a container that it paused. The engine runs no command in a paused
+    /// container.
     pub(super) async fn wait_until_thawed(&self, id: &str) {
         self.frozen.subscribe().wait_for(|frozen| !frozen.contains(id)).await.ok();
     }
@@ -52,7 +53,8 @@ impl Frozen<'_> {
         resumed
     }
 
-    /// At a shutdown no task runs any more, and the container must not stay paused while the daemon is down.
+    /// Resumes the container with a blocking request. At a shutdown no task runs any more, and the container must not
+    /// stay paused while the daemon is down.
     fn thaw_blocking(&self) -> io::Result<()> {
         let mut socket = UnixStream::connect(self.engine.socket())?;
         socket.set_read_timeout(Some(SHUTDOWN_TIMEOUT))?;

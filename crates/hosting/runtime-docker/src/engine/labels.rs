@@ -124,7 +124,7 @@ pub(crate) struct Container {
     /// Keyed hash of the container's settings; the container is replaced when it changes.
     pub(crate) spec: String,
     pub(crate) manifest_hash: String,
-    /// As the manifest names it.
+    /// The image as the manifest names it.
     pub(crate) image: String,
     /// The engine's id of the image.
     pub(crate) image_id: String,
@@ -145,7 +145,7 @@ pub(crate) struct Container {
     /// Bytes that its writable layer may hold.
     pub(crate) quota: u64,
     pub(crate) state: ContainerSummaryStateEnum,
-    /// Seconds since 1970.
+    /// When the container was created, in seconds since 1970.
     pub(crate) created: i64,
     /// Its mounts, if it was listed by the engine.
     pub(crate) mounts: Vec<MountPoint>,
@@ -239,7 +239,7 @@ impl Container {
     }
 }
 
-/// `number/protocol/external/service+service`.
+/// Formats a port for a label: `number/protocol/external/service+service`.
 fn write_port(port: &Port) -> String {
     format!("{}/{}/{}/{}", port.number, port.protocol, port.external, port.to.join("+"))
 }

@@ -12,7 +12,7 @@ use tokio::sync::oneshot;
 
 use super::oom;
 
-/// 128 + SIGKILL.
+/// Exit code of a process that was killed by SIGKILL: 128 + 9.
 pub(crate) const SIGKILL_EXIT_CODE: i64 = 137;
 /// How long after the exit the engine may report the OOM kill; 0.4 s were measured with twenty kills at once on
 /// two cores.
@@ -26,7 +26,7 @@ pub(crate) struct ContainerHistory {
     pub(crate) last_exit: Option<Exit>,
     /// Exits in a row that nobody requested.
     pub(crate) crashes: Option<Crashes>,
-    /// Milliseconds since 1970.
+    /// Start of the container's current run, in milliseconds since 1970.
     pub(crate) started_at: Option<u64>,
     /// An exit is known since the last start.
     pub(crate) has_exited: bool,

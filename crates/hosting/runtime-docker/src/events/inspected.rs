@@ -7,7 +7,7 @@ use super::histories::ContainerHistory;
 use crate::engine::labels::Container;
 use crate::engine::time::{NANOS_PER_MILLI, parse_time};
 
-/// Milliseconds since 1970; the engine writes the year 1 for "never".
+/// Parses a time of the engine as milliseconds since 1970; the engine writes the year 1 for "never".
 fn millis(time: Option<&str>) -> Option<u64> {
     parse_time(time?).map(|nanos| nanos / NANOS_PER_MILLI).filter(|millis| *millis > 0)
 }

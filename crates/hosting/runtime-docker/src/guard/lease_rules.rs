@@ -136,7 +136,7 @@ impl JumpRules {
         Self { nat, filter, mangle }
     }
 
-    /// Whether one of them leads into this lease's chains.
+    /// Whether a jump rule leads into the chains of the lease with this bridge.
     pub(crate) fn contains(&self, bridge: &str) -> bool {
         let [nat, filter, mangle] = jump_rules(bridge).map(|jump| format!("-A {jump}"));
         self.nat.contains(&nat) || self.filter.contains(&filter) || self.mangle.contains(&mangle)

@@ -8,7 +8,7 @@ use iono_runtime::RuntimeError;
 use super::iptables::{has_rule, restore};
 
 const CHAIN: &str = "IONO-PRIVATE";
-/// Packets that leave the leases' bridges.
+/// The rule that sends packets which leave the leases' bridges into the chain.
 const JUMP: &str = "-i iono+ ! -o iono+ -j IONO-PRIVATE";
 
 async fn has(chain: &str, rule: &str) -> Result<bool, RuntimeError> {

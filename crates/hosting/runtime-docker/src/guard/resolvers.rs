@@ -5,7 +5,8 @@ use std::path::Path;
 
 use iono_net::is_in_private_network;
 
-/// Files that list them. If the first one names only loopback addresses, the engine uses the second.
+/// Files that list the machine's name servers. If the first one names only loopback addresses, the engine uses the
+/// second.
 const RESOLV_CONF_FILES: [&str; 2] = ["/etc/resolv.conf", "/run/systemd/resolve/resolv.conf"];
 
 /// Name servers on private networks; public ones need no rule.

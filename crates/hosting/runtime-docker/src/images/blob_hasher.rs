@@ -9,7 +9,7 @@ use sha2::{Digest as _, Sha256};
 
 const GZIP_MAGIC: [u8; 2] = [0x1f, 0x8b];
 
-/// Reads and unpacks at most `max_bytes`, so a longer blob gets a wrong digest.
+/// The digest of a blob's unpacked bytes. Reads and unpacks at most `max_bytes`, so a longer blob gets a wrong digest.
 pub(super) fn unpacked_digest(mut blob: impl Read, max_bytes: u64) -> io::Result<BlobDigest> {
     let mut magic = Vec::new();
     blob.by_ref().take(GZIP_MAGIC.len() as u64).read_to_end(&mut magic)?;

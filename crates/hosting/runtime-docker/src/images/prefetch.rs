@@ -24,7 +24,8 @@ impl Images {
         self.prefetched.lock().remove(name);
     }
 
-    /// Eviction cannot take prefetched images, so together they have to stay within the space for images.
+    /// The room for pulling an image beside those that are prefetched. Eviction cannot take prefetched images, so
+    /// together they have to stay within the space for images.
     pub(super) async fn room_beside_prefetched(&self, name: &str) -> Result<Room, RuntimeError> {
         let room = self.make_room(name).await?;
         let prefetched = self.prefetched.lock();

@@ -115,12 +115,14 @@ fn reader_of(service: &Service) -> Reader {
     service.wallet.filter(|_| service.credentials.is_some()).map_or(Reader::Public, Reader::Wallet)
 }
 
-/// In Docker's classic image store, an image's id is the digest of its configuration.
+/// The digests of an image's layers and of its configuration. In Docker's classic image store, an image's id is the
+/// digest of its configuration.
 fn with_configuration(layers: &[BlobDigest], image_id: &str) -> BTreeSet<BlobDigest> {
     layers.iter().copied().chain(image_id.parse::<BlobDigest>().ok()).collect()
 }
 
-/// The thread that hashes ends when this future is dropped, so a slow registry holds none beyond its lease.
+/// Downloads a blob and returns the digest of its unpacked bytes. The thread that hashes ends when this future is
+/// dropped, so a slow registry holds none beyond its lease.
 async fn digest_of(mut download: Download, max_bytes: u64) -> io::Result<BlobDigest> {
     let (sender, mut receiver) = tokio::sync::mpsc::channel::<io::Result<Bytes>>(1);
     let pieces = futures::stream::poll_fn(move |context| receiver.poll_recv(context));

@@ -28,8 +28,8 @@ pub(super) struct GpuAccess {
 }
 
 impl GpuAccess {
-    /// Numbers of devices can change when the machine starts, so they are looked up below `root` for each container.
-    /// `by_cdi` are the [`cdi_cards`].
+    /// The settings that give a container these cards. Numbers of devices can change when the machine starts, so they
+    /// are looked up below `root` for each container. `by_cdi` are the [`cdi_cards`].
     pub(super) fn to(devices: &[String], by_cdi: &[String], root: &Path) -> Result<Self, String> {
         let mut access = Self::default();
         for address in devices.iter().filter(|id| is_amd(id)) {

@@ -48,7 +48,7 @@ impl Leases {
 /// What the probes have shown since a container's process last started.
 #[derive(Debug, Default)]
 struct ProbedRun {
-    /// Milliseconds since 1970.
+    /// Start of the container's current run, in milliseconds since 1970.
     started_at: Option<u64>,
     /// Whether it was ready once, or has had its time for that.
     has_loaded: bool,
@@ -103,8 +103,8 @@ impl Prober {
             || probe::is_ready(&self.container, started_at, &self.events, probe::REQUEST_TIMEOUT).await
     }
 
-    /// A restart would also start a container that was stopped on purpose, and cut short the time that a process
-    /// has to stop.
+    /// Whether the probed run is still the current one and should go on. A restart would also start a container that
+    /// was stopped on purpose, and cut short the time that a process has to stop.
     async fn should_still_run(&self, run: &ProbedRun) -> Result<bool, RuntimeError> {
         let listed = self.engine.containers(Some(self.container.lease)).await?;
         let is_running = listed.iter().any(|one| one.id == self.container.id && one.is_running());

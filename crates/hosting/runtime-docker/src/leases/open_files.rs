@@ -6,9 +6,10 @@ use std::path::Path;
 use nix::sys::resource::{Resource, getrlimit};
 use nix::sys::socket::{getsockopt, sockopt::PeerCredentials};
 
-/// For each started GiB of memory. The kernel's memory for a file counts against the container's.
+/// Open files that a container may have for each started GiB of memory. The kernel's memory for a file counts against
+/// the container's.
 const FILES_PER_GIB: u64 = 16_384;
-/// The kernel's default for `fs.nr_open`.
+/// Upper bound of a container's limit on open files: the kernel's default for `fs.nr_open`.
 const MAX_FILES: u64 = 1 << 20;
 
 /// The limit for so much memory. An engine that may not raise its own limit starts no container with a higher one.

@@ -52,7 +52,8 @@ impl Leases {
         Ok(true)
     }
 
-    /// Cards can get other numbers when the machine starts. An old device file would then be another tenant's card.
+    /// Whether the container's device files no longer belong to its cards. Cards can get other numbers when the machine
+    /// starts. An old device file would then be another tenant's card.
     async fn has_outdated_cards(
         &self,
         container: &Container,

@@ -24,11 +24,11 @@ use crate::engine::Engine;
 use crate::engine::labels::Container;
 use crate::events::Events;
 
-/// The pause between two probes grows with the wait, from the first to the second.
+/// Shortest and longest pause between two probes. The pause grows with the time waited.
 const PROBE_INTERVALS: (Duration, Duration) = (Duration::from_millis(5), Duration::from_secs(1));
 /// Shortest pause between two requests, which a service may log.
 const MIN_REQUEST_INTERVAL: Duration = Duration::from_millis(250);
-/// For a connection, and for a request while all leases are observed.
+/// Timeout for a connection, and for a request while all leases are observed.
 pub(super) const SHORT_TIMEOUT: Duration = Duration::from_millis(500);
 pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// After this many exits a container that should become ready has failed.

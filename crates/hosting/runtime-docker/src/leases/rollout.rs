@@ -28,9 +28,9 @@ pub(super) struct Rollout<'a> {
 /// A replica that should run.
 pub(super) struct DesiredReplica {
     pub(super) index: u32,
-    /// Hash of its settings.
+    /// Hash of the replica's settings.
     pub(super) spec: String,
-    /// The existing container that matches them.
+    /// The existing container that has these settings, if any.
     pub(super) current: Option<Container>,
 }
 

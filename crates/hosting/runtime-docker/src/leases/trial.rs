@@ -16,7 +16,7 @@ use super::gpus::{self, GpuAccess};
 use crate::engine::{Engine, http_status, to_runtime_error};
 use crate::program_images;
 
-/// A younger trial container may belong to a `check` that runs at the same time.
+/// Age at which what a trial has left is removed. A younger trial may belong to a check that runs at the same time.
 const ABANDONED_AFTER_SECONDS: u64 = 600;
 const SHELL: &str = "/bin/sh";
 /// The trial's name in labels and messages.

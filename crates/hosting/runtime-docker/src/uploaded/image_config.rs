@@ -7,7 +7,7 @@ use serde_json::{Map, Value, json};
 use crate::engine::labels::UPLOADED_IMAGE;
 
 pub(super) const MAX_CONFIG_BYTES: u64 = 1 << 20;
-/// The engine's overlay driver stacks no more.
+/// Maximum number of layers of an uploaded image; the engine's overlay driver stacks no more.
 const MAX_LAYERS: usize = 128;
 const IMAGE_KEYS: [&str; 4] = ["architecture", "variant", "os", "created"];
 const PROCESS_KEYS: [&str; 8] =

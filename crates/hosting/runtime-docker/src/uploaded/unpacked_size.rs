@@ -11,7 +11,8 @@ const TAR_BLOCK_BYTES: u64 = 512;
 const DISK_BLOCK_BYTES: u64 = 4_096;
 /// The largest extended header or long name.
 const MAX_EXTENSION_BYTES: u64 = 1 << 20;
-/// The engine fills the holes of such a file, so a few bytes of an archive could fill a disk.
+/// Why a layer with a sparse file is refused. The engine fills the holes of such a file, so a few bytes of an archive
+/// could fill a disk.
 const SPARSE_FILE: &str = "it has a sparse file";
 
 /// What earlier headers say about the next entry.

@@ -27,9 +27,9 @@ pub(crate) fn can_mount() -> bool {
 /// When a volume's disk space is allocated.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Allocation {
-    /// In advance: the promised size is available.
+    /// The space is allocated in advance, so that the promised size is available.
     Preallocated,
-    /// When data is written; it is freed when files are deleted.
+    /// The space is allocated when data is written, and freed when files are deleted.
     Sparse,
 }
 
@@ -196,7 +196,8 @@ pub(super) fn is_mounted_from_its_image(mount: &Path) -> Result<bool, RuntimeErr
     Ok(is_mounted(mount)? && has_other_image(mount) != Some(true))
 }
 
-/// `None` when the kernel does not tell.
+/// Whether the file system at `mount` comes from another file than its present image; `None` when the kernel does not
+/// tell.
 fn has_other_image(mount: &Path) -> Option<bool> {
     let device = fs::metadata(mount).ok()?.dev();
     let description = format!("/sys/dev/block/{}:{}/loop/backing_file", major(device), minor(device));

@@ -13,7 +13,7 @@ use crate::image_files::INSPECTION_KIND;
 use crate::images::Image;
 use crate::volume_records::VolumeId;
 
-/// A file system refuses a write while it still has a few blocks.
+/// With fewer free bytes, a volume counts as full. A file system refuses a write while it still has a few blocks.
 const FULL_BELOW_BYTES: u64 = 4 << 20;
 
 impl Volumes {
@@ -51,7 +51,8 @@ impl Volumes {
     }
 }
 
-/// The engine would copy each other volume that the image declares to its own disk, without a limit.
+/// The mounts of the container that fills a volume, with an empty tmpfs over each other volume of the image. The engine
+/// would copy each other volume that the image declares to its own disk, without a limit.
 fn mounts(folder: &Path, volume: &Volume, image: &Image) -> Vec<Mount> {
     let others = image.volumes.iter().filter(|path| !image_volumes::is_same_path(path, &volume.path));
     let empty =
@@ -66,7 +67,8 @@ fn has_room(folder: &Path) -> bool {
     })
 }
 
-/// The volume's space was allocated before, so a full volume is no fault of this machine.
+/// Turns a failure to fill a volume into an error that blames the manifest. The volume's space was allocated before, so
+/// a full volume is no fault of this machine.
 fn tenants_fault(error: RuntimeError, service: &str, volume: &Volume) -> RuntimeError {
     let Volume { name, path, size_mib, .. } = volume;
     let reason = match error {

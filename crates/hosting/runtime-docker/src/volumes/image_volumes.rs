@@ -13,7 +13,7 @@ use nix::sys::statvfs::statvfs;
 use super::file_system::{Allocation, can_mount, prepare_volume};
 use crate::images::Image;
 
-/// Name of their file system. The manifest's volumes cannot have such a name.
+/// Name of the file system for the volumes that an image declares. The manifest's volumes cannot have such a name.
 pub(super) const NAME: &str = "+image";
 
 /// Creates the volumes that a replica's image declares and returns their mounts. `dir` has the replica's volumes.

@@ -250,6 +250,7 @@ impl Volumes {
                     let in_range = index.is_some_and(|index| index < service.replicas);
                     let volume = name.split_once('~').map_or(name, |(_, volume)| volume);
                     let is_used = service.volumes.iter().any(|known| known.name == volume);
+                    // No manifest names the volumes that the image declares, so they stay as long as their replica.
                     in_range && (is_used || volume == image_volumes::NAME)
                 };
                 remove_volumes_where(&replica_dir, |name| !keep(name)).await?;
@@ -260,6 +261,7 @@ impl Volumes {
 
     /// Removes all volumes of a lease.
     pub(crate) async fn remove_lease(&self, lease: LeaseId) -> Result<(), RuntimeError> {
+        // The records go first. After a crash, a record without its files would be reported as lost data.
         self.forget_where(lease, |_| true).await?;
         let root = self.lease_dir(lease);
         for service in entries(&root)? {

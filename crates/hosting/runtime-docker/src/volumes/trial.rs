@@ -18,7 +18,7 @@ const SIZE_MIB: u32 = 2;
 const INTERVAL: Duration = Duration::from_secs(60);
 const INTERVAL_AFTER_FAILURE: Duration = Duration::from_secs(5);
 const TIMEOUT: Duration = Duration::from_secs(60);
-/// A younger trial may belong to another process that runs at the same time.
+/// Age at which what a trial has left is removed. A younger trial may belong to a check that runs at the same time.
 const ABANDONED_AFTER: Duration = Duration::from_secs(600);
 
 #[derive(Debug)]

@@ -31,7 +31,7 @@ const VARIABLE_IS_REFUSED: &str = "insufficient privileges";
 /// Where a trial runs.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 struct Place {
-    /// Without a name, the scheduler chooses.
+    /// Name of the node. Without one, the scheduler chooses.
     node: Option<String>,
     needs_card: bool,
 }

@@ -38,7 +38,7 @@ pub(super) struct ConnectionState {
 #[derive(Clone)]
 pub(super) struct Clients {
     pub(super) api: Client,
-    /// Without a read timeout: a followed log may be silent for days.
+    /// The client for streams. It has no read timeout: a followed log may be silent for days.
     streams: Client,
 }
 
@@ -49,7 +49,7 @@ impl std::fmt::Debug for ApiConnection {
 }
 
 impl ApiConnection {
-    /// `identity_file` stores which cluster this is.
+    /// Prepares the connection to a cluster. `identity_file` stores which cluster this is.
     pub(super) fn new(config: Config, identity_file: PathBuf) -> Self {
         Self {
             config,

@@ -37,7 +37,7 @@ const RETRY: Backoff = Backoff::constant(Duration::from_secs(1));
 #[derive(Debug)]
 pub(crate) struct PodChange {
     pub(crate) before: Option<Arc<Pod>>,
-    /// `None` if it was deleted.
+    /// The pod after the change; `None` if it was deleted.
     pub(crate) after: Option<Arc<Pod>>,
 }
 
@@ -231,7 +231,7 @@ fn keep_resources(pod: &mut Pod) {
     });
 }
 
-/// The list of images on a node is long and unused here.
+/// Drops the list of images from a node, since it is long and unused here.
 fn drop_images(node: &mut Node) {
     if let Some(status) = &mut node.status {
         status.images = None;

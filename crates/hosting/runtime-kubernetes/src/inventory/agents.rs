@@ -31,7 +31,7 @@ const MAX_CONCURRENT_POLLS: usize = 16;
 #[derive(Debug)]
 pub(crate) struct Agents {
     client: reqwest::Client,
-    /// By node name.
+    /// The latest report of each agent, by node name.
     reports: Mutex<HashMap<String, CachedReport>>,
 }
 
@@ -161,7 +161,7 @@ pub(crate) fn addresses<'a>(pods: impl Iterator<Item = &'a Pod>, namespace: &str
     pods.filter_map(agent).collect()
 }
 
-/// Megabits per second.
+/// The speed of a transfer in Mbit/s.
 fn megabits(bytes: usize, time: Duration) -> Option<u64> {
     (bytes > 0).then(|| (bytes as f64 * 8.0 / 1e6 / time.as_secs_f64().max(1e-6)) as u64)
 }

@@ -103,7 +103,8 @@ fn internet(context: &Context<'_>) -> NetworkPolicySpec {
     egress_policy(all_pods(), vec![block("0.0.0.0/0", &except)], open_ports(&context.existing.closed_ports))
 }
 
-/// A policy can only allow, so it lists the ranges between the closed ports. An empty list allows everything.
+/// The ports that a lease may connect to. A policy can only allow, so it lists the ranges between the closed ports. An
+/// empty list allows everything.
 fn open_ports(closed: &BTreeSet<u16>) -> Vec<NetworkPolicyPort> {
     if closed.is_empty() {
         return Vec::new();
@@ -226,7 +227,8 @@ fn block(cidr: &str, except: &[&str]) -> NetworkPolicyPeer {
     }
 }
 
-/// Policies apply to the container's port, since a Service translates ports before they are checked.
+/// A port as a network policy names it. Policies apply to the container's port, since a Service translates ports before
+/// they are checked.
 fn policy_port(port: &Port) -> NetworkPolicyPort {
     NetworkPolicyPort {
         protocol: Some(transport(port)),

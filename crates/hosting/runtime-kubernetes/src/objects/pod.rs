@@ -230,7 +230,8 @@ fn own_env(context: &Context<'_>, service: &Service) -> Vec<EnvVar> {
     no_gpus.into_iter().chain(sizes).map(variable).collect()
 }
 
-/// An image with a digest never changes: a node that has it need not ask the registry, which may be down.
+/// The pull policy of a service's pods. An image with a digest never changes: a node that has it need not ask the
+/// registry, which may be down.
 fn pull_policy(service: &Service, image: &str) -> &'static str {
     match service.pull {
         PullPolicy::Always if !image.contains('@') => "Always",
@@ -239,7 +240,8 @@ fn pull_policy(service: &Service, image: &str) -> &'static str {
     }
 }
 
-/// Requests equal limits, so that no lease can use resources that another one pays for. A burst takes idle time only.
+/// The resource requests and limits of a service's container. Requests equal limits, so that no lease can use resources
+/// that another one pays for. A burst takes idle time only.
 fn resources(context: &Context<'_>, service: &Service) -> ResourceRequirements {
     let limits = &service.limits;
     let mut all = Resources::from([
@@ -386,7 +388,8 @@ fn login_secret(service: &Service) -> String {
     format!("{}-login", service.name)
 }
 
-/// Its name ends otherwise than those of all other Secrets, so no choice of a service's name leads to it.
+/// Name of the Secret with the provider's own registry login. It ends otherwise than the names of all other Secrets, so
+/// no choice of a service's name leads to it.
 pub(crate) fn own_login_secret(service: &Service) -> String {
     format!("{}-login-of-provider", service.name)
 }

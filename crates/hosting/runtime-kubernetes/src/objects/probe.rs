@@ -7,8 +7,9 @@ use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
 const REQUEST_TIMEOUT_SECONDS: i32 = 5;
 
-/// A startup probe ends with its first success, so it does not disturb a running service. The kubelet kills a
-/// container that fails it, which only a service with a liveness probe has asked for.
+/// The startup probe of a service's container. A startup probe ends with its first success, so it does not disturb a
+/// running service. The kubelet kills a container that fails it, which only a service with a liveness probe has asked
+/// for.
 pub(super) fn startup_probe(service: &Service) -> Option<Probe> {
     let ready = service.ready.as_ref().filter(|_| service.live.is_some());
     // There is at most one attempt a second.
@@ -17,7 +18,7 @@ pub(super) fn startup_probe(service: &Service) -> Option<Probe> {
     Some(Probe { failure_threshold: Some(attempts), timeout_seconds, ..readiness_probe(service)? })
 }
 
-/// The kubelet begins with it when the startup probe has succeeded.
+/// The liveness probe of a service's container. The kubelet begins with it when the startup probe has succeeded.
 pub(super) fn liveness_probe(service: &Service) -> Option<Probe> {
     let live = service.live.as_ref()?;
     Some(Probe {
@@ -29,7 +30,8 @@ pub(super) fn liveness_probe(service: &Service) -> Option<Probe> {
     })
 }
 
-/// For services that earlier releases have started: the API server does not let a probe be removed.
+/// The readiness probe, only for services that earlier releases have started: the API server does not let a probe be
+/// removed.
 pub(super) fn readiness_probe(service: &Service) -> Option<Probe> {
     let every_second = Probe { period_seconds: Some(1), failure_threshold: Some(3), ..Probe::default() };
     if let Some(http) = service.http_probe() {

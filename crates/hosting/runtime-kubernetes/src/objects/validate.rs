@@ -2,7 +2,7 @@
 
 use iono_runtime::{RuntimeError, Service};
 
-/// Environment variables are stored as keys of a Secret, which have this limit.
+/// Maximum length of a variable's name. Environment variables are stored as keys of a Secret, which have this limit.
 const MAX_VARIABLE_NAME: usize = 253;
 
 /// Refuses a service that no cluster can run.

@@ -62,8 +62,8 @@ pub(super) fn objects(context: &Context<'_>, service: &Service) -> Result<Vec<Ob
     Ok(vec![controller?])
 }
 
-/// An update starts new replicas one by one before it ends old ones. With GPUs it is the other way round, since
-/// none is free for a new replica.
+/// The Deployment of a service without persistent volumes. An update starts new replicas one by one before it ends old
+/// ones. With GPUs it is the other way round, since none is free for a new replica.
 fn deployment(service: &Service, template: PodTemplateSpec) -> Deployment {
     let surge = i32::from(service.limits.gpus == 0);
     let rolling = RollingUpdateDeployment {
@@ -85,8 +85,8 @@ fn deployment(service: &Service, template: PodTemplateSpec) -> Deployment {
     Deployment { spec: Some(spec), ..Deployment::default() }
 }
 
-/// Each replica has its own volumes, which its successor reuses. An old replica ends before the new one starts,
-/// since two writers would corrupt them.
+/// The StatefulSet of a service with persistent volumes. Each replica has its own volumes, which its successor reuses.
+/// An old replica ends before the new one starts, since two writers would corrupt them.
 fn stateful_set(context: &Context<'_>, service: &Service, template: PodTemplateSpec) -> StatefulSet {
     let persistent = service.volumes.iter().filter(|volume| volume.kind == VolumeKind::Persistent);
     let claims = persistent.map(|volume| {

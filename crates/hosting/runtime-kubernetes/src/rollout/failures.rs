@@ -24,7 +24,7 @@ const IMAGE_ERRORS: [&str; 2] = ["ErrImageNeverPull", "InvalidImageName"];
 /// tries again.
 const SLOW_NODE_MESSAGES: [&str; 3] =
     ["timed out waiting", "context deadline exceeded", "failed to reserve container name"];
-/// How long such errors are ignored.
+/// How long the errors of [`SLOW_NODE_MESSAGES`] are ignored.
 const SLOW_NODE_GRACE_PERIOD: Duration = Duration::from_secs(120);
 
 /// Fails when a step of the rollout takes too long. `new` are the pods of the new template; `last_terminating` is

@@ -77,7 +77,8 @@ async fn confirm_cached(
     }
 }
 
-/// A name with a digest never counts: that is how the nodes keep what tenants have pulled with their logins.
+/// Whether the owner lets every tenant run this image by its tag. A name with a digest never counts: that is how the
+/// nodes keep what tenants have pulled with their logins.
 fn is_shared_tag(shared_images: &BTreeSet<String>, image: &str) -> bool {
     let covers = |pattern: &String| match pattern.strip_suffix('*') {
         Some(prefix) => image.starts_with(prefix),

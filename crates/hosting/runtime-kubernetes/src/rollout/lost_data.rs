@@ -47,6 +47,7 @@ impl Rollouts {
 
     /// Ends the lease's pods, and deletes what is left of its lost claims.
     pub(crate) async fn give_up_data(&self, lease: LeaseId) -> Result<(), RuntimeError> {
+        // The pods end first, since the cluster keeps a claim for as long as a pod uses it.
         self.remove_except_volumes(lease).await?;
         let claims: Api<PersistentVolumeClaim> = self.cluster.lease_api(lease).await?;
         for lost in self.claims.lost(lease).await? {
@@ -55,7 +56,8 @@ impl Rollouts {
         Ok(())
     }
 
-    /// A service must not answer from an empty volume, and the owner cannot replace a claim that a pod uses.
+    /// Stops the services that mount one of the lost claims. A service must not answer from an empty volume, and the
+    /// owner cannot replace a claim that a pod uses.
     async fn stop_users_of(&self, lost: &[LostClaim]) -> Result<(), RuntimeError> {
         for LostClaim { lease, claim, .. } in lost {
             let snapshot = self.cluster.snapshot(*lease);

@@ -30,6 +30,7 @@ pub(super) async fn prune(
         !objects.iter().any(|o| o.kind == controller.kind && o.name == controller.name())
     };
     let controllers: Vec<Controller<'_>> = snapshot.controllers().into_iter().filter(unnamed).collect();
+    // The cluster deletes the log of a pod with the pod, so the last lines are saved first.
     for controller in &controllers {
         logs.save_service(lease, controller.service()).await;
     }

@@ -33,7 +33,8 @@ pub(super) async fn check(cluster: &Cluster, lease: LeaseId, service: &Service) 
     judge_trial(service, trial, has_ending_pod)
 }
 
-/// A tenant's old pod that is slow to end holds up its successor. Without one, the cluster has no reason to wait.
+/// Decides from a trial of a missing replica whether to go on waiting for it. A tenant's old pod that is slow to end
+/// holds up its successor. Without one, the cluster has no reason to wait.
 fn judge_trial(
     service: &Service,
     trial: Result<(), RuntimeError>,
@@ -59,7 +60,8 @@ pub(super) fn blame_failed_apply(workload: &Workload, error: RuntimeError) -> Ru
     }
 }
 
-/// The lease's own quota always has room for its manifest, so only what the tenant has left behind can fill it.
+/// Whether the cluster has refused an object for the lease's own quota. The lease's own quota always has room for its
+/// manifest, so only what the tenant has left behind can fill it.
 fn is_over_own_quota(refusal: &str) -> bool {
     refusal.contains(&format!("exceeded quota: {LEASE_QUOTA},"))
 }

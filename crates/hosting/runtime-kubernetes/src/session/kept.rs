@@ -20,7 +20,7 @@ use crate::pod_status::{name_of, phase};
 use crate::scheduling::tolerations;
 use crate::snapshot::Controller;
 
-/// For pulling the image and attaching the volumes.
+/// Timeout for the reading pod's start, which includes pulling the image and attaching the volumes.
 const START_TIMEOUT: Duration = Duration::from_secs(180);
 /// A pod that a killed provider has left ends after this time.
 const LIFETIME: Duration = Duration::from_secs(DAY);
@@ -72,7 +72,8 @@ pub(crate) async fn copy_out(
     Ok(archive.inspect(move |_| _ = &reader).boxed())
 }
 
-/// Its resources are those of a replica at most, which the lease's quota and limits allow.
+/// The spec of the pod that reads a replica's kept volumes. Its resources are those of a replica at most, which the
+/// lease's quota and limits allow.
 fn spec(config: &KubernetesConfig, controller: &Controller<'_>, replica: u32) -> Result<Value, RuntimeError> {
     let image = config.probe_image.as_ref();
     let image =

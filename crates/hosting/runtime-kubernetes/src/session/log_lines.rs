@@ -12,7 +12,7 @@ use crate::cluster::requests::to_runtime_error;
 pub(super) const CHUNK_BYTES: usize = 16 << 10;
 /// Size of a timestamp. One precedes each line and, in older clusters, each chunk.
 const TIMESTAMP_BYTES: usize = 36;
-/// Most bytes read of a line; longer lines are split.
+/// Maximum number of bytes that are read of a line; longer lines are split.
 const MAX_LINE_BYTES: u64 =
     (MAX_LOG_LINE_BYTES + TIMESTAMP_BYTES * (MAX_LOG_LINE_BYTES / CHUNK_BYTES)) as u64;
 

@@ -27,7 +27,7 @@ use crate::pod_status::name_of;
 use crate::replica;
 use crate::snapshot::{Controller, IndexedPod};
 
-/// Most existing lines that are read of a replica.
+/// Maximum number of existing lines that are read of a replica.
 const MAX_TAIL_LINES: u32 = 10_000;
 /// Timeout for reading the logs of a terminating pod to their end, beyond its grace period.
 const EXIT_LOG_TIMEOUT: Duration = Duration::from_secs(120);
@@ -35,11 +35,11 @@ const EXIT_LOG_TIMEOUT: Duration = Duration::from_secs(120);
 /// Which lines of a pod to save.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum LogRange {
-    /// Of the container's previous run.
+    /// The lines of the container's previous run.
     PreviousRun,
-    /// Of the current run so far.
+    /// The lines that the current run has written so far.
     Current,
-    /// Of the current run until it ends.
+    /// The lines of the current run until it ends.
     UntilExit,
 }
 

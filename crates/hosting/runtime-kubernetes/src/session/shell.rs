@@ -27,7 +27,8 @@ impl ReplicaShell for PodShell {
         Ok(self.commands.start(namespace, &self.pod, &command, None).await?.0)
     }
 
-    /// The kubelet measures the writable layer and scratch volumes, and does not tell what they hold.
+    /// The size limit in bytes of what holds a folder, with nothing subtracted: the kubelet measures the writable layer
+    /// and scratch volumes, and does not tell what they hold.
     async fn room(&self, real_folder: &str) -> Result<Option<u64>, RuntimeError> {
         let above = self.mounts().filter(|(mount, _)| Path::new(real_folder).starts_with(&mount.mount_path));
         Ok(match above.max_by_key(|(mount, _)| mount.mount_path.len()) {
@@ -66,7 +67,7 @@ impl PodShell {
         mounts.map(|mount| (mount, volumes.iter().find(|volume| volume.name == mount.name)))
     }
 
-    /// Size in bytes of its disk and its persistent volumes together.
+    /// Size in bytes of the pod's disk and its persistent volumes together.
     pub(crate) fn disk_bytes(&self, cluster: &Cluster, lease: LeaseId) -> u64 {
         let snapshot = cluster.snapshot(lease);
         let controllers =
@@ -75,7 +76,7 @@ impl PodShell {
         (self.limit("ephemeral-storage").map_or(0, mebibytes) + claims.sum::<u64>()) << 20
     }
 
-    /// What it uses. The cluster's own figures need rights to its nodes, or a metrics server.
+    /// Measures from inside what the pod uses. The cluster's own figures need rights to its nodes, or a metrics server.
     pub(crate) async fn usage(self, replica: u32, gpu_resource: &str) -> Usage {
         let is_claim =
             |volume: Option<&Volume>| volume.is_some_and(|volume| volume.persistent_volume_claim.is_some());

@@ -15,9 +15,9 @@ const PING: u16 = 6;
 const GOAWAY: u16 = 7;
 /// Flag of the last frame that a side sends on a stream.
 const FIN: u8 = 1;
-/// Most payload bytes of a frame that we send.
+/// Maximum payload of a frame that we send, in bytes.
 pub(crate) const CHUNK: usize = 32 * 1024;
-/// Most payload bytes of a frame that we receive.
+/// Maximum payload of a frame that we receive, in bytes.
 const MAX_FRAME_BYTES: usize = 1 << 24;
 
 /// A received frame.

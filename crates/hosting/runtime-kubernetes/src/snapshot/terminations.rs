@@ -12,14 +12,14 @@ use crate::names::{label, lease_of};
 use crate::pod_status::{has_failed, is_evicted, is_terminating, start_error};
 use crate::replica::{self, SteadyRun};
 
-/// Most entries for one service; a lease is given up after fewer crashes.
+/// Maximum number of ended pods that are remembered for one service; a lease is given up after fewer crashes.
 const MAX_PER_SERVICE: usize = 64;
 
 /// How a pod ended.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Termination {
     uid: String,
-    /// The successor in a StatefulSet has the same name.
+    /// The pod's name. Its successor in a StatefulSet has the same.
     pub(crate) name: String,
     /// The pod's `template` label.
     template: Option<String>,

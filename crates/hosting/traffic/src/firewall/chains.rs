@@ -24,11 +24,11 @@ const MAX_BURST: u32 = 10_000;
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct TrafficRules {
-    /// TCP ports to which it cannot connect; at most [`TrafficRules::MAX_CLOSED_PORTS`].
+    /// TCP ports to which the lease cannot connect; at most [`TrafficRules::MAX_CLOSED_PORTS`].
     pub closed_ports: BTreeSet<u16>,
-    /// How many connections it may open in a second.
+    /// Maximum number of connections that the lease may open in a second.
     pub connections_per_second: Option<u32>,
-    /// Kilobits a second, in each direction.
+    /// Maximum bandwidth of the lease in kbit/s, in each direction.
     pub bandwidth_kbit: Option<u32>,
 }
 
@@ -44,9 +44,10 @@ pub enum Attachment<'a> {
     Bridge(&'a str),
     /// Its containers have these addresses.
     Addresses {
-        /// Those on this machine.
+        /// The addresses of the lease's containers on this machine.
         local: &'a BTreeSet<Ipv4Addr>,
-        /// Those on all machines. Packets between them stay within the lease, and have no limit.
+        /// The addresses of the lease's containers on all machines. Packets between them stay within the lease, and
+        /// have no limit.
         peers: &'a BTreeSet<Ipv4Addr>,
     },
 }
@@ -132,7 +133,7 @@ impl Chain {
             .map(|(chain, direction)| Self::new(chain, attachment, direction, ["-j DROP".to_owned()]))
     }
 
-    /// Its name in iptables.
+    /// The chain's name in iptables.
     #[must_use]
     pub fn name(&self) -> &str {
         &self.name
@@ -165,7 +166,8 @@ fn connections_rule(chain: &str, rules: &TrafficRules) -> Option<String> {
     Some(drop_rule(&format!("{FIRST_PACKET} {is_above}"), CONNECTIONS))
 }
 
-/// TCP slows down when packets are dropped. The bucket holds a second of traffic, which bridges its pauses.
+/// The rule that drops packets beyond the lease's bandwidth. TCP slows down when packets are dropped. The bucket holds
+/// a second of traffic, which bridges its pauses.
 fn bandwidth_rule(chain: &str, rules: &TrafficRules) -> Option<String> {
     let bytes_per_second = u64::from(rules.bandwidth_kbit?) * 1_000 / 8;
     let kibibytes_per_second = bytes_per_second.div_ceil(1_024);

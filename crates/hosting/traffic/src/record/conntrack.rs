@@ -38,7 +38,7 @@ const TCP_CONNTRACK_CLOSE: u8 = 8;
 const MESSAGE_HEADER_BYTES: usize = 16;
 const FAMILY_HEADER_BYTES: usize = 4;
 const ATTRIBUTE_HEADER_BYTES: usize = 4;
-/// No datagram of the kernel is larger.
+/// Size of the buffer for one read; no datagram of the kernel is larger.
 const DATAGRAM_BYTES: usize = 64 << 10;
 /// Room for some ten thousand events that wait to be read. It takes memory only while they do.
 const QUEUE_BYTES: usize = 16 << 20;
@@ -138,7 +138,8 @@ fn open_netlink(groups: u32) -> nix::Result<OwnedFd> {
     Ok(socket)
 }
 
-/// Only root of the whole machine may exceed `net.core.rmem_max`.
+/// Enlarges the socket's receive queue beyond the system's limit. Only root of the whole machine may exceed
+/// `net.core.rmem_max`.
 #[cfg(target_os = "linux")]
 fn force_queue_size(socket: &OwnedFd) -> nix::Result<()> {
     setsockopt(socket, sockopt::RcvBufForce, &QUEUE_BYTES)
@@ -185,7 +186,7 @@ fn connections(datagram: &[u8]) -> impl Iterator<Item = Tracked> {
     of_connections.filter_map(|(_, body)| parse(body.get(FAMILY_HEADER_BYTES..)?))
 }
 
-/// `None` for a connection of IPv6, which leases do not have.
+/// Parses the attributes of a tracked connection; `None` for one of IPv6, which leases do not have.
 fn parse(attributes: &[u8]) -> Option<Tracked> {
     let origin = address(attribute(attributes, CTA_TUPLE_ORIG)?, CTA_IP_V4_SRC)?;
     // Replies go to the translated source, which is what the other side has seen.

@@ -22,7 +22,7 @@ pub struct Flow {
 /// A connection of a lease at one moment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RecordedConnection {
-    /// The moment, in unix seconds.
+    /// When the connection was seen, in unix seconds.
     pub at: u64,
     /// The lease that opened it.
     pub lease: LeaseId,
@@ -43,7 +43,7 @@ impl RecordedConnection {
         }
     }
 
-    /// `None` for fewer bytes than an entry has, which a crash can leave at the end of a file.
+    /// Decodes an entry; `None` for fewer bytes than an entry has, which a crash can leave at the end of a file.
     pub(super) fn decode(bytes: &[u8]) -> Option<Self> {
         let (at, rest) = bytes.split_first_chunk()?;
         let (lease, rest) = rest.split_first_chunk()?;

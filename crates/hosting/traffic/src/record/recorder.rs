@@ -163,7 +163,8 @@ impl Session {
         Ok(opened.chain(listed).collect())
     }
 
-    /// The first listing also has the connections that have just ended, which bridges a restart.
+    /// Lists the tracked connections, if the interval has passed. The first listing also has the connections that have
+    /// just ended, which bridges a restart.
     fn list_if_due(&mut self) -> io::Result<Vec<Tracked>> {
         if self.listed_at.is_some_and(|at| at.elapsed() < LISTING_INTERVAL) {
             return Ok(Vec::new());

@@ -19,13 +19,13 @@ const MAX_WRITE_DELAY_SECONDS: u64 = MINUTE;
 /// What a complaint says of a connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ConnectionQuery {
-    /// Its time, in unix seconds.
+    /// When the connection was seen, in unix seconds.
     pub at: u64,
-    /// How far an entry may be from that time.
+    /// How many seconds an entry may be away from `at`.
     pub within_seconds: u64,
-    /// The port that it came from.
+    /// The port that the connection came from.
     pub source_port: Option<u16>,
-    /// The address that it went to.
+    /// The address that the connection went to.
     pub destination: Option<Ipv4Addr>,
 }
 

@@ -13,9 +13,9 @@ use super::entry::{ENTRY_BYTES, RecordedConnection};
 
 /// How long one segment takes entries.
 pub(super) const SEGMENT_SECONDS: u64 = HOUR;
-/// A full record loses at most this fraction of its entries at once.
+/// Minimum number of segments of a full record, so that it loses at most this fraction of its entries at once.
 const MIN_SEGMENTS: u64 = 16;
-/// A search reads each segment into memory.
+/// Maximum size of a segment in bytes, since a search reads each segment into memory.
 const MAX_SEGMENT_BYTES: u64 = 8 << 20;
 /// The ending of a segment's name, which is also the version of its format.
 const EXTENSION: &str = ".v1";
@@ -23,9 +23,9 @@ const EXTENSION: &str = ".v1";
 /// How much of the record is kept. The default is nothing.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Retention {
-    /// No entry gets older than this.
+    /// Maximum age of an entry, in days.
     pub days: u32,
-    /// The files are never larger than this together.
+    /// Maximum size of all files of the record together, in bytes.
     pub max_bytes: u64,
 }
 
@@ -56,7 +56,7 @@ impl Segment {
         folder.join(format!("{}-{}{EXTENSION}", self.number, self.start))
     }
 
-    /// `None` for a file that is no segment, or that was deleted meanwhile.
+    /// The segment in a file; `None` for a file that is no segment, or that was deleted meanwhile.
     fn of(file: &fs::DirEntry) -> Option<Self> {
         let name = file.file_name();
         let (number, start) = name.to_str()?.strip_suffix(EXTENSION)?.split_once('-')?;
@@ -129,7 +129,7 @@ impl Writer {
         Ok(())
     }
 
-    /// Room is made before each write, so that the files never exceed their size.
+    /// Appends entries to the record. Room is made before each write, so that the files never exceed their size.
     pub(super) fn append(
         &mut self,
         entries: &[RecordedConnection],

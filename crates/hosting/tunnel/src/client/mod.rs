@@ -34,7 +34,7 @@ pub struct ClientConfig {
     pub identity: ServerIdentity,
     /// Finds the service of each stream.
     pub services: Services,
-    /// Bounds.
+    /// Limits and timeouts of the tunnel.
     pub limits: Limits,
 }
 

@@ -38,7 +38,7 @@ pub struct GatewayConfig {
     pub identity: ServerIdentity,
     /// Decides which light nodes may connect.
     pub admission: Admission,
-    /// Bounds.
+    /// Limits and timeouts of the tunnel.
     pub limits: Limits,
 }
 
@@ -47,14 +47,14 @@ pub struct GatewayConfig {
 pub enum Event {
     /// A light node has connected.
     Connected {
-        /// Its key.
+        /// Pin of the light node's key.
         pin: Pin,
-        /// Its address.
+        /// The address from which the light node has connected.
         address: SocketAddr,
     },
     /// A light node has disconnected; its session is kept.
     Disconnected {
-        /// Its key.
+        /// Pin of the light node's key.
         pin: Pin,
         /// Upper bound of the time for which it had been unreachable when that was detected; zero when the
         /// connection was closed.
@@ -62,7 +62,7 @@ pub enum Event {
     },
     /// A message from a light node's daemon.
     Message {
-        /// Its key.
+        /// Pin of the light node's key.
         pin: Pin,
         /// The message.
         bytes: Bytes,

@@ -47,7 +47,7 @@ pub enum Message {
     Payload(Bytes),
     /// The sender closes the connection.
     Goodbye {
-        /// Why.
+        /// Why the connection is closed.
         reason: GoodbyeReason,
         /// Seconds to wait before the next attempt.
         retry_after: u16,

@@ -13,7 +13,8 @@ use tokio::sync::Notify;
 use super::{Client, ClientError};
 use crate::{BlobDigest, BlobStates, BlobUpload, FilePath, gzip, query};
 
-/// How long a provider may take no bytes. Before an upload goes on, it reads the part that it has.
+/// Timeout for a provider that accepts no bytes of an upload. Before an upload resumes, the provider reads the part
+/// that it has.
 const STALL_TIMEOUT: Duration = Duration::from_secs(300);
 
 impl Client {

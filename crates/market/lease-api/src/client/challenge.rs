@@ -14,7 +14,7 @@ use crate::query;
 use crate::transfer_data::TransferData;
 use crate::types::*;
 
-/// For one transfer.
+/// Timeout for one upload or download that measures a provider's network.
 const TRANSFER_TIMEOUT: Duration = Duration::from_secs(60);
 
 impl Client {

@@ -26,7 +26,7 @@ pub enum ClientError {
     /// No response, because of the network, a proxy, the TLS handshake or a broken connection.
     #[error("the provider at {endpoint} cannot be reached: {why}")]
     Unreachable {
-        /// host:port.
+        /// The provider's endpoint, as host:port.
         endpoint: String,
         /// The error with all its causes.
         why: String,
@@ -36,9 +36,9 @@ pub enum ClientError {
         "{endpoint} is not the provider: {why}; do not trust this address until the registry has this key"
     )]
     WrongServer {
-        /// host:port.
+        /// The provider's endpoint, as host:port.
         endpoint: String,
-        /// Both pins.
+        /// A message with the expected pin and the server's.
         why: String,
     },
     /// The response does not match the interface.

@@ -26,7 +26,7 @@ use crate::{ReplicaPort, ShellInput, ShellOutput, ShellRequest, ShellSession, Tt
 const PING_TIMEOUT: Duration = Duration::from_secs(65);
 /// How often the client sends a pong unasked, since the provider disconnects silent clients after a minute.
 const PONG_INTERVAL: Duration = Duration::from_secs(20);
-/// For starting a shell, including the connection.
+/// Timeout for starting a shell, including the connection.
 const START_TIMEOUT: Duration = Duration::from_secs(20);
 /// Maximum number of queued messages in each direction.
 const QUEUE_SIZE: usize = 32;

@@ -12,7 +12,8 @@ use tokio::task::JoinSet;
 use super::{Client, ClientError};
 use crate::{MAX_SEAT_TRANSFER, MAX_TRANSFER, TransferQuery};
 
-/// Connections. Each one idles for a round trip between its pieces, and its window limits it on a long way.
+/// Number of parallel connections of a speed test. Each one idles for a round trip between its pieces, and its TCP
+/// window limits it over a long distance.
 const CONNECTIONS: u64 = 4;
 /// Bytes of the first piece, and of the smallest.
 const FIRST_PIECE: u64 = 64 << 10;
@@ -23,7 +24,7 @@ const PIECES: u32 = 4;
 /// Time after the end in which pieces may still arrive.
 const GRACE: Duration = Duration::from_secs(4);
 
-/// The way that is measured.
+/// The direction in which the speed is measured.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Direction {
     /// To the provider.
@@ -39,18 +40,18 @@ pub struct SpeedTest {
     pub slot: u64,
     /// An operator with a seat at the provider.
     pub operator: u32,
-    /// Which way.
+    /// The direction in which the speed is measured.
     pub direction: Direction,
-    /// No piece begins later.
+    /// Duration of the test; no piece begins later.
     pub time: Duration,
-    /// At most [`MAX_SEAT_TRANSFER`] are used.
+    /// Bytes that the test may transfer; at most [`MAX_SEAT_TRANSFER`] are used.
     pub bytes: u64,
 }
 
 /// The result of a [`SpeedTest`].
 #[derive(Debug, Clone, Copy)]
 pub struct Speed {
-    /// Mbit/s.
+    /// The measured speed in Mbit/s.
     pub megabits: u16,
     /// Bytes that were asked for.
     pub bytes: u64,

@@ -31,7 +31,7 @@ pub(crate) async fn blob_states(
     shared.service.blob_states(lease.0, query::digests(text.as_deref())?).await.map(Json)
 }
 
-/// The bytes of a blob from `offset` on.
+/// Uploads the bytes of a blob from `offset` on.
 #[cfg_attr(test, utoipa::path(put, path = "/v1/leases/{lease}/blobs", tag = "lease",
     params(("lease" = u64, Path), ("digest" = String, Query), ("size" = u64, Query),
         ("offset" = Option<u64>, Query), ("gzip" = Option<bool>, Query)),

@@ -63,7 +63,7 @@ pub(crate) async fn copy_in(
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// Where the upload of a file continues.
+/// Returns the offset at which the upload of a file continues.
 #[cfg_attr(test, utoipa::path(get, path = "/v1/leases/{lease}/uploads", tag = "lease",
     params(("lease" = u64, Path), FileUpload),
     responses((status = 200, description = "How far it has come", body = UploadState), Failed)))]
@@ -77,7 +77,7 @@ pub(crate) async fn upload_state(
     shared.service.upload_state(lease.0, query::upload(text.as_deref())?).await.map(Json)
 }
 
-/// The bytes of a file from `offset` on. It replaces the destination when it is complete.
+/// Uploads the bytes of a file from `offset` on. The file replaces the destination when it is complete.
 #[cfg_attr(test, utoipa::path(put, path = "/v1/leases/{lease}/uploads", tag = "lease",
     params(("lease" = u64, Path), FileUpload),
     request_body(content = inline(ArchiveBody), content_type = "application/octet-stream"),
@@ -112,7 +112,7 @@ pub(crate) async fn copy_out(
     download(shared, peer, lease, text, Body::from(r#"{"known":{}}"#)).await
 }
 
-/// The same without the bytes that the client has already.
+/// Returns a file or directory as a tar archive, without the bytes that the client has already.
 #[cfg_attr(test, utoipa::path(post, path = "/v1/leases/{lease}/downloads", tag = "lease",
     params(("lease" = u64, Path), FilePath), request_body = DownloadRequest,
     responses((status = 200, description = "The archive", body = inline(ArchiveBody),

@@ -18,7 +18,7 @@ pub(crate) struct ProvenSeat {
     pub(crate) slot: u64,
     pub(crate) operator: u32,
     pub(crate) service: Arc<dyn ChallengeService>,
-    /// Whether it had a signature, which earlier rules do not ask for.
+    /// Whether the request had a signature, which earlier rules do not ask for.
     pub(crate) is_signed: bool,
 }
 

@@ -12,7 +12,7 @@ use crate::{AccessRecord, Outcome};
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 #[non_exhaustive]
 pub struct LeaseAccesses {
-    /// The accesses, oldest first.
+    /// The accesses to the lease, oldest first.
     pub accesses: Vec<AccessEntry>,
     /// The number of allowed requests that the record had no more room for.
     pub dropped_allowed: u64,
@@ -31,7 +31,7 @@ pub struct AccessEntry {
     pub last_at: u64,
     /// The number of requests.
     pub count: u64,
-    /// Such as `shell`, `logs` or `put_manifest`.
+    /// The kind of request, such as `shell`, `logs` or `put_manifest`.
     pub action: String,
     /// `allowed`, `refused`, or `cut_off` for an open stream whose caller lost its right.
     pub outcome: String,

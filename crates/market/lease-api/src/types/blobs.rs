@@ -23,9 +23,9 @@ pub struct BlobState {
     /// The blob's digest.
     #[cfg_attr(test, schema(value_type = String))]
     pub digest: BlobDigest,
-    /// The number of its first bytes that have arrived.
+    /// Number of bytes, from the start of the blob, that the provider has received.
     pub bytes: u64,
-    /// Whether it is whole and verified.
+    /// Whether the blob is complete and its digest was verified.
     pub complete: bool,
 }
 
@@ -33,8 +33,8 @@ pub struct BlobState {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct BlobStates {
-    /// The states, in the order of the question.
+    /// The state of each blob, in the order of the request.
     pub blobs: Vec<BlobState>,
-    /// The room for the blobs of all escrow accounts together.
+    /// Maximum size in bytes of the blobs of all escrow accounts together.
     pub max_bytes: u64,
 }

@@ -12,12 +12,12 @@ use crate::ErrorBody;
 
 /// Largest amount of data in one transfer, in bytes.
 pub const MAX_TRANSFER: u64 = 16 << 20;
-/// Most bytes that an operator may transfer in each direction in a slot.
+/// Maximum number of bytes that an operator may transfer in each direction in a slot.
 pub const MAX_SEAT_TRANSFER: u64 = 128 << 20;
 /// Code of [`ChallengeStatus::reason`] when the challenge ended because a lease needed its resources.
 pub const LEASE_FIRST: &str = "lease_first";
 
-/// A question whether the provider is there.
+/// A Slark operator's request that checks whether the provider is online.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
@@ -35,10 +35,10 @@ pub struct HeartbeatRequest {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct Heartbeat {
-    /// Receipt over the content zero, 65 bytes.
+    /// The provider's signature of a receipt whose content is zero, 65 bytes.
     #[cfg_attr(test, schema(value_type = String))]
     pub signature: Bytes,
-    /// Name and version of the software.
+    /// Name and version of the provider's software.
     pub software: String,
     /// The provider's clock: milliseconds since 1970.
     pub clock: u64,
@@ -60,7 +60,7 @@ pub struct SecretRequest {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct SecretReceipt {
-    /// True: the puzzle will depend on it.
+    /// True if the puzzle will depend on the secret.
     pub accepted: bool,
 }
 
@@ -71,11 +71,11 @@ pub struct SecretReceipt {
 pub enum ChallengeState {
     /// The provider waits for the operators' secrets.
     Gathering,
-    /// It works on the puzzle.
+    /// The provider works on the puzzle.
     Working,
-    /// It can answer questions about the solution.
+    /// The provider can answer questions about its solution.
     Ready,
-    /// There is no solution.
+    /// The provider has no solution.
     Failed,
 }
 
@@ -83,15 +83,15 @@ pub enum ChallengeState {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct ChallengeStatus {
-    /// Its progress.
+    /// How far the provider has come with the challenge.
     pub state: ChallengeState,
-    /// Why it failed; the code `lease_first` says that a lease needed the resources.
+    /// Why the challenge failed; the code `lease_first` says that a lease needed the resources.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<ErrorBody>,
     /// The accepted secrets by operator.
     #[cfg_attr(test, schema(value_type = BTreeMap<String, String>))]
     pub secrets: BTreeMap<u32, B256>,
-    /// The resources that it has to prove.
+    /// The resources that the provider has to prove.
     #[cfg_attr(test, schema(value_type = Object))]
     pub size: Size,
     /// Commitment to the solution, once there is one.
@@ -130,7 +130,7 @@ pub struct TransferReceipt {
     pub hash: B256,
 }
 
-/// Which data to send back.
+/// The data that an operator downloads to measure a provider's network.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[cfg_attr(test, derive(utoipa::IntoParams), into_params(parameter_in = Query))]
 pub struct TransferQuery {

@@ -3,11 +3,11 @@
 
 use serde::{Deserialize, Serialize};
 
-/// A provider's last days in UTC, by its own records.
+/// What a provider has earned and spent in its last days (UTC), by its own records.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct ProviderEarnings {
-    /// The sum of the days.
+    /// The sum of all days in `days`.
     pub total: ProfitAndLoss,
     /// The days on which something was earned or spent, the oldest first.
     pub days: Vec<DayOfEarnings>,
@@ -18,13 +18,13 @@ impl ProviderEarnings {
     pub const PUBLISHED_DAYS: u64 = 30;
 }
 
-/// One day of a provider.
+/// What a provider has earned and spent on one day.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct DayOfEarnings {
-    /// Such as `2027-01-31`.
+    /// The date in UTC, such as `2027-01-31`.
     pub day: String,
-    /// Its amounts.
+    /// Income and costs of the day.
     pub dollars: ProfitAndLoss,
 }
 

@@ -16,7 +16,7 @@ use crate::ErrorBody;
 pub enum GpuCheckState {
     /// The cards fill their memory.
     Filling,
-    /// They can work.
+    /// The cards are ready to work on a phase.
     Ready,
     /// The check has ended early.
     Failed,
@@ -28,9 +28,9 @@ pub enum GpuCheckState {
 pub struct GpuCheckStatus {
     /// Version of the provider's puzzles.
     pub version: u8,
-    /// Its progress.
+    /// How far the check has come.
     pub state: GpuCheckState,
-    /// Why it has ended early.
+    /// Why the check has ended early.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<ErrorBody>,
     /// All free cards, once they are ready. A card's number is its place in this list.
@@ -41,10 +41,10 @@ pub struct GpuCheckStatus {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct GpuCard {
-    /// The market's name for it; empty when the provider's cards differ.
+    /// The market's name for the card's model; empty when the provider's cards differ.
     #[cfg_attr(test, schema(value_type = String))]
     pub model: GpuModel,
-    /// What its driver says: `name`, `uuid`, `memory_mib` and the version of the `driver`.
+    /// What the card's driver reports: `name`, `uuid`, `memory_mib` and the version of the `driver`.
     #[cfg_attr(test, schema(value_type = Object))]
     pub info: CardInfo,
 }
@@ -54,10 +54,10 @@ pub struct GpuCard {
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
 pub struct GpuWorkRequest {
-    /// `products`, then `walks`.
+    /// The phase of the check: first `products`, then `walks`.
     #[cfg_attr(test, schema(value_type = String))]
     pub phase: Phase,
-    /// Random bytes.
+    /// Random bytes on which the cards' work depends.
     #[cfg_attr(test, schema(value_type = String))]
     pub nonce: B256,
 }

@@ -39,7 +39,7 @@ impl SaltedManifest {
         iono_manifest::hash(&self.salt, &self.canonical)
     }
 
-    /// The salt.
+    /// The salt that is hashed with the manifest.
     #[must_use]
     pub fn salt(&self) -> Salt {
         self.salt

@@ -9,9 +9,9 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct NetworkRequest {
-    /// Its number in the network. Its replicas get the addresses `100.96.NUMBER.1` and following.
+    /// The lease's number in the network. Its replicas get the addresses `100.96.NUMBER.1` and following.
     pub number: u8,
-    /// The other leases. Without this field they stay as they are.
+    /// The other leases of the network. Without this field the peers stay as they are.
     pub peers: Option<Vec<NetworkPeer>>,
 }
 
@@ -19,12 +19,12 @@ pub struct NetworkRequest {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct NetworkPeer {
-    /// Its number in the network.
+    /// The lease's number in the network.
     pub number: u8,
-    /// Its public key.
+    /// The lease's public key for the tunnel.
     #[cfg_attr(test, schema(value_type = String))]
     pub public_key: B256,
-    /// Address and UDP port.
+    /// Address and UDP port at which the lease is reached.
     #[cfg_attr(test, schema(value_type = String))]
     pub endpoint: SocketAddr,
 }
@@ -33,13 +33,13 @@ pub struct NetworkPeer {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct NetworkStatus {
-    /// What the other leases need to know of it.
+    /// What the other leases need to know to reach this lease.
     pub member: NetworkPeer,
-    /// The addresses of its replicas.
+    /// The addresses of the lease's replicas in the network.
     pub replicas: Vec<ReplicaAddress>,
     /// The numbers of the peers that have answered.
     pub connected: Vec<u8>,
-    /// The numbers of the others.
+    /// The numbers of the peers that have not answered.
     pub unconnected: Vec<u8>,
 }
 
@@ -47,17 +47,17 @@ pub struct NetworkStatus {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct ReplicaAddress {
-    /// Its service.
+    /// Name of the service.
     pub service: String,
-    /// Its number there.
+    /// Number of the replica within its service, from 0.
     pub replica: u32,
-    /// The address.
+    /// The replica's IPv4 address in the private network.
     #[cfg_attr(test, schema(value_type = String))]
     pub address: Ipv4Addr,
 }
 
 impl NetworkRequest {
-    /// Most leases of a network, and most replicas of each.
+    /// Maximum number of leases in a private network, and of replicas in each of them.
     pub const MAX_MEMBERS: usize = 64;
 
     /// An address of the lease with this number; `host` is 1 for its first replica.

@@ -10,32 +10,33 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct ProviderInfo {
-    /// Its id in the registry.
+    /// The provider's id in the registry.
     #[cfg_attr(test, schema(value_type = u32))]
     pub provider: ProviderId,
-    /// Name and version of the software.
+    /// Name and version of the provider's software.
     pub software: String,
     /// Version of this interface: 1.
     pub api: u16,
-    /// The chain that it serves.
+    /// Id of the chain that the provider serves.
     pub chain_id: u64,
     /// The contract that authorisations name.
     #[cfg_attr(test, schema(value_type = String))]
     pub lease_access: Address,
-    /// Such as `eu-west/3`.
+    /// The provider's region, such as `eu-west/3`.
     pub region: String,
     /// The provider accepts no new leases; existing ones continue.
     pub draining: bool,
-    /// Total capacity that it offers.
+    /// Total capacity that the provider offers.
     pub capacity: Capacity,
     /// Capacity that is neither leased nor reserved by open bids.
     pub free: Capacity,
-    /// Its prices, when it publishes them.
+    /// The provider's prices, if it publishes them.
     pub prices: Option<PriceList>,
-    /// How it runs leases. Earlier releases do not say, and have none of it.
+    /// How the provider runs leases. Earlier releases omit this field, and have none of its features.
     #[serde(default)]
     pub hosting: Hosting,
-    /// Its services besides leases, such as `storage`, each as `KEY@HOST:PORT`. A service states its prices itself.
+    /// The provider's services besides leases, such as `storage`, each as `KEY@HOST:PORT`. A service states its prices
+    /// itself.
     #[serde(default)]
     pub services: BTreeMap<String, String>,
 }
@@ -45,49 +46,50 @@ pub struct ProviderInfo {
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 #[serde(default)]
 pub struct Hosting {
-    /// What it serves beyond the first release: `manifest-2`, `manifest-3`, `resumable-copies`, `forward`, `shell-user`,
-    /// `stats`, `unfinished-lines`, `certificates`, `private-network`. More may be added.
+    /// What the provider serves beyond the first release: `manifest-2`, `manifest-3`, `resumable-copies`, `forward`,
+    /// `shell-user`, `stats`, `unfinished-lines`, `certificates`, `private-network`. More may be added.
     pub features: Vec<String>,
-    /// The features of all its light nodes that are connected.
+    /// The features of all connected light nodes of the provider.
     pub light_node_features: Vec<String>,
-    /// The runtime that isolates containers from its kernel, such as `runsc` (gVisor) or `kata`.
+    /// The runtime that isolates containers from the provider's kernel, such as `runsc` (gVisor) or `kata`.
     pub sandbox: Option<String>,
     /// How long persistent volumes stay readable after a lease's end, at most.
     pub keeps_volumes_seconds: u64,
 }
 
 impl Hosting {
-    /// `/uploads` and `/downloads`.
+    /// Feature: the provider serves `/uploads` and `/downloads`, by which an interrupted copy continues.
     pub const RESUMABLE_COPIES: &str = "resumable-copies";
-    /// `/blobs`, and images that are made of them.
+    /// Feature: the provider serves `/blobs`, and runs images that are made of uploaded blobs.
     pub const BLOBS: &str = "blobs";
-    /// `/snapshot` and `/restore`.
+    /// Feature: the provider serves `/snapshot` and `/restore` for persistent volumes.
     pub const SNAPSHOTS: &str = "snapshots";
-    /// `/forward`.
+    /// Feature: the provider serves `/forward`, which connects to a port of a replica.
     pub const FORWARD: &str = "forward";
-    /// `user` of `/shell`.
+    /// Feature: `/shell` takes the parameter `user`.
     pub const SHELL_USER: &str = "shell-user";
-    /// `/accesses`.
+    /// Feature: the provider serves `/accesses`, the access log of a lease.
     pub const ACCESSES: &str = "accesses";
-    /// `/stats`.
+    /// Feature: the provider serves `/stats`, the resource usage of replicas.
     pub const STATS: &str = "stats";
-    /// `/logs/unfinished`.
+    /// Feature: the provider serves `/logs/unfinished`, for lines such as progress bars.
     pub const UNFINISHED_LINES: &str = "unfinished-lines";
-    /// Certificates for tenants' own host names.
+    /// Feature: the provider gets certificates for tenants' own host names.
     pub const CERTIFICATES: &str = "certificates";
-    /// `/network`.
+    /// Feature: the provider serves `/network`, by which a lease joins a private network.
     pub const PRIVATE_NETWORK: &str = "private-network";
-    /// Nodes of trusted functions.
+    /// Feature: the provider runs nodes of trusted functions.
     pub const FUNCTIONS: &str = "functions";
-    /// Nodes of functions whose definitions have the second format.
+    /// Feature: the provider runs nodes of functions whose definitions have the second format.
     pub const FUNCTIONS_2: &str = "functions-2";
     /// The provider renews the leases that a spending key has marked as renewing.
     pub const RENEWAL: &str = "renewal";
-    /// [`ComposeBehaviour::aliases`](iono_manifest::ComposeBehaviour::aliases).
+    /// Feature: the provider honours [`ComposeBehaviour::aliases`](iono_manifest::ComposeBehaviour::aliases).
     pub const COMPOSE_ALIASES: &str = "compose-aliases";
+    /// Feature: the provider honours
     /// [`ComposeBehaviour::filled_volumes`](iono_manifest::ComposeBehaviour::filled_volumes).
     pub const COMPOSE_VOLUMES: &str = "compose-volumes";
-    /// [`ComposeBehaviour::ready_host`](iono_manifest::ComposeBehaviour::ready_host).
+    /// Feature: the provider honours [`ComposeBehaviour::ready_host`](iono_manifest::ComposeBehaviour::ready_host).
     pub const COMPOSE_READY_HOST: &str = "compose-ready-host";
 
     /// The feature of a version of the canonical manifest; `None` for the first, which all serve.
@@ -121,7 +123,7 @@ impl Hosting {
         Some(mebibytes.saturating_mul(1 << 20))
     }
 
-    /// Whether it has a feature.
+    /// Whether the provider states this feature.
     #[must_use]
     pub fn has(&self, feature: &str) -> bool {
         self.features.iter().any(|known| known == feature)
@@ -149,23 +151,23 @@ pub struct Capacity {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct GpuCount {
-    /// Such as `rtx4090`.
+    /// The GPU model, such as `rtx4090`.
     pub model: String,
-    /// How many.
+    /// Number of GPUs of this model.
     pub count: u32,
 }
 
-/// US dollars an hour as decimals, such as `0.025`.
+/// A provider's prices in US dollars an hour, as decimals such as `0.025`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct PriceList {
-    /// For a core.
+    /// US dollars an hour for one core.
     pub core: String,
-    /// For a GiB of memory.
+    /// US dollars an hour for one GiB of memory.
     pub memory_gib: String,
-    /// For a GiB of disk.
+    /// US dollars an hour for one GiB of disk.
     pub storage_gib: String,
-    /// For a GPU, by model.
+    /// US dollars an hour for one GPU, by model.
     pub gpus: BTreeMap<String, String>,
 }
 
@@ -173,10 +175,10 @@ pub struct PriceList {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct BidAnswer {
-    /// The order.
+    /// The order that the decision is about.
     #[cfg_attr(test, schema(value_type = u64))]
     pub order: OrderId,
-    /// The decision.
+    /// Whether the provider has bid on the order.
     pub decision: BidDecision,
     /// The rate that was bid, in 1e-18 tokens per second.
     pub rate: Option<String>,
@@ -184,18 +186,18 @@ pub struct BidAnswer {
     pub reasons: Vec<NoBidReason>,
 }
 
-/// Possible decisions.
+/// Whether a provider has bid on an order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum BidDecision {
-    /// It bid.
+    /// The provider has bid.
     Bid,
-    /// It did not.
+    /// The provider has decided not to bid.
     NoBid,
-    /// Not decided yet.
+    /// The provider has not decided yet.
     Pending,
-    /// It has not seen this order.
+    /// The provider has not seen this order.
     Unknown,
 }
 

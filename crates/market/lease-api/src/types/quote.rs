@@ -20,10 +20,10 @@ pub struct QuoteRequest {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct SignedQuote {
-    /// The lease.
+    /// Id of the lease.
     #[cfg_attr(test, schema(value_type = u64))]
     pub lease: LeaseId,
-    /// The lease's manifest version that it is for.
+    /// The version of the lease's manifest that the quote is for.
     pub version: u16,
     /// The present rate, in 1e-18 tokens per second.
     pub old_rate: String,
@@ -32,9 +32,9 @@ pub struct SignedQuote {
     pub spec_hash: B256,
     /// The new rate, in 1e-18 tokens per second.
     pub rate: String,
-    /// Last second in which it can be used, unix time.
+    /// Last second in which the quote can be used, unix time.
     pub expiry: u64,
-    /// 65 bytes.
+    /// The signature of the provider's hot key, 65 bytes.
     #[cfg_attr(test, schema(value_type = String))]
     pub signature: Bytes,
 }
@@ -44,7 +44,7 @@ pub struct SignedQuote {
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
 pub struct RestartRequest {
-    /// One service; all when absent.
+    /// The service to restart; all services when absent.
     #[serde(default)]
     pub service: Option<String>,
 }

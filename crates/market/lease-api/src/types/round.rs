@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct OpenRound {
-    /// Its number in this slot.
+    /// Number of the round within this slot.
     pub round: u32,
     /// The parts into which the provider has split its task.
     #[cfg_attr(test, schema(value_type = Vec<Object>))]
@@ -18,8 +18,8 @@ pub struct OpenRound {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct PartProof {
-    /// Of its short walk: an `iono_puzzle::PuzzleResponse` as JSON text.
+    /// Proof of the part's short walk: an `iono_puzzle::PuzzleResponse` as JSON text.
     pub walk: String,
-    /// The same of its whole work.
+    /// Proof of the part's whole work: an `iono_puzzle::PuzzleResponse` as JSON text.
     pub work: String,
 }

@@ -14,31 +14,31 @@ pub struct LeaseStats {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct ReplicaStats {
-    /// Its service.
+    /// Name of the service.
     pub service: String,
-    /// Its number.
+    /// Number of the replica within its service, from 0.
     pub replica: u32,
-    /// When it was measured, milliseconds since 1970.
+    /// When the replica was measured, in milliseconds since 1970.
     pub at_ms: u64,
-    /// Processor time so far.
+    /// Processor time since the replica's start, in microseconds.
     pub cpu_microseconds: Option<u64>,
-    /// The rented processors.
+    /// CPU that is rented for the replica, in thousandths of a core.
     pub cpu_limit_millicores: u32,
-    /// Memory in use, without cached files.
+    /// Bytes of memory in use, without cached files.
     pub memory_bytes: Option<u64>,
-    /// The rented memory.
+    /// Bytes of memory that are rented for the replica.
     pub memory_limit_bytes: u64,
-    /// Processes and threads.
+    /// Number of processes and threads in the replica.
     pub processes: Option<u64>,
-    /// Network traffic so far.
+    /// Bytes received from the network since the replica's start.
     pub received_bytes: Option<u64>,
-    /// Network traffic so far.
+    /// Bytes sent to the network since the replica's start.
     pub sent_bytes: Option<u64>,
-    /// Its writable layer at `/`, and its volumes.
+    /// Usage of the replica's writable layer, at `/`, and of its volumes.
     pub disks: Vec<DiskStats>,
-    /// Its cards.
+    /// Usage of each of the replica's GPUs.
     pub gpus: Vec<GpuStats>,
-    /// The limits that it has reached.
+    /// The limits that the replica has reached.
     pub limits_hit: Vec<LimitHit>,
 }
 
@@ -46,11 +46,11 @@ pub struct ReplicaStats {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct DiskStats {
-    /// Its path in the replica.
+    /// Path of the mount in the replica.
     pub path: String,
-    /// Size of its files.
+    /// Bytes that the files in the mount take.
     pub used_bytes: u64,
-    /// What can be added.
+    /// Bytes that can still be written to the mount.
     pub free_bytes: u64,
 }
 
@@ -58,11 +58,11 @@ pub struct DiskStats {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct GpuStats {
-    /// Share of the time in which it was busy.
+    /// Percentage of the time in which the GPU was busy.
     pub busy_percent: Option<u8>,
-    /// Its memory in use.
+    /// Bytes of the GPU's memory that are in use.
     pub memory_bytes: u64,
-    /// All its memory.
+    /// Bytes of the GPU's memory in total.
     pub memory_limit_bytes: u64,
 }
 
@@ -70,8 +70,8 @@ pub struct GpuStats {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct LimitHit {
-    /// `processes` or `disk`. More may be added.
+    /// Which limit was reached: `processes` or `disk`. More may be added.
     pub limit: String,
-    /// The replica, the limit, and what to do.
+    /// A message that names the replica and the limit, and says what to do.
     pub message: String,
 }

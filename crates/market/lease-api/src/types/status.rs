@@ -8,27 +8,27 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct LeaseStatus {
-    /// The lease.
+    /// Id of the lease.
     #[cfg_attr(test, schema(value_type = u64))]
     pub lease: LeaseId,
-    /// As on chain: `pending`, `active`, `paused`, `closed`.
+    /// The lease's state on chain: `pending`, `active`, `paused` or `closed`.
     #[cfg_attr(test, schema(value_type = String))]
     pub state: LeaseState,
-    /// Why it closed.
+    /// Why the lease was closed.
     #[cfg_attr(test, schema(value_type = Option<String>))]
     pub close_reason: Option<CloseReason>,
-    /// Why it is paused.
+    /// Why the lease is paused.
     pub paused_reason: Option<PausedReason>,
     /// First billed second, unix time.
     pub started_at: Option<u64>,
-    /// Paid until, unix time by the chain's clock.
+    /// End of the paid time, unix time by the chain's clock.
     pub ends_at: Option<u64>,
     /// Seconds of paid time left.
     pub seconds_left: u64,
     /// Hash of the manifest that runs; absent before one was sent.
     #[cfg_attr(test, schema(value_type = Option<String>))]
     pub manifest_hash: Option<B256>,
-    /// By name.
+    /// The lease's services, sorted by name.
     pub services: Vec<ServiceStatus>,
     /// Warnings that the paid time ends soon.
     pub warnings: Vec<MoneyWarning>,
@@ -44,9 +44,9 @@ pub struct LeaseStatus {
 pub enum PausedReason {
     /// The provider lost the manifest: `iono` sends it again.
     AwaitingManifest,
-    /// The machine that runs it cannot be reached; it resumes on return.
+    /// The machine that runs the lease cannot be reached; the lease resumes when it returns.
     NodeLost,
-    /// An arbiter paused it.
+    /// An arbiter has paused the lease.
     Arbiter,
 }
 
@@ -54,23 +54,23 @@ pub enum PausedReason {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct ServiceStatus {
-    /// Its name.
+    /// Name of the service.
     pub name: String,
-    /// Replicas asked for.
+    /// Number of replicas that the manifest asks for.
     pub desired: u32,
-    /// Replicas that serve.
+    /// Number of replicas that are ready for requests.
     pub ready: u32,
-    /// Starts after the first one, over all replicas.
+    /// Number of restarts, summed over all replicas.
     pub restarts: u32,
-    /// How a replica ended last.
+    /// The most recent exit of one of the service's replicas.
     pub last_exit: Option<LastExit>,
-    /// Its HTTP and HTTPS URLs.
+    /// The HTTP and HTTPS URLs of the service.
     pub urls: Vec<String>,
     /// TCP and UDP ports on the provider's address.
     pub ports: Vec<PortStatus>,
-    /// Leased addresses.
+    /// IP addresses that are leased for the service.
     pub ips: Vec<String>,
-    /// One per container.
+    /// The state of each container of the service.
     pub replicas: Vec<ReplicaStatus>,
     /// Why the service does not run as the manifest requires; absent when it does.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -88,7 +88,8 @@ pub struct ServiceStatus {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct Problem {
-    /// `image_unavailable`, `refused`, `no_answer`, `exited`, `starting` or `not_ready`. More codes may be added.
+    /// The kind of problem: `image_unavailable`, `refused`, `no_answer`, `exited`, `starting` or `not_ready`. More
+    /// codes may be added.
     pub code: String,
     /// A message with details, such as the registry's error, the port or the last exit.
     pub message: String,
@@ -101,7 +102,7 @@ impl Problem {
     pub const REFUSED: &str = "refused";
     /// A replica runs, but a port of the manifest does not accept connections.
     pub const NO_ANSWER: &str = "no_answer";
-    /// Its process ended.
+    /// The service's process has ended.
     pub const EXITED: &str = "exited";
     /// The image is being fetched or the container created.
     pub const STARTING: &str = "starting";
@@ -109,9 +110,9 @@ impl Problem {
     pub const PROVIDER_FAULT: &str = "provider_fault";
     /// The image's registry is busy or down.
     pub const REGISTRY_UNAVAILABLE: &str = "registry_unavailable";
-    /// It starts when the tenant has restored the lease's volumes.
+    /// The service starts when the tenant has restored the lease's volumes.
     pub const AWAITING_RESTORE: &str = "awaiting_restore";
-    /// Anything else that keeps it from running.
+    /// Anything else that keeps the service from running.
     pub const NOT_READY: &str = "not_ready";
 }
 
@@ -131,13 +132,13 @@ pub struct CrashWarning {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct PortStatus {
-    /// In the container.
+    /// The port on which the container listens.
     pub container_port: u16,
-    /// `tcp` or `udp`.
+    /// The port's protocol: `tcp` or `udp`.
     pub protocol: String,
-    /// Where clients connect.
+    /// The host to which clients connect.
     pub host: String,
-    /// The port there.
+    /// The port on `host` to which clients connect.
     pub port: u16,
 }
 
@@ -147,15 +148,15 @@ pub struct PortStatus {
 pub struct ReplicaStatus {
     /// Number within the service, from 0.
     pub index: u32,
-    /// Its state.
+    /// The state of the container.
     pub state: ReplicaState,
-    /// Starts after the first one.
+    /// Number of restarts of this container.
     pub restarts: u32,
     /// Start of the present run, milliseconds since 1970.
     pub started_at_ms: Option<u64>,
     /// The image's digest, resolved at the first start.
     pub image_digest: String,
-    /// How the run before ended.
+    /// How the container's previous run ended.
     pub last_exit: Option<LastExit>,
 }
 
@@ -168,7 +169,7 @@ pub enum ReplicaState {
     Created,
     /// Runs, does not accept connections yet.
     Starting,
-    /// Serves.
+    /// Runs and is ready for requests.
     Ready,
     /// Ended; started again after a while.
     Restarting,
@@ -182,9 +183,9 @@ pub enum ReplicaState {
 pub struct LastExit {
     /// Exit code; 128 + signal when killed.
     pub code: i64,
-    /// Why, in words.
+    /// Why the process ended, in words.
     pub reason: String,
-    /// Milliseconds since 1970.
+    /// When the process ended, in milliseconds since 1970.
     pub at_ms: u64,
 }
 

@@ -2,11 +2,11 @@
 
 use serde::{Deserialize, Serialize};
 
-/// Which log lines.
+/// Selects the log lines of a lease.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[cfg_attr(test, derive(utoipa::IntoParams), into_params(parameter_in = Query))]
 pub struct LogQuery {
-    /// One service; all when absent.
+    /// The service whose lines are sent; all services when absent.
     pub service: Option<String>,
     /// Also send new lines as they are written.
     #[cfg_attr(test, param(value_type = Option<bool>))]
@@ -32,19 +32,19 @@ pub enum OutputKind {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct LogLine {
-    /// Milliseconds since 1970.
+    /// When the line was written, in milliseconds since 1970.
     pub at_ms: u64,
-    /// The service.
+    /// Name of the service that wrote the line.
     pub service: String,
-    /// The replica's number.
+    /// Number of the replica within its service, from 0.
     pub replica: u32,
-    /// Where it was written.
+    /// Whether the line went to standard output or standard error.
     pub output: OutputKind,
-    /// Without the line end; bytes that are not UTF-8 are replaced.
+    /// The line without its end; bytes that are not UTF-8 are replaced.
     pub text: String,
 }
 
-/// Which events.
+/// Selects the events of a lease.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[cfg_attr(test, derive(utoipa::IntoParams), into_params(parameter_in = Query))]
 pub struct EventQuery {
@@ -59,15 +59,15 @@ pub struct EventQuery {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct LeaseEvent {
-    /// Grows with every event of this provider.
+    /// Sequence number, which grows with every event of this provider.
     pub sequence: u64,
-    /// Milliseconds since 1970.
+    /// When the event happened, in milliseconds since 1970.
     pub at_ms: u64,
-    /// The service, where it concerns one.
+    /// Name of the service, if the event concerns one.
     pub service: Option<String>,
-    /// The replica, where it concerns one.
+    /// Number of the replica, if the event concerns one.
     pub replica: Option<u32>,
-    /// Such as `pulling`, `started`, `ready`, `exited`, `out-of-memory`.
+    /// The kind of event, such as `pulling`, `started`, `ready`, `exited` or `out-of-memory`.
     pub kind: String,
     /// A message for people.
     pub message: String,
@@ -77,9 +77,9 @@ pub struct LeaseEvent {
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[cfg_attr(test, derive(utoipa::IntoParams), into_params(parameter_in = Query))]
 pub struct FilePath {
-    /// The service.
+    /// Name of the service that the replica belongs to.
     pub service: String,
-    /// Its replica; the first ready one when absent.
+    /// Number of the replica; the first ready one when absent.
     pub replica: Option<u32>,
     /// Absolute path of at most 4,096 bytes.
     pub path: String,

@@ -8,19 +8,19 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[cfg_attr(test, derive(utoipa::IntoParams), into_params(parameter_in = Query))]
 pub struct FileUpload {
-    /// The service.
+    /// Name of the service that the replica belongs to.
     pub service: String,
-    /// Its replica; the first ready one when absent.
+    /// Number of the replica; the first ready one when absent.
     pub replica: Option<u32>,
     /// The file's absolute path.
     pub path: String,
-    /// Stands for its content, in at most 128 bytes: only an upload with the same id continues this one.
+    /// Identifies the file's content, in at most 128 bytes: only an upload with the same id continues this one.
     pub id: String,
-    /// Its size in bytes.
+    /// Size of the whole file in bytes.
     pub size: u64,
-    /// Its permissions, as a decimal number.
+    /// The file's permission bits, as a decimal number.
     pub mode: u32,
-    /// Its time of modification, unix time.
+    /// The file's modification time, in seconds since 1970.
     pub modified: u64,
     /// The position of the body's first byte: 0, or what the provider has answered.
     #[cfg_attr(test, param(value_type = Option<u64>))]
@@ -31,12 +31,12 @@ pub struct FileUpload {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct UploadState {
-    /// The position at which it continues; `null` if the image lacks the programs for that, so that the file has to
-    /// come in an archive.
+    /// The byte offset at which the upload continues; `null` if the image lacks the programs for that, so that the file
+    /// has to come in an archive.
     pub offset: Option<u64>,
     /// Whether the destination has the upload's size and time already.
     pub destination_matches: bool,
-    /// A message if the rest does not fit.
+    /// A message for the tenant, if the rest of the file does not fit on the replica's disk.
     pub no_space: Option<String>,
 }
 
@@ -51,7 +51,7 @@ pub struct DownloadRequest {
 }
 
 impl DownloadRequest {
-    /// Most bytes of its JSON.
+    /// Maximum size of the request's JSON, in bytes.
     pub const MAX_BYTES: usize = 1 << 20;
 }
 
@@ -59,9 +59,9 @@ impl DownloadRequest {
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[cfg_attr(test, derive(utoipa::IntoParams), into_params(parameter_in = Query))]
 pub struct ReplicaPort {
-    /// The service.
+    /// Name of the service that the replica belongs to.
     pub service: String,
-    /// Its replica; the first ready one when absent.
+    /// Number of the replica; the first ready one when absent.
     pub replica: Option<u32>,
     /// The port in the container; it need not be exposed.
     pub port: u16,

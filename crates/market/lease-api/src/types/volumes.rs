@@ -19,9 +19,9 @@ pub fn restore_source<'a>(services: impl IntoIterator<Item = &'a Service>) -> Op
 #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 #[cfg_attr(test, derive(utoipa::IntoParams), into_params(parameter_in = Query))]
 pub struct ReplicaVolume {
-    /// The service.
+    /// Name of the service.
     pub service: String,
-    /// Its replica.
+    /// Number of the replica within its service, from 0.
     pub replica: u32,
     /// The volume's name.
     pub volume: String,

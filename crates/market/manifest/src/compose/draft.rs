@@ -24,10 +24,10 @@ pub(super) struct Draft<'n> {
     pub(super) behaviour: ComposeBehaviour,
     /// Lines of a Dockerfile, for settings that a lease's manifest lacks.
     pub(super) instructions: Vec<Addition>,
-    /// Where it mounts each named volume, by the name in the file.
+    /// Where the service mounts each named volume, by the name in the file.
     pub(super) named_volumes: BTreeMap<&'n str, Position>,
     pub(super) health_check: Option<HealthCheck>,
-    /// The services that it needs, by their names in the file.
+    /// The services that this one depends on, by their names in the file.
     pub(super) dependencies: BTreeSet<String>,
 }
 

@@ -11,18 +11,19 @@ use crate::yaml::{Position, YamlNode};
 const DEFAULT_INTERVAL_SECONDS: u32 = 30;
 const DEFAULT_TIMEOUT_SECONDS: u32 = 30;
 const DEFAULT_RETRIES: u32 = 3;
-/// Services start together here, so one may have to wait for another.
+/// Minimum number of seconds that a service gets to become ready. Services start together here, so one may have to wait
+/// for another.
 const MIN_READY_SECONDS: u32 = 120;
 
 pub(super) struct HealthCheck {
-    /// Where its command stands.
+    /// Position of the check's command in the file.
     position: Position,
     probe: Option<Probe>,
     within_seconds: u32,
 }
 
 impl HealthCheck {
-    /// `name` is the service's name in the file.
+    /// Reads a service's health check. `name` is the service's name in the file.
     pub(super) fn read(
         service_node: &YamlNode,
         service: &Service,
@@ -52,7 +53,7 @@ impl HealthCheck {
         })
     }
 
-    /// The port at which it expects the service.
+    /// The port at which the check expects the service.
     pub(super) fn port(&self) -> Option<u16> {
         self.probe.as_ref().map(Probe::port)
     }

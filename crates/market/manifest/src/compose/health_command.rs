@@ -11,7 +11,7 @@ const NEUTRAL_WORDS: &str = "- /dev/null > >/dev/null 2>&1 --fail --location --n
 #[derive(Clone, Copy)]
 pub(super) struct Checked<'a> {
     pub(super) service: &'a Service,
-    /// Its name in the file.
+    /// The service's name in the file.
     pub(super) name: &'a str,
 }
 
@@ -31,7 +31,7 @@ pub(super) enum Probe {
 }
 
 impl Probe {
-    /// `None` for a command that is unknown, asks another host, or does more than to ask.
+    /// Finds what a command probes; `None` for a command that is unknown, asks another host, or does more than to ask.
     pub(super) fn of(command: &[String], checked: Checked<'_>) -> Option<Self> {
         let words: Vec<&str> = command.iter().map(String::as_str).collect();
         let words = words.strip_suffix(&["||", "exit", "1"]).unwrap_or(&words);
@@ -61,7 +61,7 @@ impl Probe {
     }
 }
 
-/// Without `-f`, `curl` succeeds with any answer.
+/// Whether these arguments make `curl` fail for an error status. Without `-f`, it succeeds with any answer.
 fn fails_by_status(arguments: &[&str]) -> bool {
     arguments.iter().any(|word| *word == "--fail" || (is_short_options(word) && word.contains('f')))
 }

@@ -42,7 +42,8 @@ pub(super) fn read(draft: &mut Draft<'_>, root: &YamlNode, variables: &Variables
     }
 }
 
-/// A service may run the image that another one builds and names.
+/// The `build` section of the service that builds `image`. A service may run the image that another one builds and
+/// names.
 fn build_of_image<'n>(root: &'n YamlNode, image: &str, reader: &mut Reader) -> Option<&'n YamlNode> {
     let services = reader.entries_at(root, "services").iter().map(|(_, service)| service);
     let mut with_image =

@@ -20,14 +20,14 @@ use crate::project::Surroundings;
 use crate::rules;
 use crate::yaml::{Position, YamlNode};
 
-/// Compose has no size of a volume, and ignores keys that begin with `x-`.
+/// The key that sets a volume's size. Compose has no size of a volume, and ignores keys that begin with `x-`.
 const SIZE_KEY: &str = "x-size";
 const USUAL_VOLUME_MIB: u32 = 5 * 1_024;
 const USUAL_TMPFS_MIB: u32 = 64;
 /// Largest number of entries in a service's `volumes`.
 const MAX_MOUNTS: usize = 32;
 
-/// An entry in either syntax.
+/// An entry of a service's `volumes`, in the short or the long syntax.
 struct Mount<'n> {
     position: Position,
     source: Source<'n>,
@@ -91,7 +91,8 @@ fn add_persistent(draft: &mut Draft<'_>, mount: &Mount<'_>, size_mib: u32) {
     draft.service.volumes.push(volume);
 }
 
-/// A mounted folder hides what the image has at its place. Where its copy must not do so, the tenant is told.
+/// Whether the copy of a mounted folder may hide the image's own files. A mounted folder hides what the image has at
+/// its place. Where its copy must not do so, the tenant is told.
 fn can_hide_image_files(
     draft: &Draft<'_>,
     mount: &Mount<'_>,
@@ -152,7 +153,8 @@ fn declared_size(root: &YamlNode, name: &str, position: Position, reader: &mut R
     mebibytes_at(volume, SIZE_KEY, reader)
 }
 
-/// A folder that may get data is refused, since a copy would lose that data with its container.
+/// Replaces a bind mount by a copy in the image. A folder that may get data is refused, since a copy would lose that
+/// data with its container.
 fn copy_into_image(
     draft: &mut Draft<'_>,
     mount: &Mount<'_>,
@@ -221,7 +223,8 @@ pub(super) fn check_copies(draft: &Draft<'_>, surroundings: &dyn Surroundings, r
     }
 }
 
-/// Each replica would get a volume of its own, and miss what the others write.
+/// Refuses a named volume that several containers mount. Each would get a volume of its own, and miss what the others
+/// write.
 pub(super) fn refuse_shared(drafts: &[Draft<'_>], reader: &mut Reader) {
     let mut mounted = BTreeSet::new();
     for draft in drafts {

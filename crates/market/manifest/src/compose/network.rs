@@ -24,7 +24,8 @@ const IMAGE_PORTS: [(&str, u16); 9] = [
     ("azure-sql-edge", 1433),
     ("ollama", 11434),
 ];
-/// A smaller number after a name and a colon is more likely a version, as in `redis:7`.
+/// The lowest number that counts as a port in a service's settings. A smaller number after a name and a colon is more
+/// likely a version, as in `redis:7`.
 const MIN_MENTIONED_PORT: u16 = 80;
 
 /// What a service says about the others.
@@ -55,7 +56,8 @@ pub(super) fn connect(drafts: &mut [Draft<'_>], surroundings: &dyn Surroundings,
     }
 }
 
-/// Docker also resolves a service's `container_name`, and its `aliases` in a network.
+/// Reads the further host names of a service. Docker also resolves a service's `container_name`, and its `aliases` in a
+/// network.
 pub(super) fn read_aliases(draft: &mut Draft<'_>, reader: &mut Reader) {
     let node = draft.node;
     if let Some(name) = reader.text_at(node, "container_name") {
@@ -122,7 +124,7 @@ fn ports_of_image(draft: &Draft<'_>, surroundings: &dyn Surroundings) -> BTreeSe
     known.map(|(_, port)| *port).collect()
 }
 
-/// A folder has no text, and a missing file is reported where it is named.
+/// The text of a mounted file. It is empty for a folder, and for a missing file, which is reported where it is named.
 fn text_of(path: &Path, surroundings: &dyn Surroundings) -> String {
     String::from_utf8_lossy(&surroundings.read(path).unwrap_or_default()).into_owned()
 }

@@ -16,11 +16,11 @@ const PRIVATE_PORTS: [u16; 23] = [
     1433, 2181, 2379, 3306, 4222, 5005, 5432, 5672, 6333, 6334, 6379, 8123, 8265, 9042, 9092, 9200, 9229,
     9230, 9300, 11211, 11434, 19530, 27017,
 ];
-/// Compose has no proxy before a service, so the router's limits are wide.
+/// Maximum size of a request's body, in bytes. Compose has no proxy before a service, so the router's limits are wide.
 const MAX_BODY_BYTES: u64 = 1 << 30;
 const TIMEOUT_MILLIS: u32 = 600_000;
 
-/// An entry in either syntax.
+/// An entry of a service's `ports`, in the short or the long syntax.
 struct Mapping<'n> {
     host_address: Option<IpAddr>,
     published: Option<u16>,

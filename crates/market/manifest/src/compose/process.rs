@@ -32,7 +32,8 @@ fn set_in_image(draft: &mut Draft<'_>, key: &str, instruction: &str, reader: &mu
     draft.instructions.push(Addition::Instruction(format!("{instruction} {value}")));
 }
 
-/// In Compose an empty list removes what the image has, while in a lease's manifest it keeps it.
+/// Reads a service's command and entry point. In Compose an empty list removes what the image has, while in a lease's
+/// manifest it keeps it.
 fn read_command(draft: &mut Draft<'_>, reader: &mut Reader) {
     let entrypoint = words_at(draft.node, "entrypoint", reader);
     let command = words_at(draft.node, "command", reader);

@@ -11,7 +11,7 @@ use crate::yaml::YamlNode;
 
 /// The size of a service without limits.
 const USUAL: ServiceResources = ServiceResources { cpu: 500, memory: 1_024, ephemeral: 2_048, gpu: None };
-/// The same for each card of a service with GPUs.
+/// The size, for each card, of a service with GPUs that has no limits.
 const USUAL_PER_GPU: ServiceResources =
     ServiceResources { cpu: 4_000, memory: 16_384, ephemeral: 51_200, gpu: None };
 
@@ -41,7 +41,8 @@ pub(super) fn read(draft: &mut Draft<'_>, reader: &mut Reader) {
     };
 }
 
-/// What is rented is also the limit, so a small reservation must not lower it.
+/// The amount of a resource to rent: the file's limit, or else the larger of its reservation and the usual amount. What
+/// is rented is also the limit, so a small reservation must not lower it.
 fn rented(limit: Option<u32>, reserved: Option<u32>, usual: u32) -> u32 {
     limit.unwrap_or(usual.max(reserved.unwrap_or(0)))
 }

@@ -6,7 +6,7 @@ use iono_primitives::money::parse_decimal;
 use crate::parse::reader::{Reader, excerpt};
 use crate::yaml::{Position, YamlNode};
 
-/// Numbers are read in thousandths.
+/// Number of decimal places that are read, so that numbers count in thousandths.
 const DECIMALS: u8 = 3;
 const THOUSAND: u128 = 1_000;
 const MICROS_PER_SECOND: u128 = 1_000_000;
@@ -79,7 +79,7 @@ fn is_of_number(character: char) -> bool {
     character.is_ascii_digit() || character == '.'
 }
 
-/// The result has at most 64 bits, so that no unit overflows it.
+/// Parses a decimal number as thousandths. The result has at most 64 bits, so that no unit overflows it.
 fn thousandths(number: &str) -> Option<u128> {
     u64::try_from(parse_decimal(number, DECIMALS).ok()?).ok().map(u128::from)
 }

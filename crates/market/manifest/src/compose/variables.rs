@@ -17,7 +17,7 @@ use crate::yaml::{Position, Value, YamlNode};
 
 /// Largest number of env files of one service.
 const MAX_ENV_FILES: usize = 16;
-/// Bytes of all values together, once their variables are filled in.
+/// Maximum size in bytes of all values together, once their variables are filled in.
 const MAX_FILLED_BYTES: usize = 4 * MAX_FILE_BYTES;
 
 /// The tenant's environment, and after it the project's `.env`.

@@ -24,13 +24,13 @@ pub struct ComposeBehaviour {
     /// The names of the volumes that begin with the image's files at their path.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub filled_volumes: BTreeSet<String>,
-    /// The header `Host` of the request that tells whether it is ready.
+    /// The header `Host` of the service's readiness probe.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ready_host: Option<String>,
 }
 
 impl ComposeBehaviour {
-    /// Reads it from a service's variables. Any tenant can write these, so what is malformed is left out.
+    /// Reads the behaviour from a service's variables. Any tenant can write these, so what is malformed is left out.
     #[must_use]
     pub fn of(variables: &BTreeMap<String, Secret>) -> Self {
         let written = variables.get(VARIABLE).and_then(|text| serde_json::from_str(text.expose()).ok());
@@ -42,7 +42,7 @@ impl ComposeBehaviour {
         }
     }
 
-    /// Adds it to a service's variables, unless it asks for nothing.
+    /// Adds the behaviour to a service's variables, unless it asks for nothing.
     pub(crate) fn write_to(&self, variables: &mut BTreeMap<String, Secret>) {
         if *self != Self::default() {
             let text = serde_json::to_string(self).expect("it consists of texts");

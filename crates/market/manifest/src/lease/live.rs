@@ -21,7 +21,7 @@ type Entries = BTreeMap<String, Secret>;
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct Live {
-    /// The request.
+    /// The request that the probe sends.
     pub http: HttpProbe,
     /// Seconds between two requests.
     pub every: u32,
@@ -40,7 +40,7 @@ impl Live {
 }
 
 impl Service {
-    /// Its liveness probe.
+    /// The service's liveness probe, if it has one.
     #[must_use]
     pub fn live(&self) -> Option<Live> {
         probe_of(&self.env)

@@ -134,7 +134,8 @@ pub(crate) fn read(key: &Key, node: &YamlNode, format: Format, reader: &mut Read
     placement
 }
 
-/// Most files have an empty `signedBy` as boilerplate, so only one with entries gets a warning.
+/// Warns that `signedBy` is ignored. Most files have an empty `signedBy` as boilerplate, so only one with entries gets
+/// a warning.
 fn signed_by(node: &YamlNode, reader: &mut Reader) {
     let fields = reader.fields(node, "signedBy", &["anyOf", "allOf"]);
     let is_empty = |node: &YamlNode| matches!(&node.value, Value::List(items) if items.is_empty());
@@ -204,7 +205,7 @@ fn region(node: &YamlNode, format: Format, reader: &mut Reader) -> Region {
     })
 }
 
-/// `strict_region` is an error without a region.
+/// Reports a placement that has `strict_region` but no region.
 fn check_region(placement: &ParsedPlacement, position: Position, reader: &mut Reader) {
     if placement.strict_region && placement.region == Region::ANY {
         reader.error(position, "attributes: `strict_region` needs a `region`");

@@ -39,7 +39,7 @@ pub(super) fn read(fields: &Fields<'_>, ports: &[ParsedExpose], reader: &mut Rea
     }
 }
 
-/// Reads the words of Kubernetes and of Docker Compose.
+/// Whether `restart` says that the service is never restarted, in the words of Kubernetes or of Docker Compose.
 fn is_never(node: &YamlNode, reader: &mut Reader) -> bool {
     let Some(text) = reader.text(node, "restart") else { return false };
     let is = |words: [&str; 2]| words.iter().any(|word| text.eq_ignore_ascii_case(word));
@@ -72,8 +72,8 @@ pub(crate) fn numeric_user(text: &str) -> Option<User> {
     }
 }
 
-/// A service with `live` is ready when that request first succeeds, unless `ready` names another one. Otherwise it
-/// would be restarted again and again while it loads.
+/// Reads a service's readiness. A service with `live` is ready when that request first succeeds, unless `ready` names
+/// another one. Otherwise it would be restarted again and again while it loads.
 fn ready(
     node: Option<&YamlNode>,
     live: Option<&Live>,
