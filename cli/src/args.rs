@@ -91,7 +91,7 @@ pub(crate) struct Cli {
     pub(crate) program: Program,
 }
 
-/// What to run.
+/// The top-level command: one that the portal can run too, or a server or the devnet.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Program {
     #[command(flatten)]
@@ -107,7 +107,7 @@ pub(crate) enum Program {
 }
 
 impl Program {
-    /// Whether it ends with the exit status of a command in a lease.
+    /// Whether the command ends with the exit status of a program in a lease.
     pub(crate) fn passes_status(&self) -> bool {
         match self {
             #[cfg(feature = "jobs")]

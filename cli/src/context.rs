@@ -45,7 +45,7 @@ impl Context {
         Self::load(global, None, output)
     }
 
-    /// For an account whose key is not in the keystore.
+    /// A context for an account whose key is not in the keystore.
     pub(crate) fn for_account(global: Global, account: Arc<dyn Account>, output: Output) -> Result<Self> {
         Self::load(global, Some(account), output)
     }
@@ -216,7 +216,7 @@ impl Context {
         self.key.signer().await
     }
 
-    /// For a vault of the key that signs.
+    /// The access to the vault of this name, by the key that signs.
     #[cfg(feature = "vaults")]
     pub(crate) async fn vault_access(&self, name: String) -> Result<iono_storage::Access> {
         let client = self.client().await?.clone();

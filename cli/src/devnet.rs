@@ -16,7 +16,7 @@ use crate::output::{Output, Report, format_pairs, table};
 
 const LOG_POLL_PAUSE: Duration = Duration::from_millis(250);
 
-/// It reads no configuration, so it also works beside one that is broken.
+/// Runs `iono devnet`. It reads no configuration, so it also works beside one that is broken.
 pub(crate) async fn run(global: &Global, output: &Output, args: &Args) -> Result<Report> {
     refuse_unused_options(global, args)?;
     iono_devnet::require_system()?;
@@ -48,7 +48,8 @@ pub(crate) async fn run(global: &Global, output: &Output, args: &Args) -> Result
     }
 }
 
-/// An option that is ignored would let a user believe that nothing is deleted, or that something is.
+/// Refuses options that the command would ignore. An option that is ignored would let a user believe that nothing is
+/// deleted, or that something is.
 fn refuse_unused_options(global: &Global, args: &Args) -> Result<()> {
     if global.dry_run {
         return Err(Error::new(ErrorKind::Usage, "a devnet has no dry run")

@@ -49,14 +49,14 @@ pub(crate) struct Home {
 /// What a command's options say about the network to use.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum NetworkChoice {
-    /// `--devnet`.
+    /// The options have `--devnet`.
     Devnet,
-    /// `--rpc` or `--address-book`.
+    /// The options have `--rpc` or `--address-book`.
     Named,
     None,
 }
 
-/// A devnet never takes over from a configuration unless it is asked for.
+/// Whether a command is meant for the devnet. A devnet never takes over from a configuration unless it is asked for.
 fn uses_devnet(choice: NetworkChoice, has_configuration: bool, has_devnet: bool) -> bool {
     match choice {
         NetworkChoice::Devnet => true,
@@ -79,7 +79,8 @@ fn default_root() -> Result<PathBuf> {
     Ok(root_in(&user_folder, cfg!(target_os = "macos")))
 }
 
-/// A home at the place of Linux counts on macOS too, so that keys which came along with a user's files are found.
+/// The default home below the user's folder. A home at the place of Linux counts on macOS too, so that keys which came
+/// along with a user's files are found.
 fn root_in(user_folder: &Path, is_macos: bool) -> PathBuf {
     let as_on_linux = user_folder.join(ROOT_ON_LINUX);
     if is_macos && !as_on_linux.exists() { user_folder.join(ROOT_ON_MACOS) } else { as_on_linux }
@@ -181,7 +182,7 @@ impl Home {
         DirectoryStore::new(&self.root)
     }
 
-    /// What took many requests to read from the chain.
+    /// The cache of what took many requests to read from the chain.
     pub(crate) fn cache(&self) -> PathBuf {
         self.root.join("cache")
     }

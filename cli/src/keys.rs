@@ -167,8 +167,8 @@ pub(crate) const SPENDING_KEY: SecretVariables = SecretVariables {
 };
 
 impl SecretVariables {
-    /// An empty variable is an error: CI gives one for a secret that it lacks, and the command must not then use another
-    /// key, which has no limit.
+    /// Reads the secret from the environment. An empty variable is an error: CI gives one for a secret that it lacks,
+    /// and the command must not then use another key, which has no limit.
     pub(crate) fn read<T: FromStr<Err = Error>>(&self) -> Result<Option<T>> {
         let (variable, secret) = match (std::env::var_os(self.line), std::env::var_os(self.file)) {
             (None, None) => return Ok(None),
@@ -182,7 +182,7 @@ impl SecretVariables {
         secret.map(Some).map_err(|error: Error| Error { message: format!("{variable}: {error}"), ..error })
     }
 
-    /// The path is not shown unless it exists, since it may be the secret itself.
+    /// Reads the secret from a file. The path is not shown unless it exists, since it may be the secret itself.
     fn read_file<T: FromStr<Err = Error>>(&self, path: &Path) -> Result<T> {
         if !path.exists() {
             return Err(Error::new(ErrorKind::Setup, "there is no such file")

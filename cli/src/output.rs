@@ -42,7 +42,7 @@ impl Report {
         Self::new(plan, text)
     }
 
-    /// For a result that was already written to stdout.
+    /// A report for a result that was already written to stdout.
     pub(crate) fn streamed(status: u8) -> Self {
         Self { json: Value::Null, text: String::new(), status, written: true }
     }

@@ -126,7 +126,8 @@ pub(crate) async fn serve_until_signal(
     Ok(Report::streamed(failures.first().map_or(0, |failure| failure.kind as u8)))
 }
 
-/// A server under `nohup` has none, and has to outlive the terminal from which it was started.
+/// Whether the process has a terminal. A server under `nohup` has none, and has to outlive the terminal from which it
+/// was started.
 fn has_terminal() -> bool {
     std::io::stdin().is_terminal() || std::io::stdout().is_terminal() || std::io::stderr().is_terminal()
 }
@@ -138,7 +139,7 @@ async fn until_terminal_is_closed() {
     }
 }
 
-/// The system closes the pipe also when the program at its other end is killed.
+/// Returns when stdin is closed. The system closes the pipe also when the program at its other end is killed.
 async fn until_stdin_is_closed() {
     drop(tokio::io::copy(&mut tokio::io::stdin(), &mut tokio::io::sink()).await);
 }

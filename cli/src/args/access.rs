@@ -8,7 +8,7 @@ pub(crate) enum Network {
     /// Join leases, in place of the networks that they are in; the first gets 100.96.0.1, the second 100.96.1.1
     #[command(after_help = "Examples:\n  iono network join 12 13 14")]
     Join {
-        /// The leases
+        /// The leases to join, by number or name
         #[arg(required = true, num_args = 2..)]
         leases: Vec<String>,
     },
@@ -56,7 +56,7 @@ pub(crate) struct Ssh {
     pub(crate) arguments: Vec<String>,
 }
 
-/// A replica.
+/// The options that choose one replica of a lease.
 #[derive(Debug, Args)]
 pub(crate) struct Place {
     /// The service; may be left out when there is one
@@ -86,7 +86,7 @@ pub(crate) struct PortForward {
     pub(crate) place: Place,
 }
 
-/// The local port, 0 for any, and the remote one.
+/// Parses a port mapping into the local port, 0 for any, and the remote one.
 pub(super) fn ports(text: &str) -> Result<(u16, u16), String> {
     let (local, remote) = text.split_once(':').unwrap_or((text, text));
     match (if local.is_empty() { Ok(0) } else { local.parse() }, remote.parse()) {

@@ -59,7 +59,7 @@ Examples:
     Mint {
         /// Whole SPON
         amount: String,
-        /// Who gets them
+        /// The account that gets the SPON
         #[arg(long, value_name = "ADDRESS", value_parser = parse_address)]
         to: Address,
     },
@@ -161,7 +161,7 @@ Examples:
         /// The account or contract
         #[arg(value_parser = parse_address)]
         account: Address,
-        /// Take it away
+        /// Take the role away
         #[arg(long)]
         revoke: bool,
     },
@@ -213,17 +213,17 @@ pub(crate) enum ChallengeRules {
     /// Let a version count from an era on; Slark nodes have to be upgraded before
     #[command(after_help = "Example:\n  iono admin challenge-rules schedule 3 --from-era 420")]
     Schedule {
-        /// The version; the present one cancels a change
+        /// The version of the rules; the present one cancels a change
         #[arg(value_name = "VERSION")]
         rules: u32,
-        /// Its first era
+        /// The first era in which the version counts
         #[arg(long, value_name = "ERA")]
         from_era: u32,
     },
     /// End the earlier puzzles: providers without a registered speed count as not ready
     #[command(after_help = "Example:\n  iono admin challenge-rules require-speed --from-era 450")]
     RequireSpeed {
-        /// The first era; 0 cancels it
+        /// The first era without the earlier puzzles; 0 cancels the change
         #[arg(long, value_name = "ERA")]
         from_era: u32,
     },

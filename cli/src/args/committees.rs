@@ -22,7 +22,7 @@ pub(crate) enum Committee {
     /// Move SPON of your key into a committee; they vote on its later motions
     #[command(after_help = "Examples:\n  iono gov committee delegate complaints 5000")]
     Delegate {
-        /// Its number, or its power, such as complaints
+        /// The committee's number, or its power, such as complaints
         committee: String,
         /// Whole SPON
         amount: String,
@@ -30,7 +30,7 @@ pub(crate) enum Committee {
     /// Take SPON back; a vote locks them for five days, and you lose your vote on open motions
     #[command(after_help = "Examples:\n  iono gov committee withdraw complaints all")]
     Withdraw {
-        /// Its number, or its power, such as complaints
+        /// The committee's number, or its power, such as complaints
         committee: String,
         /// Whole SPON, or `all`
         amount: String,
@@ -43,7 +43,7 @@ pub(crate) enum Motion {
     /// The latest 50, each with what a vote for it does
     #[command(after_help = "Examples:\n  iono gov motion list\n  iono gov motion list --before 120")]
     List {
-        /// Only those with a lower number
+        /// Only motions with a lower number
         #[arg(long, value_name = "MOTION")]
         before: Option<u64>,
     },
@@ -77,7 +77,7 @@ pub(crate) enum Motion {
         /// A word such as damage, report, bounty or development
         #[arg(long)]
         purpose: String,
-        /// Who gets them [default: you]
+        /// The account that gets the SPON [default: you]
         #[arg(long, value_name = "ADDRESS", value_parser = parse_address)]
         to: Option<Address>,
         /// Why, with a link to what shows it; up to 500 bytes, and public
@@ -89,7 +89,7 @@ pub(crate) enum Motion {
     Ban {
         /// Up to 32 letters, digits and dashes
         activity: String,
-        /// Allow it again instead
+        /// Ask to allow the activity again instead
         #[arg(long)]
         lift: bool,
         /// Why, with a link to what shows it; up to 500 bytes, and public
@@ -115,7 +115,7 @@ pub(crate) enum Council {
         after_help = "Examples:\n  iono gov council nominate 0x70997970C51812dc3A010C7d01b50e0d17dc79C8"
     )]
     Nominate {
-        /// Its account
+        /// The candidate's account
         #[arg(value_parser = parse_address)]
         candidate: Address,
     },
@@ -126,7 +126,7 @@ pub(crate) enum Council {
         after_help = "Examples:\n  iono gov council vote 0x70997970C51812dc3A010C7d01b50e0d17dc79C8 10000"
     )]
     Vote {
-        /// Its account
+        /// The candidate's account
         #[arg(value_parser = parse_address)]
         candidate: Address,
         /// Whole SPON
@@ -140,10 +140,10 @@ pub(crate) enum Council {
         after_help = "Examples:\n  iono gov council propose --title Fees 'admin terms set commission=1500'"
     )]
     Propose {
-        /// What it is about, and why
+        /// What the motion is about, and why
         #[arg(long)]
         title: String,
-        /// As in `iono gov propose`
+        /// The commands to run, as in `iono gov propose`
         #[arg(required = true, value_name = "COMMAND")]
         commands: Vec<String>,
     },
@@ -172,9 +172,9 @@ pub(crate) enum AdminCommittee {
         /// support, flags, insurance, complaints or app-mining
         #[arg(value_parser = power)]
         power: Power,
-        /// Its number; 0 for none
+        /// The committee's number; 0 for none
         committee: u32,
-        /// How long its decisions wait
+        /// How long the committee's decisions wait
         #[arg(long, value_name = "TIME", default_value = "7d", value_parser = seconds)]
         delay: u32,
     },
@@ -197,7 +197,7 @@ pub(crate) enum AdminCommittee {
         power: Power,
         /// Whole SPON
         amount: String,
-        /// Who gets them
+        /// The account that gets the SPON
         #[arg(long, value_name = "ADDRESS", value_parser = parse_address)]
         to: Address,
     },
@@ -221,7 +221,7 @@ pub(crate) enum AdminCommittee {
         after_help = "Examples:\n  iono admin committee unflag 0x5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f"
     )]
     Unflag {
-        /// Its id
+        /// The function's id
         function: B256,
     },
     /// Erase the marks of complaints about a provider; the deposits that are held for them are lost
@@ -245,10 +245,10 @@ pub(crate) enum AdminCouncil {
         after_help = "Examples:\n  iono admin council nominator 0x70997970C51812dc3A010C7d01b50e0d17dc79C8 6"
     )]
     Nominator {
-        /// The account
+        /// The nominator's account
         #[arg(value_parser = parse_address)]
         account: Address,
-        /// 0 to 6
+        /// Number of candidates that the account may nominate, 0 to 6
         names: u8,
     },
     /// Let the council use the timelock (only by a vote)
@@ -256,11 +256,11 @@ pub(crate) enum AdminCouncil {
         after_help = "Examples:\n  iono admin council empower --dry-run\n  iono admin council empower --revoke --dry-run"
     )]
     Empower {
-        /// Take that right away
+        /// Take the council's right to the timelock away
         #[arg(long)]
         revoke: bool,
     },
-    /// Empty its seats, end its motions, and let an election begin at once
+    /// Empty the council's seats, end its motions, and let an election begin at once
     #[command(after_help = "Examples:\n  iono admin council dissolve")]
     Dissolve,
     /// Cancel a motion of the council

@@ -53,7 +53,7 @@ pub(crate) enum DevnetCommand {
     /// Move the clock of the chain, the daemons and iono forward; it cannot go back
     #[command(after_help = "Examples:\n  iono devnet advance 8d\n  iono devnet advance 90m")]
     Advance {
-        /// How far, such as 90m, 12h or 8d
+        /// How far to move the clock, such as 90m, 12h or 8d
         #[arg(value_name = "TIME", value_parser = super::seconds, allow_hyphen_values = true)]
         seconds: u32,
     },

@@ -30,7 +30,7 @@ Examples:
     /// Light nodes of a subnet, or your own
     #[command(after_help = "Examples:\n  iono fizz list\n  iono fizz list --provider 3 --json")]
     List {
-        /// Of this provider's subnet; your own light nodes if left out
+        /// List this provider's subnet; your own light nodes if left out
         #[arg(long, value_name = "ID")]
         provider: Option<u32>,
     },
@@ -60,7 +60,7 @@ Examples:
     RotatePin {
         /// The light node
         fizz: u32,
-        /// Its next key's pin
+        /// Pin of the light node's next key
         #[arg(long)]
         pin: Pin,
     },
@@ -69,7 +69,7 @@ Examples:
     Payout {
         /// The light node
         fizz: u32,
-        /// Receiver
+        /// The account that is paid
         #[arg(value_parser = parse_address)]
         to: Address,
     },
@@ -95,7 +95,7 @@ Examples:
 pub(crate) struct Register {
     /// The provider whose subnet it joins
     pub(crate) provider: u32,
-    /// Pin of its key, as `fizz pin` shows it
+    /// Pin of the light node's key, as `fizz pin` shows it
     #[arg(long)]
     pub(crate) pin: Pin,
     /// Who is paid; your own address if left out
@@ -111,7 +111,7 @@ pub(crate) struct Register {
 /// Capacity and prices of a light node.
 #[derive(Debug, Args)]
 pub(crate) struct LightNodeOffer {
-    /// Cores that it lends at most
+    /// Maximum number of cores that the light node lends
     #[arg(long, value_parser = parse_cores)]
     pub(crate) cpu: u32,
     /// Memory, such as 8Gi
@@ -120,7 +120,7 @@ pub(crate) struct LightNodeOffer {
     /// Disk, such as 50Gi
     #[arg(long, value_parser = parse_mebibytes)]
     pub(crate) storage: u32,
-    /// GPUs
+    /// Number of GPUs
     #[arg(long, default_value_t = 0)]
     pub(crate) gpus: u8,
     /// Dollars an hour for a core
@@ -220,7 +220,7 @@ pub(crate) enum Subnet {
     Vote {
         /// The proposal
         proposal: u64,
-        /// For it or against it
+        /// Whether you vote for or against the proposal
         side: Side,
     },
     /// Carry out a proposal that has passed (anyone)

@@ -16,7 +16,7 @@ pub(crate) enum FunctionCase {
         /// The function for which it gave a wrong result
         #[arg(long, value_name = "NAME")]
         function: Option<String>,
-        /// Of its stake to burn; only for WebAssembly without secrets and hosts
+        /// Part of the provider's stake to burn; only for WebAssembly without secrets and hosts
         #[arg(long, value_name = "PERCENT", value_parser = percent, requires = "function")]
         slash: Option<u16>,
         /// Why, with a link to what shows it; up to 500 bytes, and public
@@ -28,12 +28,12 @@ pub(crate) enum FunctionCase {
         after_help = "Examples:\n  iono fn flag 0x70997970C51812dc3A010C7d01b50e0d17dc79C8/probe ddos --evidence https://example.org/log\n  iono fn flag hello --lift --evidence https://example.org/fix"
     )]
     Flag {
-        /// Its name, OWNER/NAME, or its id
+        /// The function's name, OWNER/NAME, or its id
         function: String,
-        /// Such as ddos or phishing
+        /// The banned activity, such as ddos or phishing
         #[arg(required_unless_present = "lift")]
         activity: Option<String>,
-        /// Ask to lift its flag instead
+        /// Ask to lift the function's flag instead
         #[arg(long, conflicts_with = "activity")]
         lift: bool,
         /// Why, with a link to what shows it; up to 500 bytes, and public
@@ -43,7 +43,7 @@ pub(crate) enum FunctionCase {
     /// Ask the flags committee to attest that a function is open source; it takes a deposit
     #[command(after_help = "Examples:\n  iono fn source hello --evidence https://example.org/hello.git")]
     Source {
-        /// Its name, OWNER/NAME, or its id
+        /// The function's name, OWNER/NAME, or its id
         function: String,
         /// Why, with a link to what shows it; up to 500 bytes, and public
         #[arg(long, value_name = "TEXT")]
@@ -52,7 +52,7 @@ pub(crate) enum FunctionCase {
     /// Stake SPON on your function; above 10,000 dollars that lifts its limit on requests
     #[command(after_help = "Examples:\n  iono fn bond hello 12000\n  iono fn bond hello --notice")]
     Bond {
-        /// Its name, OWNER/NAME, or its id
+        /// The function's name, OWNER/NAME, or its id
         function: String,
         /// Whole SPON to add
         #[arg(group = "change", required_unless_present_any = ["notice", "withdraw", "forfeit"])]
@@ -60,10 +60,10 @@ pub(crate) enum FunctionCase {
         /// Give 14 days of notice; the bond counts no more
         #[arg(long, group = "change")]
         notice: bool,
-        /// Take it back after the notice
+        /// Take the bond back after the notice
         #[arg(long, group = "change")]
         withdraw: bool,
-        /// Give insurance that of a function that has been flagged for 14 days (anyone)
+        /// Give insurance the bond of a function that has been flagged for 14 days (anyone)
         #[arg(long, group = "change")]
         forfeit: bool,
     },
@@ -72,9 +72,9 @@ pub(crate) enum FunctionCase {
         after_help = "Examples:\n  iono fn rate 0x70997970C51812dc3A010C7d01b50e0d17dc79C8/hello 4 --provider 3"
     )]
     Rate {
-        /// Its name, OWNER/NAME, or its id
+        /// The function's name, OWNER/NAME, or its id
         function: String,
-        /// 1 to 5
+        /// Number of stars, 1 to 5
         #[arg(value_parser = clap::value_parser!(u8).range(1..=5))]
         stars: u8,
         /// Your provider

@@ -16,13 +16,13 @@ pub(crate) enum Function {
     /// Write a folder with a first function
     #[command(after_help = "Examples:\n  iono fn new hello --lang python")]
     New {
-        /// Its name, and that of the folder
+        /// The name of the function and of its folder
         name: String,
-        /// What it is written in
+        /// The language of the function
         #[arg(long, value_enum, ignore_case = true, default_value = "js")]
         lang: Language,
     },
-    /// Build it, run it here once for each node, and show what differs; needs no chain
+    /// Build a function, run it here once for each node, and show what differs; needs no chain
     #[command(after_help = "Examples:\n  iono fn try Ada\n  iono fn try --file request.json")]
     Try {
         #[command(flatten)]
@@ -36,7 +36,7 @@ pub(crate) enum Function {
         #[arg(long, value_name = "N")]
         requests_per_minute: Option<u32>,
     },
-    /// Build it, rent its nodes and publish it as the next version
+    /// Build a function, rent its nodes and publish it as the next version
     ///
     /// Nodes whose code and secrets stay the same are kept. After an interruption, run it again.
     #[command(
@@ -58,7 +58,7 @@ pub(crate) enum Function {
         function: Name,
         #[command(flatten)]
         input: Input,
-        /// Request it by a transaction, instead of over HTTP
+        /// Request the call by a transaction, instead of over HTTP
         #[arg(long)]
         chain: bool,
         /// The account whose budget for you pays [default: yours]
@@ -74,13 +74,13 @@ pub(crate) enum Function {
         function: Name,
         /// Whole tokens, such as 12.5
         amount: String,
-        /// For requests on the chain, instead of calls over HTTP
+        /// Fill the budget for requests on the chain, instead of calls over HTTP
         #[arg(long)]
         chain: bool,
-        /// The contract or key that may spend it [default: your account]
+        /// The contract or key that may spend the budget [default: your account]
         #[arg(long, value_name = "ADDRESS", value_parser = parse_address)]
         caller: Option<Address>,
-        /// For the function's triggers
+        /// Fill the budget for the function's triggers
         #[arg(long, conflicts_with_all = ["chain", "caller"])]
         triggers: bool,
         /// The most that one call may take, in whole tokens [default: a multiple of the present price]
@@ -102,7 +102,7 @@ pub(crate) enum Function {
     /// Your functions; or one with its nodes, calls and budgets
     #[command(after_help = "Examples:\n  iono fn show\n  iono fn show hello --json")]
     Show {
-        /// Its name, OWNER/NAME, or its id
+        /// The function's name, OWNER/NAME, or its id
         function: Option<String>,
     },
     /// Replace lost nodes, extend the leases of the others, and claim your fees
@@ -156,12 +156,12 @@ pub(crate) enum Db {
     /// Rent the nodes of an empty database that only you may use
     #[command(after_help = "Examples:\n  iono db create notes --budget 20")]
     Create {
-        /// Its name
+        /// The database's name
         name: String,
         /// Number of nodes
         #[arg(long, default_value_t = 4)]
         nodes: usize,
-        /// Its largest size
+        /// The database's maximum size
         #[arg(long, value_name = "MIB", default_value_t = 128)]
         size: u32,
         #[command(flatten)]
@@ -182,7 +182,7 @@ pub(crate) enum Db {
         database: Name,
         /// The statement
         sql: String,
-        /// Its parameters: JSON, or else text
+        /// The statement's parameters: JSON, or else text
         #[arg(allow_negative_numbers = true)]
         params: Vec<String>,
     },
@@ -197,7 +197,7 @@ pub(crate) enum Db {
     Audit {
         #[command(flatten)]
         database: Name,
-        /// All rows, instead of random ones
+        /// Check all rows, instead of random ones
         #[arg(long)]
         all: bool,
     },
@@ -219,7 +219,7 @@ pub(crate) enum Language {
 
 #[derive(Debug, Args)]
 pub(crate) struct Name {
-    /// Its name, OWNER/NAME, or its id
+    /// The function's name, OWNER/NAME, or its id
     pub(crate) name: String,
 }
 
@@ -228,7 +228,7 @@ pub(crate) struct Folder {
     /// The folder with function.yaml
     #[arg(long, value_name = "DIR", default_value = ".")]
     pub(crate) dir: PathBuf,
-    /// Do not run its `build` command
+    /// Do not run the function's `build` command
     #[arg(long)]
     pub(crate) no_build: bool,
 }

@@ -25,7 +25,7 @@ pub(crate) struct Global {
     /// Write an owner's transactions to a file, to sign them elsewhere
     #[arg(long, global = true, value_name = "ADDRESS", value_parser = iono_primitives::parse_address)]
     pub(crate) unsigned_for: Option<alloy::primitives::Address>,
-    /// The file for them
+    /// The file for the transactions of --unsigned-for
     #[arg(
         long,
         global = true,

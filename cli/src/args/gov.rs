@@ -17,7 +17,7 @@ pub(crate) enum Gov {
         after_help = "Examples:\n  iono gov propose --title Fees 'admin terms set commission=1500'\n  iono gov propose --title Newcomers 'provider approve 4' 'provider reject 5'"
     )]
     Propose {
-        /// What it is about, and why
+        /// What the proposal is about, and why
         #[arg(long)]
         title: String,
         /// As the next of an amendment's four votes; give the same commands each time. Remedies take one vote
@@ -94,7 +94,7 @@ pub(crate) enum Guardian {
     /// Name the guardian (governance)
     #[command(after_help = "Examples:\n  iono admin guardian set 0x70997970C51812dc3A010C7d01b50e0d17dc79C8")]
     Set {
-        /// Its account; the zero address for none
+        /// The guardian's account; the zero address for none
         #[arg(value_parser = parse_address)]
         account: Address,
     },

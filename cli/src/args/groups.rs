@@ -20,7 +20,8 @@ const GROUPS: [(&str, &str); 9] = [
     ("Govern", "gov admin"),
 ];
 
-/// Clap has one list of commands, so each group is laid out as a command of its own.
+/// Lists the commands in the help by groups. Clap has one list of commands, so each group is laid out as a command of
+/// its own.
 pub(super) fn with_groups(command: Command) -> Command {
     let mut lists = String::new();
     let header = super::STYLES.get_header().to_owned();

@@ -141,7 +141,7 @@ pub(crate) struct Size {
     /// Cores, memory and disk that you do not set grow with the card.
     #[arg(long, value_name = "MODEL", value_delimiter = ',', value_parser = super::market::gpu)]
     pub(crate) gpu: Vec<GpuModel>,
-    /// Least memory of each GPU, such as 48g
+    /// Minimum memory of each GPU, such as 48g
     #[arg(long, value_name = "SIZE", value_parser = gibibytes, conflicts_with = "light_nodes")]
     pub(crate) gpu_memory: Option<u16>,
     /// Number of GPUs [default with --gpu: 1]
@@ -162,7 +162,7 @@ pub(crate) struct Array {
     /// Run the command once for each IONO_TASK, such as 0-99, 1,5,7-9 or 0-99:10
     #[arg(long, value_name = "TASKS")]
     pub(crate) array: Option<TaskRange>,
-    /// Most leases at a time [default: 4]
+    /// Maximum number of leases at a time [default: 4]
     #[arg(long, value_name = "N", requires = "tasks")]
     pub(crate) parallel: Option<u32>,
     /// Repeat this share of the tasks at another provider, such as 10%, and report differences

@@ -43,7 +43,7 @@ pub(crate) struct Deploy {
     /// These providers may not bid; may be repeated, at most 8
     #[arg(long, value_name = "PROVIDER")]
     pub(crate) deny: Vec<u32>,
-    /// Where; a condition, not a preference. The manifest's region if left out
+    /// The provider's region; a condition, not a preference. The manifest's region if left out
     #[arg(long)]
     pub(crate) region: Option<Region>,
     /// Only providers whose hardware Slark operators have checked may bid
@@ -75,7 +75,7 @@ pub(crate) struct LeaseRenewal {
     /// Have the provider extend the lease from escrow, again and again, while you are away
     #[arg(long)]
     pub(crate) renew: bool,
-    /// For how long it renews [default: 30d]
+    /// For how long the lease renews [default: 30d]
     #[arg(long, value_name = "TIME", requires = "renew", value_parser = super::seconds)]
     renew_for: Option<u32>,
     /// The most that all renewals may cost, in whole tokens [default: the price of that time]
@@ -84,7 +84,7 @@ pub(crate) struct LeaseRenewal {
 }
 
 impl LeaseRenewal {
-    /// `None` without `--renew`.
+    /// The renewal that the options ask for; `None` without `--renew`.
     pub(crate) fn plan(&self) -> Option<RenewalPlan> {
         let seconds = self.renew_for.map_or(RenewalPlan::default().seconds, u64::from);
         self.renew.then(|| RenewalPlan { seconds, budget: self.renew_budget.clone() })
@@ -149,7 +149,7 @@ Examples:
 pub(crate) struct Logs {
     /// The lease, by number or name, or a service
     pub(crate) lease: String,
-    /// Follow
+    /// Go on with new lines
     #[arg(long, short)]
     pub(crate) follow: bool,
     /// Only the last N lines
@@ -169,7 +169,7 @@ pub(crate) struct Logs {
 pub(crate) struct Events {
     /// The lease, by number or name, or a service
     pub(crate) lease: String,
-    /// Follow
+    /// Go on with new events
     #[arg(long, short)]
     pub(crate) follow: bool,
 }
@@ -219,7 +219,7 @@ pub(crate) struct Check {
     /// The service; may be left out when there is one
     #[arg(long)]
     pub(crate) service: Option<String>,
-    /// Which replica
+    /// The replica to test
     #[arg(long, value_name = "N", default_value_t = 0)]
     pub(crate) replica: u32,
     /// Share of the memory and disk that the test may use; the service needs the rest
@@ -241,9 +241,9 @@ Examples:
   iono cp model.bin 12:web:/data/
   iono cp 12:web:/var/log/app.log ./app.log")]
 pub(crate) struct Cp {
-    /// From
+    /// The file or folder to copy
     pub(crate) source: String,
-    /// To
+    /// Where the copy goes
     pub(crate) destination: String,
 }
 
@@ -307,7 +307,7 @@ pub(crate) struct Extend {
     /// The highest price that you accept, in tokens an hour; needed if a spending key's signer has raised it
     #[arg(long, value_name = "PER_HOUR", conflicts_with_all = ["renew", "no_renew"])]
     pub(crate) max_rate: Option<String>,
-    /// End its renewal; the time that is paid for remains
+    /// End the lease's renewal; the time that is paid for remains
     #[arg(long, conflicts_with_all = ["duration", "renew"])]
     pub(crate) no_renew: bool,
 }
@@ -334,7 +334,7 @@ pub(crate) struct Close {
 pub(crate) struct Rate {
     /// The lease, by number or name
     pub(crate) lease: String,
-    /// 0 to 5
+    /// Number of stars, 0 to 5
     #[arg(value_parser = clap::value_parser!(u8).range(0..=5))]
     pub(crate) stars: u8,
     /// First pay the provider what is due; it may then be unable to refund downtime
@@ -369,7 +369,7 @@ Examples:
         /// How long the right lasts
         #[arg(long = "for", default_value = "30d", value_name = "TIME", value_parser = super::seconds)]
         length: u32,
-        /// May change things too: shell, copy, manifest, restart
+        /// The delegate may change things too: shell, copy, manifest, restart
         #[arg(long)]
         write: bool,
         /// Escrow account; yours if left out

@@ -87,7 +87,7 @@ pub(crate) struct Costs {
     /// Begin at the market's launch
     #[arg(long, short, conflicts_with = "since")]
     pub(crate) all: bool,
-    /// What gets rows of its own
+    /// The columns by which costs get rows of their own
     #[arg(long, value_name = "COLUMNS", value_delimiter = ',', default_value = "day,service,name")]
     pub(crate) by: Vec<CostColumn>,
     /// Print the rows for a spreadsheet
@@ -112,7 +112,7 @@ Examples:
 pub(crate) struct Send {
     /// Whole tokens, such as 12.5
     pub(crate) amount: String,
-    /// Receiver
+    /// The account that gets the tokens
     #[arg(long, value_parser = parse_address)]
     pub(crate) to: Address,
     /// Symbol, number or address; the default token if left out

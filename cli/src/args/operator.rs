@@ -55,7 +55,7 @@ An operator without an endpoint is skipped when its turn to aggregate comes.")]
     /// Take out what has unbonded; all finished requests if none is named
     #[command(after_help = "Examples:\n  iono operator withdraw\n  iono operator withdraw 9")]
     Withdraw {
-        /// The request
+        /// The number of the unbonding request
         request: Option<u64>,
     },
     /// Enter the set; counts from the next era on (owner)
@@ -105,10 +105,10 @@ Without --era, what waits of the last 30 eras in which a quorum with it in the s
     Claim {
         /// The operator
         operator: u32,
-        /// Of this era only, however long ago
+        /// Claim this era only, however long ago
         #[arg(long)]
         era: Option<u32>,
-        /// In this token only: symbol, number or address
+        /// Claim this token only: symbol, number or address
         #[arg(long)]
         token: Option<String>,
     },
@@ -120,7 +120,7 @@ pub(crate) struct Registration {
     /// Keystore of the BLS key
     #[arg(long, value_name = "FILE")]
     pub(crate) bls_key: PathBuf,
-    /// File with its passphrase [default: the keystore's name, ending in .passphrase]
+    /// File with the keystore's passphrase [default: the keystore's name, ending in .passphrase]
     #[arg(long, value_name = "FILE")]
     pub(crate) bls_passphrase_file: Option<PathBuf>,
     /// URL at which other operators reach the daemon

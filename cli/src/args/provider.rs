@@ -54,7 +54,7 @@ pub(crate) enum Provider {
     Payout {
         /// The provider
         provider: u32,
-        /// Receiver
+        /// The account that gets the cash-outs
         #[arg(value_parser = parse_address)]
         to: Address,
     },
@@ -111,9 +111,9 @@ pub(crate) enum Stake {
     /// Move a delegation; it stays slashable at its source while it unbonds
     #[command(after_help = "Examples:\n  iono stake redelegate 3 5 25")]
     Redelegate {
-        /// From this provider
+        /// The provider that has the delegation
         from: u32,
-        /// To this provider
+        /// The provider that gets the delegation
         to: u32,
         /// Whole SPON, or `all`
         amount: String,
@@ -121,7 +121,7 @@ pub(crate) enum Stake {
     /// Take out what has unbonded; all finished requests if none is named
     #[command(after_help = "Examples:\n  iono stake withdraw\n  iono stake withdraw 9")]
     Withdraw {
-        /// The request
+        /// The number of the unbonding request
         request: Option<u64>,
     },
     /// Claim what you lost in slashes that a vote has given back

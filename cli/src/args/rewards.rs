@@ -38,7 +38,7 @@ pub(crate) enum Rewards {
     Auto {
         /// The provider with which you stake
         provider: u32,
-        /// What they do
+        /// What keepers do with the rewards
         mode: AutoClaim,
     },
     /// Set the owner's part of a provider's rewards; it counts after the unbonding time (owner)
@@ -46,7 +46,7 @@ pub(crate) enum Rewards {
     Commission {
         /// The provider
         provider: u32,
-        /// 0 to 100
+        /// The commission in percent, 0 to 100
         #[arg(value_name = "PERCENT", value_parser = percent)]
         bp: u16,
     },
@@ -174,21 +174,21 @@ pub(crate) struct Attest {
 pub(crate) struct Punish {
     /// The provider
     pub(crate) provider: u32,
-    /// Part of its stake, delegations and unclaimed rewards
+    /// Part of the provider's stake, delegations and unclaimed rewards to slash
     #[arg(value_name = "PERCENT", value_parser = percent)]
     pub(crate) bp: u16,
-    /// What proves it, such as a link; it is public
+    /// What proves the misconduct, such as a link; it is public
     #[arg(long)]
     pub(crate) evidence: String,
     /// A lease and the time for which the harm is proven; may be repeated
     #[arg(long, value_name = "LEASE=TIME", value_parser = harm)]
     pub(crate) harmed: Vec<Harm>,
-    /// Who reported it, and gets a share
+    /// Who reported the misconduct, and gets a share
     #[arg(long, value_parser = parse_address)]
     pub(crate) reporter: Option<Address>,
 }
 
-/// Basis points.
+/// Parses a percentage from 0 to 100 into basis points.
 pub(super) fn percent(text: &str) -> Result<u16, &'static str> {
     let bp = parse_decimal(text.trim_end_matches('%'), 2).ok().map(|bp| bp.saturating_to());
     bp.filter(|bp| *bp <= 10_000).ok_or("is no number from 0 to 100 with at most two decimals")

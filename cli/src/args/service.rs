@@ -17,10 +17,10 @@ pub(crate) enum Service {
     /// Your services, found from your key alone
     #[command(alias = "list", after_help = "Examples:\n  iono service ls\n  iono service ls --all --json")]
     Ls {
-        /// Those that have ended too
+        /// Also list services that have ended
         #[arg(long, short)]
         all: bool,
-        /// Only those of the spending key with this escrow account
+        /// Only services of the spending key with this escrow account
         #[arg(long, value_name = "N")]
         wallet: Option<u64>,
     },
@@ -57,7 +57,7 @@ pub(crate) enum Service {
 pub(crate) struct Named {
     /// The service
     pub(crate) name: String,
-    /// Escrow account of its spending key, if that is not found by itself
+    /// Escrow account of the service's spending key, if that is not found by itself
     #[arg(long, value_name = "N")]
     pub(crate) wallet: Option<u64>,
 }
@@ -88,7 +88,7 @@ Examples:
 pub(crate) struct Logs {
     #[command(flatten)]
     pub(crate) service: Named,
-    /// Follow, also the replicas that start later
+    /// Go on with new lines, also of replicas that start later
     #[arg(long, short)]
     pub(crate) follow: bool,
     /// Only the last N lines of each replica
@@ -97,7 +97,7 @@ pub(crate) struct Logs {
     /// Only lines younger than this
     #[arg(long, value_name = "TIME", value_parser = humantime::parse_duration, conflicts_with = "controller")]
     pub(crate) since: Option<Duration>,
-    /// The controller's log
+    /// Show the controller's log
     #[arg(long)]
     pub(crate) controller: bool,
 }
@@ -120,7 +120,7 @@ pub(crate) struct Waiting {
     /// Return without waiting for the replicas
     #[arg(long)]
     pub(crate) no_wait: bool,
-    /// How long to wait for them [default: as long as they may take to start]
+    /// How long to wait for the replicas [default: as long as they may take to start]
     #[arg(long, value_name = "TIME", value_parser = humantime::parse_duration, conflicts_with = "no_wait")]
     pub(crate) timeout: Option<Duration>,
 }
@@ -154,7 +154,7 @@ pub(crate) struct Run {
     /// Be a further gateway, and leave all orders to another controller
     #[arg(long)]
     pub(crate) serve_only: bool,
-    /// It runs in the lease of `up --hosted`, which delivers the folder after the start
+    /// The controller runs in the lease of `up --hosted`, which delivers the folder after the start
     #[arg(long, hide = true)]
     pub(crate) in_lease: bool,
     /// The cache of the owner, whose `up` has started it
@@ -187,7 +187,7 @@ pub(crate) struct LabelledKey {
 }
 
 impl super::Program {
-    /// Whether it is a controller, which sets up its own log.
+    /// Whether the command runs a service's controller, which sets up its own log.
     pub(crate) fn is_controller(&self) -> bool {
         matches!(self, Self::Command(super::Command::Service(service)) if matches!(**service, Service::Run(_)))
     }

@@ -40,7 +40,7 @@ pub(crate) enum LinkCommand {
     /// End a link, and delete its copy
     #[command(after_help = "Examples:\n  iono storage link revoke 5d41402abc4b2a76b9719d91")]
     Revoke {
-        /// As `iono storage link ls` shows it
+        /// The link's id, as `iono storage link ls` shows it
         id: Id,
     },
     /// Download a link; needs no key
@@ -65,9 +65,9 @@ Examples:
   iono storage site publish blog
   iono storage site publish dist --name shop --daily-mib 500")]
     Publish {
-        /// With index.html
+        /// The folder to publish, with index.html
         folder: PathBuf,
-        /// The beginning of its subdomain [default: the folder's name]
+        /// The beginning of the site's subdomain [default: the folder's name]
         #[arg(long)]
         name: Option<SiteName>,
         /// Most traffic in a day [default: as before, or 10240]
@@ -83,7 +83,7 @@ Examples:
     /// End a site, and remove its copy
     #[command(after_help = "Examples:\n  iono storage site rm blog")]
     Rm {
-        /// As `iono storage site ls` shows it
+        /// The site's name, as `iono storage site ls` shows it
         name: SiteName,
     },
 }
@@ -93,7 +93,7 @@ pub(crate) enum DomainCommand {
     /// Give a site a domain, and show the DNS records that it needs
     #[command(after_help = "Examples:\n  iono storage site domain add blog www.example.com")]
     Add {
-        /// As `iono storage site ls` shows it
+        /// The site's name, as `iono storage site ls` shows it
         site: SiteName,
         /// A name such as www.example.com
         domain: DomainName,
@@ -101,7 +101,7 @@ pub(crate) enum DomainCommand {
     /// Stop serving a site at a domain
     #[command(after_help = "Examples:\n  iono storage site domain rm blog www.example.com")]
     Rm {
-        /// As `iono storage site ls` shows it
+        /// The site's name, as `iono storage site ls` shows it
         site: SiteName,
         /// A name such as www.example.com
         domain: DomainName,

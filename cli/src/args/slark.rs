@@ -97,7 +97,7 @@ Examples:
     Anchor {
         /// The operator
         operator: u32,
-        /// The tip of its hash chain
+        /// The tip of the operator's hash chain
         tip: B256,
     },
     /// Enter the set; counts from the next era on (operator's owner)
@@ -154,7 +154,7 @@ Examples:
         after_help = "Examples:\n  iono admin slark grant 0x70997970C51812dc3A010C7d01b50e0d17dc79C8 --tier 1"
     )]
     Grant {
-        /// Receivers
+        /// The accounts that get a license
         #[arg(required = true, value_name = "ADDRESS", value_parser = parse_address)]
         to: Vec<Address>,
         /// The tier, 1 to 6 (best)
@@ -176,7 +176,7 @@ Examples:
         /// The tier, 1 to 6 (best)
         #[arg(value_parser = tier())]
         tier: u8,
-        /// The number
+        /// The number of places
         places: u32,
     },
     /// Change the tier of licenses; a higher one needs the owner's consent and a free place (governance)
@@ -190,7 +190,7 @@ Examples:
     },
 }
 
-/// Some licenses.
+/// The licenses that a command acts on.
 #[derive(Debug, Args)]
 pub(crate) struct Licenses {
     /// Licenses: numbers, and ranges such as 5-9
@@ -205,7 +205,7 @@ struct IdRange {
 }
 
 impl Licenses {
-    /// Their numbers in order, each once.
+    /// The numbers of the licenses in order, each once.
     pub(crate) fn ids(&self) -> BTreeSet<u32> {
         self.ranges.iter().flat_map(|range| range.first..=range.last).collect()
     }

@@ -28,21 +28,21 @@ pub(crate) enum SnapshotCommand {
     /// List snapshots, oldest first
     #[command(after_help = "Examples:\n  iono snapshot ls\n  iono snapshot ls --vault service-shop")]
     Ls {
-        /// Only those of this name
+        /// Only snapshots of this name
         name: Option<String>,
     },
     /// Remove one snapshot
     #[command(after_help = "Examples:\n  iono snapshot rm db/3")]
     Rm {
-        /// NAME/NUMBER
+        /// The snapshot, as NAME/NUMBER
         snapshot: SnapshotName,
     },
     /// Remove all snapshots of a name but the newest
     #[command(after_help = "Examples:\n  iono snapshot prune db --keep 7")]
     Prune {
-        /// Their name
+        /// The name of the snapshots
         name: String,
-        /// How many stay
+        /// Number of snapshots that stay
         #[arg(long, value_name = "N")]
         keep: NonZeroU32,
     },
@@ -83,7 +83,7 @@ pub(crate) struct Origin {
     /// Fill the volumes from this snapshot before the first start: NAME/NUMBER, or NAME for the latest
     #[arg(long, value_name = "SNAPSHOT", conflicts_with = "resume")]
     pub(crate) from: Option<SnapshotName>,
-    /// The vault that has it
+    /// The vault that has the snapshot of --from
     #[arg(long, value_name = "NAME", default_value = "default", requires = "from")]
     pub(crate) vault: String,
 }

@@ -47,15 +47,15 @@ Examples:
 pub(crate) struct Add {
     /// A name of up to 32 letters, digits, `-`, `_` and `.`
     pub(crate) name: String,
-    /// The most that it may spend in any 24 hours, in whole tokens with fees
+    /// The most that the key may spend in any 24 hours, in whole tokens with fees
     #[arg(long, value_name = "AMOUNT")]
     pub(crate) daily_limit: String,
     #[command(flatten)]
     pub(crate) bounds: Bounds,
-    /// An existing account as its signer, instead of a new one
+    /// An existing account as the key's signer, instead of a new one
     #[arg(long, value_parser = parse_address)]
     pub(crate) address: Option<Address>,
-    /// Whole tokens for its escrow account [default: the daily limit, and the least balance of any order]
+    /// Whole tokens for the key's escrow account [default: the daily limit, and the minimum balance of any order]
     #[arg(long, value_name = "AMOUNT")]
     pub(crate) deposit: Option<String>,
     #[command(flatten)]
@@ -68,10 +68,10 @@ pub(crate) struct Add {
 /// What a signer gets for gas.
 #[derive(Debug, Args)]
 pub(crate) struct Gas {
-    /// Ether for its signer's gas
+    /// Ether for the signer's gas
     #[arg(long, value_name = "AMOUNT", value_parser = wei)]
     pub(crate) ether: Option<U256>,
-    /// Whole tokens for its signer's gas, of the token that the market's paymaster takes
+    /// Whole tokens for the signer's gas, of the token that the market's paymaster takes
     #[arg(long, value_name = "AMOUNT", conflicts_with = "ether")]
     pub(crate) gas_tokens: Option<String>,
 }
@@ -82,7 +82,7 @@ pub(crate) struct Bounds {
     /// The highest price of one lease, in whole tokens an hour
     #[arg(long, value_name = "AMOUNT", value_parser = Rate::from_hourly)]
     pub(crate) max_rate: Option<Rate>,
-    /// End its rights and its renewals after this time, such as 90d
+    /// End the key's rights and renewals after this time, such as 90d
     #[arg(long, value_name = "TIME", value_parser = super::seconds)]
     pub(crate) expires_in: Option<u32>,
 }
@@ -104,7 +104,7 @@ Examples:
 pub(crate) struct Set {
     /// The key
     pub(crate) name: String,
-    /// The most that it may spend in any 24 hours, in whole tokens with fees
+    /// The most that the key may spend in any 24 hours, in whole tokens with fees
     #[arg(long, value_name = "AMOUNT")]
     pub(crate) daily_limit: Option<String>,
     #[command(flatten)]
@@ -112,10 +112,10 @@ pub(crate) struct Set {
     /// Allow any price for one lease
     #[arg(long, conflicts_with = "max_rate")]
     pub(crate) no_max_rate: bool,
-    /// Let it never expire
+    /// Let the key never expire
     #[arg(long, conflicts_with = "expires_in")]
     pub(crate) no_expiry: bool,
-    /// Make this account its signer
+    /// Make this account the key's signer
     #[arg(long, value_parser = parse_address)]
     pub(crate) address: Option<Address>,
     /// Make a new signer, and write its secret to a file
@@ -148,7 +148,7 @@ pub(crate) struct Deposit {
 pub(crate) struct Revoke {
     /// The key
     pub(crate) name: String,
-    /// Close its leases too, which deletes their data
+    /// Close the key's leases too, which deletes their data
     #[arg(long)]
     pub(crate) close: bool,
 }

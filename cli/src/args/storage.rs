@@ -94,7 +94,7 @@ Examples:
     Rescue {
         /// The name of the new vault
         new_name: String,
-        /// Whole tokens for its fund
+        /// Whole tokens for the new vault's fund
         #[arg(long, value_name = "AMOUNT")]
         deposit: Option<String>,
         /// The state on a date or at a time in UTC, so long ago (1d), or after a commit of `log` (412)
@@ -182,7 +182,7 @@ Examples:
     Rm {
         /// BUCKET/KEY
         name: ObjectName,
-        /// All objects below it
+        /// Remove all objects below the name
         #[arg(long, short)]
         recursive: bool,
     },
@@ -246,12 +246,12 @@ pub(crate) enum KeyCommand {
     /// Make a key, and print its credentials as lines for a shell
     #[command(after_help = "Examples:\n  iono storage key add web backup/web/ --permission append > web.env")]
     Add {
-        /// Your name for it
+        /// Your name for the key
         name: String,
         /// A bucket, or BUCKET/FOLDER/
         #[arg(value_parser = scope)]
         scope: ObjectName,
-        /// What it may do there
+        /// What the key may do in its bucket or folder
         #[arg(long)]
         permission: KeyPermission,
     },
@@ -276,7 +276,7 @@ pub(crate) enum KeyCommand {
 pub(crate) enum KeyPermission {
     /// List and read objects
     Read,
-    /// Also write, replace and remove them
+    /// List, read, write, replace and remove objects
     Write,
     /// Only add objects under new names
     Append,
@@ -312,7 +312,7 @@ pub(crate) struct Serve {
     /// The certificate for --listen, with those of its issuers, in PEM
     #[arg(long, value_name = "FILE", requires = "listen")]
     pub(crate) certificate: Option<PathBuf>,
-    /// Its private key, in PEM
+    /// The certificate's private key, in PEM
     #[arg(long, value_name = "FILE", requires = "listen")]
     pub(crate) certificate_key: Option<PathBuf>,
     /// Serve /metrics and /healthz here
@@ -328,7 +328,7 @@ fn price(text: &str) -> Result<Price, String> {
         .map_err(|error| error.to_string())
 }
 
-/// Without its slash, the folder `web` would also stand for `website`.
+/// Parses the scope of an S3 key. Without its slash, the folder `web` would also stand for `website`.
 fn scope(text: &str) -> Result<ObjectName, String> {
     let folder = if text.ends_with('/') { text.to_owned() } else { format!("{text}/") };
     folder.parse::<ObjectName>().map_err(|error| error.to_string())

@@ -41,10 +41,10 @@ pub(crate) enum Swap {
         side: Side,
         /// Whole SPON
         spon: String,
-        /// Dollars for each
+        /// Dollars for one SPON
         #[arg(long)]
         price: String,
-        /// How long it can be filled
+        /// How long the order can be filled
         #[arg(long = "for", value_name = "TIME", default_value = "7d", value_parser = seconds)]
         valid_for: u32,
         /// A new file; keep it to cancel the order
@@ -101,7 +101,7 @@ pub(crate) enum AdminReserve {
     Sweep {
         /// Symbol, number or address
         token: String,
-        /// Who gets it
+        /// The account that gets the tokens
         #[arg(long, value_name = "ADDRESS", value_parser = parse_address)]
         to: Address,
     },

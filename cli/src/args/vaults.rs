@@ -13,13 +13,13 @@ pub(crate) struct Consistency {
     /// Run this shell command in the container before a snapshot, and let the workload go on
     #[arg(long, value_name = "COMMAND", value_parser = clap::builder::NonEmptyStringValueParser::new())]
     hook: Option<String>,
-    /// The service in which it runs [default: the one with a persistent volume]
+    /// The service in which the hook runs [default: the one with a persistent volume]
     #[arg(long, value_name = "NAME", requires = "hook")]
     hook_service: Option<String>,
 }
 
 impl Consistency {
-    /// `None` if no option names one.
+    /// How the files of a snapshot are made consistent; `None` if no option names a method.
     pub(crate) fn method(&self) -> Option<Method> {
         match self.hook.clone() {
             Some(command) => Some(Method::Hook(Hook { command, service: self.hook_service.clone() })),

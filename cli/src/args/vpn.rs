@@ -25,10 +25,10 @@ pub(crate) enum Command {
         after_help = "Examples:\n  iono vpn exits --country de\n  iono vpn exits --region eu-west --json"
     )]
     Exits {
-        /// Only those of this region
+        /// Only exits of this region
         #[arg(long)]
         region: Option<Region>,
-        /// Only those that state this country, such as DE
+        /// Only exits that state this country, such as DE
         #[arg(long, value_name = "CODE")]
         country: Option<Country>,
     },
@@ -104,7 +104,7 @@ pub(crate) enum Device {
     /// Write a device's profile again
     #[command(after_help = "Examples:\n  iono vpn device show phone --qr")]
     Show {
-        /// Its name
+        /// The device's name
         name: String,
         #[command(flatten)]
         to: Destination,
@@ -115,7 +115,7 @@ pub(crate) enum Device {
     /// Disconnect a device for good
     #[command(after_help = "Examples:\n  iono vpn device remove phone")]
     Remove {
-        /// Its name
+        /// The device's name
         name: String,
     },
 }

@@ -30,7 +30,7 @@ pub(crate) struct Watch {
     /// Shell command to run for each message, which it gets on stdin and in IONO_WATCH_TEXT
     #[arg(long, value_name = "COMMAND", value_parser = clap::builder::NonEmptyStringValueParser::new())]
     pub(crate) exec: Option<String>,
-    /// How long that command may take
+    /// How long the command of --exec may take
     #[arg(long, value_name = "TIME", default_value = "30s", value_parser = super::seconds)]
     pub(crate) exec_timeout: u32,
     /// File with the URL of a webhook; IONO_WEBHOOK_URL can have the URL instead

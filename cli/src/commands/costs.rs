@@ -48,7 +48,8 @@ pub(crate) async fn run(context: &Context, args: &money::Costs) -> Result<Report
     Ok(Report::new(&report, text))
 }
 
-/// Only a vault's journal has its name. The costs are right without it, so slow holders are not waited for.
+/// Gives the funds among the costs the names of their vaults. Only a vault's journal has its name. The costs are right
+/// without it, so slow holders are not waited for.
 #[cfg(feature = "storage")]
 pub(crate) async fn name_vaults(context: &Context, costs: &mut iono_client::costs::Costs) {
     const TIMEOUT: std::time::Duration = std::time::Duration::from_secs(30);

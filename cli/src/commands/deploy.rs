@@ -37,7 +37,8 @@ struct Running {
 }
 
 impl Running {
-    /// The lease is paid, so a failure to read its renewal must not make the user deploy again.
+    /// Adds the renewal and the whole price to a deployed lease. The lease is paid, so a failure to read its renewal
+    /// must not make the user deploy again.
     async fn read(client: &Client, deployed: Deployed) -> Self {
         let renewal = client.lease(deployed.lease).renewal().await.ok().flatten();
         Self { renewal, ..Self::without_renewal(client, deployed).await }

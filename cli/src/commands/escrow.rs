@@ -24,7 +24,7 @@ struct Withdrawals<'a> {
 struct ListedWallet {
     #[serde(flatten)]
     wallet: EscrowWallet,
-    /// The name of the spending key that owns it.
+    /// The name of the spending key that owns the escrow account.
     #[serde(skip_serializing_if = "Option::is_none")]
     spending_key: Option<String>,
 }

@@ -23,7 +23,8 @@ pub(super) async fn number(context: &Context, text: &str) -> Result<u64> {
     }
 }
 
-/// An update by number gives the lease the name of its file, which may undo `--name`.
+/// Warns if an update changes a lease's name. An update by number gives the lease the name of its file, which may undo
+/// `--name`.
 pub(super) async fn warn_if_renamed(context: &Context, lease: u64, name: &str) -> Result<()> {
     if let Some(old) = context.client().await?.lease_name(lease).await?.filter(|old| old != name) {
         context.output.warn(&format!(

@@ -50,7 +50,7 @@ pub(super) async fn shell(context: &Context, args: &Shell) -> Result<Report> {
     super::shell::in_lease(context, &lease, args).await
 }
 
-/// A service stands for its main replica.
+/// Finds the lease that an argument names. A service stands for its main replica.
 async fn find_one_lease(context: &Context, text: &str) -> Result<Lease> {
     match find(context, text).await? {
         Target::Lease(lease) => Ok(lease),
@@ -59,7 +59,8 @@ async fn find_one_lease(context: &Context, text: &str) -> Result<Lease> {
     }
 }
 
-/// A name that leads to one lease which has not ended means that lease, also if a service has it too.
+/// Finds the lease or the service that an argument names. A name that leads to one lease which has not ended means that
+/// lease, also if a service has it too.
 async fn find(context: &Context, text: &str) -> Result<Target> {
     let found = lease_name::find(context, text).await;
     #[cfg(feature = "services")]

@@ -111,7 +111,8 @@ async fn whole_price_of(client: &Client, leases: &[&Closed]) -> Option<WholePric
     client.price_of_leases(&costs?).await
 }
 
-/// The money of a renewal is in an escrow account that its owner has never chosen, and that other orders do not use.
+/// Tells the user of money that renewals have left unspent. The money of a renewal is in an escrow account that its
+/// owner has never chosen, and that other orders do not use.
 async fn note_unspent_renewals(context: &Context, wallets: &[u64]) {
     let Ok(client) = context.client().await else { return };
     for wallet in wallets {

@@ -90,21 +90,21 @@ fn providers_table(listings: &[Listing]) -> String {
     table(&head, rows)
 }
 
-/// `None` when no listed provider is marked.
+/// A table of the providers that tenants have marked; `None` when no listed provider is marked.
 fn marks_table(listings: &[Listing], marks: &BTreeMap<u32, FalseEnds>) -> Option<String> {
     let ids = listings.iter().map(|listing| listing.registered.provider);
     let rows: Vec<_> = ids.filter_map(|id| Some(vec![id.to_string(), marks.get(&id)?.describe()])).collect();
     (!rows.is_empty()).then(|| table(&["PROVIDER", "FALSE ENDS"], rows))
 }
 
-/// `None` when no listed provider has ended a lease for abuse.
+/// A table of the leases that providers have ended for abuse; `None` when no listed provider has ended one.
 fn abuse_table(listings: &[Listing], ends: &BTreeMap<u32, AbuseEnds>) -> Option<String> {
     let ids = listings.iter().map(|listing| listing.registered.provider);
     let rows: Vec<_> = ids.filter_map(|id| Some(vec![id.to_string(), ends.get(&id)?.describe()])).collect();
     (!rows.is_empty()).then(|| table(&["PROVIDER", "ENDED FOR ABUSE"], rows))
 }
 
-/// `None` when no provider has a registered or measured speed.
+/// A table of the providers' speeds; `None` when no provider has a registered or measured speed.
 fn speeds_table(listings: &[Listing]) -> Option<String> {
     let known = listings.iter().filter(|listing| listing.cpu_speed.is_some() || listing.gpu_check.is_some());
     let rows: Vec<_> = known
@@ -119,7 +119,7 @@ fn speeds_table(listings: &[Listing]) -> Option<String> {
     (!rows.is_empty()).then(|| table(&["PROVIDER", "CORE SPEED", "GPU SPEED"], rows))
 }
 
-/// `None` when no provider states any of it.
+/// A table of the providers' sandboxes and of how long they keep volumes; `None` when no provider states either.
 fn hosting_table(listings: &[Listing]) -> Option<String> {
     let offers =
         listings.iter().filter_map(|listing| Some((listing.registered.provider, listing.offer.as_ref()?)));

@@ -4,12 +4,12 @@ use iono_client::Amount;
 use iono_client::whole_price::WholePrice;
 use serde::Serialize;
 
-/// In JSON, `whole_price` stands beside the result's own fields.
+/// A command's result with its price including gas. In JSON, `whole_price` stands beside the result's own fields.
 #[derive(Serialize)]
 pub(super) struct Priced<T> {
     #[serde(flatten)]
     pub(super) result: T,
-    /// `None` if the chain has not told the gas.
+    /// The price including gas; `None` if the chain has not told the gas.
     pub(super) whole_price: Option<WholePrice>,
 }
 

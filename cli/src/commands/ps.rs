@@ -17,12 +17,12 @@ use crate::output::{Report, table};
 struct Listed {
     #[serde(flatten)]
     summary: LeaseSummary,
-    /// Only with `--all`.
+    /// What the lease has cost; read only with `--all`.
     #[serde(flatten)]
     bill: Option<LeaseBill>,
     #[serde(flatten)]
     outlook: Outlook,
-    /// The name of the spending key that pays for it.
+    /// The name of the spending key that pays for the lease.
     #[serde(skip_serializing_if = "Option::is_none")]
     spending_key: Option<String>,
 }

@@ -74,7 +74,7 @@ fn named(args: &Named) -> iono_service_commands::Named<'_> {
     iono_service_commands::Named { name: &args.name, wallet: args.wallet }
 }
 
-/// The commands that only change files have no transaction to show instead.
+/// Refuses `--dry-run`. The commands that only change files have no transaction to show instead.
 fn refuse_dry_run(context: &Context) -> Result<()> {
     if context.global.dry_run {
         return Err(Error::new(

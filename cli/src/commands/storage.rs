@@ -32,7 +32,8 @@ use crate::output::{Output, Report};
 
 /// The undo time of a new vault. A theft during a holiday is then still noticed in time.
 const NEW_VAULT_UNDO_DAYS: u16 = 30;
-/// The vault of a service keeps snapshots of its own, so it would pay for a second history.
+/// The prefix of the names of services' vaults. The vault of a service keeps snapshots of its own, so it would pay for
+/// a second history.
 const SERVICE_VAULT_PREFIX: &str = "service-";
 
 pub(crate) async fn run(context: &Context, args: Storage) -> Result<Report> {
@@ -114,7 +115,7 @@ fn show_warning(vault: &Vault, name: &str, output: &Output) {
     }
 }
 
-/// `init` and `recover` do their work while they open the vault.
+/// Opens the vault for a command. `init` and `recover` do their work while they open the vault.
 async fn open_for(command: &Command, access: &ChosenAccess, name: &str, output: &Output) -> Result<Vault> {
     let note = |text: &str| output.note(&name_vault(text, name));
     match command {

@@ -5,7 +5,7 @@ use iono_traffic_limits::TrafficLimits;
 
 use crate::output::table;
 
-/// `None` when no provider states a limit.
+/// A table of the providers' traffic limits; `None` when no provider states a limit.
 pub(super) fn table_of(listings: &[Listing]) -> Option<String> {
     let rows: Vec<_> = listings.iter().filter_map(row).collect();
     let head = ["PROVIDER", "CLOSED PORTS", "CONNECTIONS/S", "BANDWIDTH", "MONTHLY TRAFFIC"];

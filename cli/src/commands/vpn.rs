@@ -23,7 +23,7 @@ use crate::output::{Report, format_pairs, table};
 
 /// Largest number of an exit's ranges of ports that the table shows.
 const SHOWN_PORT_RANGES: usize = 4;
-/// A profile has a secret, so only its owner may read the file.
+/// The mode of a profile's file. A profile has a secret, so only its owner may read the file.
 const PROFILE_FILE_MODE: u32 = 0o600;
 
 pub(crate) async fn run(context: &Context, args: Vpn) -> Result<Report> {
@@ -69,7 +69,8 @@ async fn connect<'a>(context: &'a Context, command: &Command) -> Result<&'a Clie
     connected
 }
 
-/// A tunnel whose pass has stopped does not lead to the chain either.
+/// Adds the hint to disconnect the VPN to an RPC error. A tunnel whose pass has stopped does not lead to the chain
+/// either.
 fn mention_tunnel(error: Error) -> Error {
     if error.kind != ErrorKind::Rpc {
         return error;

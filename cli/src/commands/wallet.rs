@@ -42,7 +42,7 @@ struct Account {
 #[derive(Serialize)]
 struct DelegationRevoked {
     address: Address,
-    /// Empty if the account was not delegated.
+    /// The transactions that were sent; empty if the account was not delegated.
     transactions: Vec<StepReceipt>,
 }
 
@@ -161,8 +161,8 @@ fn show(context: &Context, name: Option<&str>) -> Result<Report> {
     Ok(Report::new(&KeyEntry::new(&key, address), text))
 }
 
-/// People send real money to the address that `show` prints. So it never prints that of the devnet's key, which is
-/// deleted with the devnet, in place of the user's own.
+/// The key that `iono wallet show` prints. People send real money to the address that `show` prints. So it never prints
+/// that of the devnet's key, which is deleted with the devnet, in place of the user's own.
 fn key_to_show(context: &Context, name: Option<&str>) -> Result<KeyFile> {
     let home = &context.home;
     if home.is_on_devnet() && name.is_none() {

@@ -33,7 +33,8 @@ pub(crate) async fn open(context: &Context, link: &str) {
     });
 }
 
-/// Without a screen, the system might start a browser for text in this terminal.
+/// Whether the session has a graphical screen. Without a screen, the system might start a browser for text in this
+/// terminal.
 fn has_screen() -> bool {
     cfg!(target_os = "macos") || SCREEN_VARIABLES.into_iter().any(|name| std::env::var_os(name).is_some())
 }

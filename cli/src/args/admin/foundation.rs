@@ -36,7 +36,7 @@ pub(crate) enum Foundation {
     /// Pay the foundation what has unbonded; all finished requests if none is named (anyone)
     #[command(after_help = "Examples:\n  iono admin foundation withdraw\n  iono admin foundation withdraw 9")]
     Withdraw {
-        /// The request
+        /// The number of the unbonding request
         request: Option<u64>,
     },
     /// Make another account the foundation; only its own call moves its stake too (foundation, or governance)

@@ -14,7 +14,7 @@ pub(crate) enum Judge {
         after_help = "Examples:\n  iono admin judge appoint 0x5FbDB2315678afecb367f032d93F642f64180aa3"
     )]
     Appoint {
-        /// The contract or account
+        /// The judge's contract or account
         #[arg(value_parser = parse_address)]
         judge: Address,
     },
@@ -23,14 +23,14 @@ pub(crate) enum Judge {
         after_help = "Examples:\n  iono admin judge dismiss 0x5FbDB2315678afecb367f032d93F642f64180aa3"
     )]
     Dismiss {
-        /// The contract or account
+        /// The judge's contract or account
         #[arg(value_parser = parse_address)]
         judge: Address,
     },
     /// Stop a judge, and the release of what it has seized (guardian)
     #[command(after_help = "Examples:\n  iono admin judge freeze 0x5FbDB2315678afecb367f032d93F642f64180aa3")]
     Freeze {
-        /// The contract or account
+        /// The judge's contract or account
         #[arg(value_parser = parse_address)]
         judge: Address,
     },
@@ -39,7 +39,7 @@ pub(crate) enum Judge {
         after_help = "Examples:\n  iono admin judge unfreeze 0x5FbDB2315678afecb367f032d93F642f64180aa3"
     )]
     Unfreeze {
-        /// The contract or account
+        /// The judge's contract or account
         #[arg(value_parser = parse_address)]
         judge: Address,
     },
@@ -58,13 +58,13 @@ pub(crate) enum Judge {
     GiveBack {
         /// The seizure, or the first of several
         first: u64,
-        /// The last
+        /// The last of several seizures
         last: Option<u64>,
     },
     /// Whether an account may judge, and from when on
     #[command(after_help = "Examples:\n  iono admin judge show 0x5FbDB2315678afecb367f032d93F642f64180aa3")]
     Show {
-        /// The contract or account
+        /// The judge's contract or account
         #[arg(value_parser = parse_address)]
         judge: Address,
     },

@@ -13,7 +13,7 @@ Examples:
     /// Use a version for new orders
     #[command(after_help = "Examples:\n  iono admin policy use 2")]
     Use {
-        /// The version
+        /// The version of the weights
         #[arg(value_name = "VERSION")]
         weights: u16,
     },

@@ -12,10 +12,11 @@ pub(crate) struct Host {
     /// Run controller and gateway in a renewing lease, whose provider can read the traffic and spend the daily limit
     #[arg(long)]
     pub(crate) hosted: bool,
-    /// An RPC with a public address for that controller; may be repeated [default: those of this machine]
+    /// An RPC with a public address for the hosted controller; may be repeated [default: those of this machine]
     #[arg(long, value_name = "URL", requires = "hosted")]
     pub(crate) host_rpc: Vec<Url>,
-    /// The same for a bundler, which a controller without ether needs [default: the public ones of the address book]
+    /// A bundler with a public address, for a hosted controller without ether [default: the public ones of the address
+    /// book]
     #[arg(long, value_name = "URL", requires = "hosted")]
     pub(crate) host_bundler: Vec<Url>,
     /// A published image with `iono` and a shell [default: this program is uploaded]

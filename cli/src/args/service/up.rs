@@ -83,22 +83,22 @@ pub(crate) struct Workload {
     /// Cores of each replica
     #[arg(long, value_name = "N", requires = "from_template")]
     pub(crate) cpus: Option<String>,
-    /// Its memory, such as 512m or 16g
+    /// Memory of each replica, such as 512m or 16g
     #[arg(long, short, value_name = "SIZE", requires = "from_template")]
     pub(crate) memory: Option<String>,
-    /// Its disk, which is deleted with it
+    /// Disk of each replica, which is deleted with it
     #[arg(long, value_name = "SIZE", requires = "from_template")]
     pub(crate) disk: Option<String>,
-    /// Its GPU model, such as h100; `any` for any
+    /// GPU model of each replica, such as h100; `any` for any
     #[arg(long, value_name = "MODEL", requires = "from_template", value_parser = gpu)]
     pub(crate) gpu: Option<GpuModel>,
-    /// Number of its GPUs [default with --gpu: 1]
+    /// Number of GPUs of each replica [default with --gpu: 1]
     #[arg(long, value_name = "N", requires = "from_template", value_parser = clap::value_parser!(u32).range(1..))]
     pub(crate) gpus: Option<u32>,
     /// Which of the file's services gets the requests [default: the one with a public port]
     #[arg(long, value_name = "NAME", requires = "file")]
     pub(crate) service: Option<String>,
-    /// The port in the container that gets them [default: the public one]
+    /// The port in the container that gets the requests [default: the public one]
     #[arg(long, requires = "source", value_parser = clap::value_parser!(u16).range(1..))]
     pub(crate) port: Option<u16>,
 }
@@ -133,7 +133,7 @@ pub(crate) struct Replicas {
     /// How long the load has to be too high before the service grows [default: 10s]
     #[arg(long, value_name = "TIME", value_parser = seconds)]
     pub(crate) scale_up_after: Option<u32>,
-    /// How long the load has to be low before it shrinks [default: 10m]
+    /// How long the load has to be low before the service shrinks [default: 10m]
     #[arg(long, value_name = "TIME", value_parser = seconds)]
     pub(crate) idle: Option<u32>,
     /// The path that a healthy replica answers with 2xx or 3xx; `none` takes an earlier one back [default: that of `ready`]
@@ -142,7 +142,7 @@ pub(crate) struct Replicas {
     /// How long a replica may be down before it is replaced; with volumes, a new version gets twice this [default: 30s]
     #[arg(long, value_name = "TIME", value_parser = seconds)]
     pub(crate) grace: Option<u32>,
-    /// How long it may be down before it is closed without a replacement [default: 5m; with volumes 10m]
+    /// How long a replica may be down before it is closed without a replacement [default: 5m; with volumes 10m]
     #[arg(long, value_name = "TIME", value_parser = seconds)]
     pub(crate) abandon: Option<u32>,
     /// How long a new replica may take to answer [default: 15m, or what `ready` allows]
@@ -162,13 +162,14 @@ pub(crate) struct Money {
     /// Most that the service can spend in 24 hours, in whole tokens; a contract enforces it
     #[arg(long, value_name = "AMOUNT")]
     pub(crate) daily_limit: Option<String>,
-    /// Fill its escrow account to this, unless it has half of it [default: enough for three days at the limit]
+    /// Fill the service's escrow account to this, unless it has half of it [default: enough for three days at the
+    /// limit]
     #[arg(long, value_name = "AMOUNT")]
     pub(crate) deposit: Option<String>,
     /// Fill the controller's account to this much ether, unless it has half of it [default: gas for about 25 leases]
     #[arg(long, value_name = "ETHER")]
     pub(crate) gas: Option<String>,
-    /// The same in whole tokens of the market's paymaster, for an owner without ether
+    /// Fill the controller's account to this many whole tokens of the market's paymaster, for an owner without ether
     #[arg(long, value_name = "AMOUNT", conflicts_with = "gas")]
     pub(crate) gas_tokens: Option<String>,
     /// Most you pay for a replica, in whole tokens an hour [default: the manifest's price, or one by size]
@@ -185,7 +186,7 @@ pub(crate) struct Money {
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Gateway")]
 pub(crate) struct Gateway {
-    /// Where it serves HTTP [default: 127.0.0.1:8080 or a free port; with --domain 0.0.0.0:80]
+    /// Where the gateway serves HTTP [default: 127.0.0.1:8080 or a free port; with --domain 0.0.0.0:80]
     #[arg(long, value_name = "ADDRESS")]
     pub(crate) listen: Option<SocketAddr>,
     /// Make an API key, and refuse requests without one; the templates of models always do
@@ -194,25 +195,25 @@ pub(crate) struct Gateway {
     /// Serve this domain by HTTPS; without --certificate you agree to the terms of Let's Encrypt
     #[arg(long, value_name = "NAME")]
     pub(crate) domain: Option<String>,
-    /// Where it serves HTTPS [default: 0.0.0.0:443]
+    /// Where the gateway serves HTTPS [default: 0.0.0.0:443]
     #[arg(long, value_name = "ADDRESS")]
     pub(crate) https: Option<SocketAddr>,
     /// Your own certificate with those of its issuers, in PEM
     #[arg(long, value_name = "FILE", requires = "certificate_key", conflicts_with_all = ["acme_directory", "acme_contact"])]
     pub(crate) certificate: Option<PathBuf>,
-    /// Its key, in PEM
+    /// The certificate's private key, in PEM
     #[arg(long, value_name = "FILE", requires = "certificate")]
     pub(crate) certificate_key: Option<PathBuf>,
     /// The ACME directory of another certificate authority
     #[arg(long, value_name = "URL")]
     pub(crate) acme_directory: Option<String>,
-    /// The mail address to which the authority writes
+    /// The mail address to which the certificate authority writes
     #[arg(long, value_name = "MAIL")]
     pub(crate) acme_contact: Option<String>,
     /// How long a request waits for a replica [default: 2m]
     #[arg(long, value_name = "TIME", value_parser = seconds)]
     pub(crate) max_wait: Option<u32>,
-    /// Most requests that wait [default: 256]
+    /// Maximum number of requests that wait for a replica [default: 256]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..))]
     pub(crate) max_waiting: Option<u16>,
     /// Serve /metrics, /healthz and /readyz here
@@ -234,7 +235,7 @@ pub(crate) struct Snapshots {
     /// The indexer of the vault service-NAME, if that has to be created
     #[arg(long, value_name = "KEY@HOST:PORT", requires_all = ["vault_deposit", "snapshot_every"])]
     pub(crate) vault_indexer: Option<Endpoint>,
-    /// Whole tokens for that vault's fund
+    /// Whole tokens for the fund of the service's vault
     #[arg(long, value_name = "AMOUNT", requires = "vault_indexer")]
     pub(crate) vault_deposit: Option<String>,
 }

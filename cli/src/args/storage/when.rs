@@ -10,7 +10,8 @@ use iono_time::DAY;
 const EXPECTED: &str = "write a date such as 2026-01-05 or yesterday, a time in UTC such as \"2026-01-05 09:30\", how long \
                         ago such as 1d, or the number of a commit";
 
-/// The present is not known while arguments are parsed, since a devnet has a clock of its own.
+/// A past state of a vault, as `--at` names it. The present is not known while arguments are parsed, since a devnet has
+/// a clock of its own.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum When {
     At(Moment),

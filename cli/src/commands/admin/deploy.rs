@@ -122,7 +122,8 @@ async fn deployer_client(context: &Context, key_file: Option<&Path>, plan: Optio
     builder.receipt_timeout(context.global.receipt_timeout).connect().await
 }
 
-/// The warnings stand last, so that the long table does not push them off the screen.
+/// Describes the values, roles and cost of a deployment. The warnings stand last, so that the long table does not push
+/// them off the screen.
 fn describe_dry_run(deployment: &Deployment<'_>) -> String {
     let rows = deployment
         .values

@@ -60,7 +60,7 @@ struct Called<'a> {
     whole_price: Option<WholePrice>,
 }
 
-/// A terminal gets the output in printable form, and a pipe gets its bytes unchanged.
+/// Prints the output of a call. A terminal gets the output in printable form, and a pipe gets its bytes unchanged.
 pub(super) fn print_output(
     context: &Context,
     result: CallResult,

@@ -36,7 +36,7 @@ pub(crate) async fn run(context: &Context, command: Db) -> Result<Report> {
     }
 }
 
-/// A parameter that is not JSON is a text, so that it needs no quotes.
+/// Parses a parameter of an SQL statement. A parameter that is not JSON is a text, so that it needs no quotes.
 fn parse_parameter(text: String) -> Value {
     serde_json::from_str(&text).unwrap_or(Value::String(text))
 }
@@ -65,7 +65,8 @@ async fn audit(context: &Context, name: &str, all: bool) -> Result<Report> {
     Ok(Report::new(&result, text))
 }
 
-/// The JSON has the facts of the call, and beside them the fields of the database's answer.
+/// Reports the result of a database call. The JSON has the facts of the call, and beside them the fields of the
+/// database's answer.
 fn report_rows(context: &Context, result: &CallResult) -> Report {
     context.output.note(&agreement(result));
     let mut document =

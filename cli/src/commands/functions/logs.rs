@@ -9,7 +9,8 @@ use serde_json::json;
 use crate::context::Context;
 use crate::output::{Report, write_out};
 
-/// A node that does not answer gets a warning, and does not hide the logs of the others.
+/// Prints the logs of a function's nodes. A node that does not answer gets a warning, and does not hide the logs of the
+/// others.
 pub(super) async fn print(context: &Context, function: &Function, follow: bool, tail: u32) -> Result<Report> {
     let output = &context.output;
     let query = LogQuery { service: None, follow, tail: Some(tail), since: None };

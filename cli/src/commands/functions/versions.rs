@@ -57,7 +57,8 @@ async fn functions(context: &Context, rollout: &Rollout) -> Result<Functions> {
     Ok(functions.renewing(renewal))
 }
 
-/// `None` after a signal. A rollout pauses the function's renewals for a while, so they are resumed then.
+/// Awaits a rollout, and returns `None` after a signal. A rollout pauses the function's renewals for a while, so they
+/// are resumed then.
 async fn unless_interrupted(
     context: &Context,
     functions: &Functions,

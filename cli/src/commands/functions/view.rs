@@ -37,7 +37,7 @@ pub(super) async fn list(context: &Context) -> Result<Report> {
     Ok(Report::new(&rows, table(&["NAME", "STATE", "REQUESTS", "ID"], cells)))
 }
 
-/// An owner who only calls its function also learns that it is about to stop.
+/// Warns the owner of a function that is about to stop, so that an owner who only calls it learns that too.
 pub(super) async fn warn_owner(context: &Context, function: &Function) -> Result<()> {
     if context.address().await? == function.info.owner {
         warn_of_end(context, &function.life().await?);
@@ -249,7 +249,8 @@ pub(super) fn printable(output: &Bytes) -> String {
     }
 }
 
-/// A trial succeeds if a quorum of its runs agree, and a quorum of them end without an error.
+/// Reports a local trial of a function. A trial succeeds if a quorum of its runs agree, and a quorum of them end
+/// without an error.
 pub(super) fn trial(context: &Context, tried: &TrialWithWrites) -> Report {
     let trial = &tried.trial;
     let runs = trial.runs.len();

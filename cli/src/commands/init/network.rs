@@ -64,13 +64,15 @@ pub(super) async fn run(context: &Context, args: &Init, network: &str) -> Result
     Ok(Report::new(&Joined { trust: &trust, dry_run, written: Some(written) }, text))
 }
 
-/// `--rpc` replaces the published endpoints. With either, the context has the user's own home, and never the devnet's.
+/// A context with the endpoints of a network file. `--rpc` replaces the published endpoints. With either, the context
+/// has the user's own home, and never the devnet's.
 fn with_endpoints_of(context: &Context, file: &NetworkFile) -> Result<Context> {
     let rpc = if context.global.rpc.is_empty() { &file.rpc } else { &context.global.rpc };
     Context::new(Global { rpc: rpc.clone(), ..context.global.clone() }, context.output.clone())
 }
 
-/// A token that was configured for another market is dropped, since its symbol or number means something else here.
+/// Chooses the default payment token. A token that was configured for another market is dropped, since its symbol or
+/// number means something else here.
 fn default_token(context: &Context, args: &Init, market: &Inspection) -> Result<Option<String>> {
     if let Some(named) = &args.token {
         market.tokens.find(named)?;

@@ -14,7 +14,7 @@ use crate::output::format_pairs;
 /// The roles that the text shows. Those of contracts are in the JSON, and in `iono admin check`.
 const SHOWN_ROLES: [&str; 2] = ["administrator", "guardian"];
 
-/// URLs have no path here, since it may contain a key.
+/// What a user trusts by joining a network. URLs have no path here, since it may contain a key.
 #[derive(Serialize)]
 pub(super) struct Trust<'a> {
     chain_id: u64,

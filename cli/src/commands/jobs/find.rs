@@ -8,7 +8,8 @@ use iono_jobs::{FoundJob, FoundJobs, JobState, JobStatus};
 
 use crate::context::Context;
 
-/// Saved jobs are shown without a chain, so one that does not answer is not waited for longer.
+/// Timeout for connecting to the chain. Saved jobs are shown without a chain, so one that does not answer is not waited
+/// for longer.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// The id of the job with this id or name. One of another computer is saved here first.
@@ -58,8 +59,8 @@ pub(super) async fn all(context: &Context) -> Vec<JobStatus> {
     join_all(jobs.into_iter().map(|job| refreshed(context, job))).await
 }
 
-/// The copy of another computer's job may be out of date, unless a process here follows it. And the name of a job that
-/// is over may have been taken again elsewhere.
+/// Whether the jobs of other computers have to be searched. The copy of another computer's job may be out of date,
+/// unless a process here follows it. And the name of a job that is over may have been taken again elsewhere.
 fn needs_search(id_or_name: &str, saved: &Result<JobStatus>) -> bool {
     match saved {
         Ok(job) if job.is_from_elsewhere => job.summary.state != JobState::Running,
@@ -100,7 +101,8 @@ async fn client(context: &Context) -> Result<&Client> {
     connected.or_fail(ErrorKind::Rpc, "the chain does not answer")?
 }
 
-/// `None` if no network is configured, and after a warning if it cannot be asked.
+/// The jobs of other computers. It is `None` if no network is configured, and after a warning if the network cannot be
+/// asked.
 async fn elsewhere(context: &Context) -> Option<FoundJobs> {
     if context.rpc().is_empty() {
         return None;

@@ -29,8 +29,8 @@ enum Interruption {
     ClosedStdout,
 }
 
-/// A first signal ends the job in order; a second one leaves its leases open. The summary goes to stderr, since stdout
-/// belongs to the job's command.
+/// Runs a job and shows its progress. A first signal ends the job in order; a second one leaves its leases open. The
+/// summary goes to stderr, since stdout belongs to the job's command.
 pub(super) async fn follow(
     context: &Context,
     client: &Client,

@@ -147,7 +147,7 @@ impl Observer for JobProgress {
         }
     }
 
-    /// With `--json`, stdout has the result alone.
+    /// Passes on what the job's command writes. With `--json`, stdout has the result alone.
     fn output(&self, rank: u32, stream: Stream, bytes: &[u8]) {
         self.hide();
         let bytes = if self.has_ranks { &self.with_rank(rank, stream, bytes) } else { bytes };

@@ -225,7 +225,7 @@ fn set_size(size: &mut Size, args: &Run) {
     size.set(given.cpus.clone(), given.memory.clone(), given.disk.clone(), None, given.gpus);
 }
 
-/// `None` if no option asks for a GPU.
+/// The GPU that the options ask for, if any.
 fn gpu_choice(args: &Run) -> Option<GpuChoice> {
     let given = &args.size;
     if given.gpu.is_empty() && given.gpu_memory.is_none() && given.gpus.is_none() {

@@ -6,7 +6,8 @@ use std::os::unix::fs::FileTypeExt as _;
 
 use crate::output::Output;
 
-/// Nothing is read, since the input may belong to a shell's loop around `iono`.
+/// Tells the user that piped input does not reach the command. Nothing is read, since the input may belong to a shell's
+/// loop around `iono`.
 pub(super) fn hint_if_piped(output: &Output) {
     let stdin = std::io::stdin().as_fd().try_clone_to_owned();
     let Ok(stdin) = stdin.and_then(|descriptor| File::from(descriptor).metadata()) else { return };

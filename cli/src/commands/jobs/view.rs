@@ -9,7 +9,7 @@ use crate::output::{Report, format_pairs, table};
 /// Largest number of tasks that a list in the text names.
 const MAX_SHOWN_TASKS: usize = 10;
 
-/// The columns of names and deadlines appear only if a job has one.
+/// Reports jobs as a table. The columns of names and deadlines appear only if a job has one.
 pub(super) fn list(jobs: &[JobStatus]) -> Report {
     let has_names = jobs.iter().any(|job| job.name.is_some());
     let has_deadlines = jobs.iter().any(|job| deadline(job).is_some());
@@ -36,12 +36,12 @@ pub(super) fn list(jobs: &[JobStatus]) -> Report {
     Report::new(&jobs, table(&head, rows))
 }
 
-/// Only the computer that runs an array knows how far it is.
+/// Whether the job is an array of another computer. Only the computer that runs an array knows how far it is.
 fn is_array_elsewhere(status: &JobStatus) -> bool {
     status.is_from_elsewhere && status.summary.is_array && !status.is_taken_over()
 }
 
-/// While a lease is billed, all that is paid ahead counts.
+/// Puts "at most" before a job's cost while it is not final. While a lease is billed, all that is paid ahead counts.
 fn cost(status: &JobStatus, sum: String) -> String {
     let job = &status.summary;
     let have_leases_ended = status.ended.is_some() && status.paid_until.is_none();

@@ -48,7 +48,7 @@ pub(super) async fn until_settled(
 /// What has been shown, so that each thing is said once.
 #[derive(Default)]
 struct Progress {
-    /// `None` before the first status, whose replicas are no news.
+    /// The replicas that serve; `None` before the first status, whose replicas are no news.
     serving: Option<BTreeSet<u64>>,
     trouble: Option<String>,
     snapshot_failure: Option<String>,

@@ -68,7 +68,7 @@ pub(super) async fn offer(context: &Context, ids: BTreeSet<u32>, operator: u32) 
     Ok(Report::new(&offered, format!("{}: {done}", name_licenses(&offered.licenses))))
 }
 
-/// `done` completes "license 5: …".
+/// Reports changed licenses. `done` completes "license 5: …".
 pub(crate) fn report(changed: &LicensesChanged, done: &str) -> Report {
     Report::new(changed, format!("{}: {done}", name_licenses(&changed.licenses)))
 }

@@ -19,7 +19,7 @@ use crate::output::Output;
 struct FromVaults {
     client: Client,
     output: Output,
-    /// By name. One that cannot be opened fails only the deployments that need it.
+    /// The opened vaults by name. One that cannot be opened fails only the deployments that need it.
     vaults: BTreeMap<String, Result<Arc<Vault>>>,
 }
 

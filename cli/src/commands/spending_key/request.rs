@@ -12,7 +12,7 @@ use crate::args::spending_key::{Add, Bounds, Deposit, Gas, Set};
 pub(super) struct NewKey {
     pub(super) token: Token,
     pub(super) limits: Limits,
-    /// In the token's smallest unit.
+    /// The deposit into the key's escrow account, in the token's smallest unit.
     pub(super) deposit: U256,
     pub(super) signer: NewSigner,
     pub(super) gas: GasMoney,
@@ -83,7 +83,7 @@ impl Change {
 
 /// What a key and its signer are to get.
 pub(super) struct Payment {
-    /// In the smallest unit of the key's token.
+    /// The deposit into the key's escrow account, in the smallest unit of the key's token.
     pub(super) deposit: U256,
     pub(super) signer: Address,
     pub(super) gas: GasMoney,

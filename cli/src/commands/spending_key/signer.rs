@@ -13,7 +13,7 @@ use crate::keys::{self, SPENDING_KEY_FILE_VARIABLE, SPENDING_KEY_VARIABLE};
 /// The account that is to become a key's signer.
 pub(super) enum NewSigner {
     Made(Box<PrivateKeySigner>),
-    /// Somebody else has its secret.
+    /// An existing account, whose secret somebody else has.
     Named(Address),
 }
 
@@ -34,7 +34,7 @@ impl NewSigner {
         }
     }
 
-    /// What it lacks of the usual sum for gas.
+    /// What the signer lacks of the usual sum for gas.
     pub(super) async fn usual_gas(&self, client: &Client, funder: &GasFunder) -> Result<GasMoney> {
         let held = GasBalance::read(client.chain(), self.address()).await?.money;
         Ok(funder.usual().lacking_in(&held))
@@ -55,7 +55,7 @@ impl NewSigner {
         }
     }
 
-    /// Makes it the signer of a key that exists, and gives it gas. Returns the file of its secret.
+    /// Makes this account the signer of a key that exists, and gives it gas. Returns the file of its secret.
     pub(super) async fn replace_former(
         &self,
         context: &Context,
@@ -104,7 +104,8 @@ pub(super) async fn retire(context: &Context, key: &SpendingKey) -> GasMoney {
     returned
 }
 
-/// A signer that the key has never named is left out, since a batch that names it may be waiting.
+/// The secrets of a key's former signers on this machine, with their files. A signer that the key has never named is
+/// left out, since a batch that names it may be waiting.
 async fn former_credentials(context: &Context, key: &SpendingKey) -> Result<Vec<(PathBuf, Credential)>> {
     let mut credentials = keys::all_credentials(&context.home, key)?;
     if credentials.is_empty() {
@@ -119,7 +120,8 @@ async fn former_credentials(context: &Context, key: &SpendingKey) -> Result<Vec<
     Ok(credentials)
 }
 
-/// The secret is deleted unless its signer still has tokens, which may be worth sending when gas is cheaper.
+/// Sends a former signer's money for gas back to the key's owner. The secret is deleted unless its signer still has
+/// tokens, which may be worth sending when gas is cheaper.
 async fn take_gas_back(
     context: &Context,
     key: &SpendingKey,

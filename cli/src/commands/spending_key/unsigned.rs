@@ -112,20 +112,21 @@ pub(super) async fn revoke(context: &Context, args: &Revoke) -> Result<Report> {
     write(context, &key, batch, None)
 }
 
-/// The number of a new key's escrow account is certain only after its batch, so its secret is saved without it.
+/// Saves the secret of a new key's signer. The number of a new key's escrow account is certain only after its batch, so
+/// its secret is saved without it.
 fn save_unconfirmed(context: &Context, key: &SpendingKey, signer: &NewSigner) -> Result<Option<PathBuf>> {
     let NewSigner::Made(secret) = signer else { return Ok(None) };
     keys::save_credential(&context.home, key, &key.credential(*secret.clone()).unconfirmed()).map(Some)
 }
 
-/// Puts that number into the secret of a key that exists. Returns the file if it lacked the number.
+/// Puts the number of a key's escrow account into its saved secret. Returns the file if it lacked the number.
 fn confirm_secret(context: &Context, key: &SpendingKey) -> Result<Option<PathBuf>> {
     let saved = keys::saved_credential(&context.home, key)?;
     let Some(unconfirmed) = saved.filter(|saved| saved.wallet() != key.wallet()) else { return Ok(None) };
     keys::save_credential(&context.home, key, &key.credential(unconfirmed.signer().clone())).map(Some)
 }
 
-/// Those who sign see only addresses and numbers, and should know what to expect.
+/// Says where a batch sends money. Those who sign see only addresses and numbers, and should know what to expect.
 fn announce(context: &Context, key: &SpendingKey, payment: &Payment) {
     if !payment.deposit.is_zero() {
         let deposit = key.token().show(payment.deposit);

@@ -25,7 +25,7 @@ struct Summary {
     signer: Option<Address>,
     wallet: u64,
     token: String,
-    /// `None` for a key without a limit.
+    /// The most that the key may spend in 24 hours; `None` for a key without a limit.
     daily_limit: Option<Amount>,
     used: Amount,
     free: Amount,
@@ -44,7 +44,7 @@ struct Details {
     /// Whether a sponsor pays the signer's gas.
     is_gas_sponsored: bool,
     compensation_spon: Spon,
-    /// Its open orders, and its leases that are not closed.
+    /// The key's open orders, and its leases that are not closed.
     leases: Vec<u64>,
     /// The file with the secret of a signer that this command has made.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -52,7 +52,7 @@ struct Details {
 }
 
 impl Summary {
-    /// `now` is in unix seconds.
+    /// Reads a key's details. `now` is in unix seconds.
     async fn read(key: &SpendingKey, now: u64) -> Result<Self> {
         let info = key.info().await?;
         let token = key.token();

@@ -27,7 +27,7 @@ pub(super) enum ChosenAccess {
 }
 
 impl ChosenAccess {
-    /// The credential of the environment, unless there is none or the command names a key.
+    /// Chooses the credential of the environment, unless there is none or the command names a key.
     pub(super) async fn of(context: &Context, name: &str, slice_mib: u8) -> Result<Self> {
         let credential: Option<Credential> =
             if context.global.key.is_some() { None } else { VARIABLES.read()? };
@@ -49,7 +49,7 @@ impl ChosenAccess {
         }))
     }
 
-    /// For what only the owner can do.
+    /// The access by the owner's key, for what a credential cannot do.
     pub(super) fn wallet(&self) -> Result<&Access> {
         match self {
             Self::Wallet(access) => Ok(access),
@@ -83,7 +83,8 @@ impl ChosenAccess {
     }
 }
 
-/// A backup server has no key. If it followed the usual hint and made one, that would not open its vault.
+/// Adds the hint to use a vault's credential. A backup server has no key. If it followed the usual hint and made one,
+/// that would not open its vault.
 fn suggest_credential(error: Error) -> Error {
     let usual = error.hint.clone().unwrap_or_default();
     error.hint(format!("{usual}; to use a vault's credential instead, set {}", VARIABLES.file))

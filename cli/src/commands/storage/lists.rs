@@ -10,7 +10,7 @@ use super::view::printable_name;
 use crate::commands::text::{date, or_dash, short_id};
 use crate::output::{Output, Report, sanitize, table, write_out};
 
-/// A text without a slash names a whole bucket, so that `logs` does not list `logs-old`.
+/// The prefix to list. A text without a slash names a whole bucket, so that `logs` does not list `logs-old`.
 pub(super) fn prefix_of(asked: Option<String>) -> String {
     match asked {
         None => String::new(),
@@ -56,7 +56,8 @@ async fn print_table(output: &Output, mut entries: BoxStream<'_, Result<Entry>>)
     Ok(())
 }
 
-/// The columns are as wide as a date and as `1023.9 KiB`, since later rows are not known yet.
+/// Prints one row of a list of objects. The columns are as wide as a date and as `1023.9 KiB`, since later rows are not
+/// known yet.
 fn print_row(modified: &str, size: &str, name: &str) -> Result<()> {
     let row = format!("{modified:20}  {size:10}  {}", sanitize(name));
     write_out(row.as_bytes(), true)

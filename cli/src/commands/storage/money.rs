@@ -19,7 +19,7 @@ pub(super) async fn fit_daily_limit(vault: &Vault, output: &Output) {
     }
 }
 
-/// A holder only says that it is unpaid. The alarm knows why.
+/// Adds the cause and the remedy from the vault's alarm to an error about funds. A holder only says that it is unpaid.
 pub(super) fn with_true_cause(failure: Error, vault: &Vault) -> Error {
     match vault.alarm() {
         Some(alarm) if failure.kind == ErrorKind::Funds => {

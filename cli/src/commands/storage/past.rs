@@ -67,7 +67,8 @@ pub(super) async fn run(
     })
 }
 
-/// A time stands for the last whole backup until then. Whoever names a commit gets exactly that.
+/// Opens a past state of a vault. A time stands for the last whole backup until then. Whoever names a commit gets
+/// exactly that.
 async fn open(output: &Output, access: &CredentialAccess, moment: Moment, prefix: &str) -> Result<PastVault> {
     let vault = match moment {
         Moment::Time(unix_time) => {

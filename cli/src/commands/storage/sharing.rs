@@ -62,7 +62,8 @@ fn terms_of(link: &LinkInfo) -> String {
     format!("{} download{plural}, until {}", link.downloads, date(link.expires))
 }
 
-/// A path names an object of the vault only if this machine has no such file.
+/// Decides whether a local file or an object is shared. A path names an object of the vault only if this machine has no
+/// such file.
 fn source_of(path: PathBuf) -> Source {
     if path.symlink_metadata().is_ok() {
         return Source::File(path);
@@ -149,7 +150,8 @@ async fn domain(context: &Context, vault: String, command: DomainCommand) -> Res
     }
 }
 
-/// The parser of arguments does not read links, because its errors would repeat the key that a link contains.
+/// Reads and parses a link. The parser of arguments does not read links, because its errors would repeat the key that a
+/// link contains.
 fn read_url(mut text: String) -> Result<LinkUrl> {
     if text == STANDARD_STREAM {
         text.clear();
@@ -188,7 +190,7 @@ struct ListedSite<'a> {
     #[serde(flatten)]
     site: &'a SiteInfo,
     domains: Vec<&'a DomainInfo>,
-    /// No site of a locked vault is served, whatever its state.
+    /// Whether the vault is locked. No site of a locked vault is served, whatever its state.
     is_locked: bool,
 }
 

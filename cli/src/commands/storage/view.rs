@@ -7,7 +7,7 @@ use iono_storage::{Debt, Matches, SnapshotInfo, Transferred};
 
 use crate::output::{Output, Report, table};
 
-/// `verb` says what happened to the objects, such as "fetched".
+/// Reports a finished transfer. `verb` says what happened to the objects, such as "fetched".
 pub(super) fn transferred(output: &Output, verb: &str, done: &Transferred) -> Report {
     warn_of_skipped(output, &done.skipped);
     Report::new(done, format!("{verb} {}, {}", count_of_objects(done.objects), format_bytes(done.bytes)))
@@ -58,7 +58,7 @@ pub(super) fn matches(output: &Output, found: &Matches) -> Report {
     Report::new(found, text)
 }
 
-/// A line break in a name could fake another line of a list.
+/// Makes an object's name safe to print. A line break in a name could fake another line of a list.
 pub(super) fn printable_name(name: &impl Display) -> String {
     name.to_string().replace(char::is_control, "\u{fffd}")
 }

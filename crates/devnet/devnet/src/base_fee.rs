@@ -13,7 +13,7 @@ use crate::folder::Folder;
 mod tests;
 
 const WEI_PER_GWEI: u128 = 1_000_000_000;
-/// Above this, the ether of the devnet's accounts would pay for only a few transactions.
+/// Highest base fee in gwei. Above this, the ether of the devnet's accounts would pay for only a few transactions.
 const MAX_GWEI: u128 = 10_000;
 
 /// The price of a unit of gas without the tip. It is written in gwei, such as `5` or `0.005`.
@@ -31,7 +31,7 @@ impl BaseFee {
         self.wei
     }
 
-    /// A devnet whose fee was never set has no file.
+    /// Reads the devnet's base fee. A devnet whose fee was never set has no file.
     pub(crate) fn read(folder: &Folder) -> Self {
         let text = std::fs::read_to_string(folder.base_fee()).unwrap_or_default();
         text.trim().parse().unwrap_or(Self::DEFAULT)

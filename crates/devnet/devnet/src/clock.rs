@@ -11,9 +11,11 @@ use crate::folder::Folder;
 #[cfg(test)]
 mod tests;
 
-/// The clock cannot go back, so a mistyped time must not take it past what the contracts can store.
+/// How far the devnet's clock may be ahead of the machine's. The clock cannot go back, so a mistyped time must not take
+/// it past what the contracts can store.
 const MAX_OFFSET_YEARS: u64 = 10;
-/// A chain that is further ahead of the devnet's clock was moved by a request to Anvil.
+/// Largest expected lead of the chain over the devnet's clock. A chain that is further ahead of the devnet's clock was
+/// moved by a request to Anvil.
 const MAX_DRIFT: Duration = Duration::from_secs(MINUTE);
 
 pub(crate) fn offset(folder: &Folder) -> Duration {

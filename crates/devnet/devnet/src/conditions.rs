@@ -14,7 +14,8 @@ use crate::folder::Folder;
 use crate::state::State;
 
 const POLL_PAUSE: Duration = Duration::from_millis(100);
-/// The miner takes up a change within a second, unless it is saving a long chain.
+/// Timeout for a block that shows a changed time or base fee. The miner takes up a change within a second, unless it is
+/// saving a long chain.
 const BLOCK_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The time and the price of gas on a devnet.
@@ -22,9 +23,9 @@ const BLOCK_TIMEOUT: Duration = Duration::from_secs(120);
 pub struct Conditions {
     /// The Unix time on the devnet's clock.
     pub time: u64,
-    /// How far that clock is ahead of the machine's.
+    /// How far the devnet's clock is ahead of the machine's, in seconds.
     pub clock_offset_seconds: u64,
-    /// The base fee of its blocks.
+    /// The base fee of the devnet's blocks.
     pub base_fee_gwei: BaseFee,
 }
 
@@ -60,7 +61,7 @@ pub(crate) async fn set_base_fee(folder: &Folder, fee: BaseFee) -> Result<()> {
     wait_for_block(chain, |header| header.base_fee_per_gas.map(u128::from) == Some(fee.wei())).await
 }
 
-/// It is `None` for a stopped devnet, which takes up the change at its next start.
+/// A client of the devnet's chain. It is `None` for a stopped devnet, which takes up a change at its next start.
 fn running_chain(folder: &Folder) -> Result<Option<Rpc>> {
     let Some(state) = State::read(folder)?.filter(|_| folder.saved_chain().exists()) else {
         return Err(

@@ -30,7 +30,8 @@ pub(crate) struct Containers<'a> {
 }
 
 impl<'a> Containers<'a> {
-    /// If the devnet's files are missing or damaged, it finds no containers. It never guesses which are the devnet's.
+    /// Finds the containers of the devnet in this folder. If the devnet's files are missing or damaged, it finds no
+    /// containers. It never guesses which are the devnet's.
     pub(crate) fn of(folder: &'a Folder) -> Self {
         let state = State::read(folder).ok().flatten();
         let book: Option<AddressBook> = json_file::read(&folder.address_book()).ok().flatten();
@@ -46,7 +47,7 @@ impl<'a> Containers<'a> {
         }
     }
 
-    /// Leaves them as a reboot does. The providers start them again.
+    /// Stops the containers and unmounts their volumes, as a reboot does. The providers start them again.
     pub(crate) async fn stop(&self) -> Result<()> {
         self.for_each(&["ps"], &["stop", "-t", STOP_SECONDS]).await?;
         self.unmount_volumes()
@@ -107,7 +108,7 @@ fn mount_points_below(folder: &Path, mounts: &str) -> Vec<PathBuf> {
     escaped_paths.map(unescape).filter(|path| path.starts_with(folder) && path != folder).collect()
 }
 
-/// The kernel writes these four characters in octal.
+/// Decodes a path of `/proc/self/mounts`, in which the kernel writes four characters in octal.
 fn unescape(path: &str) -> PathBuf {
     path.replace(r"\040", " ").replace(r"\011", "\t").replace(r"\012", "\n").replace(r"\134", r"\").into()
 }

@@ -15,17 +15,17 @@ const PROBE_TIMEOUT: Duration = Duration::from_secs(10);
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Daemon {
     pub(crate) program: Program,
-    /// The name of its folder and its log, such as `provider-1`.
+    /// The name of the daemon's folder and log, such as `provider-1`.
     pub(crate) name: String,
     pub(crate) config_file: PathBuf,
-    /// The content of that file. A running daemon is restarted when it changes.
+    /// The content of the daemon's configuration file. A running daemon is restarted when it changes.
     pub(crate) config: String,
     pub(crate) telemetry_port: u16,
     pub(crate) clock_offset_file: PathBuf,
 }
 
 impl Daemon {
-    /// Runs one of its commands, and returns the JSON that it prints.
+    /// Runs one of the daemon's commands, and returns the JSON that it prints.
     pub(crate) async fn command(&self, arguments: &[&str]) -> Result<Value> {
         let description = format!("{} {}", self.program.name(), arguments.first().unwrap_or(&""));
         let mut command = self.with_arguments(arguments).command()?;
@@ -37,7 +37,7 @@ impl Daemon {
         )
     }
 
-    /// How the supervisor runs it.
+    /// How the supervisor runs the daemon.
     pub(crate) fn supervised(&self) -> Supervised {
         self.with_arguments(&["run"])
     }

@@ -28,7 +28,8 @@ use crate::summary::Summary;
 use crate::{json_file, machine, ports, services, tenant};
 
 const POLL_PAUSE: Duration = Duration::from_millis(100);
-/// The supervisor has to save a chain that may be long, and to stop the daemons.
+/// The time that the supervisor gets to end by itself. The supervisor has to save a chain that may be long, and to stop
+/// the daemons.
 const SUPERVISOR_STOP_GRACE_PERIOD: Duration = Duration::from_secs(180);
 
 /// What a user who waits for a command should know.
@@ -71,13 +72,13 @@ impl Devnet {
         tenant::exists(&self.folder).then(|| self.folder.tenant())
     }
 
-    /// Whether its supervisor runs.
+    /// Whether the devnet's supervisor runs.
     #[must_use]
     pub fn is_running(&self) -> bool {
         self.folder.is_locked()
     }
 
-    /// The id of its chain, if the devnet exists. Each devnet has another.
+    /// The id of the devnet's chain, if the devnet exists. Each devnet has a different one.
     #[must_use]
     pub fn chain_id(&self) -> Option<u64> {
         let state = State::read(&self.folder).ok()??;
@@ -168,7 +169,7 @@ impl Devnet {
         Ok(Conditions::of(&self.folder))
     }
 
-    /// Ends its processes and stops the containers of its leases. All its data stays.
+    /// Ends the devnet's processes and stops the containers of its leases. All its data stays.
     ///
     /// # Errors
     /// When the chain could not be saved, or Docker fails.
@@ -228,7 +229,8 @@ impl Devnet {
         Logs::open(&self.folder, name)
     }
 
-    /// Commands that change the devnet take turns. They lock the home, since the devnet's folder may be deleted.
+    /// Waits for the lock that a change of the devnet needs. Commands that change the devnet take turns. They lock the
+    /// home, since the devnet's folder may be deleted.
     async fn wait_for_turn(&self, progress: &impl Fn(Progress<'_>)) -> Result<File> {
         files::private_dir(&self.home)?;
         let cannot_lock = format!("cannot lock {}", self.home.display());
@@ -244,14 +246,16 @@ impl Devnet {
         Ok(turn)
     }
 
-    /// What is left of a first start that has failed has no port, so that the user can name another.
+    /// The port of the devnet's chain, if the devnet exists. What is left of a failed first start has no port, so that
+    /// the user can name another.
     fn chain_port(&self) -> Option<u16> {
         let exists = self.is_running() || self.folder.saved_chain().exists();
         let state = State::read(&self.folder).ok()??;
         exists.then_some(state.chain_port)
     }
 
-    /// A market's stages are chosen at its launch, so another choice would be ignored.
+    /// Refuses other stages than those of the existing devnet. A market's stages are chosen at its launch, so another
+    /// choice would be ignored.
     fn require_stages(&self, named: &[String]) -> Result<()> {
         let launched = State::read(&self.folder)?.filter(|_| self.chain_port().is_some());
         if named.is_empty() || launched.is_none_or(|state| state.stages == named) {

@@ -62,7 +62,7 @@ impl Folder {
         self.root.join(STATUS)
     }
 
-    /// It exists from the moment when the first start has set up the market.
+    /// The file with the saved chain. It exists from the moment when the first start has set up the market.
     pub(crate) fn saved_chain(&self) -> PathBuf {
         self.root.join(SAVED_CHAIN)
     }
@@ -71,17 +71,17 @@ impl Folder {
         self.root.join(ADDRESS_BOOK)
     }
 
-    /// It exists only while Docker imports it.
+    /// The archive of the devnet's image. It exists only while Docker imports it.
     pub(crate) fn image_archive(&self) -> PathBuf {
         self.root.join(IMAGE_ARCHIVE)
     }
 
-    /// It exists once the clock has been moved.
+    /// The file with the clock's offset. It exists once the clock has been moved.
     pub(crate) fn clock_offset(&self) -> PathBuf {
         self.root.join(CLOCK_OFFSET)
     }
 
-    /// It exists once the base fee has been set.
+    /// The file with the base fee. It exists once the base fee has been set.
     pub(crate) fn base_fee(&self) -> PathBuf {
         self.root.join(BASE_FEE)
     }

@@ -51,7 +51,7 @@ pub(crate) async fn provide(folder: &Folder, status: &StatusFile) -> Result<()> 
     Ok(())
 }
 
-/// It is `None` if Docker has no such image, and empty if no devnet has made it.
+/// The fingerprint in an image's label. It is `None` if Docker has no such image, and empty if no devnet has made it.
 async fn fingerprint_of(image: &str) -> Option<String> {
     let labels = docker::run(&["image", "inspect", "--format", "{{json .Config}}", image]).await.ok()?;
     let config: serde_json::Value = serde_json::from_str(&labels).unwrap_or_default();

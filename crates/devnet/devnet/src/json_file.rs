@@ -6,7 +6,7 @@ use iono_client::{ErrorContext as _, ErrorKind, Result, files};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-/// Returns `None` if there is no such file.
+/// Reads a JSON file. Returns `None` if there is no such file.
 pub(crate) fn read<T: DeserializeOwned>(path: &Path) -> Result<Option<T>> {
     if !path.exists() {
         return Ok(None);
@@ -19,8 +19,8 @@ pub(crate) fn read<T: DeserializeOwned>(path: &Path) -> Result<Option<T>> {
     )
 }
 
-/// A reader sees either the old content or the new one. The folder must exist, so a devnet that the user has deleted
-/// does not come back in parts.
+/// Writes a JSON file atomically. A reader sees either the old content or the new one. The folder must exist, so a
+/// devnet that the user has deleted does not come back in parts.
 pub(crate) fn write(path: &Path, value: &impl Serialize) -> Result<()> {
     let cannot_write = format!("cannot write {}", path.display());
     let bytes = serde_json::to_vec_pretty(value).or_fail(ErrorKind::Failed, &cannot_write)?;

@@ -14,7 +14,7 @@ mod tests;
 
 /// The name of the supervisor's log.
 pub(crate) const SUPERVISOR: &str = "supervisor";
-/// Of a longer log only this much of the end is read at once.
+/// Largest number of bytes that are read at once, from the end of a log.
 const MAX_READ_BYTES: u64 = 4 << 20;
 /// The number of lines that an error quotes from a log.
 const QUOTED_LINES: usize = 8;

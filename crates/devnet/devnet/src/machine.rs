@@ -38,7 +38,7 @@ fn judge_system(is_linux: bool, has_proc: bool) -> Result<()> {
     Ok(())
 }
 
-/// Returns warnings about what will work less well than on a real provider.
+/// Checks the machine, and returns warnings about what will work less well than on a real provider.
 pub(crate) async fn check(services: &Services) -> Result<Vec<String>> {
     let mut missing = missing_programs(services);
     missing.extend(image::missing_tools());

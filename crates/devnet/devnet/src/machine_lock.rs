@@ -8,12 +8,12 @@ use std::path::{Path, PathBuf};
 use iono_client::{ErrorContext as _, ErrorKind, Result};
 use nix::unistd::geteuid;
 
-/// Ports and Docker belong to the whole machine, so the path follows neither `HOME` nor `TMPDIR`. Unlike `/tmp`, this
-/// folder outlasts a reboot, as a stopped devnet does.
+/// The folder of the machine-wide locks. Ports and Docker belong to the whole machine, so the path follows neither
+/// `HOME` nor `TMPDIR`. Unlike `/tmp`, this folder outlasts a reboot, as a stopped devnet does.
 const PARENT: &str = "/var/tmp";
 const OWNER_ONLY: u32 = 0o700;
 
-/// The lock is released when this is dropped.
+/// A machine-wide lock, which is released when this is dropped.
 pub(crate) struct MachineLock {
     folder: PathBuf,
     _locked: File,

@@ -30,7 +30,7 @@ pub(crate) struct Network {
     daemons: RunningDaemons,
     /// What the services add to each provider's configuration, in TOML.
     provider_changes: BTreeMap<u32, Vec<String>>,
-    /// It is made when it is first needed.
+    /// The network namespace through which containers reach the devnet's ports. It is made when it is first needed.
     outside: Option<Outside>,
 }
 
@@ -88,7 +88,8 @@ impl Network {
         self.outside.insert(outside).forward(port)
     }
 
-    /// A provider's id differs from the number in its name if a user has registered a provider before it.
+    /// The registry's id of the provider with this number in its name. A provider's id differs from the number in its
+    /// name if a user has registered a provider before it.
     pub(crate) fn provider_id(&self, number: u32) -> Result<ProviderId> {
         let id = self.state.providers.get(&number).copied();
         id.ok_or_else(|| Error::new(ErrorKind::Failed, format!("provider-{number} is not registered")))

@@ -72,7 +72,7 @@ fn enter_new_namespace(link: &OutsideLink) -> io::Result<File> {
     Ok(namespace)
 }
 
-/// A thread that has changed its namespace must not do other work afterwards.
+/// Runs `work` on a new thread. A thread that has changed its namespace must not do other work afterwards.
 fn on_own_thread<T: Send>(work: impl FnOnce() -> io::Result<T> + Send) -> io::Result<T> {
     let outcome = std::thread::scope(|scope| scope.spawn(work).join());
     outcome.unwrap_or_else(|panic| std::panic::resume_unwind(panic))

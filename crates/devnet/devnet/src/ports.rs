@@ -13,7 +13,7 @@ mod tests;
 
 /// Anvil's usual port, which wallets and the shipped configuration files expect.
 pub(crate) const USUAL_CHAIN_PORT: u16 = 8545;
-/// Lower ports need root, and higher ones are for the daemons of devnets.
+/// The ports that a devnet's chain may have. Lower ports need root, and higher ones are for the daemons of devnets.
 const CHAIN_PORTS: Range<u16> = 1024..FIRST_NUMBERED_PORT;
 
 pub(crate) fn is_free(port: u16) -> bool {
@@ -46,7 +46,8 @@ pub(crate) fn for_new_chain(requested: Option<u16>, of_replaced_devnet: Option<u
     )))
 }
 
-/// A user who names another port than that of the home's devnet means another devnet, so this one must not be changed.
+/// Refuses a port that is not that of the existing devnet. A user who names another port than that of the home's devnet
+/// means another devnet, so this one must not be changed.
 pub(crate) fn require_same(requested: Option<u16>, present: Option<u16>) -> Result<()> {
     match requested.zip(present) {
         Some((requested, present)) if requested != present => {

@@ -11,14 +11,15 @@ use serde::{Deserialize, Serialize};
 mod tests;
 
 const POLL_PAUSE: Duration = Duration::from_millis(50);
-/// A killed process may still have to finish a write to a slow disk.
+/// Timeout for the end of a killed process. A killed process may still have to finish a write to a slow disk.
 const KILL_TIMEOUT: Duration = Duration::from_secs(10);
 /// The number of the state among the fields of `/proc/PID/stat`, as in proc_pid_stat(5). It is the first after the name.
 const STATE_FIELD: usize = 3;
 const THREAD_COUNT_FIELD: usize = 20;
 const START_TIME_FIELD: usize = 22;
 
-/// The system gives a process id out again. With the boot and the start time, no signal reaches another process.
+/// Identifies one process. The system gives a process id out again. With the boot and the start time, no signal reaches
+/// another process.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Process {
     pid: u32,
@@ -27,7 +28,7 @@ pub(crate) struct Process {
 }
 
 impl Process {
-    /// Returns `None` if no process with this id runs.
+    /// Finds the process with this id, if one runs.
     pub(crate) fn find(pid: u32) -> Option<Self> {
         let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
         let boot_id = std::fs::read_to_string("/proc/sys/kernel/random/boot_id").ok()?;

@@ -7,18 +7,19 @@ use std::process::Stdio;
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use tokio::process::Command;
 
-/// Any of the three bits that allow execution.
+/// The mode bits of which any allows execution.
 const EXECUTABLE: u32 = 0o111;
 
 /// Something that a devnet needs and this machine lacks.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Missing {
     pub(crate) what: String,
-    /// How to get it.
+    /// How to get what is missing.
     pub(crate) remedy: String,
 }
 
-/// Looks beside the running program first, since what is installed there has the same release, and then on the `PATH`.
+/// Finds a program. Looks beside the running program first, since what is installed there has the same release, and
+/// then on the `PATH`.
 pub(crate) fn find(name: &str) -> Option<PathBuf> {
     let own_folder = std::env::current_exe().ok().and_then(|program| program.parent().map(Path::to_owned));
     let search_path = std::env::var_os("PATH").unwrap_or_default();

@@ -13,7 +13,7 @@ use crate::docker::Engine;
 use crate::keys;
 use crate::network::{Network, quoted};
 
-/// With two providers an order gets competing bids.
+/// Minimum number of providers. With two providers an order gets competing bids.
 pub(crate) const MIN_COUNT: u32 = 2;
 const STAKE_SPON: u64 = 1_000;
 
@@ -74,7 +74,7 @@ fn owner_options(network: &Network, daemon: &Daemon) -> [String; 2] {
     ]
 }
 
-/// The profile of a key that is not registered has the id 0.
+/// Reads the registry's profile of a hot key. That of a key that is not registered has the id 0.
 async fn profile_of(network: &Network, hot_key: Address) -> Result<ProfileWord> {
     let call = IProviderRegistry::profileOfCall { hotKey: hot_key };
     let word = network.rpc().read(network.book().provider_registry, call).await?;

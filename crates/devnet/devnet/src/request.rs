@@ -27,7 +27,7 @@ impl Service {
     /// Every service.
     pub const ALL: [Self; 5] = [Self::Storage, Self::Functions, Self::Vpn, Self::Hosted, Self::Paymaster];
 
-    /// Its name on the command line.
+    /// The service's name on the command line.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {

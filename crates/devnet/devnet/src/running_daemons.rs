@@ -17,7 +17,8 @@ use crate::{daemon, logs};
 
 /// The time that a daemon gets to end by itself.
 pub(crate) const STOP_GRACE_PERIOD: Duration = Duration::from_secs(20);
-/// A provider first reads all blocks that it has missed, on a machine that starts a dozen programs.
+/// Timeout for a daemon to become ready. A provider first reads all blocks that it has missed, on a machine that starts
+/// a dozen programs.
 const READY_TIMEOUT: Duration = Duration::from_secs(180);
 const PROBE_PAUSE: Duration = Duration::from_millis(200);
 const RESTARTS: Backoff = Backoff::doubling(Duration::from_secs(1), Duration::from_secs(15));
@@ -50,7 +51,7 @@ impl RunningDaemons {
         Self { folder, status, by_name: BTreeMap::new() }
     }
 
-    /// Starts those that do not run with this configuration, and waits until all are ready.
+    /// Starts the daemons that do not run with this configuration, and waits until all are ready.
     pub(crate) async fn run(&mut self, daemons: &[Supervised]) -> Result<()> {
         for daemon in daemons {
             match self.by_name.get_mut(&daemon.name) {
@@ -126,7 +127,7 @@ impl Keeper {
         }
     }
 
-    /// Returns how the daemon has ended, or `None` if it was told to.
+    /// Runs the daemon once. Returns how it has ended, or `None` if it was told to.
     async fn run_once(&self) -> Result<Option<std::process::ExitStatus>> {
         let name = &self.daemon.name;
         let mut command = self.daemon.command()?;

@@ -57,7 +57,7 @@ pub(crate) fn require_stages(services: &Services, book: &AddressBook) -> Result<
     Ok(())
 }
 
-/// The least number of providers. The services share them.
+/// The minimum number of providers. The services share them.
 pub(crate) fn provider_count(services: &Services) -> u32 {
     let providers_of = |service: &Service| match service {
         Service::Storage => storage::PROVIDERS,

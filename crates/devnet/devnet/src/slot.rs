@@ -13,30 +13,35 @@ mod tests;
 
 /// Number of slots besides the usual one.
 pub(crate) const NUMBERED_SLOTS: u8 = 22;
-/// The ports of numbered slots lie above those that Linux gives to outgoing connections, which end at 60999.
+/// The first port of the numbered slots. The ports of numbered slots lie above those that Linux gives to outgoing
+/// connections, which end at 60999.
 pub(crate) const FIRST_NUMBERED_PORT: u16 = 61_000;
 
 const PORTS_PER_SLOT: u16 = 200;
-/// A numbered slot begins with the daemons' ports, of which a devnet with all services takes 36. Those for Shadowsocks
-/// follow, and then those for the leases of five providers.
+/// Number of ports for daemons in a numbered slot. A numbered slot begins with the daemons' ports, of which a devnet
+/// with all services takes 36. Those for Shadowsocks follow, and then those for the leases of five providers.
 const DAEMON_PORTS: u16 = 50;
 const SHADOWSOCKS_PORTS: u16 = 50;
 const LEASE_PORTS_PER_PROVIDER: u16 = 20;
 
-/// The daemons keep clear of their shipped ports, so that a user can add a provider of their own.
+/// The daemons' ports in the usual slot. The daemons keep clear of their shipped ports, so that a user can add a
+/// provider of their own.
 const USUAL_DAEMON_PORTS: RangeInclusive<u16> = 8600..=8999;
 const USUAL_FIRST_LEASE_PORT: u16 = 20_000;
 const USUAL_LEASE_PORTS_PER_PROVIDER: u16 = 100;
-/// The exit's shipped range includes the ports that the devnet's providers give to leases.
+/// The ports for Shadowsocks in the usual slot. The exit's shipped range includes the ports that the devnet's providers
+/// give to leases.
 const USUAL_SHADOWSOCKS_PORTS: RangeInclusive<u16> = 21_000..=21_999;
 
 /// The second byte of the leases' addresses is one of these many, from [`FIRST_NETWORK`] on. They lie below the shipped
 /// range, which a user's own provider on this machine may have.
 const NETWORKS: u64 = 28;
 const FIRST_NETWORK: u64 = 100;
-/// Each provider has a /20, which takes this many values of the third byte.
+/// The distance between the subnets of two providers. Each provider has a /20, which takes this many values of the
+/// third byte.
 const SUBNET_STEP: u32 = 16;
-/// The usual slot has the lower half of a network, and a numbered one the upper half.
+/// The third byte of a numbered slot's first subnet. The usual slot has the lower half of a network, and a numbered one
+/// the upper half.
 const FIRST_NUMBERED_SUBNET: u32 = 128;
 /// The link of hosted services has a /30.
 const ADDRESSES_PER_LINK: u8 = 4;
@@ -47,14 +52,14 @@ pub(crate) enum Slot {
     /// The slot of the devnet whose chain has the usual port.
     #[default]
     Usual,
-    /// The number is below [`NUMBERED_SLOTS`].
+    /// The slot of any other devnet. The number is below [`NUMBERED_SLOTS`].
     Numbered(u8),
 }
 
 /// The link over which containers reach the devnet's ports.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct OutsideLink {
-    /// Providers would take a name that begins with `iono` for the bridge of a lease.
+    /// The name of the link. Providers would take a name that begins with `iono` for the bridge of a lease.
     pub(crate) name: String,
     /// The address of the link's end on this machine.
     pub(crate) machine_address: Ipv4Addr,

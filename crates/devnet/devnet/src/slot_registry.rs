@@ -16,7 +16,8 @@ use crate::state::State;
 #[cfg(test)]
 mod tests;
 
-/// It stays locked until this is dropped. Write the devnet's state before that.
+/// The registry of the slots that devnets have. It stays locked until this is dropped. Write the devnet's state before
+/// that.
 pub(crate) struct SlotRegistry(MachineLock);
 
 impl SlotRegistry {
@@ -57,8 +58,8 @@ impl SlotRegistry {
     }
 }
 
-/// Where the search begins depends on the chain's port. Two users, who do not see each other's links, thus seldom
-/// want the same slot.
+/// Chooses an available slot. Where the search begins depends on the chain's port. Two users, who do not see each
+/// other's links, thus seldom want the same slot.
 fn choose(chain_port: u16, is_available: impl Fn(u8) -> bool) -> Option<u8> {
     let first = (chain_port % u16::from(NUMBERED_SLOTS)) as u8;
     (first..NUMBERED_SLOTS).chain(0..first).find(|number| is_available(*number))

@@ -20,7 +20,7 @@ pub(crate) struct State {
     pub(crate) chain_id: u64,
     #[serde(default = "usual_chain_port")]
     pub(crate) chain_port: u16,
-    /// Where all its other ports and its addresses lie.
+    /// Where the devnet's addresses and all ports but the chain's lie.
     #[serde(default)]
     pub(crate) slot: Slot,
     /// The Unix time of block 0. With the same time Anvil makes the same block at each start.

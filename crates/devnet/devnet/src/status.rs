@@ -28,7 +28,7 @@ pub(crate) struct Status {
 pub(crate) struct DaemonStatus {
     pub(crate) process: Option<Process>,
     pub(crate) ready_url: String,
-    /// How often it has ended by itself.
+    /// How often the daemon has ended by itself.
     pub(crate) exits: u32,
 }
 
@@ -38,7 +38,7 @@ pub(crate) struct SupervisorResponse {
     pub(crate) request: Option<u64>,
     /// The steps that have begun, in words for the user.
     pub(crate) steps: Vec<String>,
-    /// It is `None` while the supervisor works on the request.
+    /// The result of the request; `None` while the supervisor works on it.
     pub(crate) outcome: Option<Result<(), Failure>>,
 }
 
@@ -62,7 +62,8 @@ impl From<Failure> for Error {
 }
 
 impl Status {
-    /// A file that is missing or damaged names no process, and must not keep a devnet from stopping or starting.
+    /// Reads the supervisor's status. A file that is missing or damaged names no process, and must not keep a devnet
+    /// from stopping or starting.
     pub(crate) fn read(folder: &Folder) -> Self {
         json_file::read(&folder.status()).ok().flatten().unwrap_or_default()
     }

@@ -21,47 +21,47 @@ use crate::{daemon, tenant};
 /// What a devnet consists of, and whether it works.
 #[derive(Debug, Serialize)]
 pub struct Summary {
-    /// Whether its supervisor runs.
+    /// Whether the devnet's supervisor runs.
     pub running: bool,
     /// Whether the supervisor still starts the chain, the daemons or a service.
     pub starting: bool,
-    /// Why it has stopped by itself, if it has.
+    /// Why the devnet has stopped by itself, if it has.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub failure: Option<String>,
     /// The chain's URL.
     pub rpc: String,
     /// The chain's id, which is another for each devnet.
     pub chain_id: u64,
-    /// Its time and its price of gas.
+    /// The devnet's time and price of gas.
     #[serde(flatten)]
     pub conditions: Conditions,
     /// The account that deployed the contracts and governs them.
     pub deployer: Address,
     /// The file with the contracts' addresses.
     pub address_book: PathBuf,
-    /// The number of its own providers.
+    /// The number of the devnet's own providers.
     pub providers: usize,
-    /// What it offers besides containers.
+    /// What the devnet offers besides containers.
     pub services: Services,
     /// The account of the funded tenant.
     pub account: Address,
-    /// The name of its image.
+    /// The name of the devnet's image.
     pub image: &'static str,
-    /// The folder of its state.
+    /// The folder of the devnet's state.
     pub folder: PathBuf,
-    /// Its daemons, while it runs.
+    /// The devnet's daemons, while it runs.
     pub daemons: Vec<DaemonHealth>,
 }
 
 /// Whether one daemon works.
 #[derive(Debug, Serialize)]
 pub struct DaemonHealth {
-    /// Its name, which is also that of its log.
+    /// The daemon's name, which is also that of its log.
     pub name: String,
-    /// What it says of itself.
+    /// The health that the daemon reports.
     #[serde(flatten)]
     pub health: Health,
-    /// How often it has ended and was started again.
+    /// How often the daemon has ended and was started again.
     pub restarts: u32,
 }
 
@@ -105,7 +105,7 @@ impl Summary {
         })
     }
 
-    /// Whether it has started and all its daemons are ready.
+    /// Whether the devnet has started and all its daemons are ready.
     #[must_use]
     pub fn works(&self) -> bool {
         let has_daemons = !self.daemons.is_empty();
@@ -114,7 +114,7 @@ impl Summary {
     }
 }
 
-/// A new devnet has no tenant until its contracts are deployed.
+/// The error for a devnet that cannot be described yet. A new devnet has no tenant until its contracts are deployed.
 fn nothing_to_describe(is_supervisor_running: bool) -> Error {
     if is_supervisor_running {
         Error::new(ErrorKind::Failed, "the devnet is starting").hint("`iono devnet` waits until it works")

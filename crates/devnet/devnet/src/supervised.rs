@@ -7,7 +7,7 @@ use tokio::process::Command;
 
 use crate::programs;
 
-/// It is restarted when any of this changes.
+/// A program that the supervisor keeps running. It is restarted when any of these fields changes.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Supervised {
     /// The name in the status, and of its log.

@@ -60,7 +60,8 @@ async fn supervise(folder: &Folder, status: &StatusFile, stop: &CancellationToke
     outcome.and(saved)
 }
 
-/// The command writes the request and the state before it starts the supervisor.
+/// Fails if a file of the devnet is missing. The command writes the request and the state before it starts the
+/// supervisor.
 fn required<T>(content: Option<T>) -> Result<T> {
     content.ok_or_else(|| Error::new(ErrorKind::Setup, "a file in the devnet's folder was deleted"))
 }
@@ -72,7 +73,8 @@ struct Started {
     market: Market,
 }
 
-/// Until the miner takes over, Anvil mines each transaction at once. So the whole setup takes seconds.
+/// Starts the chain, and deploys the market if the chain is new. Until the miner takes over, Anvil mines each
+/// transaction at once. So the whole setup takes seconds.
 async fn start_chain(folder: &Folder, status: &StatusFile, request: &Request) -> Result<Started> {
     let state = required(State::read(folder)?)?;
     let engine = Engine::inspect().await?;
@@ -133,7 +135,8 @@ struct Market {
 }
 
 impl Market {
-    /// If the first request fails, the devnet does not start. If a later one fails, what runs goes on.
+    /// Answers the requests of commands. If the first request fails, the devnet does not start. If a later one fails,
+    /// what runs goes on.
     async fn serve(&mut self, first: Request) -> Result<Infallible> {
         self.provide(&first.services).await?;
         self.status.update(|status| status.answer.outcome = Some(Ok(())));

@@ -58,8 +58,8 @@ pub struct BundlerSetup {
 }
 
 impl BundlerSetup {
-    /// The key follows from the port, so a restart finds the contracts that the bundler has deployed for its simulations.
-    /// It is as public as Anvil's own keys.
+    /// Sets up a bundler on this port. The key follows from the port, so a restart finds the contracts that the bundler
+    /// has deployed for its simulations. It is as public as Anvil's own keys.
     #[must_use]
     pub fn new(packages: &Installed, port: u16) -> Self {
         let secret = keccak256(format!("the local bundler on port {port}"));
@@ -82,13 +82,13 @@ impl BundlerSetup {
         variables
     }
 
-    /// Where it takes operations.
+    /// The URL at which the bundler takes user operations.
     #[must_use]
     pub fn url(&self) -> String {
         format!("http://127.0.0.1:{}", self.port)
     }
 
-    /// The URL that answers once it has started.
+    /// The URL that answers once the bundler has started.
     #[must_use]
     pub fn ready_url(&self) -> String {
         format!("{}/health", self.url())

@@ -10,13 +10,14 @@ use crate::program::{Program, Setup};
 pub const BLOCK_SECONDS: u64 = 1;
 /// Blocks in which providers can bid for an order, on the devnet and in tests.
 pub const BID_BLOCKS: u8 = 5;
-/// The same if a provider runs on the test cluster.
+/// Blocks in which providers can bid for an order, if one of them runs on the test cluster.
 pub const CLUSTER_BID_BLOCKS: u8 = 15;
 /// How far the chain's clock may be from that of a provider which a test sets up by its page.
 pub const GUIDE_CLOCK_SKEW: &str = "60d";
 /// Dollars that a holder asks for a terabyte and 30 days.
 pub const STORAGE_PRICE: &str = "40000";
-/// The same in tests that follow a vault's accounts. A megabyte then stands for a terabyte at four dollars.
+/// Dollars that a holder asks for a terabyte and 30 days, in tests that follow a vault's accounts. A megabyte then
+/// stands for a terabyte at four dollars.
 pub const SCALED_STORAGE_PRICE: &str = "4000000";
 /// Seconds between the devnet's audits, and between its rounds of rent.
 pub const DEVNET_STORAGE_SECONDS: u64 = 60;
@@ -34,7 +35,7 @@ pub const VPN_PRICE: &str = "100.0";
 pub struct Deviation {
     /// What differs.
     pub subject: Subject,
-    /// Its value here; for a setting, in TOML.
+    /// The value that is used here; for a setting, in TOML.
     pub value: String,
     /// Why it differs.
     pub reason: &'static str,
@@ -49,7 +50,7 @@ pub enum Subject {
         key: &'static str,
         /// The programs whose files it changes.
         programs: &'static [Program],
-        /// Where it does so.
+        /// The setups in which the key is changed.
         setups: &'static [Setup],
     },
     /// A property of the chain, an option of a command, or a setting of a few tests.

@@ -52,7 +52,8 @@ impl LocalPaymaster {
         Self { creation: Creation::of_sponsor(DEPLOYER), settings: vec![caps.abi_encode()] }
     }
 
-    /// What still has to be sent, in order, until it works. `packages` are those of the [`bundler`](crate::bundler).
+    /// The calls that still have to be sent, in order, until the paymaster works. `packages` are those of the
+    /// [`bundler`](crate::bundler).
     ///
     /// # Errors
     /// When the chain does not answer, or the packages are damaged.

@@ -31,7 +31,7 @@ pub enum Setup {
 }
 
 impl Program {
-    /// The name of its binary.
+    /// The name of the program's binary.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {

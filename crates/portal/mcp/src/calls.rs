@@ -32,7 +32,7 @@ pub(crate) struct Started {
 #[derive(Clone, Default)]
 pub(crate) struct Stage {
     pub(crate) started: Option<Started>,
-    /// Its result, and when it came.
+    /// The call's result, and when it came.
     pub(crate) end: Option<(Result<Reply>, Instant)>,
 }
 
@@ -102,7 +102,8 @@ impl Call {
     }
 }
 
-/// After any other failure a lease may go on, or a transaction may still be mined.
+/// Whether a failed call is known to have paid nothing. After any other failure a lease may go on, or a transaction may
+/// still be mined.
 fn has_paid_nothing(error: &Error) -> bool {
     use ErrorKind::{Funds, Manifest, NoMatch, NotFound, Usage};
     matches!(error.kind, Usage | Manifest | NotFound | NoMatch | Funds)

@@ -6,9 +6,9 @@ use serde_json::{Value, json};
 
 /// What a tool acts on.
 pub(crate) trait Target: Sized {
-    /// The argument that names it, with its schema.
+    /// The name and the schema of the argument that names the target.
     fn argument() -> Option<(&'static str, Value)>;
-    /// `argument` is `null` if it is missing.
+    /// Reads the target from its argument, which is `null` if it is missing.
     fn read(argument: &Value, operations: &Operations) -> Result<Self>;
 }
 

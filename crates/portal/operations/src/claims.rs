@@ -29,11 +29,11 @@ impl Paths {
     }
 }
 
-/// Clones share their claims.
+/// The paths that running jobs and copies use. Clones share their claims.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Claims(Arc<Mutex<BTreeMap<u64, Paths>>>);
 
-/// The paths are in use until this is dropped.
+/// A claim on paths, which are in use until this is dropped.
 #[must_use]
 pub(crate) struct Claim {
     claims: Claims,

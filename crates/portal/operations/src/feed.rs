@@ -13,11 +13,12 @@ use tokio::sync::watch;
 use crate::field_names::with_field_names;
 use crate::job_view::{JobView, Notices, result_with_field_names};
 
-/// How far a reader may fall behind before it misses events. The job never waits for a reader.
+/// How many bytes of events a reader may fall behind before it misses some. The job never waits for a reader.
 const MAX_KEPT_BYTES: usize = 16 << 20;
-/// What an event counts beside its text.
+/// The bytes that an event counts towards that limit beside its text.
 const EVENT_BYTES: usize = 128;
-/// An array can warn of each of its tasks, and the first warnings are those about the job as a whole.
+/// Largest number of warnings that are kept. An array can warn of each of its tasks, and the first warnings are those
+/// about the job as a whole.
 const MAX_WARNINGS: usize = 20;
 
 /// Something that has happened in a job.
@@ -26,28 +27,28 @@ const MAX_WARNINGS: usize = 20;
 pub enum JobEvent {
     /// A step of the job, in words for people.
     Message {
-        /// How to show it.
+        /// The importance of the message, which decides how to show it.
         level: Level,
-        /// The sentence.
+        /// The text of the message.
         text: String,
     },
     /// What the command of a job without an array has written. It need not be a whole line.
     Output {
         /// The node's number.
         rank: u32,
-        /// Whether it was written to standard error.
+        /// Whether the text was written to standard error.
         is_stderr: bool,
-        /// Bytes that are not UTF-8 are replaced.
+        /// The text that was written. Bytes that are not UTF-8 are replaced.
         text: String,
     },
     /// A task has succeeded or has finally failed, and its outputs have arrived.
     TaskEnded {
-        /// How it has ended.
+        /// How the task has ended.
         result: TaskResult,
     },
     /// The reader was too slow or too late for some events.
     Skipped {
-        /// Their number.
+        /// The number of events that the reader has missed.
         events: u64,
     },
     /// The job runs here no more. This is the last event.
@@ -66,7 +67,7 @@ impl JobEvent {
     }
 }
 
-/// Clones share their events.
+/// The events of one run of a job, for any number of readers. Clones share their events.
 #[derive(Clone, Default)]
 pub(crate) struct Feed(watch::Sender<Events>);
 

@@ -18,7 +18,8 @@ pub fn error_with_field_names(error: Error) -> Error {
     }
 }
 
-/// Commands between backticks stay as they are, since they can be typed. Only `iono run` stands for the request itself.
+/// Replaces the options of `iono` in a text with the fields of requests. Commands between backticks stay as they are,
+/// since they can be typed. Only `iono run` stands for the request itself.
 pub(crate) fn with_field_names(text: &str) -> String {
     let text = text.replace("after `--`", "in `command`");
     let parts: Vec<&str> = text.split('`').collect();

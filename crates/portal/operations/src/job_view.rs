@@ -17,12 +17,13 @@ pub(crate) struct Notices {
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 #[schemars(rename = "Job")]
 pub struct JobView {
-    /// What its files tell.
+    /// The job's status, as its files record it.
     #[serde(flatten)]
     pub status: JobStatus,
-    /// The first warnings of its latest run here.
+    /// The first warnings of the job's latest run on this server.
     pub warnings: Vec<String>,
-    /// Whether it runs here, is unattended, and its command has started. It then goes on after the server has ended.
+    /// Whether the job runs here, is unattended, and its command has started. It then goes on after the server has
+    /// ended.
     pub can_be_left: bool,
 }
 

@@ -22,17 +22,17 @@ use crate::limit::Subject;
 use crate::operations::Operations;
 
 const DEFAULT_LINES_PER_REPLICA: u32 = 1_000;
-/// The most lines or events in one answer. A provider could send them without end.
+/// Largest number of lines or events in one response. A provider could send them without end.
 pub(crate) const MAX_ITEMS: usize = 10_000;
 
 /// Which lines of a log are wanted.
 #[derive(Debug, Default, Deserialize, JsonSchema)]
 pub struct LogOptions {
-    /// Only those of this service of the manifest.
+    /// Only lines of this service of the manifest.
     pub service: Option<String>,
     /// Only this number of last lines of each replica; by default 1,000.
     pub tail: Option<u32>,
-    /// Only those from this time on, in Unix seconds.
+    /// Only lines from this time on, in Unix seconds.
     pub since: Option<u64>,
 }
 
@@ -49,7 +49,7 @@ impl Operations {
         Ok(self.client.leases(with_ended).await?.leases)
     }
 
-    /// State, URLs and cost.
+    /// A lease's state, URLs and cost.
     pub async fn lease(&self, lease: u64) -> Result<Status> {
         self.client.lease(lease).status().await
     }
@@ -128,7 +128,8 @@ impl Operations {
         self.note_end(order, forfeit.ok().map(|forfeit| forfeit.units));
     }
 
-    /// Without a known cost, all that was taken for the lease counts as spent.
+    /// Settles a lease that has ended with the limit. Without a known cost, all that was taken for the lease counts as
+    /// spent.
     fn note_end(&self, lease: u64, cost: Option<U256>) {
         self.temporary_leases.lock().remove(&lease);
         if let Some(cost) = cost {

@@ -81,7 +81,7 @@ impl Limit {
         Ok(())
     }
 
-    /// The limit cannot count another token than its own.
+    /// Refuses a payment in another token than the limit's, since the limit could not count it.
     pub(crate) fn require_token(&self, symbol: &str, is_own: bool) -> Result<()> {
         if is_own {
             return Ok(());

@@ -19,7 +19,7 @@ const MAX_ATTACHMENTS: usize = 32;
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ManifestInput {
-    /// ICL, Akash SDL or Compose.
+    /// The text of the manifest: ICL, Akash SDL or Compose.
     text: String,
     /// The files in Base64, by the names that the manifest uses.
     #[serde(default)]

@@ -12,9 +12,9 @@ use crate::operations::Operations;
 /// Which providers are listed.
 #[derive(Debug, Default, Deserialize, JsonSchema)]
 pub struct MarketFilter {
-    /// Only those with this GPU model, such as `h100`, or `any`.
+    /// Only providers with this GPU model, such as `h100`, or `any`.
     pub gpu: Option<String>,
-    /// Only those of this region.
+    /// Only providers of this region.
     #[schemars(with = "Option<String>")]
     pub region: Option<Region>,
 }

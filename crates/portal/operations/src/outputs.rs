@@ -10,7 +10,8 @@ pub fn output_file(id: &str, folder: Option<&Path>, name: &Path) -> Result<PathB
     folder.and_then(|folder| file_within(folder, name)).ok_or_else(missing)
 }
 
-/// Resolves links first, since a job could return one that leads to another file of this machine.
+/// The path of a file, if it lies within the folder. Resolves links first, since a job could return one that leads to
+/// another file of this machine.
 fn file_within(folder: &Path, name: &Path) -> Option<PathBuf> {
     let folder = folder.canonicalize().ok()?;
     let path = folder.join(name).canonicalize().ok()?;

@@ -39,7 +39,7 @@ pub struct ScaleRequest {
 /// How a service ends.
 #[derive(Debug, Default, Deserialize, JsonSchema)]
 pub struct DownOptions {
-    /// Whether it gives up what was written since its latest snapshot.
+    /// Whether the service gives up what was written since its latest snapshot.
     #[serde(default)]
     pub no_snapshot: bool,
 }
@@ -48,14 +48,14 @@ pub struct DownOptions {
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ApiKeyRequest {
-    /// Says whose key it is.
+    /// A label that says whose key it is.
     pub label: String,
 }
 
 /// An API key that was made. From the first one on, every visitor needs a key.
 #[derive(Serialize, JsonSchema)]
 pub struct NewApiKey {
-    /// Says whose key it is.
+    /// The label that says whose key it is.
     pub label: String,
     /// The key, which is shown only here.
     pub api_key: String,
@@ -251,7 +251,8 @@ impl Operations {
         Ok(())
     }
 
-    /// A deposit is sent only to a key that the chain shows.
+    /// Gives a service's deposit back to the limit if the service has no spending key. A deposit is sent only to a key
+    /// that the chain shows.
     async fn give_back_unless_funded(&self, name: &str) {
         let subject = Subject::Service(name.to_owned());
         if matches!(ServiceKey::find(&self.client, name, None).await, Ok(None)) {
@@ -261,7 +262,8 @@ impl Operations {
         }
     }
 
-    /// A service that does not get there still exists and may have a new API key, so that is a warning in the answer.
+    /// Waits for a service's replicas. A service that does not get there still exists and may have a new API key, so
+    /// that is a warning in the answer.
     async fn wait_for_replicas(&self, tenant: &Tenant<'_>, control: &dyn Control, description: &Description) {
         let settled = until_settled(control, description, usual_timeout(description), drop);
         if let Err(failure) = self.unless_stopped(settled).await {

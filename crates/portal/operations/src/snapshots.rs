@@ -18,7 +18,7 @@ use crate::operations::Operations;
 pub struct TakeSnapshotRequest {
     /// The snapshot's name, to which a number is added; by default the lease's.
     pub name: Option<String>,
-    /// The vault that gets it; by default `default`.
+    /// The vault that gets the snapshot; by default `default`.
     pub vault: Option<String>,
     /// A line for the image's `sh` that makes the files consistent. Without one, the workload stops during the copy.
     pub hook: Option<String>,
@@ -37,21 +37,21 @@ pub struct VaultChoice {
 #[derive(Debug, Serialize, JsonSchema)]
 #[schemars(rename = "Snapshot")]
 pub struct SnapshotView {
-    /// Its name with its number, such as `db/3`, by which a new lease starts from it.
+    /// The snapshot's name with its number, such as `db/3`, by which a new lease starts from it.
     pub snapshot: String,
-    /// The name that it shares with earlier snapshots.
+    /// The name that the snapshot shares with earlier ones.
     pub series: String,
-    /// Its number among those.
+    /// The snapshot's number in its series.
     pub number: u32,
-    /// The lease whose volumes it has.
+    /// The lease whose volumes were copied.
     pub lease: u64,
-    /// When it was begun, in Unix seconds.
+    /// When the snapshot was begun, in Unix seconds.
     pub taken_at: u64,
     /// Whether the workload stood still. Otherwise a hook has run.
     pub stopped: bool,
-    /// The size of its archive.
+    /// The size of the snapshot's archive in bytes.
     pub bytes: u64,
-    /// Its volumes, each as `SERVICE/REPLICA/VOLUME`.
+    /// The snapshot's volumes, each as `SERVICE/REPLICA/VOLUME`.
     pub volumes: Vec<String>,
 }
 

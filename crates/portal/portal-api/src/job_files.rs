@@ -9,7 +9,7 @@ use iono_client::{ErrorContext as _, ErrorKind, Result};
 use iono_jobs::JobStore;
 use tokio_util::io::ReaderStream;
 
-/// Empty while the task has written nothing.
+/// Responds with a task's log, which is empty while the task has written nothing.
 pub(crate) async fn log(store: &JobStore, id: &str, task: u32) -> Result<Response> {
     let path = store.log_file(id, task)?;
     if path.exists() { file(&path).await } else { Ok(().into_response()) }

@@ -86,7 +86,8 @@ impl PageServer {
     }
 }
 
-/// The key is in the fragment, which a browser sends to no server and puts into no referrer.
+/// The link with which a browser starts a session. The key is in the fragment, which a browser sends to no server and
+/// puts into no referrer.
 fn link_with(address: SocketAddr, key: &str) -> String {
     format!("http://{address}/#key={key}")
 }

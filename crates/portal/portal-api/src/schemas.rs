@@ -5,7 +5,7 @@ use schemars::transform::RecursiveTransform;
 use schemars::{Schema, SchemaGenerator};
 use serde_json::{Map, Value};
 
-/// Its schemas refer to each other as those of an OpenAPI document do.
+/// A generator whose schemas refer to each other as those of an OpenAPI document do.
 pub(crate) fn generator_of_answers() -> SchemaGenerator {
     let mut settings = SchemaSettings::draft2020_12().for_serialize();
     settings.definitions_path = "/components/schemas".into();
@@ -23,7 +23,8 @@ fn reword_description(schema: &mut Schema) {
     }
 }
 
-/// Descriptions are the comments of Rust's types, which have its `None`, its links and its line breaks.
+/// Adapts a doc comment for a JSON schema. Descriptions are the comments of Rust's types, which have its `None`, its
+/// links and its line breaks.
 fn for_json(comment: &str) -> String {
     let paragraphs: Vec<String> =
         comment.split("\n\n").map(|paragraph| paragraph.replace('\n', " ")).collect();

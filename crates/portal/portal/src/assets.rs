@@ -3,7 +3,7 @@
 use axum::response::{IntoResponse, Response};
 use http::header;
 
-/// One file.
+/// One file of the page.
 pub(crate) struct Asset {
     pub(crate) path: &'static str,
     kind: &'static str,

@@ -11,8 +11,9 @@ use http::{StatusCode, Uri};
 
 use crate::{Sessions, TOKEN_HEADER, refuse};
 
-/// The page loads nothing from elsewhere. The terminal and the editor need styles in the page. The hash is that of the
-/// script in `index.html`, and the browser's test of lost requests fails if it is out of date.
+/// The Content Security Policy. The page loads nothing from elsewhere. The terminal and the editor need styles in the
+/// page. The hash is that of the script in `index.html`, and the browser's test of lost requests fails if it is out of
+/// date.
 const CONTENT_POLICY: &str = "default-src 'none'; script-src 'self' \
     'sha256-qh0rAvusx/Xdd7cy1yoLKq23lH/DJ45BYMEAiFD1N+s='; connect-src 'self'; \
     style-src 'self' 'unsafe-inline'; img-src 'self' data:; base-uri 'none'; form-action 'none'; \

@@ -18,9 +18,10 @@ use crate::refuse;
 
 /// The header with a random id, which is the same in all attempts at a request.
 const ID_HEADER: &str = "x-request-id";
-/// Only a click makes a request with an id, so far fewer than these come between two attempts.
+/// Largest number of records that are kept. Only a click makes a request with an id, so far fewer come between two
+/// attempts.
 const MAX_RECORDS: usize = 1_024;
-/// The largest response to such a request is a VPN profile with its QR code.
+/// Largest size of a response that is recorded. The largest real one is a VPN profile with its QR code.
 const MAX_RESPONSE_BYTES: usize = 4 << 20;
 
 /// The response to a request, once it has been carried out. The attempt that carries it out holds the lock.
@@ -79,7 +80,7 @@ async fn attempt(record: Record, request: Request, next: Next) -> Response {
     response.map(Body::from)
 }
 
-/// The same body, which sets `has_failed` if it cannot be read to its end.
+/// Wraps a body, so that it sets `has_failed` if it cannot be read to its end.
 fn noting_failure(body: Body, has_failed: Arc<AtomicBool>) -> Body {
     let chunks = body.into_data_stream().inspect_err(move |_| has_failed.store(true, Relaxed));
     Body::from_stream(chunks)

@@ -12,7 +12,7 @@ pub struct Sessions {
 }
 
 struct State {
-    /// Starts the next session.
+    /// The key that starts the next session.
     key: String,
     tokens: Vec<String>,
 }
@@ -58,7 +58,7 @@ fn secret() -> String {
     format!("{:032x}{:032x}", rand::random::<u128>(), rand::random::<u128>())
 }
 
-/// Takes as long for a nearly right text as for a wrong one.
+/// Compares a secret in constant time: a nearly right text takes as long as a wrong one.
 fn is_equal(secret: &str, given: &str) -> bool {
     let differences = secret.bytes().zip(given.bytes()).fold(0, |sum, (a, b)| sum | (a ^ b));
     secret.len() == given.len() && std::hint::black_box(differences) == 0

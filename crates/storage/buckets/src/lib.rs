@@ -10,11 +10,11 @@ use iono_client::{Error, ErrorKind, Result};
 use iono_jobs::{BucketPath, Buckets};
 use iono_storage::{Access, ObjectName, Vault, Writer};
 
-/// Whoever follows the copies.
+/// Gets the warnings and the progress of copies to and from buckets.
 pub trait CopyObserver: Send + Sync {
-    /// Something about this vault that the tenant should know, and that does not stop the copy.
+    /// Reports something about this vault that the tenant should know, and that does not stop the copy.
     fn warn(&self, vault: &str, text: &str);
-    /// How far the present copy has come.
+    /// Reports how far the present copy has come.
     fn progress(&self, done_bytes: u64, total_bytes: u64);
 }
 
@@ -27,7 +27,7 @@ pub struct VaultBuckets<Observer> {
 }
 
 impl<Observer: CopyObserver> VaultBuckets<Observer> {
-    /// The vault is opened anew for each copy, since a job may run for days.
+    /// Opens the vault of a path. The vault is opened anew for each copy, since a job may run for days.
     async fn open(&self, path: &BucketPath) -> Result<(Arc<Vault>, ObjectName)> {
         let name = path.name.parse().map_err(|why| Error::new(ErrorKind::Usage, format!("{path}: {why}")))?;
         let access = Access { name: path.vault.clone(), ..self.access.clone() };

@@ -22,7 +22,8 @@ use crate::seats::Seat;
 use crate::settings::Settings;
 use crate::versions::Target;
 
-/// `iono storage get --archive` makes links and sets owners by such headers, so only the vault's owner may write them.
+/// The prefix of the metadata headers of archives. `iono storage get --archive` makes links and sets owners by such
+/// headers, so only the vault's owner may write them.
 const OWNERS_METADATA: &str = "x-amz-meta-iono-";
 
 /// The keys that one listener accepts.
@@ -170,7 +171,7 @@ fn require_source(request: &Extensions, source: &CopySource) -> S3Result {
     require_covered(request, source.bucket(), source.key())
 }
 
-/// A request without rights is the owner's.
+/// Refuses an object outside the scope of the request's key. A request without rights is the owner's.
 fn require_covered(request: &Extensions, bucket: &str, key: &str) -> S3Result {
     match request.get::<Rights>() {
         Some(rights) if !rights.cover(bucket, key) => Err(denied(rights)),
@@ -178,7 +179,8 @@ fn require_covered(request: &Extensions, bucket: &str, key: &str) -> S3Result {
     }
 }
 
-/// Versions are what saves the owner from a stolen key. So no limited key removes one, or changes an earlier one.
+/// Refuses a version's id in the request of a limited key. Versions are what saves the owner from a stolen key, so no
+/// limited key removes one, or changes an earlier one.
 fn require_current(request: &Extensions, version: Option<&str>) -> S3Result {
     if version.is_some() && request.get::<Rights>().is_some() {
         return Err(s3_error!(AccessDenied, "a limited key cannot remove or change a version by its id"));
@@ -186,14 +188,16 @@ fn require_current(request: &Extensions, version: Option<&str>) -> S3Result {
     Ok(())
 }
 
-/// While versioning is suspended, even a write to a free name replaces the version `null` behind its delete marker.
+/// Makes the write of an append-only key keep all versions. While versioning is suspended, even a write to a free name
+/// replaces the version `null` behind its delete marker.
 pub(crate) fn protect_versions(request: &Extensions, write: &mut Write) {
     if request.get::<Rights>().is_some_and(|rights| rights.permission == Permission::Append) {
         write.keep_all_versions();
     }
 }
 
-/// The commit checks that the name of an appended object is new, so two servers cannot be played against each other.
+/// Lets an append-only key write only to new names. The commit checks that the name of an appended object is new, so
+/// two servers cannot be played against each other.
 fn restrict_write(
     request: &Extensions,
     has_if_match: bool,

@@ -12,7 +12,7 @@ use crate::names::bucket_record;
 use crate::versions::Target;
 use crate::{HandlerResult, records};
 
-/// The names of lists that give nobody but the owner a right.
+/// The canned ACLs that give nobody but the owner a right.
 const PRIVATE_LISTS: [&str; 3] = ["private", "bucket-owner-read", "bucket-owner-full-control"];
 
 pub(crate) async fn of_bucket(
@@ -33,7 +33,7 @@ pub(crate) async fn of_object(
     Ok(S3Response::new(GetObjectAclOutput { grants, owner: Some(owner()), request_charged: None }))
 }
 
-/// Tools that copy a bucket set the list that they have read.
+/// Accepts a private ACL for a bucket, and changes nothing. Tools that copy a bucket set the ACL that they have read.
 pub(crate) async fn set_of_bucket(
     vault: &Vault,
     request: S3Request<PutBucketAclInput>,
@@ -44,7 +44,7 @@ pub(crate) async fn set_of_bucket(
     Ok(S3Response::new(PutBucketAclOutput::default()))
 }
 
-/// Tools that copy an object set the list that they have read.
+/// Accepts a private ACL for an object, and changes nothing. Tools that copy an object set the ACL that they have read.
 pub(crate) async fn set_of_object(
     vault: &Vault,
     request: S3Request<PutObjectAclInput>,
@@ -67,7 +67,7 @@ fn owners_grant() -> Grant {
     Grant { grantee: Some(grantee), permission: Some(Permission::from_static(Permission::FULL_CONTROL)) }
 }
 
-/// A request names a list, or spells one out.
+/// Refuses an ACL that gives anybody but the owner a right. A request names a canned ACL, or spells one out.
 fn require_private(name: Option<&str>, policy: Option<&AccessControlPolicy>) -> S3Result {
     let is_for_owner = |grant: &Grant| grant.grantee.as_ref().is_some_and(|grantee| grantee.id == owner().id);
     let is_private = match name {

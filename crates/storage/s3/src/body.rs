@@ -21,9 +21,9 @@ use crate::errors::not_written;
 use crate::headers::text;
 use crate::payload::{Payload, Sha256Check, sha256_mismatch};
 
-/// A client that sends nothing for so long gives up its memory.
+/// Timeout for the next bytes of a body. A client that sends nothing for so long gives up its memory.
 const STALL_TIMEOUT: Duration = Duration::from_secs(30);
-/// The library keeps each chunk of `aws-chunked` in memory until it is whole.
+/// Largest size of one chunk of a body. The library keeps each chunk of `aws-chunked` in memory until it is whole.
 const MAX_CHUNK_BYTES: usize = 16 << 20;
 const MD5_BYTES: usize = 16;
 
@@ -101,7 +101,8 @@ fn choose_body<T>(
     (Some(body.into()), Some(check))
 }
 
-/// With `aws-chunked`, the length of the body includes its framing, so the object's is stated apart.
+/// The object's size as the request states it. With `aws-chunked`, the length of the body includes its framing, so the
+/// object's is stated apart.
 fn stated_size(headers: &HeaderMap) -> Option<u64> {
     let size = text(headers, "x-amz-decoded-content-length").or(text(headers, "content-length"))?;
     size.parse().ok()
@@ -154,7 +155,8 @@ async fn next_chunk(body: Option<StreamingBlob>) -> S3Result<Option<(Bytes, Opti
     }
 }
 
-/// The library does not export the types of these errors, so only their text tells them apart. Its version is pinned.
+/// S3's error for a body that cannot be read. The library does not export the types of these errors, so only their text
+/// tells them apart. Its version is pinned.
 fn unreadable(why: &str) -> S3Error {
     if why.contains("Sha256Mismatch") {
         sha256_mismatch()

@@ -21,7 +21,7 @@ use crate::rights::Rights;
 /// Largest number of buckets in a page.
 const MAX_PAGE_SIZE: i32 = 10_000;
 
-/// It succeeds for a bucket that exists, as in S3's first region.
+/// Creates a bucket. It succeeds for one that exists, as in S3's first region.
 pub(crate) async fn create(
     vault: &Arc<Vault>,
     request: S3Request<CreateBucketInput>,
@@ -104,7 +104,7 @@ pub(crate) async fn list(
     }))
 }
 
-/// A bucket has no region, so these questions get the default answer.
+/// Gives the default response if the bucket exists, for settings that a bucket does not have, such as a region.
 async fn default_if_exists<T: Default>(vault: &Vault, bucket: &str) -> HandlerResult<T> {
     records::current(vault, &bucket_record(bucket)?).await?;
     Ok(S3Response::new(T::default()))

@@ -14,9 +14,9 @@ pub(crate) const ALGORITHM: &str = "x-amz-checksum-algorithm";
 pub(crate) const SDK_ALGORITHM: &str = "x-amz-sdk-checksum-algorithm";
 /// The header that says whether an object's checksum is [`FULL_OBJECT`] or [`COMPOSITE`].
 pub(crate) const TYPE: &str = "x-amz-checksum-type";
-/// The checksum is that of all content.
+/// The type of a checksum that covers all content.
 pub(crate) const FULL_OBJECT: &str = "FULL_OBJECT";
-/// The checksum is that of the parts' checksums.
+/// The type of a checksum that covers the parts' checksums.
 const COMPOSITE: &str = "COMPOSITE";
 
 const CRC32: &str = "x-amz-checksum-crc32";

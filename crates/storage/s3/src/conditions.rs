@@ -16,7 +16,7 @@ pub(crate) struct WriteConditions {
 }
 
 impl WriteConditions {
-    /// For requests whose conditions the library does not parse.
+    /// Reads the conditions from the headers, for requests whose conditions the library does not parse.
     pub(crate) fn from_headers(headers: &HeaderMap) -> S3Result<Self> {
         let parse = |name: &str| {
             let condition = headers::text(headers, name).map(str::parse::<ETagCondition>);
@@ -61,7 +61,7 @@ pub(crate) struct ReadConditions {
 }
 
 impl ReadConditions {
-    /// A client that has the object already is told so.
+    /// Checks the conditions of a read. A client that has the object already is told so.
     pub(crate) fn check_read(&self, object: &Object) -> S3Result {
         if !self.is_expected(object) {
             return Err(precondition_failed());
@@ -78,7 +78,8 @@ impl ReadConditions {
         Err(error)
     }
 
-    /// For a copy, a source that is not modified is a failed condition like any other.
+    /// Checks the conditions on the source of a copy. For a copy, a source that is not modified is a failed condition
+    /// like any other.
     pub(crate) fn check_source(&self, object: &Object) -> S3Result {
         if self.is_expected(object) && self.is_modified(object) { Ok(()) } else { Err(precondition_failed()) }
     }
@@ -102,7 +103,7 @@ impl ReadConditions {
     }
 }
 
-/// A condition without an ETag is `*`, which matches every object.
+/// Whether an object meets a condition on its ETag. A condition without an ETag is `*`, which matches every object.
 fn matches(condition: &ETagCondition, object: &Object) -> bool {
     condition.as_etag().is_none_or(|etag| etag.value() == object.etag)
 }

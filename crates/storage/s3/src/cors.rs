@@ -21,7 +21,8 @@ use crate::{HandlerResult, records};
 
 /// A bucket's record has its rules under this name among its headers.
 const RULES_HEADER: &str = "cors";
-/// A cache must not give one origin the answer for another, or the one for a request without any.
+/// The `Vary` header of responses. A cache must not give one origin the answer for another, or the one for a request
+/// without any.
 pub(crate) const VARY: HeaderValue =
     HeaderValue::from_static("Origin, Access-Control-Request-Headers, Access-Control-Request-Method");
 
@@ -60,7 +61,7 @@ pub(crate) struct PageRequest {
 }
 
 impl PageRequest {
-    /// It is `None` for a request that names no origin.
+    /// Reads the origin and the method of a request. It is `None` for a request that names no origin.
     pub(crate) fn of<B>(request: &Request<B>) -> Option<Self> {
         let origin = text(request.headers(), header::ORIGIN.as_str())?.to_owned();
         let question = Question { origin, method: request.method().to_string(), header_names: Vec::new() };

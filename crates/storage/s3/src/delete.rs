@@ -39,7 +39,8 @@ pub(crate) async fn one(
     }))
 }
 
-/// An object whose condition does not hold is named in the answer, and does not stop the others.
+/// Removes several objects. An object whose condition does not hold is named in the answer, and does not stop the
+/// others.
 pub(crate) async fn many(
     vault: &Arc<Vault>,
     request: S3Request<DeleteObjectsInput>,

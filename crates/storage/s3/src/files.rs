@@ -38,7 +38,7 @@ struct Index {
     next: Option<String>,
 }
 
-/// -1 leaves a side open. `end` is the first byte that is not sent.
+/// The range of a read in the file API. -1 leaves a side open. `end` is the first byte that is not sent.
 #[derive(Deserialize)]
 struct RangeQuery {
     start: Option<i64>,

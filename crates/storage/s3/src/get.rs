@@ -131,7 +131,8 @@ async fn describe(vault: &Vault, read: Read) -> S3Result<Description> {
     })
 }
 
-/// A parameter such as `response-content-type` replaces the object's header, and the library sets that.
+/// Removes the headers that the query overrides. A parameter such as `response-content-type` replaces the object's
+/// header, and the library sets that.
 fn remove_overridden(headers: &mut HeaderMap, query: &str) {
     for parameter in query.split('&') {
         if let Some((key, _)) = parameter.split_once('=')

@@ -54,12 +54,13 @@ pub(crate) fn kept(headers: &HeaderMap) -> S3Result<BTreeMap<String, String>> {
     Ok(kept)
 }
 
-/// An empty value asks for nothing.
+/// Whether a header asks for something that the vault does not do. An empty value asks for nothing.
 fn asks_for_unsupported(name: &str, value: &str) -> bool {
     UNSUPPORTED.iter().any(|prefix| name.starts_with(prefix)) && !value.is_empty()
 }
 
-/// `aws-chunked` is how the body was sent, and not how the object is encoded.
+/// Removes `aws-chunked` from a `Content-Encoding`. `aws-chunked` is how the body was sent, and not how the object is
+/// encoded.
 fn without_aws_chunked(encoding: &str) -> String {
     let codings: Vec<&str> = encoding.split(',').filter(|coding| coding.trim() != "aws-chunked").collect();
     codings.join(",").trim().to_owned()
@@ -93,7 +94,8 @@ pub(crate) fn etag(value: &str) -> ETag {
     ETag::Strong(value.to_owned())
 }
 
-/// The time is capped, since a record can have any number and a timestamp cannot.
+/// Converts unix seconds to an S3 timestamp. The time is capped, since a record can have any number and a timestamp
+/// cannot.
 pub(crate) fn time(unix_seconds: u64) -> Timestamp {
     let since_epoch = Duration::from_secs(unix_seconds.min(u32::MAX.into()));
     (SystemTime::UNIX_EPOCH + since_epoch).into()
@@ -113,7 +115,7 @@ pub(crate) fn unix_seconds(time: &Timestamp) -> S3Result<u64> {
     seconds.ok_or_else(|| s3_error!(InvalidArgument, "a time is before 1970"))
 }
 
-/// A vault has one owner, who needs no name.
+/// The owner that responses name. A vault has one owner, who needs no name.
 pub(crate) fn owner() -> Owner {
     Owner { display_name: Some("owner".to_owned()), id: Some("owner".to_owned()) }
 }

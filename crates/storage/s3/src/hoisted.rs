@@ -61,8 +61,9 @@ fn headers_in(query: &str) -> S3Result<HeaderMap> {
     Ok(headers)
 }
 
-/// The SDK for JavaScript computes a checksum although it does not have the body yet, and so states that of no bytes.
-/// It names the algorithm only for a checksum of its own, so one that its caller has given is still verified.
+/// Drops a checksum that an SDK has computed without the body. The SDK for JavaScript computes a checksum although it
+/// does not have the body yet, and so states that of no bytes. It names the algorithm only for a checksum of its own,
+/// so one that its caller has given is still verified.
 fn remove_checksum_of_missing_body(hoisted: &mut HeaderMap) {
     if !hoisted.contains_key(checksums::SDK_ALGORITHM) {
         return;

@@ -22,14 +22,14 @@ const HEADER: &str = "key";
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct LimitedKey {
-    /// The owner's name for it.
+    /// The owner's name for the key.
     pub name: String,
     /// The name by which requests know it. It is random, so a later key of the same name has another secret.
     pub access_key: String,
-    /// What it may do, and where.
+    /// What the key may do, and where.
     #[serde(flatten)]
     pub rights: Rights,
-    /// When it was made, in unix seconds.
+    /// When the key was made, in unix seconds.
     pub created_at: u64,
 }
 
@@ -83,7 +83,7 @@ impl LimitedKey {
         })
     }
 
-    /// Ends it at every server of the vault, also for the writes whose bodies are still arriving.
+    /// Revokes the key at every server of the vault, also for the writes whose bodies are still arriving.
     pub async fn revoke(&self, vault: &Arc<Vault>) -> Result<()> {
         let mut write = Write::default();
         write.require(self.unrevoked());
@@ -96,7 +96,7 @@ impl LimitedKey {
         }
     }
 
-    /// Its secret, which follows from the vault's keys and does not reveal them.
+    /// The key's secret, which follows from the vault's keys and does not reveal them.
     #[must_use]
     pub fn secret_key(&self, vault: &Vault) -> String {
         let secret =
@@ -114,15 +114,16 @@ impl LimitedKey {
         Self::read(vault, &key_record(access_key)).await
     }
 
-    /// A key with a permission of a later release counts as missing.
+    /// Reads a key's record. A key with a permission of a later release counts as missing.
     async fn read(vault: &Vault, record: &ObjectName) -> Result<Option<Self>> {
         let record = vault.object(record).await?;
         Ok(record.and_then(|record| serde_json::from_str(record.headers.get(HEADER)?).ok()))
     }
 }
 
-/// A key is checked before its request's body. A thief could hold the end of the body back for days, and so replace or
-/// remove objects after the owner has revoked the key and restored them. So the commit checks the key again.
+/// Makes a write fail if its key is revoked before the commit. A key is checked before its request's body. A thief
+/// could hold the end of the body back for days, and so replace or remove objects after the owner has revoked the key
+/// and restored them. So the commit checks the key again.
 pub(crate) fn require_unrevoked(request: &Extensions, write: &mut Write) {
     if let Some(key) = request.get::<LimitedKey>() {
         write.require(key.unrevoked());

@@ -29,7 +29,7 @@ use crate::{HandlerResult, records};
 
 /// A bucket's record has its rules under this name among its headers.
 const RULES_HEADER: &str = "lifecycle";
-/// Each write to a bucket reads its record.
+/// Largest size of a bucket's lifecycle rules. They are in its record, which each write to the bucket reads.
 const MAX_BYTES: usize = 64 << 10;
 
 pub(crate) async fn get(
@@ -67,7 +67,8 @@ pub(crate) async fn delete(
     Ok(S3Response::new(DeleteBucketLifecycleOutput::default()))
 }
 
-/// The library skips CDATA. A prefix that is written so would become empty, and its rule would end the whole bucket.
+/// Refuses lifecycle rules that contain CDATA. The library skips CDATA. A prefix that is written so would become empty,
+/// and its rule would end the whole bucket.
 pub(crate) async fn refuse_cdata(request: Request) -> S3Result<Request> {
     let query = request.uri().query().unwrap_or_default();
     let names_lifecycle = url::form_urlencoded::parse(query.as_bytes()).any(|(name, _)| name == "lifecycle");

@@ -21,7 +21,7 @@ struct NewLink {
     seconds: u64,
 }
 
-/// The caller checks the bearer token.
+/// The routes of the API for links. The caller checks the bearer token.
 pub(crate) fn router<S>(vault: Arc<Vault>) -> Router<S> {
     Router::new()
         .route("/v1/links", get(list).post(create))

@@ -72,7 +72,8 @@ pub(crate) async fn put_part(
     Ok(response)
 }
 
-/// The bytes are read and stored again, since a part has a key and an MD5 of its own.
+/// Copies bytes of an object into a part. The bytes are read and stored again, since a part has a key and an MD5 of its
+/// own.
 pub(crate) async fn copy_part(
     vault: &Arc<Vault>,
     request: S3Request<UploadPartCopyInput>,

@@ -92,8 +92,8 @@ pub(crate) fn sha256_mismatch() -> S3Error {
     error
 }
 
-/// It is `None` for a body that is unsigned or signed in chunks. A repeated header is left to the library too, since the
-/// signature may cover another value than the first.
+/// The SHA-256 that a request states for its body. It is `None` for a body that is unsigned or signed in chunks. A
+/// repeated header is left to the library too, since the signature may cover another value than the first.
 fn stated_sha256(headers: &HeaderMap) -> Option<[u8; SHA256_OUTPUT_LEN]> {
     if headers.get_all(X_AMZ_CONTENT_SHA256).iter().count() != 1 {
         return None;

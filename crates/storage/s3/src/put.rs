@@ -49,7 +49,7 @@ pub(crate) async fn put(
     Ok(response)
 }
 
-/// The copy shares the slices of its source, so no bytes move.
+/// Copies an object. The copy shares the slices of its source, so no bytes move.
 pub(crate) async fn copy(
     vault: &Arc<Vault>,
     request: S3Request<CopyObjectInput>,

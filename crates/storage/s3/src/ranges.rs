@@ -6,7 +6,7 @@ use iono_vault::Object;
 use s3s::dto::Range as RangeHeader;
 use s3s::{S3Result, s3_error};
 
-/// In the file API this leaves a side of the range open.
+/// The value that leaves a side of a range open in the file API.
 const OPEN: i64 = -1;
 
 /// The bytes that a read asks for by a range or by a part's number. It is `None` for the whole object.
@@ -33,7 +33,7 @@ pub(crate) fn of_read(
     }
 }
 
-/// Parts count from 1.
+/// The bytes of the object's part with this number. Parts count from 1.
 fn of_part(object: &Object, number: i32) -> Option<Range<u64>> {
     let position = usize::try_from(number).ok()?.checked_sub(1)?;
     let part = object.parts.get(position)?;

@@ -20,7 +20,7 @@ pub(crate) fn correction(headers: &HeaderMap) -> Option<Response> {
     Some((StatusCode::BAD_REQUEST, headers, document).into_response())
 }
 
-/// A signature's scope is `KEY/DATE/REGION/s3/aws4_request`.
+/// The region for which a request is signed. A signature's scope is `KEY/DATE/REGION/s3/aws4_request`.
 fn signed_region(authorization: &str) -> Option<&str> {
     let (_, scope) = authorization.split_once("Credential=")?;
     scope.split('/').nth(2)

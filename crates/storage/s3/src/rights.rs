@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 pub struct Rights {
     /// The bucket, and what the keys of its objects begin with.
     pub scope: ObjectName,
-    /// What it may do there.
+    /// What the key may do within its scope.
     pub permission: Permission,
 }
 
@@ -20,14 +20,14 @@ pub struct Rights {
 pub enum Permission {
     /// It lists and reads objects.
     Read,
-    /// It also writes, replaces and removes them.
+    /// It lists, reads, writes, replaces and removes objects.
     Write,
     /// It only adds objects under new names.
     Append,
 }
 
 impl Permission {
-    /// Its name in JSON and on the command line.
+    /// The permission's name in JSON and on the command line.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {

@@ -25,7 +25,7 @@ pub(crate) struct Seat {
 }
 
 impl Seat {
-    /// The connection is no longer a stranger's.
+    /// Marks the connection as no longer a stranger's.
     pub(crate) fn keep(&self) {
         self.has_shown_key.store(true, Relaxed);
     }

@@ -31,22 +31,23 @@ use crate::tls::Certificate;
 use crate::upload::abort_abandoned;
 use crate::{attributes, hoisted, lifecycle, old_signatures, region, signed_headers};
 
-/// Further connections wait. With the size of their buffers, this bounds the memory.
+/// The limits of the local listener; further connections wait. With the size of their buffers, this bounds the memory.
 const LIMITS: ConnectionLimits =
     ConnectionLimits { total: 256, when_full: WhenFull::Wait, ..ConnectionLimits::NONE };
 const PUBLIC_SEATS: usize = 512;
-/// One machine must not take all seats from the others. One connection beyond them is accepted, to displace a stranger.
+/// The limits of the public listener. One machine must not take all seats from the others. One connection beyond them
+/// is accepted, to displace a stranger.
 const PUBLIC_LIMITS: ConnectionLimits =
     ConnectionLimits { total: PUBLIC_SEATS + 1, per_client: 64, exempts_loopback: true, ..LIMITS };
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 const PROTOCOL: Protocol =
     Protocol::Http1(Http1 { header_timeout: Duration::from_secs(60), max_buffer_bytes: Some(128 << 10) });
-/// This is enough to complete 10,000 parts, or to delete 1,000 keys.
+/// Largest size of a request's XML. It is enough to complete 10,000 parts, or to delete 1,000 keys.
 const MAX_XML_BYTES: usize = 4 << 20;
 /// How long the requests in progress get to finish when the server stops.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(20);
 const COMPACTION_INTERVAL: Duration = Duration::from_secs(600);
-/// Looking for small slices needs no request, so it is done more often.
+/// Interval at which the server looks for small slices to merge. That needs no request, so it can be short.
 const MERGE_INTERVAL: Duration = Duration::from_secs(30);
 const EXPIRY_INTERVAL: Duration = Duration::from_secs(600);
 
@@ -160,7 +161,7 @@ async fn merge_until(vault: &Arc<Vault>, end: Instant) -> iono_client::Result<()
     Ok(())
 }
 
-/// All requests that the router has no route for are S3's.
+/// Adds S3 to a router, for all requests that it has no route for.
 fn with_s3(router: Router, keys: Keys) -> Router {
     let vault = Arc::clone(&keys.vault);
     let mut config = S3Config::default();

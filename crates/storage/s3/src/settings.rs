@@ -14,16 +14,16 @@ pub struct Settings {
     pub url: String,
     /// The region that signatures name.
     pub region: &'static str,
-    /// Names the secret key.
+    /// The S3 access key, which names the secret key.
     pub access_key: String,
-    /// Signs S3 requests.
+    /// The secret key, which signs S3 requests.
     pub secret_key: String,
     /// The bearer token of the file API.
     pub token: String,
 }
 
 impl Settings {
-    /// For a server on this port of loopback.
+    /// The settings of a server on this port of loopback.
     #[must_use]
     pub fn new(vault: &Vault, port: u16) -> Self {
         let access_key = hex::encode_upper(&vault.secret("ionosphere s3 access key 1")[..8]);

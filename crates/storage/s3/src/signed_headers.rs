@@ -7,10 +7,11 @@ use s3s::{S3Result, s3_error};
 use url::form_urlencoded;
 
 const PREFIX: &str = "x-amz-";
-/// The signature covers this header's value in another way.
+/// The header with the body's hash. The signature covers its value without listing it.
 const PAYLOAD_HASH: &str = "x-amz-content-sha256";
 
-/// A signature of version 2 has no list of headers, and covers all of these.
+/// Refuses a request with an `x-amz-` header that its signature does not cover. A signature of version 2 has no list of
+/// headers, and covers all of these.
 pub(crate) fn check<B>(request: &Request<B>) -> S3Result {
     let names = || request.headers().keys().map(|name| name.as_str());
     for list in lists(request) {

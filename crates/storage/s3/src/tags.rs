@@ -18,7 +18,7 @@ use crate::names::bucket_record;
 use crate::versions::{Target, written_id};
 use crate::{HandlerResult, keys, records};
 
-/// The header in a record, and in a request that writes an object.
+/// The header with an object's tags, in its record and in a request that writes it.
 pub(crate) const HEADER: &str = "x-amz-tagging";
 
 // These are the limits of S3.

@@ -12,7 +12,7 @@ use rustls::crypto::aws_lc_rs;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 
-/// A certificate is renewed weeks before its end.
+/// Interval at which the certificate's files are read again. A certificate is renewed weeks before its end.
 const RELOAD_INTERVAL: Duration = Duration::from_secs(600);
 
 /// A certificate in PEM files, which are read again while the server runs.

@@ -19,12 +19,12 @@ const ABANDONED_SECONDS: u64 = WEEK;
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Upload {
     pub(crate) record: ObjectName,
-    /// What the names of its parts begin with.
+    /// The prefix of the names of the upload's parts.
     pub(crate) parts_prefix: String,
 }
 
 impl Upload {
-    /// An id begins with the time, so that the uploads of one key are listed by their age.
+    /// Makes an upload's id. It begins with the time, so that the uploads of one key are listed by their age.
     pub(crate) fn new_id(unix_seconds: u64) -> String {
         format!("{unix_seconds:010x}{}", hex::encode(rand::random::<[u8; 11]>()))
     }

@@ -60,7 +60,7 @@ impl Target {
         Self::new(bucket, key, version_id.as_deref())
     }
 
-    /// Its record, as the last write of any client has left it.
+    /// Reads the target's record, as the last write of any client has left it.
     pub(crate) async fn read(&self, vault: &Vault) -> S3Result<Object> {
         vault.catch_up().await.map_err(failed)?;
         match vault.version(&self.name, self.version).await.map_err(failed)? {
@@ -112,7 +112,7 @@ pub(crate) fn written_id(effects: &[Effect]) -> Option<String> {
     unless_null(*id)
 }
 
-/// An answer leaves out the id `null`, unless its request has named it.
+/// A version's id as text, unless it is `null`. An answer leaves out the id `null`, unless its request has named it.
 pub(crate) fn unless_null(id: VersionId) -> Option<String> {
     (id != VersionId::NULL).then(|| id.to_string())
 }

@@ -10,9 +10,10 @@ use iono_client::{Error, ErrorKind, Result};
 use iono_time::MINUTE;
 use tokio::time::{Instant, sleep, timeout};
 
-/// The headers of many small files can make an archive larger than its volumes.
+/// How many times the size of its volumes an archive may have. The headers of many small files can make an archive
+/// larger than its volumes.
 const MAX_ARCHIVE_MULTIPLE: u64 = 2;
-/// A cluster may take three minutes to attach a volume.
+/// Longest pause in the copy of an archive. A cluster may take three minutes to attach a volume.
 pub(crate) const MAX_PAUSE: Duration = Duration::from_secs(5 * MINUTE);
 /// After the last piece of a restore, the provider writes what it has in memory to its disk. It gets so many pauses.
 const FLUSH_PAUSES: u32 = 2;
@@ -69,7 +70,7 @@ pub(crate) async fn until_stalled(piece_bytes: impl Stream<Item = u64>, max_paus
     }
 }
 
-/// Waiting uses the timeout up and bytes restore it, so a trickle ends as silence does.
+/// The idle timeout after a piece. Waiting uses the timeout up and bytes restore it, so a trickle ends as silence does.
 fn idle_timeout_after(idle_timeout: Duration, bytes: u64, waited: Duration) -> Duration {
     idle_timeout.saturating_sub(waited) + time_for(bytes)
 }

@@ -13,7 +13,7 @@ const TIMEOUT: Duration = Duration::from_secs(HOUR);
 /// How long a hook waits for a replica that does not run.
 const START_TIMEOUT: Duration = Duration::from_secs(MINUTE);
 const START_INTERVAL: Duration = Duration::from_secs(1);
-/// So much of the end of a hook's errors is shown.
+/// Number of bytes that are shown from the end of a hook's errors.
 const KEPT_ERROR_BYTES: usize = 300;
 
 /// A command that runs in each replica of one service, such as one that writes a dump into the volume.
@@ -26,7 +26,7 @@ pub struct Hook {
 }
 
 impl Hook {
-    /// The service in which it runs.
+    /// The service in which the hook runs.
     pub fn service_among<'a>(&self, services: &'a [Service]) -> Result<&'a Service> {
         let is_meant = |service: &&Service| match &self.service {
             Some(name) => service.name == *name,
@@ -56,7 +56,8 @@ impl Hook {
     }
 }
 
-/// The replica may be about to start again, as it is just after a snapshot that has stopped it.
+/// Starts a hook's command, and retries while the replica does not run. The replica may be about to start again, as it
+/// is just after a snapshot that has stopped it.
 async fn start(lease: &Lease, request: &ShellRequest) -> Result<ShellSession<Error>> {
     let deadline = Instant::now() + START_TIMEOUT;
     loop {

@@ -11,7 +11,7 @@ use iono_client::lease::check_name;
 pub struct SnapshotName {
     /// The name of the series.
     pub series: String,
-    /// `None` for the latest.
+    /// The snapshot's number in its series; `None` for the latest.
     pub number: Option<u32>,
 }
 

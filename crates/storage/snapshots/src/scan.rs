@@ -12,10 +12,11 @@ use crate::snapshot::StoredVolume;
 use crate::volumes::DeclaredVolume;
 
 const BLOCK_BYTES: u64 = 512;
-/// The beginning of a long path tells its volume.
+/// Number of bytes that are kept of a long path, whose beginning tells its volume.
 const KEPT_PATH_BYTES: u64 = 512;
 
-/// Fails unless the archive is complete, and has exactly these volumes, each in one piece.
+/// Finds the volumes in an archive. Fails unless the archive is complete, and has exactly these volumes, each in one
+/// piece.
 pub(crate) fn scan(archive: impl Read, declared: &[DeclaredVolume]) -> io::Result<Vec<StoredVolume>> {
     let mut archive = tar::Archive::new(archive);
     let mut found: Vec<StoredVolume> = Vec::new();

@@ -39,22 +39,22 @@ impl Series {
         Ok(names.into_iter().filter_map(|name| Self::new(Arc::clone(vault), name).ok()).collect())
     }
 
-    /// Its name.
+    /// The name of the series.
     pub fn name(&self) -> &str {
         &self.name
     }
 
-    /// Its vault.
+    /// The vault that has the series.
     pub fn vault(&self) -> &Arc<Vault> {
         &self.vault
     }
 
-    /// What the names of all its objects begin with.
+    /// The prefix of the names of all objects of the series.
     pub fn prefix(&self) -> String {
         format!("{BUCKET}/{}/", self.name)
     }
 
-    /// The numbers of its snapshots, oldest first.
+    /// The numbers of the snapshots in the series, oldest first.
     pub async fn numbers(&self) -> Result<Vec<u32>> {
         let number_of = |key: &str| key.strip_suffix(".json")?.parse::<SnapshotName>().ok()?.number;
         let entries = self.vault.list_all(&self.prefix()).await?;
@@ -63,7 +63,7 @@ impl Series {
         Ok(numbers)
     }
 
-    /// Its snapshots, oldest first.
+    /// The snapshots of the series, oldest first.
     pub async fn snapshots(&self) -> Result<Vec<Snapshot>> {
         let mut snapshots = Vec::new();
         for number in self.numbers().await? {
@@ -72,7 +72,7 @@ impl Series {
         Ok(snapshots)
     }
 
-    /// Its newest snapshot. It is an error if the vault cannot tell which one that is.
+    /// The newest snapshot of the series. It is an error if the vault cannot tell which one that is.
     pub async fn latest(&self) -> Result<Option<Snapshot>> {
         self.vault.catch_up().await?;
         let Some(number) = self.numbers().await?.pop() else { return Ok(None) };
@@ -96,7 +96,7 @@ impl Series {
         self.remove_all(&[number]).await
     }
 
-    /// Removes all snapshots but the newest, and returns their numbers.
+    /// Removes all snapshots but the newest `keep`, and returns the numbers of the removed ones.
     pub async fn prune(&self, keep: NonZeroU32) -> Result<Vec<u32>> {
         let mut surplus = self.numbers().await?;
         if surplus.is_empty() {
@@ -120,17 +120,19 @@ impl Series {
         )
     }
 
-    /// Adds or replaces such a document.
+    /// Adds or replaces a JSON document that lies beside the snapshots.
     pub async fn write_document(&self, file: &str, document: &(impl Serialize + Sync)) -> Result<()> {
         let write = self.stage_document(file, document).await?;
         Ok(self.vault.write(write).await?)
     }
 
-    /// Makes a snapshot count, whose archive is stored.
+    /// Writes the record of a snapshot whose archive is stored. Only then does the snapshot count.
     pub(crate) async fn add(&self, snapshot: &Snapshot) -> Result<()> {
         let file = record_file(snapshot.number);
         let archive = self.archive(snapshot.number, snapshot.attempt)?;
         let mut write = self.stage_document(&file, snapshot).await?;
+        // Two programs may have chosen the same number. The conditions keep the slower one from replacing the snapshot
+        // of the other, and keep a record from naming an archive that was removed meanwhile.
         write.require(Condition::Absent(self.object(&file)?));
         write.require(Condition::Exists(archive));
         match self.vault.write(write).await {
@@ -163,7 +165,8 @@ impl Series {
         Ok(Some(snapshot))
     }
 
-    /// A record goes before its archive. The archives of failed attempts at its number go too.
+    /// Removes snapshots, with the archives of failed attempts at their numbers. A record goes before its archive, so
+    /// an interruption leaves no listed snapshot without data.
     async fn remove_all(&self, numbers: &[u32]) -> Result<()> {
         let mut writer = Writer::new(Arc::clone(&self.vault)).await?;
         for &number in numbers {

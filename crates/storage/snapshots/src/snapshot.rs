@@ -18,43 +18,43 @@ pub(crate) const FORMAT: u32 = 1;
 pub struct Snapshot {
     /// The version of this record's format.
     pub format: u32,
-    /// The name of its series.
+    /// The name of the snapshot's series.
     pub series: String,
-    /// Its number in that series.
+    /// The snapshot's number in its series.
     pub number: u32,
-    /// The lease whose volumes it has.
+    /// The lease whose volumes were copied.
     pub lease: u64,
-    /// When it was begun, in unix seconds.
+    /// When the snapshot was begun, in unix seconds.
     pub taken_at: u64,
     /// Whether the workload stood still. Otherwise a hook has run.
     pub stopped: bool,
-    /// Tells its archive from those of other attempts at the same number.
+    /// A number that tells the snapshot's archive from those of other attempts at the same snapshot number.
     pub attempt: u32,
-    /// The size of its archive.
+    /// The size of the snapshot's archive in bytes.
     pub bytes: u64,
-    /// Its volumes.
+    /// The volumes in the archive.
     pub volumes: Vec<StoredVolume>,
 }
 
 /// A volume in a snapshot.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StoredVolume {
-    /// Whose volume it is.
+    /// The replica and the name of the volume.
     #[serde(flatten)]
     pub place: ReplicaVolume,
-    /// The size of its files.
+    /// The size of the volume's files in bytes.
     pub file_bytes: u64,
-    /// The bytes of the archive that are its entries.
+    /// The bytes of the archive that are the volume's entries.
     pub range: Range<u64>,
 }
 
 impl Snapshot {
-    /// Its name with its number.
+    /// The snapshot's name with its number.
     pub fn name(&self) -> SnapshotName {
         SnapshotName { series: self.series.clone(), number: Some(self.number) }
     }
 
-    /// Fails unless each of its volumes has a place among these. Further ones start empty.
+    /// Fails unless each volume of the snapshot has a place among the declared ones. Further ones start empty.
     pub fn require_fit(&self, declared: &[DeclaredVolume]) -> Result<()> {
         let name = self.name();
         for StoredVolume { place, file_bytes, .. } in &self.volumes {

@@ -41,7 +41,7 @@ pub enum Method {
 pub enum TakeError {
     /// The volumes could not be read.
     Lease(Error),
-    /// They could not be stored.
+    /// The volumes could not be stored.
     Vault(Error),
 }
 

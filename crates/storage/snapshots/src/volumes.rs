@@ -9,13 +9,14 @@ use iono_manifest::{Service, Volume, VolumeKind};
 /// One persistent volume of one replica.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DeclaredVolume {
-    /// Whose volume it is.
+    /// The replica and the name of the volume.
     pub place: ReplicaVolume,
-    /// Its size.
+    /// The size of the volume in bytes.
     pub bytes: u64,
 }
 
-/// Those of all replicas. It is an error if there is none, or if a snapshot could not tell two of them apart.
+/// The persistent volumes of all replicas. It is an error if there is none, or if a snapshot could not tell two of them
+/// apart.
 pub fn declared_volumes<'a>(services: impl IntoIterator<Item = &'a Service>) -> Result<Vec<DeclaredVolume>> {
     let mut all = Vec::new();
     for service in services {

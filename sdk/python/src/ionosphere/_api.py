@@ -25,7 +25,7 @@ def path_of(*parts: str | int) -> str:
 
 
 class Api:
-    """Paths begin after `/v1`. A refusal is raised as its `Error`."""
+    """A client of the REST API. Paths begin after `/v1`. A refusal is raised as its `Error`."""
 
     def __init__(self, server: Server) -> None:
         self.server = server

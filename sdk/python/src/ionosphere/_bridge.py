@@ -28,14 +28,14 @@ class Wrapper(Generic[Plain]):
 
 
 async def result_of(future: Future[Result]) -> Result:
-    """Cancelling this leaves the thread alone."""
+    """Awaits the result of a thread. Cancelling this leaves the thread alone."""
     return await asyncio.wrap_future(future)
 
 
 def awaitable(
     method: Callable[Concatenate[Plain, Arguments], Result],
 ) -> Callable[Concatenate[Wrapper[Plain], Arguments], Coroutine[Any, Any, Result]]:
-    """A cancelled task stops waiting. The server still carries out a change that it has been asked for."""
+    """Makes a method async. A cancelled task stops waiting, but the server still carries out its change."""
 
     @functools.wraps(method)
     async def call(self: Wrapper[Plain], /, *args: Arguments.args, **kwargs: Arguments.kwargs) -> Result:
@@ -54,7 +54,7 @@ def wrapping(
     method: Callable[Concatenate[Plain, Arguments], Result],
     undo: Callable[[Result], object] | None = None,
 ) -> Callable[Concatenate[Wrapper[Plain], Arguments], Coroutine[Any, Any, Wrapped]]:
-    """For a method that returns a job, a lease or a service. `undo` ends one whose task was cancelled meanwhile."""
+    """Makes a method async that returns a job, a lease or a service. `undo` ends one whose task was cancelled."""
 
     @functools.wraps(method)
     async def call(self: Wrapper[Plain], /, *args: Arguments.args, **kwargs: Arguments.kwargs) -> Wrapped:
@@ -72,7 +72,7 @@ def wrapping(
 def streamed(
     method: Callable[Concatenate[Plain, Arguments], Iterator[Result]],
 ) -> Callable[Concatenate[Wrapper[Plain], Arguments], AsyncGenerator[Result, None]]:
-    """Reads an item only when it is asked for, so a slow reader fills no memory."""
+    """Makes an iterator async. It reads an item only when asked, so a slow reader fills no memory."""
 
     @functools.wraps(method)
     async def call(
@@ -101,7 +101,7 @@ def streamed(
 
 
 def _next_or_none(items: Iterator[Result]) -> tuple[Result] | None:
-    """`StopIteration` cannot pass through a future."""
+    """Returns the next item or `None`, since `StopIteration` cannot pass through a future."""
     for item in items:
         return (item,)
     return None

@@ -23,7 +23,7 @@ from .errors import Error, NotFoundError
 
 
 class ClientOptions(TypedDict, total=False):
-    """What is left out comes from the environment and the configuration, as for `iono`."""
+    """Options of a client. What is left out comes from the environment and the configuration, as for `iono`."""
 
     token: str
     """The symbol, number or address of the token that pays."""
@@ -34,7 +34,7 @@ class ClientOptions(TypedDict, total=False):
     passphrase_file: LocalPath
     """The file with the keystore's passphrase."""
     devnet: bool
-    """Whether it uses the devnet although another network is configured."""
+    """Whether the client uses the devnet although another network is configured."""
     program: LocalPath
     """Another `iono` than that of the wheel."""
 
@@ -93,7 +93,7 @@ class Client:
             self._close_after(error)
 
     def wait(self) -> None:
-        """Waits for all of its jobs. Then it raises the first failure of which the program has not been told."""
+        """Waits for the client's jobs, and raises the first failure of which the program has not been told."""
         failures: list[Error] = []
         for job in list(self._jobs.values()):
             try:
@@ -204,7 +204,7 @@ class Client:
         return found["jobs"]
 
     def adopt(self, job: str) -> Job:
-        """Saves one of those on this machine by its id or its name, as `job` does."""
+        """Saves a job of another computer on this machine by its id or its name, as `job` does."""
         return Job(self._api, self._api.post(path_of("jobs", job, "adopt"), {}), runs_here=False)
 
     def rent(self, image: str | None = None, **options: Unpack[types.LeaseOptions]) -> Lease:

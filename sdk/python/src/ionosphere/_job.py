@@ -45,15 +45,15 @@ class Task:
     number: int
     """What the command has found in `IONO_TASK`."""
     ok: bool
-    """Whether it has succeeded."""
+    """Whether the task has succeeded."""
     exit_code: int | None
-    """`None` if the command has not ended."""
+    """The command's exit code; `None` if it has not ended."""
     error: str | None
-    """Why it has failed; `None` if it has succeeded."""
+    """Why the task has failed; `None` if it has succeeded."""
     outputs: Path
-    """The folder with its outputs on this machine."""
+    """The folder with the task's outputs on this machine."""
     job: str
-    """The id of its job."""
+    """The id of the task's job."""
 
 
 class Job:
@@ -101,7 +101,7 @@ class Job:
         return Path(folder)
 
     def status(self) -> types.Job:
-        """Returns its state, results and cost as they are now."""
+        """Returns the job's state, results and cost as they are now."""
         return self._noting_warnings(self._api.get(self._path))
 
     def logs(self, *, check: bool = True) -> Iterator[str]:
@@ -166,7 +166,7 @@ class Job:
         return self._status
 
     def cancel(self) -> types.Job:
-        """Ends its billing, also if that loses outputs."""
+        """Ends the job's billing, also if that loses outputs."""
         self._is_given_up = True
         self._status = cast(types.Job, self._api.delete(self._path))
         self._is_reported = True
@@ -334,7 +334,7 @@ class Job:
             self.stop()
 
     def _stop_in_background(self) -> None:
-        """A stop can take a minute, and the garbage collector may be the caller."""
+        """Stops the job without waiting. A stop can take a minute, and the garbage collector may be the caller."""
         if self._needs_attention:
             self._is_given_up = True
             self._background_stop = start_thread(self.stop)

@@ -22,7 +22,7 @@ class Lease:
 
     def __init__(self, api: Api, number: int, rented: types.Rented | None = None) -> None:
         self.id = number
-        """The number by which `iono` knows it."""
+        """The number by which `iono` knows the lease."""
         self.rented = rented
         """The answer to its order, with its price and its template's secret; `None` for `Client.lease`."""
         self._api = api
@@ -46,7 +46,7 @@ class Lease:
         return None if self.rented is None else self.rented["url"]
 
     def status(self) -> types.Status:
-        """Returns its state, URLs and cost."""
+        """Returns the lease's state, URLs and cost."""
         return cast(types.Status, self._api.get(self._path))
 
     def stats(self) -> types.LeaseUsage | None:
@@ -96,17 +96,17 @@ class Lease:
         return cast(types.Updated, self._api.put(f"{self._path}/manifest", request))
 
     def restart(self, **request: Unpack[types.RestartRequest]) -> types.Restarted:
-        """Restarts its containers."""
+        """Restarts the lease's containers."""
         return cast(types.Restarted, self._api.post(f"{self._path}/restart", request))
 
     def snapshot(self, **request: Unpack[types.TakeSnapshotRequest]) -> types.TakenSnapshot:
-        """Copies its persistent volumes into a vault. Without a `hook`, the workload stops meanwhile."""
+        """Copies the lease's persistent volumes into a vault. Without a `hook`, the workload stops meanwhile."""
         taken: types.TakenSnapshot = self._api.pay(f"{self._path}/snapshots", request)
         log_warnings(taken["warnings"])
         return taken
 
     def close(self) -> types.Closed:
-        """Ends its billing, and deletes its data."""
+        """Ends the lease's billing, and deletes its data."""
         closed: types.Closed = self._api.delete(self._path)
         self._is_closed = True
         return closed

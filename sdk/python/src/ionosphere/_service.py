@@ -15,7 +15,7 @@ class Service:
 
     def __init__(self, api: Api, name: str, started: types.StartedService | None = None) -> None:
         self.name = name
-        """The name by which `iono service` knows it."""
+        """The name by which `iono service` knows the service."""
         self.started = started
         """The answer to its start, with its address and a new API key; `None` for `Client.service`."""
         self._api = api
@@ -25,7 +25,7 @@ class Service:
         return f"<ionosphere.Service {self.name}>"
 
     def status(self) -> types.Service:
-        """Returns how it is doing."""
+        """Returns the service's status."""
         return cast(types.Service, self._api.get(self._path))
 
     def scale(self, replicas: int | str, *, no_wait: bool = False) -> types.Service:
@@ -50,5 +50,5 @@ class Service:
         return cast(types.ApiKeys, self._api.delete(self._path + path_of("api-keys", label)))
 
     def down(self, *, no_snapshot: bool = False) -> types.EndedService:
-        """Closes all that it has, and returns its money. `no_snapshot` gives up what its latest snapshot lacks."""
+        """Closes the service's leases, and returns its money. `no_snapshot` gives up what its latest snapshot lacks."""
         return cast(types.EndedService, self._api.delete(self._path, {"no_snapshot": no_snapshot}))

@@ -15,7 +15,7 @@ T = TypeVar("T")
 
 
 def start_thread(work: Callable[[], T]) -> Future[T]:
-    """An executor would limit the number of calls that wait, and would hold up the end of the interpreter."""
+    """Runs a call in its own thread. An executor would limit waiting calls, and delay the exit of the interpreter."""
     future: Future[T] = Future()
     future.set_running_or_notify_cancel()
 

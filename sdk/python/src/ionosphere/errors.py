@@ -113,7 +113,7 @@ class CommandFailedError(Error):
         super().__init__(message, hint)
         self.args = (message, hint, result)
         self.result = result
-        """Its exit code and its output."""
+        """The command's exit code and output."""
 
 
 _CLASSES_BY_CODE = {

@@ -17,11 +17,11 @@ use crate::{logs, ports, programs};
 const NAME: &str = "anvil";
 const START_TIMEOUT: Duration = Duration::from_secs(60);
 const PROBE_PAUSE: Duration = Duration::from_millis(50);
-/// Like a public endpoint, Anvil answers for the state of recent blocks only. Otherwise it writes gigabytes of older
-/// states to the disk.
+/// Number of recent blocks whose state Anvil keeps. Like a public endpoint, Anvil answers for the state of recent
+/// blocks only. Otherwise it writes gigabytes of older states to the disk.
 const BLOCKS_WITH_STATE: u32 = 256;
 
-/// It is killed when this is dropped.
+/// The running Anvil process. It is killed when this is dropped.
 pub(crate) struct Anvil {
     child: Child,
     folder: Folder,
@@ -54,7 +54,8 @@ impl Anvil {
         Ok(anvil)
     }
 
-    /// Another program may have taken the port a moment ago. Only the chain id shows that the answer is this Anvil's.
+    /// Waits until Anvil answers. Another program may have taken the port a moment ago. Only the chain id shows that
+    /// the answer is this Anvil's.
     async fn wait_until_it_answers(&mut self, state: &State) -> Result<()> {
         let start = Instant::now();
         let mut probes = Periodic::starting_now(PROBE_PAUSE);
@@ -82,7 +83,7 @@ impl Anvil {
             .hint("`iono devnet` goes on from the saved chain")
     }
 
-    /// Returns when its port is free.
+    /// Kills Anvil, and returns when its port is free.
     pub(crate) async fn kill(mut self) {
         let _ = self.child.kill().await;
     }

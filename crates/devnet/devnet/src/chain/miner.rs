@@ -105,7 +105,7 @@ impl Miner {
         written.or_fail(ErrorKind::Setup, format_args!("cannot save the chain in {}", file.display()))
     }
 
-    /// Anvil counts on from the time of the next block.
+    /// Sets the time of the next block to the devnet's clock. Anvil counts on from there.
     async fn set_clock(&self, offset: Duration) -> Result<()> {
         // The user may have moved the chain further with a request to Anvil, and it cannot go back.
         let next_time = clock::unix_now(offset).max(self.rpc.now().await? + 1);

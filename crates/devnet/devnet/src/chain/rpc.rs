@@ -17,8 +17,8 @@ use crate::daemon::local_client;
 
 /// The most gas that a transaction may have (EIP-7825).
 const MAX_GAS: u64 = 1 << 24;
-/// Senders offer the tip that the latest blocks have paid, and providers add it to their bids. So Anvil's default of
-/// 1 gwei would make gas a hundred times dearer on a new devnet.
+/// The tip of the deployer's transactions. Senders offer the tip that the latest blocks have paid, and providers add it
+/// to their bids. So Anvil's default of 1 gwei would make gas a hundred times dearer on a new devnet.
 const DEPLOYER_TIP_WEI: u128 = 1;
 /// The ether that each of the devnet's accounts gets for gas.
 const FUNDED_ETHER: u64 = 100;

@@ -45,7 +45,8 @@ impl Schedule {
         }
     }
 
-    /// A save delays the next block, so it waits for a pause between transactions if one comes soon.
+    /// Whether the chain should be saved now. A save delays the next block, so it waits for a pause between
+    /// transactions if one comes soon.
     pub(super) fn is_save_due(&self) -> bool {
         let has_unsaved_transactions = self.blocks_with_unsaved_transactions > 0;
         let is_pause = self.empty_blocks_in_a_row > 0;

@@ -35,7 +35,8 @@ pub(super) fn write(contents: &Contents, file: &Path) -> io::Result<()> {
     archive.into_inner()?.flush()
 }
 
-/// On some systems all tools are one large program with many names. It is stored once.
+/// Adds the image's programs to its archive. On some systems all tools are one large program with many names. It is
+/// stored once.
 fn add_programs(archive: &mut Archive, contents: &Contents) -> io::Result<()> {
     let mut stored_names = HashMap::new();
     for (name, source) in &contents.programs {

@@ -15,18 +15,18 @@ mod tests;
 
 /// What the scripts of jobs and `iono cp` need in a container.
 const REQUIRED_TOOLS: &str = "sh cat head ls mkdir mkfifo rm sleep tail tar tee wc";
-/// These are added if the machine has them.
+/// Tools that are added to the image if the machine has them.
 const OPTIONAL_TOOLS: &str = "awk base64 basename bash chmod cmp cp cut date dd df diff dirname du echo env expr false find \
     grep gzip hostname id kill ln md5sum mktemp mv nproc od paste printf pwd readlink rmdir sed seq setsid sha256sum shuf sort \
     stat sync test timeout touch tr true uname uniq xargs yes";
-/// They are searched before the `PATH`, on which a user may have wrappers that work on this machine only.
+/// Folders that are searched before the `PATH`, on which a user may have wrappers that work on this machine only.
 const SYSTEM_FOLDERS: [&str; 2] = ["/usr/bin", "/bin"];
 
 #[derive(Debug)]
 pub(super) struct Contents {
     /// The file on this machine for each name in the image's `/bin`.
     pub(super) programs: BTreeMap<&'static str, PathBuf>,
-    /// They have the same paths in the image.
+    /// The shared libraries of the programs, which have the same paths in the image.
     pub(super) libraries: BTreeSet<PathBuf>,
 }
 
@@ -46,7 +46,7 @@ impl Contents {
         Ok(Self { programs, libraries })
     }
 
-    /// It changes when a file is added, removed or replaced.
+    /// A fingerprint of the image's files, which changes when one is added, removed or replaced.
     pub(super) fn fingerprint(&self) -> String {
         let programs = self.programs.iter().map(|(name, file)| describe(Path::new(name), file));
         let libraries = self.libraries.iter().map(|file| describe(file, file));

@@ -7,8 +7,8 @@ use crate::programs;
 
 const RUNNER: &str = "function-runner";
 pub(super) const PROGRAMS: &[&str] = &[RUNNER];
-/// A function has four nodes by default, at providers of different owners. With a fifth provider,
-/// `iono fn repair --replace` has one to turn to.
+/// Number of providers that functions need. A function has four nodes by default, at providers of different owners.
+/// With a fifth provider, `iono fn repair --replace` has one to turn to.
 pub(super) const PROVIDERS: u32 = 5;
 
 pub(super) fn prepare(network: &mut Network) -> Result<()> {

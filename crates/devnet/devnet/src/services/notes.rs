@@ -4,7 +4,7 @@ use iono_client::{ErrorContext as _, ErrorKind, Result};
 
 use crate::folder::Folder;
 
-/// One such file.
+/// A small file with something that `iono devnet` prints as a next step.
 pub(super) struct Note {
     /// The daemon in whose folder it lies.
     pub(super) daemon: &'static str,

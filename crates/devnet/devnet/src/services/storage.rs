@@ -13,7 +13,7 @@ use crate::network::Network;
 use crate::request::{Service, Services};
 
 pub(super) const PROGRAMS: &[&str] = &["storage-node", "indexer"];
-/// A vault with the default redundancy wants five holders of different owners.
+/// Number of providers that storage needs. A vault with the default redundancy wants five holders of different owners.
 pub(super) const PROVIDERS: u32 = 5;
 
 const INDEXER: &str = "indexer";
@@ -71,8 +71,8 @@ fn configure_holder(network: &mut Network, services: &Services, provider_number:
     network.configure(Program::Holder, &name, &settings)
 }
 
-/// It accepts anyone, so that the user's own keys can have vaults too. Browsers and curl take every name below
-/// `localhost` for this machine, so links and sites need neither DNS nor certificates.
+/// Writes the indexer's configuration. It accepts anyone, so that the user's own keys can have vaults too. Browsers and
+/// curl take every name below `localhost` for this machine, so links and sites need neither DNS nor certificates.
 fn configure_indexer(network: &mut Network, services: &Services) -> Result<Daemon> {
     let address = own_daemon::listen_address(network, INDEXER)?;
     let endpoint = endpoint(network, services, address)?;

@@ -21,7 +21,8 @@ pub(super) const PROVIDER_NUMBER: u32 = 1;
 const EXIT: &str = "exit";
 const PROVIDER_ID: Note = Note { daemon: EXIT, file: "provider" };
 
-/// The exit asks `ip` for the machine's networks, in order to keep devices out of them.
+/// What the VPN exit needs and this machine lacks. The exit asks `ip` for the machine's networks, in order to keep
+/// devices out of them.
 pub(super) fn missing_on_machine() -> Vec<Missing> {
     if programs::find("ip").is_some() {
         return Vec::new();
@@ -54,7 +55,8 @@ pub(super) fn next_steps(folder: &Folder) -> Result<Vec<String>> {
     Ok(vec![format!("vpn buy {provider} --limit 2 --verified"), "vpn socks".to_owned()])
 }
 
-/// The exit listens only on loopback, so no stranger's traffic can leave through this machine.
+/// Writes the VPN exit's configuration. The exit listens only on loopback, so no stranger's traffic can leave through
+/// this machine.
 async fn configure_exit(network: &mut Network) -> Result<Daemon> {
     let provider = network.provider_id(PROVIDER_NUMBER)?;
     let address = own_daemon::listen_address(network, EXIT)?;

@@ -74,7 +74,7 @@ fn life() -> Vec<Tool> {
     ]
 }
 
-/// An order has the number of its lease.
+/// Tells `progress` of a new order. An order has the number of its lease.
 fn note_order(progress: &Progress, event: &Event) {
     if let Event::Ordered { order, .. } = event {
         progress.start(Subject::Lease(*order), json!({"lease": order, "state": "starting"}));

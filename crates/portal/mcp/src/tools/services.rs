@@ -55,7 +55,8 @@ pub(super) fn all() -> Vec<Tool> {
     ]
 }
 
-/// An update could replace the user's own service by any image.
+/// Refuses an existing service that these tools have not started. An update could replace the user's own service by any
+/// image.
 async fn require_new_or_own(operations: &Operations, name: &str) -> Result<()> {
     if operations.has_created_service(name) {
         return Ok(());

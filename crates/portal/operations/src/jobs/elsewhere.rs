@@ -13,7 +13,7 @@ use crate::operations::Operations;
 /// The result of a search for the jobs of other computers.
 #[derive(Serialize, JsonSchema)]
 pub struct JobsElsewhere {
-    /// Those with a lease that runs or has kept its outputs, oldest first.
+    /// The jobs of other computers with a lease that runs or has kept its outputs, oldest first.
     pub jobs: Vec<JobView>,
     /// An error for each lease that may belong to a job, and whose provider did not tell.
     pub failures: Vec<Error>,
@@ -27,7 +27,7 @@ impl Operations {
         Ok(JobsElsewhere { jobs, failures: found.failures })
     }
 
-    /// Saves such a job on this machine, so that it can be followed, fetched and stopped like any other.
+    /// Saves a job of another computer on this machine, so that it can be followed, fetched and stopped like any other.
     pub async fn adopt_job(&self, id_or_name: &str) -> Result<JobView> {
         let id = &self.id_elsewhere(id_or_name).await?;
         // Its description must not change under the process that follows it.

@@ -23,7 +23,7 @@ use crate::vaults::DEFAULT_VAULT;
 const DEFAULT_OUTPUTS: &str = "out";
 /// The part of a request's own folder for the files that a template's parameters name.
 const PARAMETERS_FOLDER: &str = "parameters";
-/// Each period of a renewal pays the provider's gas once, so a short one is dear.
+/// The default period of a renewal. Each period of a renewal pays the provider's gas once, so a short one is dear.
 const RENEWAL_PERIOD_SECONDS: u32 = iono_time::DAY as u32;
 
 /// A command that runs on rented machines and then ends. Times are in seconds, and amounts in whole tokens.
@@ -73,18 +73,18 @@ pub struct JobRequest {
     pub vault: Option<String>,
     /// A folder that is saved here at intervals, and that a further attempt gets back.
     pub checkpoint: Option<PathBuf>,
-    /// The time between two savings; by default 600.
+    /// The seconds between two saves of the checkpoint; by default 600.
     pub checkpoint_every: Option<u32>,
 
     /// Cores of each node; by default 1.
     pub cpus: Option<f64>,
-    /// Its memory, such as `512m`; by default `1g`.
+    /// Memory of each node, such as `512m`; by default `1g`.
     pub memory: Option<String>,
-    /// Its disk; by default `2g`.
+    /// Disk of each node; by default `2g`.
     pub disk: Option<String>,
     /// A GPU model such as `h100`, several with commas between them, or `any`.
     pub gpu: Option<String>,
-    /// The least memory of one GPU in GiB.
+    /// The minimum memory of one GPU in GiB.
     pub gpu_memory: Option<u16>,
     /// The number of GPUs of each node.
     pub gpus: Option<u32>,
@@ -97,7 +97,7 @@ pub struct JobRequest {
     /// The tasks of an array, such as `0-99` or `1,5,7-9`. Each finds its number in `IONO_TASK`.
     #[schemars(with = "Option<String>")]
     pub array: Option<TaskRange>,
-    /// The most leases of an array at a time; by default 4.
+    /// The maximum number of an array's leases at a time; by default 4.
     pub parallel: Option<u32>,
     /// The percentage of an array's tasks that another provider repeats.
     #[schemars(range(max = 100))]
@@ -141,10 +141,10 @@ pub struct JobRequest {
     /// Only providers of this region.
     #[schemars(with = "Option<String>")]
     pub region: Option<Region>,
-    /// Only these providers.
+    /// The only providers that may bid.
     #[serde(default)]
     pub allow: Vec<u32>,
-    /// Not these providers.
+    /// Providers that may not bid.
     #[serde(default)]
     pub deny: Vec<u32>,
     /// Only providers whose hardware was checked.
@@ -153,7 +153,7 @@ pub struct JobRequest {
     /// Only attested providers.
     #[serde(default)]
     pub attested: bool,
-    /// Light nodes in place of providers' machines.
+    /// Whether to rent light nodes in place of providers' machines.
     #[serde(default)]
     pub light_nodes: bool,
 }
@@ -164,7 +164,7 @@ pub struct JobRequest {
 pub struct ResumeRequest {
     /// The most that the job spends with its earlier runs. By default it reserves all that is left of the server's limit.
     pub budget: Option<String>,
-    /// Whether it only follows the tasks that run already, and fetches their outputs.
+    /// Whether the job only follows the tasks that run already, and fetches their outputs.
     #[serde(default)]
     pub only_fetch: bool,
 }
@@ -345,7 +345,7 @@ impl JobRequest {
         Ok(settings)
     }
 
-    /// `None` if the job may not use this machine's Docker.
+    /// The options for the job's image; `None` if the job may not use this machine's Docker.
     pub(super) fn image_options(&self, access: &LocalAccess) -> Result<Option<ImageOptions>> {
         let mut options = ImageOptions::default();
         if let Some(folder) = &self.build {
@@ -355,7 +355,7 @@ impl JobRequest {
         Ok(access.is_everything().then_some(options))
     }
 
-    /// `None` if no field asks for a GPU.
+    /// The GPU that the request asks for, if any.
     pub(super) fn gpu_choice(&self) -> Result<Option<GpuChoice>> {
         let asks_for_gpu = self.gpu.is_some() || self.gpu_memory.is_some() || self.gpus.is_some();
         if !asks_for_gpu || self.gpus == Some(0) {

@@ -22,7 +22,7 @@ use crate::operations::Operations;
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ExtendRequest {
-    /// The time to add.
+    /// The time to add, in seconds.
     pub seconds: u32,
 }
 
@@ -53,7 +53,7 @@ pub struct RestartRequest {
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RateRequest {
-    /// From 0 to 5.
+    /// The number of stars, from 0 to 5.
     #[schemars(range(max = 5))]
     pub stars: u8,
 }
@@ -63,7 +63,7 @@ pub struct RateRequest {
 pub struct Renewal {
     /// The lease's number.
     pub lease: u64,
-    /// `null` if it ends with its paid time.
+    /// The lease's renewal; `null` if the lease ends with its paid time.
     pub renewal: Option<RenewalStatus>,
 }
 
@@ -107,7 +107,8 @@ impl Operations {
             .await
     }
 
-    /// An update and an extension take turns. Otherwise the time that one adds would get the other's price uncounted.
+    /// Locks a lease for a change of its time or price. An update and an extension take turns. Otherwise the time that
+    /// one adds would get the other's price uncounted.
     async fn turn_at(&self, lease: u64) -> OwnedMutexGuard<()> {
         let turn = Arc::clone(self.lease_turns.lock().entry(lease).or_default());
         turn.lock_owned().await

@@ -26,11 +26,11 @@ pub struct Rented {
     /// The lease.
     #[serde(flatten)]
     pub deployed: Deployed,
-    /// The page to open: the first URL, with the path and the secret of its template.
+    /// The page to open: the lease's first URL, with the path and the secret of its template.
     pub url: Option<String>,
-    /// The password or token that its template has made.
+    /// The password or token that the lease's template has made.
     pub secret: Option<String>,
-    /// Its renewal, if the request has asked for one.
+    /// The lease's renewal, if the request has asked for one.
     pub renewal: Option<RenewalStatus>,
     /// What the tenant should know.
     pub warnings: Vec<String>,
@@ -105,6 +105,7 @@ impl Operations {
 
     /// Takes the most that an order and its renewals can cost from the limit, and then sends it.
     async fn place(&self, rental: &mut Rental, most: U256) -> Result<PendingOrder> {
+        // The reservation comes before the order, so that concurrent requests cannot exceed the limit together.
         let reservation = self.limit.reserve(most)?;
         match rental.place().await {
             Ok(pending) => {
@@ -133,7 +134,8 @@ impl Operations {
         failure
     }
 
-    /// A re-organisation of the chain has given an order another number. Its old one may be a stranger's now.
+    /// Moves the records of an order to which a re-org of the chain has given another number. Its old one may be a
+    /// stranger's now.
     fn renumber(&self, old: u64, new: u64) {
         self.limit.forget(&Subject::Lease(old));
         let mut created = self.created.lock();

@@ -42,15 +42,15 @@ pub struct LeaseRequest {
     /// Environment variables of the image or the template.
     #[serde(default)]
     pub env: BTreeMap<String, String>,
-    /// Its cores.
+    /// Cores for the image or the template.
     pub cpus: Option<f64>,
-    /// Its memory, such as `512m`.
+    /// Memory for the image or the template, such as `512m`.
     pub memory: Option<String>,
-    /// Its disk, such as `2g`.
+    /// Disk for the image or the template, such as `2g`.
     pub disk: Option<String>,
-    /// Its GPU model such as `h100`, several with commas between them, or `any`.
+    /// A GPU model such as `h100`, several with commas between them, or `any`.
     pub gpu: Option<String>,
-    /// The number of its GPUs.
+    /// The number of GPUs.
     pub gpus: Option<u32>,
 
     /// A snapshot that fills the volumes before the first start: `NAME/NUMBER`, or `NAME` for the latest. The lease is
@@ -73,10 +73,10 @@ pub struct LeaseRequest {
     /// Only providers of this region.
     #[schemars(with = "Option<String>")]
     pub region: Option<Region>,
-    /// Only these providers.
+    /// The only providers that may bid.
     #[serde(default)]
     pub allow: Vec<u32>,
-    /// Not these providers.
+    /// Providers that may not bid.
     #[serde(default)]
     pub deny: Vec<u32>,
     /// Only providers whose hardware was checked.
@@ -85,7 +85,7 @@ pub struct LeaseRequest {
     /// Only attested providers.
     #[serde(default)]
     pub attested: bool,
-    /// Light nodes in place of providers' machines.
+    /// Whether to rent light nodes in place of providers' machines.
     #[serde(default)]
     pub light_nodes: bool,
 }
@@ -116,7 +116,8 @@ pub(super) struct Order {
 }
 
 impl LeaseRequest {
-    /// Asks providers for their prices if the request has an image or a template. Nothing is ordered.
+    /// Turns the request into an order. Asks providers for their prices if the request has an image or a template.
+    /// Nothing is ordered.
     pub(super) async fn into_order(
         mut self,
         client: &Client,

@@ -14,7 +14,7 @@ use crate::claims::Paths;
 use crate::operations::Operations;
 
 const DEFAULT_TIMEOUT_SECONDS: u32 = 600;
-/// The most that an answer has of each of a command's two streams.
+/// Largest number of bytes in a response of each of a command's two streams.
 const MAX_OUTPUT_BYTES: usize = 1 << 20;
 /// The size of the pieces in which standard input is sent.
 const INPUT_PIECE_BYTES: usize = 32 << 10;
@@ -30,7 +30,7 @@ pub struct ExecRequest {
     /// Program and arguments. No shell reads them.
     #[schemars(length(min = 1))]
     pub command: Vec<String>,
-    /// Its standard input.
+    /// The command's standard input.
     #[serde(default)]
     pub stdin: String,
     /// The service of the manifest, if that has several.
@@ -46,20 +46,20 @@ pub struct ExecRequest {
 /// A command that has ended. Bytes that are not UTF-8 are replaced.
 #[derive(Debug, Serialize, JsonSchema)]
 pub struct Executed {
-    /// Its exit code.
+    /// The command's exit code.
     pub exit_code: i64,
-    /// The last MiB of its standard output.
+    /// The last MiB of the command's standard output.
     pub stdout: String,
-    /// The last MiB of its standard error.
+    /// The last MiB of the command's standard error.
     pub stderr: String,
-    /// Whether it has written more than that.
+    /// Whether the command has written more than a MiB to one of the streams.
     pub is_truncated: bool,
 }
 
 /// A file or a folder in a container.
 #[derive(Debug, Deserialize, JsonSchema)]
 pub struct RemoteFile {
-    /// Its absolute path.
+    /// The absolute path in the container.
     pub path: String,
     /// The service of the manifest, if that has several.
     pub service: Option<String>,

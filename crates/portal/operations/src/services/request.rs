@@ -46,29 +46,29 @@ pub struct ServiceRequest {
     /// Environment variables of the image or the template.
     #[serde(default)]
     pub env: BTreeMap<String, String>,
-    /// Its cores.
+    /// Cores of each replica.
     pub cpus: Option<f64>,
-    /// Its memory, such as `512m`.
+    /// Memory of each replica, such as `512m`.
     pub memory: Option<String>,
-    /// Its disk, such as `2g`.
+    /// Disk of each replica, such as `2g`.
     pub disk: Option<String>,
-    /// Its GPU model such as `h100`, or `any`.
+    /// GPU model of each replica, such as `h100`, or `any`.
     pub gpu: Option<String>,
-    /// The number of its GPUs.
+    /// The number of GPUs of each replica.
     pub gpus: Option<u32>,
     /// Which of the manifest's services gets the requests; by default the one with a public port.
     pub service: Option<String>,
-    /// The port in the container that gets them.
+    /// The port in the container that gets the requests.
     pub port: Option<u16>,
     /// The path that a healthy replica answers with 2xx or 3xx.
     pub health_path: Option<String>,
     /// Only providers of this region.
     #[schemars(with = "Option<String>")]
     pub region: Option<Region>,
-    /// Only these providers.
+    /// The only providers that may bid.
     #[serde(default)]
     pub allow: Vec<u32>,
-    /// Not these providers.
+    /// Providers that may not bid.
     #[serde(default)]
     pub deny: Vec<u32>,
     /// Only providers whose hardware was checked.
@@ -84,10 +84,10 @@ pub struct ServiceRequest {
     /// For how long a replica's lease is ordered and extended; by default 6 hours.
     pub duration: Option<u32>,
 
-    /// The most that it can spend in 24 hours. A new service needs this.
+    /// The most that the service can spend in 24 hours. A new service needs this.
     pub daily_limit: Option<String>,
-    /// The balance to which its spending key is filled; by default enough for three days at the daily limit. All of
-    /// it counts against the server's limit.
+    /// The balance to which the service's spending key is filled; by default enough for three days at the daily limit.
+    /// All of it counts against the server's limit.
     pub deposit: Option<String>,
     /// The highest price of a replica for an hour.
     pub max_rate: Option<String>,
@@ -114,15 +114,15 @@ pub struct ServiceRequest {
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SnapshotRequest {
-    /// The seconds between two.
+    /// The seconds between two snapshots.
     pub every: Option<u32>,
-    /// How many are kept; by default 7.
+    /// The number of snapshots that are kept; by default 7.
     pub keep: Option<NonZeroU32>,
     /// A line for the image's `sh` that makes the files consistent. Without one, the replica stops for each snapshot.
     pub hook: Option<String>,
     /// The indexer of the service's vault, if that has to be created.
     pub vault_indexer: Option<String>,
-    /// Whole tokens for that vault's fund. They count against the server's limit.
+    /// Whole tokens for the fund of the service's vault. They count against the server's limit.
     pub vault_deposit: Option<String>,
 }
 

@@ -43,7 +43,7 @@ impl iono_service_commands::Tenant for Tenant<'_> {
         self.operations.services_folder.clone()
     }
 
-    /// The answer has the result of the steps.
+    /// Drops notes about steps, since the response has their result.
     fn note(&self, _: &str) {}
 
     fn warn(&self, text: &str) {

@@ -119,7 +119,8 @@ pub(super) enum TenantAction {
     },
 }
 
-/// Serde's errors have no kinds, so only the text tells an unknown action from a wrong field.
+/// Whether parsing failed because the action is unknown. Serde's errors have no kinds, so only the text tells an
+/// unknown action from a wrong field.
 pub(super) fn is_unknown_action(error: &serde_json::Error) -> bool {
     error.to_string().starts_with("unknown variant")
 }
@@ -149,7 +150,7 @@ impl Action {
         EconomyAction::deserialize(request).map(Self::Economy)
     }
 
-    /// The result is the document that the command of the same name writes with `--json`.
+    /// Carries the action out. The result is the document that the command of the same name writes with `--json`.
     pub(super) async fn run(self, portal: &Portal, client: &Client, job: &Job) -> Result<Value> {
         let result = match self {
             Self::Tenant(action) => action.run(portal, client, job).await,

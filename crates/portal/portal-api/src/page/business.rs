@@ -42,20 +42,20 @@ pub(super) fn routes() -> Router<Arc<Portal>> {
 
 #[derive(Serialize, JsonSchema)]
 pub(super) struct Business {
-    /// Those that are not closed.
+    /// The provider's leases that are not closed.
     leases: Vec<HostedLease>,
     days: u32,
-    /// What settlements have paid it in those days after fees, by token.
+    /// What settlements have paid the provider in the last 30 days after fees, by token.
     earned: BTreeMap<String, Amount>,
-    /// The same in dollars.
+    /// The provider's earnings of the last 30 days in dollars.
     earned_dollars: f64,
-    /// What its hot key has paid in those days, in ether.
+    /// What the provider's hot key has paid for gas in the last 30 days, in ether.
     gas: Amount,
     /// Whether the RPC has told all transactions of the hot key.
     is_gas_complete: bool,
-    /// What it has earned and not cashed out, by token.
+    /// What the provider has earned and not cashed out, by token.
     to_cash_out: BTreeMap<String, Amount>,
-    /// Sentences about what its owner has to mend.
+    /// Sentences about what the provider's owner has to fix.
     problems: Vec<String>,
 }
 
@@ -71,10 +71,10 @@ struct HostedLease {
 /// What can be wrong with a provider.
 #[derive(Default)]
 struct Health<'a> {
-    /// `open`, or why it may not bid.
+    /// `open`, or why the provider may not bid.
     state: &'a str,
     offer_error: Option<&'a str>,
-    /// Whether its hot key has less ether than a few leases take.
+    /// Whether the provider's hot key has less ether than a few leases take.
     lacks_gas: bool,
     failed_checks: u8,
     unanswered_checks: u8,
@@ -157,7 +157,8 @@ async fn business(Reader(client): Reader, Path(id): Path<u32>) -> Answered<Busin
     }))
 }
 
-/// The daemon is asked, since only it knows all its gas without reading every block. `None` if it does not tell.
+/// The earnings that a provider's daemon has recorded; `None` if it does not tell. Only the daemon knows all its gas
+/// without reading every block.
 async fn recorded_earnings(
     Reader(client): Reader,
     Path(id): Path<u32>,

@@ -31,7 +31,7 @@ pub(super) struct FunctionDetails {
     life: FunctionLife,
     backlog: Backlog,
     terminal_budgets: Vec<BudgetSummary>,
-    /// What needs the attention of its owner, or of these payers.
+    /// What needs the attention of the function's owner, or of the payers of these budgets.
     findings: Vec<Finding>,
 }
 
@@ -98,7 +98,7 @@ pub(super) struct FillBudget {
     function: B256,
     /// Whole tokens.
     amount: String,
-    /// The connected account when left out.
+    /// The account that may spend the budget; by default the connected one.
     caller: Option<Address>,
     #[serde(default)]
     chain: bool,

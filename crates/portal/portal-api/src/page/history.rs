@@ -32,7 +32,7 @@ pub(super) fn routes() -> Router<Arc<Portal>> {
 /// The leases that have run in a period, also for a part of it.
 #[derive(Debug, PartialEq, Eq, Serialize, JsonSchema)]
 pub(super) struct UsePeriod {
-    /// In unix seconds.
+    /// The start of the period, in unix seconds.
     since: u64,
     leases: usize,
     gpus: u32,
@@ -41,16 +41,16 @@ pub(super) struct UsePeriod {
 /// A provider's bids in the blocks that count as recent.
 #[derive(Serialize, JsonSchema)]
 pub(super) struct BidHistory {
-    /// For one unit, from orders without GPUs.
+    /// The prices of one unit, from orders without GPUs.
     units: Vec<PricePeriod>,
-    /// For one GPU, with its share of the other resources.
+    /// The prices of one GPU, with its share of the other resources.
     gpus: Vec<PricePeriod>,
 }
 
 struct Bid {
     block: u64,
     is_for_gpus: bool,
-    /// For one unit or one GPU.
+    /// The price of one unit or one GPU.
     dollars_per_hour: f64,
 }
 
@@ -64,7 +64,7 @@ async fn market_use(Reader(client): Reader) -> Answered<Vec<UsePeriod>> {
     Ok(Json(use_by_period(&leases, now)))
 }
 
-/// From the start of the first lease until now.
+/// The market's use in each period, from the start of the first lease until now.
 fn use_by_period(leases: &[LeaseWords], now: u64) -> Vec<UsePeriod> {
     let runs: Vec<_> = leases.iter().filter_map(|words| Some((running_time(words)?, words.gpus))).collect();
     let Some(first_start) = runs.iter().map(|(time, _)| time.start).min() else { return Vec::new() };
@@ -76,7 +76,7 @@ fn use_by_period(leases: &[LeaseWords], now: u64) -> Vec<UsePeriod> {
     periods(first_start..now + 1).map(use_in).collect()
 }
 
-/// In unix seconds; `None` for a lease that its provider has not confirmed.
+/// The time in which a lease has run, in unix seconds; `None` for a lease that its provider has not confirmed.
 fn running_time(words: &LeaseWords) -> Option<Range<u64>> {
     let start = words.end.saturating_sub(words.duration.into());
     let end = if words.stopped_at == 0 { words.end } else { words.stopped_at };
@@ -109,12 +109,13 @@ fn read_bid(bid: &PastBid, tokens: &Tokens) -> Option<Bid> {
     Some(Bid { block, is_for_gpus, dollars_per_hour: in_dollars(tokens_per_hour, token) / count })
 }
 
-/// For display only.
+/// Converts whole tokens to dollars, for display only.
 pub(super) fn in_dollars(whole_tokens: f64, token: &Token) -> f64 {
     whole_tokens * token.price as f64 / DOLLAR
 }
 
-/// The blocks are taken to be evenly spread over the time, so that none has to be read.
+/// The range of the bids' prices in each period. The blocks are taken to be evenly spread over the time, so that none
+/// has to be read.
 fn prices_by_period(bids: &[Bid], blocks: Range<u64>, time: Range<u64>) -> Vec<PricePeriod> {
     let period_of = |(blocks, time): (Range<u64>, Range<u64>)| {
         let within = bids.iter().filter(|bid| blocks.contains(&bid.block));

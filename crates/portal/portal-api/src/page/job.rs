@@ -28,12 +28,12 @@ const USER_REJECTED: i64 = 4001;
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub(crate) struct Prompt {
     pub(crate) id: u64,
-    /// Completes "sign to …".
+    /// What the signature is for. It completes "sign to …".
     purpose: String,
     /// The request for the wallet (EIP-1193).
     #[schemars(with = "serde_json::Map<String, Value>")]
     request: Value,
-    /// Whether a page has passed it to its wallet.
+    /// Whether a page has passed the request to its wallet.
     is_taken: bool,
 }
 
@@ -42,7 +42,7 @@ pub(crate) struct Prompt {
 #[serde(rename_all = "snake_case")]
 pub(crate) enum WalletResponse {
     Result(String),
-    /// With the code of EIP-1193.
+    /// The wallet's error, with its code of EIP-1193.
     Error {
         code: i64,
         message: String,
@@ -63,7 +63,7 @@ pub(crate) struct JobView {
     pub(crate) action: String,
     #[schemars(with = "String")]
     pub(crate) account: Address,
-    /// Grows with each change.
+    /// A counter that grows with each change of the job.
     pub(crate) version: u64,
     pub(crate) running: bool,
     waiting: Option<String>,

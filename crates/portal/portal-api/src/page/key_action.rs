@@ -46,14 +46,14 @@ pub(super) enum KeyAction {
 pub(super) struct NewLease {
     manifest: ManifestInput,
     name: Option<String>,
-    /// It has to be the token of the limit.
+    /// The payment token, which has to be the token of the limit.
     token: Option<String>,
     max_rate: Option<String>,
     duration: Option<u32>,
     region: Option<Region>,
     #[serde(default)]
     verified: bool,
-    /// The snapshot that fills its volumes.
+    /// The snapshot that fills the lease's volumes.
     snapshot: Option<String>,
     vault: Option<String>,
 }
@@ -166,7 +166,7 @@ impl NewLease {
     }
 }
 
-/// The form of a new service must not replace one that runs.
+/// Refuses the name of a service that runs. The form of a new service must not replace one that runs.
 async fn require_free_name(operations: &Operations, name: &str) -> Result<()> {
     if operations.services(false).await?.iter().all(|service| service.name != name) {
         return Ok(());

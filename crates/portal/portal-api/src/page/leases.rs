@@ -35,7 +35,7 @@ pub(super) fn routes() -> Router<Arc<Portal>> {
 #[derive(Serialize, JsonSchema)]
 pub(super) struct LeaseFacts {
     name: Option<String>,
-    /// Those of its services. It is empty if neither this machine nor the provider has the manifest.
+    /// The images of the lease's services. It is empty if neither this machine nor the provider has the manifest.
     images: Vec<String>,
     has_persistent_volume: bool,
     region: String,
@@ -48,7 +48,7 @@ pub(super) struct LeaseFacts {
 pub(super) struct ListedLease {
     #[serde(flatten)]
     summary: LeaseSummary,
-    /// What needs its tenant's attention.
+    /// What needs the tenant's attention.
     findings: Vec<Finding>,
 }
 
@@ -60,7 +60,7 @@ pub(super) enum ShownLease {
     Lease {
         #[serde(flatten)]
         details: Box<LeaseDetails>,
-        /// What needs its tenant's attention.
+        /// What needs the tenant's attention.
         findings: Vec<Finding>,
     },
 }

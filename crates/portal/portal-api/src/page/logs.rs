@@ -18,7 +18,7 @@ pub(super) struct Wanted {
     #[serde(default)]
     follow: bool,
     tail: Option<u32>,
-    /// Unix seconds.
+    /// Only lines from this time on, in unix seconds.
     since: Option<u64>,
 }
 

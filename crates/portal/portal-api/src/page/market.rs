@@ -59,11 +59,11 @@ pub(super) struct ProviderDetails {
 /// What Slark operators have found in one slot.
 #[derive(Serialize, JsonSchema)]
 pub(super) struct ProviderCheck {
-    /// In unix seconds.
+    /// The time of the check, in unix seconds.
     time: u64,
     /// `passed`, `failed` or `no answer`.
     result: &'static str,
-    /// The resources that it lacked.
+    /// The resources that the provider lacked.
     missing: Vec<&'static str>,
     response_ms: u16,
     download_mbps: u16,

@@ -44,7 +44,7 @@ struct NextEnd {
 struct Rent {
     token: String,
     per_hour: Amount,
-    /// The price of the time that they have left.
+    /// The price of the time that these leases have left.
     paid_ahead: Amount,
 }
 

@@ -23,7 +23,7 @@ const ACCOUNT_HEADER: &str = "x-account";
 pub(super) struct Portal {
     pub(super) machine: Box<dyn Machine>,
     pub(super) jobs: Jobs,
-    /// Without it, a browser's wallet signs.
+    /// The key with which the page rents. Without it, a browser's wallet signs.
     pub(super) key: Option<LimitedKey>,
 }
 

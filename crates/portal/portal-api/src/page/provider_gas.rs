@@ -12,7 +12,8 @@ use iono_client::chain::{CallContext as _, Chain, topic};
 use iono_client::providers::Provider;
 use iono_client::{Amount, Result};
 
-/// Each transaction takes a request, so only this many of the newest are counted.
+/// Largest number of transactions that are counted. Each transaction takes a request, so only this many of the newest
+/// are counted.
 const MAX_TRANSACTIONS: usize = 1_000;
 const CONCURRENT_REQUESTS: usize = 16;
 
@@ -71,7 +72,8 @@ async fn transactions_with<E: SolEvent>(
     Ok(events.iter().filter_map(|(_, log)| log.block_number.zip(log.transaction_hash)).collect())
 }
 
-/// Zero for another account's transaction, and `None` if the RPC has no receipt.
+/// The gas that `sender` has paid for a transaction, in wei. It is zero for another account's transaction, and `None`
+/// if the RPC has no receipt.
 async fn wei_paid_by(chain: &Chain, sender: Address, hash: B256) -> Result<Option<U256>> {
     let receipt = chain.rpc.get_transaction_receipt(hash).await;
     let receipt = receipt.map_err(alloy::contract::Error::from).or_call("cannot read a receipt")?;

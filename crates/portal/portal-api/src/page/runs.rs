@@ -20,9 +20,10 @@ use super::portal::{Portal, WithKey};
 use crate::handler_error::{Answered, HandlerError};
 use crate::job_files;
 
-/// Most results and most files of an answer.
+/// Largest number of results, and of files, in a response.
 const MAX_SHOWN: usize = 1_000;
-/// The page uploads at most 100 MiB with a job, which are a third more in Base64.
+/// Largest size of a request that starts a job. The page uploads at most 100 MiB with a job, which are a third more in
+/// Base64.
 const MAX_REQUEST_BYTES: usize = 140 << 20;
 
 pub(super) fn routes() -> Router<Arc<Portal>> {
@@ -39,9 +40,9 @@ pub(super) fn routes() -> Router<Arc<Portal>> {
 pub(super) struct JobDetails {
     summary: Summary,
     name: Option<String>,
-    /// Its cost with gas, once all its leases are closed.
+    /// The job's cost with gas, once all its leases are closed.
     whole_price: Option<WholePrice>,
-    /// Why its last run in this portal has stopped early.
+    /// Why the job's last run in this portal has stopped early.
     error: Option<Error>,
     results: Vec<TaskResult>,
     files: Vec<String>,
@@ -54,7 +55,7 @@ pub(super) struct JobNews {
     summary: Summary,
     paid_until: Option<u64>,
     ended: Option<UnfetchedEnd>,
-    /// What needs its owner's attention.
+    /// What needs the attention of the job's owner.
     findings: Vec<Finding>,
 }
 
@@ -89,7 +90,8 @@ async fn show(State(portal): State<Arc<Portal>>, Path(id): Path<String>) -> Answ
     Ok(Json(JobDetails { summary, name, whole_price, error, results, files, more_files }))
 }
 
-/// This has a route of its own, so that a slow chain or provider does not hold up what the job's files tell.
+/// Asks the chain and the providers about a job. This has a route of its own, so that a slow chain or provider does not
+/// hold up what the job's files tell.
 async fn news(State(portal): State<Arc<Portal>>, Path(id): Path<String>) -> Answered<JobNews> {
     let mut status = portal.machine.job_store()?.status(&id)?;
     let account = portal.machine.terminal_account()?.unwrap_or_default();

@@ -18,7 +18,7 @@ use super::portal::Portal;
 /// The protocol that the page asks for, beside the one that carries its session.
 const PROTOCOL: &str = "ionosphere-shell";
 
-/// A browser cannot send headers with a WebSocket, so the account is here.
+/// The parameters of a shell. A browser cannot send headers with a WebSocket, so the account is among them.
 #[derive(Deserialize)]
 pub(super) struct Wanted {
     account: Address,
@@ -27,7 +27,8 @@ pub(super) struct Wanted {
     columns: u16,
 }
 
-/// Failures go to the page as the last message, because a browser does not show why a WebSocket was refused.
+/// Opens a shell in a lease over a WebSocket. Failures go to the page as the last message, because a browser does not
+/// show why a WebSocket was refused.
 pub(super) async fn open(
     State(portal): State<Arc<Portal>>,
     Path(lease): Path<u64>,

@@ -27,9 +27,9 @@ pub(super) struct SpendingKeyRow {
     signer: Option<Address>,
     wallet: u64,
     token: String,
-    /// `None` for a key without a limit.
+    /// The most that the key may spend in 24 hours; `None` for a key without a limit.
     daily_limit: Option<Amount>,
-    /// What counts against that limit now.
+    /// What counts against the daily limit now.
     used: Amount,
     free: Amount,
 }

@@ -31,7 +31,7 @@ const PAGE: usize = 200;
 /// The vaults that are open, by name.
 type Vaults = Arc<Mutex<BTreeMap<String, Arc<Vault>>>>;
 
-/// `others` are further routes that [`Open`] a vault.
+/// The routes of the pages for vaults. `others` are further routes that [`Open`] a vault.
 pub(super) fn routes(others: Router<Arc<Portal>>) -> Router<Arc<Portal>> {
     others
         .route("/api/vaults/{vault}", get(status))
@@ -69,7 +69,7 @@ impl FromRequestParts<Arc<Portal>> for Open {
 pub(super) struct ShownVault {
     #[serde(flatten)]
     status: Status,
-    /// What needs its owner's attention.
+    /// What needs the attention of the vault's owner.
     findings: Vec<Finding>,
 }
 
@@ -109,7 +109,7 @@ fn usage(why: impl std::fmt::Display) -> Error {
     Error::new(ErrorKind::Usage, why)
 }
 
-/// Refuses the vault's internal names.
+/// Parses an object's name, and refuses the vault's internal names.
 pub(super) fn object_name(text: &str) -> Result<ObjectName> {
     text.parse().map_err(usage)
 }

@@ -22,7 +22,7 @@ pub(super) fn routes() -> Router<Arc<Portal>> {
 pub(super) struct StorageKey {
     name: String,
     access_key: String,
-    /// Only the answer that has made the key has it.
+    /// The secret key, which only the response that has made the key has.
     secret_key: Option<String>,
     /// `read`, `write` or `append`.
     permission: &'static str,

@@ -99,7 +99,7 @@ fn fill(template: &Template, values: &BTreeMap<String, String>) -> Result<Servic
 #[derive(Serialize, JsonSchema)]
 pub(super) struct TemplatePrice {
     dollars_per_hour: f64,
-    /// What it adds to a whole lease for its gas.
+    /// What the provider adds to a whole lease for its gas, in dollars.
     gas_dollars: f64,
 }
 

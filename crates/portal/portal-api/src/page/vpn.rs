@@ -31,7 +31,7 @@ pub(super) struct ShownProfile {
     name: String,
     file_name: String,
     text: String,
-    /// An SVG image, unless the protocol's clients read none.
+    /// The profile's QR code as an SVG image, unless the protocol's clients read none.
     qr: Option<String>,
 }
 

@@ -62,7 +62,8 @@ impl<T: Serialize + JsonSchema + 'static> Answer for Lines<T> {
     }
 }
 
-/// The status has gone out before a stream fails, so the error becomes its last line.
+/// Responds with one JSON document on each line. The status has gone out before a stream fails, so the error becomes
+/// its last line.
 fn lines(documents: BoxStream<'static, Result<Vec<u8>>>) -> Response {
     let lines = futures::stream::unfold(Some(documents), |documents| async move {
         let mut documents = documents?;

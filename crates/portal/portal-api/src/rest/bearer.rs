@@ -13,7 +13,8 @@ use crate::handler_error::HandlerError;
 
 const MIN_TOKEN_BYTES: usize = 16;
 
-/// Only the token's hash is compared, so that the time of a comparison tells nothing about the token.
+/// The token that requests need. Only the token's hash is compared, so that the time of a comparison tells nothing
+/// about the token.
 #[derive(Clone, Copy)]
 pub(super) struct BearerToken {
     hash: B256,

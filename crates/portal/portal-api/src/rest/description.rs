@@ -60,7 +60,7 @@ impl Description {
         self.add_parameter(parameter);
     }
 
-    /// Each field of `T` is a parameter.
+    /// Describes a query, in which each field of `T` is a parameter.
     pub(super) fn query<T: JsonSchema>(&mut self) {
         let object = T::json_schema(&mut self.requests).to_value();
         let required = object["required"].as_array().cloned().unwrap_or_default();

@@ -72,7 +72,7 @@ impl<T: DeserializeOwned + JsonSchema> Input for Body<T> {
     }
 }
 
-/// An empty body is an object without fields.
+/// Parses the JSON body of a request. An empty body is an object without fields.
 fn parse<T: DeserializeOwned>(body: &[u8]) -> Result<T> {
     const FAILURE: &str = "the request cannot be read";
     let json = body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body).trim_ascii();

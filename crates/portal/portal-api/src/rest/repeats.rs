@@ -24,15 +24,15 @@ const PRUNE_INTERVAL: Duration = Duration::from_secs(HOUR);
 const LOCK_INTERVAL: Duration = Duration::from_millis(100);
 const CANNOT_RECORD: &str = "cannot keep a record of the request";
 
-/// A request that has a key.
+/// A request that has an `Idempotency-Key`.
 pub(super) struct Repeatable {
     key_hash: B256,
-    /// The hash of its method, its path with the query, and its body.
+    /// The hash of the request's method, its path with the query, and its body.
     request_hash: B256,
 }
 
 impl Repeatable {
-    /// `None` for a request without a key.
+    /// Hashes a request and its `Idempotency-Key`; `None` for a request without one.
     pub(super) fn of(head: &Parts, body: &[u8]) -> Result<Option<Self>> {
         let Some(key) = head.headers.get(KEY_HEADER) else { return Ok(None) };
         let key = key.as_bytes();
@@ -50,7 +50,7 @@ impl Repeatable {
 #[derive(Serialize, Deserialize)]
 struct KeptAnswer {
     status: u16,
-    /// A JSON document.
+    /// The body of the response, a JSON document.
     body: String,
 }
 
@@ -86,6 +86,8 @@ impl Repeats {
                 .map(KeptAnswer::respond);
         }
 
+        // The hash is on the disk before the work begins. If the server is killed after a payment, a retry then finds
+        // the record and fails, instead of paying again.
         append(&mut file, &request.request_hash.to_string()).or_fail(ErrorKind::Setup, CANNOT_RECORD)?;
         iono_files::sync_folder(&self.folder).or_fail(ErrorKind::Setup, CANNOT_RECORD)?;
         let (head, body) = work.await.into_parts();

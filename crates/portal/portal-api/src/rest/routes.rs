@@ -17,7 +17,7 @@ use super::input::{Body, Query};
 /// Which entries a list has.
 #[derive(Deserialize, JsonSchema)]
 struct Listing {
-    /// Whether it also has those that have ended.
+    /// Whether the list also has entries that have ended.
     #[serde(default)]
     all: bool,
 }

@@ -13,10 +13,10 @@ use crate::headers;
 
 /// Smallest size of a part that is not the last, as in S3.
 const MIN_PART_BYTES: u64 = 5 << 20;
-/// The record of a larger object would not fit a commit.
+/// Largest size of an object that is joined from parts. The record of a larger object would not fit a commit.
 const MAX_JOINED_BYTES: u64 = 512 << 30;
 
-/// A part without a number gets one that no part has.
+/// The number of a listed part. One without a number gets 0, which no part has.
 pub(super) fn number_of(part: &CompletedPart) -> i32 {
     part.part_number.unwrap_or(0)
 }
@@ -42,7 +42,8 @@ pub(super) fn check_part(stored: Option<Object>, listed: &CompletedPart, is_last
     Ok(part)
 }
 
-/// The client has to name the part's ETag, and may name its checksums.
+/// Whether a stored part is the one that the client lists. The client has to name the part's ETag, and may name its
+/// checksums.
 fn is_same(stored: &Object, listed: &CompletedPart) -> bool {
     let sums = Checksums::of(stored);
     let agrees = |listed: &Option<String>, stored: Option<String>| listed.is_none() || *listed == stored;

@@ -20,7 +20,7 @@ pub(super) struct Rules(Vec<Rule>);
 #[derive(Debug, Serialize, Deserialize)]
 struct Rule {
     id: Option<String>,
-    /// Each may have one `*`, which stands for any text.
+    /// The origins that the rule allows. Each may have one `*`, which stands for any text.
     origins: Vec<String>,
     methods: Vec<String>,
     /// The headers that a page may send. Each name may have one `*` too.
@@ -35,7 +35,7 @@ struct Rule {
 pub(super) struct Question {
     pub(super) origin: String,
     pub(super) method: String,
-    /// In small letters.
+    /// The headers that the page wants to send, in lower case.
     pub(super) header_names: Vec<String>,
 }
 

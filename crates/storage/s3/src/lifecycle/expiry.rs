@@ -57,7 +57,8 @@ struct Search<'a> {
     vault: &'a Arc<Vault>,
     bucket: String,
     record_name: ObjectName,
-    /// Each removal depends on this, so nothing expires by a rule that its owner has taken back.
+    /// The condition that the bucket's settings are unchanged. Each removal depends on it, so nothing expires by a rule
+    /// that its owner has taken back.
     same_settings: Condition,
     rules: Rules,
     now: u64,
@@ -166,7 +167,7 @@ impl<'a> Search<'a> {
     }
 }
 
-/// Finds the standing of each version in a listing. A marker that hides earlier versions has none, and so never expires.
+/// Finds the status of each version in a listing. A marker that hides earlier versions has none, and so never expires.
 #[derive(Default)]
 struct Walk {
     /// The version before the next one in the listing.
@@ -176,7 +177,7 @@ struct Walk {
 }
 
 impl Walk {
-    /// Returns the versions whose standing is known now.
+    /// Takes the next version of the listing, and returns the versions whose status is known now.
     fn step(&mut self, version: Version) -> Vec<(Version, VersionStatus)> {
         let mut placed = Vec::new();
         if self.previous.as_ref().is_some_and(|previous| previous.name != version.name) {
@@ -196,7 +197,8 @@ impl Walk {
         placed
     }
 
-    /// Only the end of a key shows that nothing is behind its marker.
+    /// Returns the last version of a key if it is a lone marker. Only the end of a key shows that nothing is behind its
+    /// marker.
     fn end_key(&mut self) -> Option<(Version, VersionStatus)> {
         let oldest = std::mem::take(self).previous?;
         (oldest.is_latest && oldest.is_marker()).then_some((oldest, VersionStatus::LoneMarker))

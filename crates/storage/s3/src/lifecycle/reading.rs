@@ -12,7 +12,7 @@ use s3s::{S3Result, s3_error};
 use super::rules::{EarlierExpiry, Filter, LatestExpiry, Rule, Rules};
 use crate::headers::unix_seconds;
 
-/// This is the limit of S3.
+/// Largest length of a rule's id, as in S3.
 const MAX_ID_CHARACTERS: usize = 255;
 
 pub(super) fn rules(configuration: BucketLifecycleConfiguration) -> S3Result<Rules> {
@@ -65,7 +65,7 @@ fn rule(written: LifecycleRule) -> S3Result<Rule> {
     Ok(rule)
 }
 
-/// Older clients write a prefix without a filter around it.
+/// Reads the filter of a rule. Older clients write a prefix without a filter around it.
 fn filter(bare_prefix: Option<String>, written: Option<LifecycleRuleFilter>) -> S3Result<Filter> {
     if bare_prefix.is_some() == written.is_some() {
         return Err(s3_error!(

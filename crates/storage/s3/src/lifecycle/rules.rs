@@ -19,7 +19,7 @@ pub(super) struct Rule {
     pub(super) upload_days: Option<u64>,
 }
 
-/// An object has to meet all of this.
+/// The conditions of a rule, all of which an object has to meet.
 pub(super) struct Filter {
     pub(super) prefix: String,
     pub(super) tags: Vec<Tag>,
@@ -37,7 +37,7 @@ pub(super) enum LatestExpiry {
 
 #[derive(Clone, Copy)]
 pub(super) struct EarlierExpiry {
-    /// They count from the version's replacement.
+    /// The days after which an earlier version expires, counted from its replacement.
     pub(super) days: u64,
     /// So many of an object's earlier versions stay, however old they are.
     pub(super) kept_versions: u64,
@@ -107,7 +107,8 @@ impl Filter {
     }
 }
 
-/// S3 adds the days, and then goes on to the next midnight in UTC.
+/// The unix time at which something expires `days` after `time`. S3 adds the days, and then goes on to the next
+/// midnight in UTC.
 fn midnight_after(time: u64, days: u64) -> u64 {
     (time / DAY + days + 1).saturating_mul(DAY)
 }

@@ -7,7 +7,7 @@ use s3s::{S3Result, s3_error};
 use crate::names::ID_BYTES;
 
 const MAX_PAGE_SIZE: i32 = 1_000;
-/// A tilde sorts after all ids of uploads.
+/// A text that sorts after all ids of uploads.
 const AFTER_ALL_IDS: &str = "~";
 
 /// What all kinds of listings are asked.
@@ -15,7 +15,8 @@ pub(super) struct Query<'a> {
     pub(super) bucket: &'a str,
     pub(super) prefix: Option<&'a str>,
     pub(super) delimiter: Option<&'a str>,
-    /// XML cannot carry every character, so clients may ask for percent-encoding.
+    /// Whether the keys in the response are percent-encoded. XML cannot carry every character, so clients may ask for
+    /// percent-encoding.
     pub(super) is_encoded: bool,
     pub(super) limit: Option<i32>,
 }
@@ -35,7 +36,7 @@ impl Query<'_> {
         Some(self.encode(parameter.unwrap_or_default()))
     }
 
-    /// The answer repeats the delimiter only if there is one.
+    /// The delimiter as the response repeats it; `None` if there is none.
     pub(super) fn echo_delimiter(&self) -> Option<String> {
         self.echo(self.delimiter).filter(|delimiter| !delimiter.is_empty())
     }
@@ -66,7 +67,7 @@ pub(super) fn resume_after(token: Option<&str>, start_after: Option<&str>) -> S3
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct UploadMarker<'a> {
     pub(super) key: &'a str,
-    /// `None` for a place after all uploads of the key, or for a common prefix.
+    /// The upload's id; `None` for a place after all uploads of the key, or for a common prefix.
     pub(super) id: Option<&'a str>,
 }
 
