@@ -1,6 +1,7 @@
 //! A tool: its definition for the model, and the call that reads its arguments.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
@@ -11,6 +12,7 @@ use schemars::JsonSchema;
 use schemars::generate::SchemaSettings;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
+use tracing::Instrument as _;
 
 use crate::calls::Progress;
 use crate::effect::Effect;
@@ -22,6 +24,9 @@ const WITHHELD_FIELDS: [&str; 7] = ["build", "file", "hosted", "listen", "domain
 /// The argument that only tells two calls apart.
 const REQUEST_ID: &str = "request_id";
 
+/// The id that the next call of a tool has in the log.
+static NEXT_CALL_ID: AtomicU64 = AtomicU64::new(1);
+
 type Handler =
     dyn Fn(Arc<Operations>, JsonObject, Progress) -> Result<BoxFuture<'static, Result<Reply>>> + Send + Sync;
 
@@ -32,7 +37,7 @@ pub(crate) struct Tool {
 }
 
 impl Tool {
-    /// The tool's arguments are the fields of its request, and the one that names its target.
+    /// Defines a tool. The tool's arguments are the fields of its request, and the one that names its target.
     pub(crate) fn new<T, Request, Work>(
         name: &'static str,
         effect: Effect,
@@ -80,11 +85,14 @@ impl Tool {
     pub(crate) fn start(&self, operations: &Arc<Operations>, arguments: JsonObject, progress: Progress) {
         let work = self.work(operations, arguments, progress.clone());
         let operations = Arc::clone(operations);
-        tokio::spawn(async move {
+        let id = NEXT_CALL_ID.fetch_add(1, Ordering::Relaxed);
+        let span = tracing::info_span!("request", id, tool = %self.definition.name);
+        let call = async move {
             // A payment that stopped with the server would leave its lease open.
             let result = async { operations.run_to_end(work?).await? }.await;
             progress.end(result);
-        });
+        };
+        tokio::spawn(call.instrument(span));
     }
 
     fn work(
@@ -100,7 +108,7 @@ impl Tool {
     }
 }
 
-/// Not every assistant follows references in a schema, so this has none.
+/// The JSON schema of a request, without references, since not every assistant follows them.
 fn request_schema<Request: JsonSchema>() -> Value {
     let mut settings = SchemaSettings::draft2020_12();
     settings.inline_subschemas = true;

@@ -12,6 +12,7 @@ use iono_storage::Access;
 use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
+use tracing::Instrument as _;
 use url::Url;
 
 use crate::claims::{Claim, Claims, Paths};
@@ -45,14 +46,14 @@ pub struct Settings<'a> {
 /// The key that pays.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Payer {
-    /// A contract bounds what it spends.
+    /// A spending key, whose spending a contract bounds.
     SpendingKey {
-        /// The name that its owner has given it.
+        /// The name that the owner has given the spending key.
         name: String,
     },
-    /// Only the server's limit bounds what it spends.
+    /// The owner's own key, whose spending only the server's limit bounds.
     MainKey {
-        /// Its account.
+        /// The key's account.
         address: Address,
     },
 }
@@ -85,7 +86,7 @@ pub struct Operations {
     pub(crate) created: Mutex<BTreeSet<Subject>>,
     /// The orders and leases that have to end with the server.
     pub(crate) temporary_leases: Mutex<BTreeSet<u64>>,
-    /// For each lease whose time or price was changed, the right to do so.
+    /// For each lease whose time or price was changed, the lock that such a change holds.
     pub(crate) lease_turns: Mutex<BTreeMap<u64, Arc<tokio::sync::Mutex<()>>>>,
     claims: Claims,
     pub(crate) job_queue: JobQueue,
@@ -98,13 +99,14 @@ pub struct Operations {
 #[derive(Default)]
 pub(crate) struct Runs {
     pub(crate) running: BTreeMap<String, Feed>,
-    /// The latest of those that have ended, the oldest first.
+    /// The latest runs that have ended, the oldest first.
     pub(crate) ended: VecDeque<(String, Feed)>,
     pub(crate) errors: BTreeMap<String, Error>,
 }
 
 impl Operations {
-    /// Fails if the payment token is unknown, the limit is no amount, or the folder cannot be written.
+    /// Sets up the operations. Fails if the payment token is unknown, the limit is no amount, or the folder cannot be
+    /// written.
     pub async fn new(client: Client, settings: Settings<'_>) -> Result<Arc<Self>> {
         let tokens = client.tokens().await?;
         // A spending key spends only its own token.
@@ -158,12 +160,12 @@ impl Operations {
         self.created.lock().contains(&Subject::Lease(lease))
     }
 
-    /// Whether they have started the job with this id.
+    /// Whether these operations have started the job with this id.
     pub fn has_created_job(&self, id: &str) -> bool {
         self.created.lock().contains(&Subject::Job(id.to_owned()))
     }
 
-    /// Whether they have started the service.
+    /// Whether these operations have started the service.
     pub fn has_created_service(&self, name: &str) -> bool {
         self.created.lock().contains(&Subject::Service(name.to_owned()))
     }
@@ -178,6 +180,7 @@ impl Operations {
         if self.stop.is_cancelled() {
             return Err(server_ends());
         }
+        let operation = operation.in_current_span();
         self.tasks.spawn(operation).await.or_fail(ErrorKind::Failed, "the request broke off")
     }
 

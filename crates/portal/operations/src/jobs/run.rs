@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use iono_client::{Amount, Client, Error, ErrorKind, Level, Result, U256};
 use iono_jobs::{Job, JobPath, JobSettings, JobSpec, JobState, RunMode, RunOptions};
+use tracing::Instrument as _;
 
 use super::request::{JobRequest, Places, ResumeRequest};
 use crate::claims::{Claim, Paths};
@@ -23,9 +24,9 @@ struct Run {
     mode: RunMode,
     /// The most that the job may cost with its earlier runs.
     budget: U256,
-    /// `None` while it has taken nothing from the limit.
+    /// The run's part of the limit; `None` while it has taken nothing.
     holding: Option<Holding>,
-    /// What it may wait for, if the limit has too little.
+    /// What the run may wait for, if the limit has too little.
     awaited: Option<Want>,
     feed: Feed,
     claim: Option<Claim>,
@@ -148,7 +149,8 @@ impl Operations {
         Ok((budget, self.limit.reserve(budget.saturating_sub(taken))?))
     }
 
-    /// A job of `iono run` may have any path, and a run reads and writes them.
+    /// Claims the paths of a saved job, and refuses those that a request could not name. A job of `iono run` may have
+    /// any path, and a run reads and writes them.
     fn claim_saved_paths(&self, job: &Job) -> Result<Option<Claim>> {
         let spec = job.spec();
         let paths = paths_of(spec, job.settings());
@@ -188,7 +190,8 @@ impl Operations {
     }
 
     async fn run(&self, mut run: Run) -> JobView {
-        let ran = Box::pin(self.run_within_limit(&mut run)).await;
+        let span = tracing::info_span!("job", id = %run.job.id());
+        let ran = Box::pin(self.run_within_limit(&mut run)).instrument(span).await;
         let Run { job, feed, claim, .. } = run;
         // Whoever learns of the end finds the limit settled, and the job free to be opened.
         let mut status = job.status();
@@ -200,7 +203,8 @@ impl Operations {
         view
     }
 
-    /// A job without a budget starts with what is left of the limit. If that is too little, it may wait for more.
+    /// Runs a job, and settles its cost with the limit. A job without a budget starts with what is left of the limit.
+    /// If that is too little, it may wait for more.
     async fn run_within_limit(&self, run: &mut Run) -> Result<()> {
         let subject = Subject::Job(run.job.id().to_owned());
         loop {
@@ -234,7 +238,7 @@ impl Operations {
         }
     }
 
-    /// `None` if the job is stopped meanwhile.
+    /// Waits until the limit has what a job wants, and reserves it. Returns `None` if the job is stopped meanwhile.
     async fn wait_for_limit(&self, run: &Run, want: Want) -> Result<Option<(Reservation<'_>, Holding)>> {
         let why =
             "waits for jobs that hold the rest of the limit; with a --budget for each, they run side by side";
@@ -281,7 +285,8 @@ impl Operations {
     }
 }
 
-/// The copy of an input or output in a bucket lies in the job's own folder, so it is left out.
+/// The local paths that a job reads and writes. The copy of an input or output in a bucket lies in the job's own
+/// folder, so it is left out.
 fn paths_of(spec: &JobSpec, settings: &JobSettings) -> Paths {
     let is_local = |path: &&JobPath| path.bucket.is_none();
     let checkpoint = settings.checkpoint.as_ref().map(|checkpoint| &checkpoint.folder);

@@ -1,6 +1,7 @@
 //! A table of requests, from which both the router and the OpenAPI document are made.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use axum::Router;
 use axum::extract::{FromRequestParts as _, RawPathParams, Request};
@@ -12,6 +13,7 @@ use futures::future::BoxFuture;
 use iono_client::{Error, ErrorKind, Result};
 use iono_operations::{Operations, error_with_field_names};
 use serde_json::Value;
+use tracing::{Instrument as _, Span};
 
 use super::answer::Answer;
 use super::description::Description;
@@ -20,6 +22,9 @@ use super::repeats::{Repeatable, Repeats};
 use crate::handler_error::HandlerError;
 
 const MAX_BODY_BYTES: usize = 32 << 20;
+
+/// The id that the next request has in the log.
+static NEXT_REQUEST_ID: AtomicU64 = AtomicU64::new(1);
 
 type Handler =
     dyn Fn(Arc<Operations>, &Incoming) -> Result<BoxFuture<'static, Result<Response>>> + Send + Sync;
@@ -79,7 +84,11 @@ impl Api {
             let path = route.path;
             let served =
                 Arc::new(Served { route, operations: Arc::clone(operations), repeats: Arc::clone(repeats) });
-            router = router.route(path, on(method, move |request: Request| served.answer(request)));
+            let answer = move |request: Request| {
+                let span = served.span();
+                served.answer(request).instrument(span)
+            };
+            router = router.route(path, on(method, answer));
         }
         router
     }
@@ -93,6 +102,12 @@ struct Served {
 }
 
 impl Served {
+    /// The span of a new request. It has the route's pattern, since the path and the query may name a user's files.
+    fn span(&self) -> Span {
+        let id = NEXT_REQUEST_ID.fetch_add(1, Ordering::Relaxed);
+        tracing::info_span!("request", id, method = %self.route.method, route = self.route.path)
+    }
+
     async fn answer(self: Arc<Self>, request: Request) -> Result<Response, HandlerError> {
         let (mut head, body) = request.into_parts();
         let parameters = RawPathParams::from_request_parts(&mut head, &()).await;
