@@ -21,6 +21,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt, ReadHalf, WriteHalf};
 use tokio::net::UnixStream;
 use tokio::sync::mpsc;
 use tokio_util::sync::{CancellationToken, DropGuard};
+use tracing::Instrument as _;
 
 use crate::engine::{Engine, to_runtime_error};
 
@@ -44,7 +45,8 @@ pub(crate) async fn exec(
         return Err(RuntimeError::Refused("no command was given".to_owned()));
     }
     let container = engine.running_container(lease, &request.service, request.replica).await?;
-    start(engine, &container.id, request.command, request.tty, request.user).await
+    let span = tracing::info_span!("lease", id = lease.0);
+    start(engine, &container.id, request.command, request.tty, request.user).instrument(span).await
 }
 
 /// Starts a command in a running container.
@@ -75,7 +77,7 @@ pub(crate) async fn start(
     let (input, inputs) = mpsc::channel(QUEUE_LENGTH);
     let (outputs, output) = mpsc::channel(QUEUE_LENGTH);
     let stop = CancellationToken::new();
-    tokio::spawn(command.run(reader, writer, tty.is_some(), inputs, outputs, stop.clone()));
+    tokio::spawn(command.run(reader, writer, tty.is_some(), inputs, outputs, stop.clone()).in_current_span());
     // The stream owns the command: dropping it ends the command.
     let owner: DropGuard = stop.drop_guard();
     let output = futures::stream::unfold((output, owner), |(mut output, owner)| async move {

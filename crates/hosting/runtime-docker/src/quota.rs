@@ -16,6 +16,7 @@ use iono_runtime::{EventKind, ExitReason, Problem, ProblemKind, RuntimeError};
 use parking_lot::Mutex;
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::Instant;
+use tracing::Instrument as _;
 
 use crate::engine::labels::Container;
 use crate::engine::{Engine, ignore_missing, to_runtime_error};
@@ -118,8 +119,10 @@ impl DiskWatch {
             match self.running_by_lease().await {
                 Ok(leases) => {
                     for (lease, containers) in leases {
-                        busy.entry(lease)
-                            .or_insert_with(|| tasks.spawn(Arc::clone(self).enforce_all(containers)));
+                        busy.entry(lease).or_insert_with(|| {
+                            let span = tracing::info_span!("lease", id = lease.0);
+                            tasks.spawn(Arc::clone(self).enforce_all(containers).instrument(span))
+                        });
                     }
                 }
                 // Without this list nothing can be observed either, which fails the check of the engine.

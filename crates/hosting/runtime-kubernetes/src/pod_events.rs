@@ -9,6 +9,7 @@ use k8s_openapi::api::core::v1::Pod;
 use serde_json::json;
 use tokio::sync::mpsc;
 use tokio_util::task::TaskTracker;
+use tracing::Instrument as _;
 
 use crate::cluster::{Cluster, PodChange, requests};
 use crate::kubelet_events;
@@ -45,20 +46,22 @@ impl PodEvents {
                 self.record(lease, service, before.as_deref(), after.as_deref());
             }
             let Some(after) = after else { continue };
+            let span = tracing::info_span!("lease", id = lease.0);
             if let Some(range) = logs_to_save(before.as_deref(), &after) {
                 let (logs, after) = (Arc::clone(&self.logs), Arc::clone(&after));
-                tasks.spawn(async move { logs.save(lease, &after, range).await });
+                tasks.spawn(async move { logs.save(lease, &after, range).await }.instrument(span.clone()));
             }
             if let Some(started_at) = ended_probed_run(before.as_deref(), &after) {
-                tasks.spawn(Arc::clone(&self).report_failed_probe(lease, Arc::clone(&after), started_at));
+                let report = Arc::clone(&self).report_failed_probe(lease, Arc::clone(&after), started_at);
+                tasks.spawn(report.instrument(span.clone()));
             }
             if awaits_sync(&after) && !before.as_deref().is_some_and(awaits_sync) {
                 let (this, after) = (Arc::clone(&self), Arc::clone(&after));
-                tasks.spawn(async move { this.trigger_sync(lease, &after).await });
+                tasks.spawn(async move { this.trigger_sync(lease, &after).await }.instrument(span.clone()));
             }
             if has_routed_gate(&after) && !is_routed(&after) && is_serving(&after) {
                 let this = Arc::clone(&self);
-                tasks.spawn(async move { this.open_routed_gate(lease, &after).await });
+                tasks.spawn(async move { this.open_routed_gate(lease, &after).await }.instrument(span));
             }
         }
     }

@@ -13,6 +13,7 @@ use bollard::query_parameters::EventsOptionsBuilder;
 use futures::StreamExt;
 use iono_primitives::LeaseId;
 use iono_runtime::{EventKind, EventLog, Exit, ExitReason, RuntimeError, now};
+use tracing::Instrument as _;
 
 use crate::engine::Engine;
 use crate::engine::labels::{self, Container};
@@ -156,7 +157,8 @@ pub(crate) async fn follow(events: &Arc<Events>, guard: &Arc<Guard>) {
             while let Some(Ok(message)) = stream.next().await {
                 if let Some(pending) = events.record(message) {
                     let events = Arc::clone(events);
-                    tokio::spawn(async move { events.report_when_resolved(pending).await });
+                    let span = tracing::info_span!("lease", id = pending.lease.0);
+                    tokio::spawn(async move { events.report_when_resolved(pending).await }.instrument(span));
                 }
             }
         }

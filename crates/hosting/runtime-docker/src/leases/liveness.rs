@@ -10,6 +10,7 @@ use bollard::query_parameters::RestartContainerOptionsBuilder;
 use iono_runtime::{EventKind, Live, RuntimeError, now};
 use iono_time::Periodic;
 use tokio_util::sync::{CancellationToken, DropGuard};
+use tracing::Instrument as _;
 
 use super::{Leases, probe};
 use crate::engine::labels::Container;
@@ -37,10 +38,11 @@ impl Leases {
     }
 
     fn start_prober(&self, container: Container, live: Live) -> DropGuard {
+        let span = tracing::info_span!("lease", id = container.lease.0);
         let prober =
             Prober { engine: Arc::clone(&self.engine), events: Arc::clone(&self.events), container, live };
         let stop = CancellationToken::new();
-        tokio::spawn(stop.clone().run_until_cancelled_owned(prober.run()));
+        tokio::spawn(stop.clone().run_until_cancelled_owned(prober.run().instrument(span)));
         stop.drop_guard()
     }
 }

@@ -4,6 +4,7 @@ use iono_primitives::LeaseId;
 use iono_runtime::{Problem, ProblemKind, RuntimeError};
 use k8s_openapi::api::core::v1::PersistentVolumeClaim;
 use kube::api::{Api, DeleteParams};
+use tracing::Instrument as _;
 
 use super::claims::claim_names;
 use super::{Rollouts, stop};
@@ -29,7 +30,7 @@ impl Rollouts {
             let of_lease = self.claims.watch(lease).await?;
             // After a loss, the owner lifts the ban to restore the claim.
             if of_lease.is_empty() && self.claims.has_any(lease) && !self.locks.is_removing(lease) {
-                self.claim_bans.catch_up(lease).await;
+                self.claim_bans.catch_up(lease).instrument(tracing::info_span!("lease", id = lease.0)).await;
             }
             lost.extend(of_lease);
         }

@@ -13,6 +13,7 @@ use iono_runtime::{ExecOutput, ExecRequest, ExecSession, RuntimeError, TtySize, 
 use k8s_openapi::api::core::v1::Pod;
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
+use tracing::Instrument as _;
 
 use super::command::{self, connection_lost};
 use super::replicas::running_pod;
@@ -86,7 +87,7 @@ impl Commands {
         let (session, dropped) = self.start(&namespace, &pod, &command, request.tty).await?;
         if shell {
             let this = Arc::clone(self);
-            tokio::spawn(async move {
+            let kill_when_dropped = async move {
                 if dropped.await.is_err() {
                     return;
                 }
@@ -96,7 +97,8 @@ impl Commands {
                 if let Err(error) = this.run_script(&namespace, &pod, &script).await {
                     tracing::debug!(%lease, pod = name_of(&pod), %error, "a command that nobody reads may go on");
                 }
-            });
+            };
+            tokio::spawn(kill_when_dropped.instrument(tracing::info_span!("lease", id = lease.0)));
         }
         Ok(session)
     }

@@ -7,6 +7,7 @@ use iono_runtime::{Connection, RuntimeError};
 use kube::Client;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, DuplexStream};
 use tokio::sync::{mpsc, oneshot};
+use tracing::Instrument as _;
 
 use super::command::{connection_lost, write_frames};
 use super::spdy::{self, CHUNK, Encoder, Frame};
@@ -35,11 +36,12 @@ pub(crate) async fn connect(
     connection.flush().await.map_err(connection_lost)?;
     let (near, far) = tokio::io::duplex(PIPE_BYTES);
     let (failed, failure) = oneshot::channel();
-    tokio::spawn(async move {
+    let forwarding = async move {
         if let Err(error) = carry(connection, far, failed).await {
             tracing::debug!(%error, "a forwarded connection broke");
         }
-    });
+    };
+    tokio::spawn(forwarding.in_current_span());
     match tokio::time::timeout(ERROR_WAIT, failure).await {
         Ok(Ok(why)) => Err(RuntimeError::Refused(format!("nothing listens on port {port}: {why}"))),
         _ => Ok(Box::new(near)),
