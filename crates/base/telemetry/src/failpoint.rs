@@ -13,9 +13,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
-/// Name of the environment variable.
+/// The environment variable that arms a fail-point.
 const VARIABLE: &str = "IONO_FAILPOINT";
-/// Precedes the name of a task in the variable.
+/// Precedes, in [`VARIABLE`], the name of a task that is to panic.
 const PANIC_PREFIX: &str = "panic:";
 
 struct Armed {

@@ -29,9 +29,9 @@ pub struct Check {
 /// One check as `/readyz` shows it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Report {
-    /// Whether it passes.
+    /// Whether the check passes.
     pub ok: bool,
-    /// Why it fails.
+    /// Why the check fails; `None` when it passes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
     /// Seconds since `ok` last changed.

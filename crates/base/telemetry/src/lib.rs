@@ -1,5 +1,5 @@
-//! What all daemons need: logs, metrics, health checks, graceful shutdown, and fail-points for tests that kill
-//! them.
+//! What all daemons need: logs, metrics, the export of spans, health checks, graceful shutdown, and fail-points for
+//! tests that kill them.
 //!
 //! ```no_run
 //! # async fn daemon() -> Result<(), Box<dyn std::error::Error>> {
@@ -17,6 +17,7 @@
 mod failpoint;
 mod health;
 mod logs;
+mod otlp;
 mod process;
 mod server;
 mod shutdown;
@@ -24,6 +25,7 @@ mod shutdown;
 pub use failpoint::{UnknownFailPoint, check_fail_points, fail_point};
 pub use health::{Check, Health};
 pub use logs::{LogFormat, TelemetryConfig, TelemetryError, init};
+pub use otlp::OtlpEndpoint;
 pub use process::{Process, StartError};
 pub use server::serve;
 pub use shutdown::{Shutdown, TaskPanicked};

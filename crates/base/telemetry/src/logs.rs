@@ -1,22 +1,32 @@
-//! Configuration and start of logs and metrics.
+//! Configuration and start of logs, metrics and the export of spans.
 
 use std::net::SocketAddr;
 use std::sync::OnceLock;
 
 use metrics_exporter_prometheus::{PrometheusBuilder, PrometheusHandle};
+use opentelemetry_sdk::trace::SdkTracer;
 use serde::{Deserialize, Serialize};
+use tracing::Subscriber;
 use tracing_subscriber::EnvFilter;
+use tracing_subscriber::layer::SubscriberExt;
+use tracing_subscriber::registry::LookupSpan;
+use tracing_subscriber::util::{SubscriberInitExt, TryInitError};
+
+use crate::otlp::{self, OtlpEndpoint};
 
 /// The `[telemetry]` table of a daemon's configuration.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct TelemetryConfig {
-    /// `text` for people, `json` for collectors.
+    /// Format of the log lines: `text` for people, `json` for collectors.
     pub format: LogFormat,
     /// Which events are logged, in the syntax of `tracing`'s env filter; `RUST_LOG` wins.
     pub filter: String,
     /// Where `/metrics`, `/healthz` and `/readyz` are served; none when absent.
     pub listen: Option<SocketAddr>,
+    /// URL of a collector to which spans are exported, by OTLP over HTTP; none are exported when absent.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub otlp_endpoint: Option<OtlpEndpoint>,
 }
 
 /// Format of the log lines, which go to stderr.
@@ -32,7 +42,7 @@ pub enum LogFormat {
 
 impl Default for TelemetryConfig {
     fn default() -> Self {
-        Self { format: LogFormat::Text, filter: "info".to_owned(), listen: None }
+        Self { format: LogFormat::Text, filter: "info".to_owned(), listen: None, otlp_endpoint: None }
     }
 }
 
@@ -42,22 +52,28 @@ pub enum TelemetryError {
     /// The filter is malformed.
     #[error("the log filter `{filter}` is malformed: {reason}; write for example `info,iono_chain=debug`")]
     Filter {
-        /// As configured.
+        /// The filter as it was written in `RUST_LOG` or the configuration.
         filter: String,
-        /// What is wrong.
+        /// What is wrong with the filter.
         reason: String,
     },
-    /// They were set up before in this process.
+    /// Logs or metrics were set up before in this process.
     #[error("logs or metrics are set up already: {0}")]
     AlreadyInitialized(String),
     /// The address is in use or not one of this machine.
     #[error("cannot listen on {address} for metrics and health: {source}; choose another `telemetry.listen`")]
     Listen {
-        /// As configured.
+        /// The address in `telemetry.listen`.
         address: SocketAddr,
         /// The system's error.
         source: std::io::Error,
     },
+    /// The collector's URL is malformed. The reason does not quote the URL, which may contain a password.
+    #[error("`telemetry.otlp_endpoint` is malformed: {0}; write for example `http://127.0.0.1:4318`")]
+    OtlpEndpoint(String),
+    /// The exporter of spans cannot be set up, for example because a variable `OTEL_*` asks for compression.
+    #[error("cannot export spans: {0}")]
+    OtlpExport(String),
 }
 
 static METRICS: OnceLock<PrometheusHandle> = OnceLock::new();
@@ -69,20 +85,33 @@ pub(crate) fn metrics() -> Option<&'static PrometheusHandle> {
 
 /// Starts logging and installs the metrics recorder. Call it once, at the beginning of `main`.
 ///
+/// With an `otlp_endpoint` it also starts the export of spans, and has to be called inside the runtime.
+///
 /// # Errors
-/// [`TelemetryError`] when the filter is malformed, or when it was called before.
+/// [`TelemetryError`] when the filter or the endpoint is malformed, or when it was called before.
 pub fn init(config: &TelemetryConfig) -> Result<(), TelemetryError> {
     let text = std::env::var("RUST_LOG").unwrap_or_else(|_| config.filter.clone());
     let filter = EnvFilter::try_new(&text)
         .map_err(|error| TelemetryError::Filter { filter: text, reason: error.to_string() })?;
+    let tracer = config.otlp_endpoint.as_ref().map(otlp::start).transpose()?;
+    let is_terminal = std::io::IsTerminal::is_terminal(&std::io::stderr());
     let builder = tracing_subscriber::fmt().with_env_filter(filter).with_writer(std::io::stderr);
     let started = match config.format {
-        LogFormat::Text => builder.with_ansi(std::io::IsTerminal::is_terminal(&std::io::stderr())).try_init(),
-        LogFormat::Json => builder.json().flatten_event(true).try_init(),
+        LogFormat::Text => install(builder.with_ansi(is_terminal).finish(), tracer),
+        LogFormat::Json => install(builder.json().flatten_event(true).finish(), tracer),
     };
     started.map_err(|error| TelemetryError::AlreadyInitialized(error.to_string()))?;
     let handle = PrometheusBuilder::new()
         .install_recorder()
         .map_err(|error| TelemetryError::AlreadyInitialized(error.to_string()))?;
     METRICS.set(handle).map_err(|_| TelemetryError::AlreadyInitialized("metrics".to_owned()))
+}
+
+/// Makes `log` the subscriber of this process. The spans that pass its filter also go to `tracer`, if there is one.
+fn install<S>(log: S, tracer: Option<SdkTracer>) -> Result<(), TryInitError>
+where
+    S: Subscriber + for<'span> LookupSpan<'span> + Send + Sync + 'static,
+{
+    let export = tracer.map(|tracer| tracing_opentelemetry::layer::<S>().with_tracer(tracer));
+    log.with(export).try_init()
 }

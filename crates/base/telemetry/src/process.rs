@@ -21,7 +21,7 @@ pub enum StartError {
     /// The environment names a fail-point that the daemon does not have.
     #[error(transparent)]
     FailPoint(#[from] UnknownFailPoint),
-    /// Logs or metrics cannot be set up.
+    /// Logs, metrics or the export of spans cannot be set up.
     #[error(transparent)]
     Telemetry(#[from] TelemetryError),
     /// No handler for signals can be installed.

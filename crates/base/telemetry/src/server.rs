@@ -52,7 +52,7 @@ pub async fn serve(
     Ok(Some(bound))
 }
 
-/// The recorder keeps every sample of a histogram until it is drained, also if nothing reads the metrics.
+/// Drains the histograms periodically. The recorder keeps every sample until then, also if nothing reads the metrics.
 async fn drain_histograms() {
     let mut rounds = Periodic::starting_now(DRAIN_INTERVAL);
     while rounds.next().await {

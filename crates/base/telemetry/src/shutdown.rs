@@ -9,6 +9,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use crate::failpoint::panic_if_armed;
+use crate::otlp;
 
 /// The exit status by which shells mark a program that was interrupted.
 const INTERRUPTED_STATUS: i32 = 130;
@@ -99,7 +100,7 @@ impl Shutdown {
     }
 
     /// Waits until the shutdown begins, and then at most `timeout` for all tasks. Returns whether all of them
-    /// ended.
+    /// ended. If spans are exported, it then sends the pending ones, which takes at most two more seconds.
     pub async fn drain(&self, timeout: Duration) -> bool {
         self.token.cancelled().await;
         self.tasks.close();
@@ -107,6 +108,7 @@ impl Shutdown {
         if !drained {
             tracing::warn!(tasks = self.tasks.len(), deadline = ?timeout, "some tasks did not end in time");
         }
+        otlp::flush().await;
         drained
     }
 
