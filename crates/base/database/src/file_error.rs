@@ -13,9 +13,9 @@ pub enum FileError {
         "{path} is damaged ({reason}): stop the daemon, move the file away with its -wal and -shm, and restore a backup if you have one"
     )]
     Damaged {
-        /// The file.
+        /// Path of the damaged file.
         path: PathBuf,
-        /// What SQLite says.
+        /// SQLite's description of the damage.
         reason: String,
     },
     /// The system refuses to read or to write the file.
@@ -23,9 +23,9 @@ pub enum FileError {
         "{path} cannot be used ({reason}): check that its disk is mounted and has room, and that this user may write the file and its folder"
     )]
     Unusable {
-        /// The file.
+        /// Path of the file that cannot be used.
         path: PathBuf,
-        /// What SQLite or the system says.
+        /// The error message of SQLite or of the system.
         reason: String,
     },
 }

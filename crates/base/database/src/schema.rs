@@ -30,7 +30,7 @@ pub enum OpenError {
         /// The version of the database.
         found: i64,
     },
-    /// The database failed.
+    /// The database or the connection to it returned an error.
     #[error(transparent)]
     Database(#[from] sqlx::Error),
 }

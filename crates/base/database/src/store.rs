@@ -18,7 +18,7 @@ pub use model::{Batch, BlockRef, Change, Document, Intent, IntentState, LogQuery
 /// A store that many tasks share.
 pub type SharedStore = Arc<dyn Store>;
 
-/// The interface of both databases. Every method is one transaction: it takes effect completely or not at all.
+/// A daemon's store, in SQLite or Postgres. Every method is one transaction: it takes effect completely or not at all.
 #[async_trait]
 pub trait Store: Send + Sync + 'static {
     /// Binds a new store to one deployment (such as chain id and a contract's address) and refuses any other
@@ -52,18 +52,18 @@ pub trait Store: Send + Sync + 'static {
     async fn record_intent(&self, intent: &Intent) -> Result<Intent, StoreError>;
     /// Replaces the stored intent of the same key.
     async fn update_intent(&self, intent: &Intent) -> Result<(), StoreError>;
-    /// One intent.
+    /// Reads the intent with this idempotency key, if the journal has one.
     async fn intent(&self, key: &str) -> Result<Option<Intent>, StoreError>;
     /// Intents of a sender that are not final yet, lowest nonce first and those without one last.
     async fn open_intents(&self, sender: Address) -> Result<Vec<Intent>, StoreError>;
     /// Deletes an intent, so that its key can be used again.
     async fn forget_intent(&self, key: &str) -> Result<(), StoreError>;
 
-    /// One document.
+    /// Reads the document with this key in a namespace, if it exists.
     async fn document(&self, namespace: &str, key: &str) -> Result<Option<Document>, StoreError>;
-    /// All documents of a namespace by key.
+    /// Reads all documents of a namespace, ordered by key.
     async fn documents(&self, namespace: &str) -> Result<Vec<Document>, StoreError>;
-    /// Makes changes, all or none of them.
+    /// Writes and deletes documents in one transaction.
     async fn change(&self, changes: &[Change]) -> Result<(), StoreError>;
 }
 

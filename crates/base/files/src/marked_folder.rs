@@ -6,7 +6,7 @@
 use std::path::{Path, PathBuf};
 use std::{fmt, fs, io};
 
-/// A mark is no secret, and commands of another user read it.
+/// The file mode of a mark. A mark is no secret, and commands of another user read it.
 const MARK_MODE: u32 = 0o644;
 
 /// A folder with the state of one daemon. Its mark is the file `.ionosphere-ROLE`, whose first line is the owner.
@@ -32,11 +32,11 @@ pub struct Evidence {
 /// Why a folder may be used.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum FolderState {
-    /// It has this owner's mark.
+    /// The folder has this owner's mark.
     Marked,
-    /// It has state and no mark, as an earlier release left it.
+    /// The folder has state and no mark, as an earlier release left it.
     Unmarked,
-    /// It has no state, and none is expected.
+    /// The folder has no state, and none is expected.
     FirstStart,
 }
 
@@ -45,21 +45,21 @@ pub enum FolderState {
 pub enum FolderError {
     /// The folder lacks the state that it has had.
     Missing {
-        /// The folder.
+        /// Path of the folder whose state is missing.
         path: PathBuf,
     },
     /// The folder has the mark of somebody else.
     Foreign {
-        /// The folder.
+        /// Path of the folder that has the foreign mark.
         path: PathBuf,
-        /// The owner that its mark names.
+        /// The owner that the folder's mark names.
         owner: String,
     },
-    /// The disk refused.
+    /// Reading, writing or removing a file or folder failed.
     Io {
-        /// The file or folder.
+        /// Path of the file or folder for which the operation failed.
         path: PathBuf,
-        /// The answer of the system.
+        /// The system's error.
         error: io::Error,
     },
 }
@@ -118,6 +118,7 @@ impl MarkedFolder {
         for name in names {
             let name = name.as_ref();
             let path = self.path.join(name);
+            // A name such as `..` or an absolute path would delete files outside the folder.
             if name.file_name() != Some(name.as_os_str()) {
                 return Err(FolderError::Io { path, error: io::ErrorKind::InvalidInput.into() });
             }

@@ -77,9 +77,9 @@ pub enum Kind {
 pub struct Finding {
     /// A name that stays the same for as long as the matter lasts, such as `lease:12:ending`.
     pub name: String,
-    /// What sort of thing it is about.
+    /// What sort of thing the finding is about.
     pub kind: Kind,
-    /// How urgent it is.
+    /// How urgent the finding is.
     pub severity: Severity,
     /// The thing by the tenant's name for it, such as `service chat`.
     #[serde(default)]
@@ -111,13 +111,13 @@ impl About {
         Self { id: id.into(), title: title.into() }
     }
 
-    /// The name of its finding about a matter. A thing that has only one finding leaves the matter empty.
+    /// The name of this thing's finding about a matter. A thing that has only one finding leaves the matter empty.
     #[must_use]
     pub fn name_of(&self, matter: &str) -> String {
         if matter.is_empty() { self.id.clone() } else { format!("{}:{matter}", self.id) }
     }
 
-    /// A warning about it that is worth an alarm at once.
+    /// Creates a warning about this thing, which is reported without a grace period.
     pub fn finding(
         &self,
         kind: Kind,
@@ -147,7 +147,7 @@ impl Finding {
         Self { severity, ..self }
     }
 
-    /// Makes it critical under a condition.
+    /// Makes the finding critical if `is_critical` holds.
     #[must_use]
     pub fn critical_if(self, is_critical: bool) -> Self {
         if is_critical { self.with_severity(Severity::Critical) } else { self }
@@ -179,7 +179,7 @@ impl Finding {
         Self { may_pass: true, ..self }
     }
 
-    /// Whether its name is `pattern`, or begins with it up to a colon.
+    /// Whether the finding's name is `pattern`, or begins with it up to a colon.
     #[must_use]
     pub fn is_named(&self, pattern: &str) -> bool {
         self.name.strip_prefix(pattern).is_some_and(|rest| rest.is_empty() || rest.starts_with(':'))

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::finding::{Finding, Severity};
 
-/// A reported episode is forgotten when no look has had it for this long.
+/// A reported episode is forgotten when no update has contained it for this many seconds.
 const EPISODE_MEMORY_SECONDS: u64 = WEEK;
 
 /// When findings are reported.
@@ -23,28 +23,28 @@ pub struct Timing {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Change {
-    /// It has begun to hold.
+    /// The finding has begun to hold.
     New,
-    /// Its deadline has come nearer, or it has become more severe.
+    /// The finding's deadline has come nearer, or it has become more severe.
     Worse,
-    /// It still holds.
+    /// The finding still holds, and is due to be repeated.
     Reminder,
-    /// It holds no longer.
+    /// The finding holds no longer.
     Resolved,
-    /// The thing that it was about has ended.
+    /// The thing that the finding was about has ended.
     Obsolete,
-    /// It has happened, and no further message follows.
+    /// The finding is about something that has happened, and no further message follows.
     Event,
 }
 
 /// What the absence of a finding means.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Visibility {
-    /// Its subject was read, so the matter is over.
+    /// The finding's subject was read, so the matter is over.
     Seen,
-    /// Its subject could not be read, so nothing is known.
+    /// The finding's subject could not be read, so nothing is known.
     Unseen,
-    /// Its subject has ended.
+    /// The finding's subject has ended.
     Gone,
 }
 
@@ -54,7 +54,7 @@ pub enum Visibility {
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Tracker<S> {
     entries: BTreeMap<String, Entry<S>>,
-    /// When a look has last had each reported episode: a finding with the time at which it began.
+    /// When an update last contained each reported episode. An episode is a finding with the time at which it began.
     #[serde(default)]
     episodes: BTreeMap<String, u64>,
 }
@@ -83,7 +83,7 @@ struct Reported {
     level: u64,
 }
 
-/// What becomes of a finding that a look does not have.
+/// What becomes of a tracked finding that an update does not contain.
 enum Fate {
     Kept,
     Forgotten,
@@ -97,7 +97,7 @@ impl<S> Default for Tracker<S> {
 }
 
 impl<S> Tracker<S> {
-    /// Takes the findings of one look with their subjects, and returns what has to be reported.
+    /// Takes the findings that hold now with their subjects, and returns what has to be reported.
     pub fn update(
         &mut self,
         findings: Vec<(S, Finding)>,
@@ -145,7 +145,7 @@ impl<S> Tracker<S> {
         has_lasted && self.episodes.insert(episode, now).is_none()
     }
 
-    /// Forgets findings without a word.
+    /// Forgets the findings that `is_ignored` selects, without reporting them as resolved.
     pub fn forget(&mut self, is_ignored: impl Fn(&Finding) -> bool) {
         self.entries.retain(|_, entry| !is_ignored(entry.finding()));
     }

@@ -23,7 +23,7 @@ pub struct ConnectionLimits {
 }
 
 impl ConnectionLimits {
-    /// Takes every connection.
+    /// Limits that admit every connection.
     pub const NONE: Self = Self {
         total: usize::MAX,
         when_full: WhenFull::Close,
@@ -35,9 +35,9 @@ impl ConnectionLimits {
 /// What a server does with a new connection when it has as many as it may.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum WhenFull {
-    /// It closes the connection at once, so that the client can try another server.
+    /// The server closes the connection at once, so that the client can try another server.
     Close,
-    /// It leaves the connection in the system's queue until another one ends.
+    /// The server leaves the connection in the system's queue until another one ends.
     Wait,
 }
 

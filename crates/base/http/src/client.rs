@@ -42,7 +42,8 @@ struct LazyVerifier {
 }
 
 impl LazyVerifier {
-    /// A failure is not kept, so a daemon recovers once the certificates are installed.
+    /// Returns the system's verifier, which the first call creates. A failure is not kept, so a daemon recovers once
+    /// the certificates are installed.
     fn system(&self) -> Result<&Verifier, Error> {
         if let Some(verifier) = self.system.get() {
             return Ok(verifier);

@@ -17,7 +17,8 @@ use tokio_util::sync::CancellationToken;
 
 use crate::protocol::Protocol;
 
-/// rustls asks its socket for at most one record of 16 KiB, and gives it 64 KiB at a time.
+/// Size of the read buffer of a bulk connection. Without buffers, rustls asks its socket for at most one record of 16
+/// KiB, and gives it 64 KiB at a time.
 const BULK_READ_BYTES: usize = 128 << 10;
 const BULK_WRITE_BYTES: usize = 256 << 10;
 
@@ -52,7 +53,8 @@ impl Connection {
         self.handshake(config, timeout, 1).await
     }
 
-    /// Does the same for bodies of megabytes. Larger buffers save most of their system calls, and take up to 384 KiB.
+    /// Performs the server's part of a TLS handshake, for a connection that carries bodies of megabytes. Larger buffers
+    /// save most of their system calls, and take up to 384 KiB.
     ///
     /// # Errors
     /// When the handshake fails, or takes longer than `timeout`.

@@ -17,7 +17,7 @@ use tokio_util::sync::CancellationToken;
 pub enum Protocol {
     /// HTTP/1.1, with upgrades such as WebSocket and `CONNECT`.
     Http1(Http1),
-    /// As `Http1`, or HTTP/2 with hyper's defaults if the client begins with its preface.
+    /// HTTP/1.1, or HTTP/2 with hyper's defaults if the client begins with its preface.
     Http1Or2(Http1),
     /// HTTP/2 alone.
     Http2(Http2),

@@ -5,7 +5,7 @@ use alloy::primitives::Address;
 /// Why a text is not a valid address.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum BadAddress {
-    /// Not 20 bytes in hexadecimal.
+    /// The text is not 20 bytes in hexadecimal.
     #[error("an address has 0x and 40 hex digits")]
     Malformed,
     /// The letters have mixed case that does not match the checksum.

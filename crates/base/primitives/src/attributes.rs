@@ -178,7 +178,7 @@ impl Attributes {
         ordinal.chain(compliance).fold(0, |word, bits| word | bits)
     }
 
-    /// See [`Attributes::packed`].
+    /// The 14 bits as stored on chain, as [`Attributes::packed`] returns them.
     #[deprecated(note = "renamed to packed")]
     #[must_use]
     pub fn word(&self) -> u32 {

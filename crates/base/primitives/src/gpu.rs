@@ -10,8 +10,9 @@ mod names;
 
 use crate::resources::{BadGpuModel, GpuModel};
 
-/// Ten tiers, two in each of five price bands (under $1,000, $2,000, $5,000, above $7,500, above $15,000); a model
-/// between two bands belongs to the lower one. The longest matching prefix decides: `rtx4090d` matches `rtx4090`.
+/// Prefixes of the names of GPU models, by tier. There are ten tiers, two in each of five price bands (under $1,000,
+/// $2,000, $5,000, above $7,500, above $15,000); a model between two bands belongs to the lower one. The longest
+/// matching prefix decides: `rtx4090d` matches `rtx4090`.
 const TIERS: [(u8, &[&str]); 10] = [
     (1, &["gtx", "t1000", "p4", "rtx20", "rtx3050", "rtx4050", "rtx3060", "rx6", "t4"]),
     (2, &["rtx4060", "rtx3070", "rtx3080", "rtx4070", "rtx5060", "rtx5070", "rx7", "p100", "rtx2080ti"]),

@@ -21,18 +21,18 @@ pub struct Rate(pub u128);
 /// Why a text is not a valid amount or rate.
 #[derive(Debug, thiserror::Error, PartialEq, Eq)]
 pub enum MoneyError {
-    /// Not a decimal number.
+    /// The text is not a decimal number.
     #[error("`{0}` is not a decimal amount such as 12 or 0.05")]
     NotDecimal(String),
-    /// More decimal places than the token has.
+    /// The number has more decimal places than the token.
     #[error("`{text}` has more than {decimals} digits after the point")]
     TooPrecise {
-        /// The text as given.
+        /// The text that has too many decimal places.
         text: String,
         /// Decimal places of the token.
         decimals: u8,
     },
-    /// Too large for the field on chain.
+    /// The number is too large for its field on chain.
     #[error("`{0}` is too large")]
     TooLarge(String),
 }
@@ -74,7 +74,7 @@ impl Rate {
         lock(longer).saturating_sub(lock(payable))
     }
 
-    /// See [`Rate::extension_cost`].
+    /// Additional tokens that are locked when a lease is extended, as [`Rate::extension_cost`] returns them.
     #[deprecated(note = "renamed to extension_cost")]
     #[must_use]
     pub fn added(self, payable: u64, longer: u64, decimals: u8, basis_points: u16) -> Amount {

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use crate::GpuModel;
 
 const FEATURE_PREFIX: &str = "platform:";
-/// Longest value that is read of a stranger's statement.
+/// Largest length in bytes of a value that is read from a platform which a provider states.
 const MAX_VALUE_BYTES: usize = 16;
 
 /// What NVIDIA's container toolkit compares with an image's requirements. `None` is unknown.
@@ -42,7 +42,7 @@ impl Platform {
     /// Largest number of platforms that an offer states.
     pub const MAX_STATED: usize = 256;
 
-    /// The feature that states it.
+    /// Encodes this platform as a feature of an offer.
     #[must_use]
     pub fn to_feature(&self) -> String {
         let values = [

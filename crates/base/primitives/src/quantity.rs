@@ -6,13 +6,13 @@ use std::str::FromStr;
 /// Why a quantity is invalid.
 #[derive(Debug, thiserror::Error, PartialEq, Eq)]
 pub enum QuantityError {
-    /// Not a number of cores or millicores.
+    /// The text is not a number of cores or millicores.
     #[error("`{0}` is no CPU quantity; write 0.5, 2 or 500m")]
     Cpu(String),
-    /// Not a number, or with an unknown suffix.
+    /// The text of a size is not a number, or has an unknown suffix.
     #[error("`{0}` is no size; write a number with Mi, Gi or Ti (1024s), or M, G or T (thousands)")]
     Size(String),
-    /// Zero, or too large for the field on chain.
+    /// The quantity is zero, or too large for its field on chain.
     #[error("`{0}` is out of range")]
     Range(String),
 }

@@ -37,7 +37,7 @@ macro_rules! contract_enum {
                 }
             }
 
-            /// See [`Self::describe`].
+            /// The description for people, as [`Self::describe`] returns it.
             #[deprecated(note = "renamed to describe")]
             #[must_use]
             pub fn words(self) -> &'static str {

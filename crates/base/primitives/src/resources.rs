@@ -98,11 +98,11 @@ pub const SIXTIETHS: u32 = 60;
 /// Totals over all services and replicas of a lease; the `Resources` word of the contracts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Resources {
-    /// Millicores.
+    /// CPU in millicores.
     pub cpu: u32,
-    /// MiB.
+    /// Memory in MiB.
     pub memory: u32,
-    /// MiB, ephemeral and persistent together.
+    /// Storage in MiB, ephemeral and persistent together.
     pub storage: u32,
     /// Number of GPUs.
     pub gpus: u8,
@@ -132,7 +132,8 @@ impl Resources {
         of(self.cpu, 1_000).max(of(self.memory, 4_096)).max(of(self.storage, 65_536)).max(1)
     }
 
-    /// What is certainly left of this capacity's CPU, memory and storage beside leases of so many sixtieths.
+    /// The CPU, memory and storage that are certainly left of this capacity when leases take `sixtieths` sixtieths of a
+    /// unit.
     #[must_use]
     pub fn beside(&self, sixtieths: u32) -> Self {
         let left = |all: u32, unit: u64| {
@@ -156,7 +157,7 @@ impl Resources {
             | U256::from(model) << 128
     }
 
-    /// See [`Resources::packed`].
+    /// The resources packed into one word, as [`Resources::packed`] returns them.
     #[deprecated(note = "renamed to packed")]
     #[must_use]
     pub fn word(&self) -> U256 {
@@ -205,9 +206,9 @@ impl fmt::Display for Resources {
 pub struct Group {
     /// Number of replicas.
     pub count: u16,
-    /// Millicores per replica; 24 bits.
+    /// CPU of each replica in millicores; 24 bits.
     pub cpu: u32,
-    /// MiB per replica; 24 bits.
+    /// Memory of each replica in MiB; 24 bits.
     pub memory: u32,
     /// MiB of disk that is deleted with the container, per replica; 24 bits.
     pub ephemeral: u32,
@@ -215,7 +216,7 @@ pub struct Group {
     pub persistent: u32,
     /// GPUs per replica.
     pub gpus: u8,
-    /// Required class of its volumes.
+    /// The storage class that the service's volumes require.
     pub storage_class: StorageClass,
 }
 

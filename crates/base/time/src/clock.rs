@@ -23,7 +23,7 @@ pub fn unix_now() -> u64 {
     since_unix_epoch().as_secs()
 }
 
-/// As [`unix_now`], with the fraction of a second.
+/// The present Unix time with the fraction of a second. On a devnet it includes the clock's offset.
 #[must_use]
 pub fn since_unix_epoch() -> Duration {
     machine_since_unix_epoch().saturating_add(clock_offset())
@@ -62,7 +62,8 @@ pub fn clock_offset_file() -> Option<&'static Path> {
     CHOSEN_FILE.get().or(in_environment.as_ref()).map(PathBuf::as_path)
 }
 
-/// As [`machine_unix_now`], with the fraction of a second. It is zero if the machine's clock is set before 1970.
+/// The present Unix time with the fraction of a second, without a devnet's offset. It is zero if the machine's clock is
+/// set before 1970.
 #[must_use]
 pub fn machine_since_unix_epoch() -> Duration {
     UNIX_EPOCH.elapsed().unwrap_or_default()

@@ -17,7 +17,7 @@ const SQLITE_FULL: u32 = 13;
 /// A failure of a store. Nothing was written when a method returns one.
 #[derive(Debug, thiserror::Error)]
 pub enum StoreError {
-    /// Neither SQLite nor Postgres.
+    /// The store's URL names neither SQLite nor Postgres.
     #[error(
         "the store's address begins neither with sqlite: nor with postgres://; write sqlite:PATH or postgres://USER@HOST/DATABASE"
     )]
@@ -66,7 +66,7 @@ pub enum StoreError {
     Conflict {
         /// Namespace of the document.
         namespace: String,
-        /// Its key.
+        /// Key of the document within its namespace.
         key: String,
     },
     /// A number is larger than the database can hold.
@@ -75,15 +75,15 @@ pub enum StoreError {
     /// Stored data cannot be parsed.
     #[error("the store holds something unreadable in {what}: {reason}")]
     Corrupt {
-        /// Table and key.
+        /// Where the data is stored, such as its table and key.
         what: String,
-        /// Why.
+        /// Why the data cannot be parsed.
         reason: String,
     },
     /// The SQLite file cannot be opened.
     #[error(transparent)]
     File(#[from] FileError),
-    /// The database failed.
+    /// The database or the connection to it returned an error.
     #[error("the store failed: {0}")]
     Database(sqlx::Error),
 }

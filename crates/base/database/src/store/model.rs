@@ -11,22 +11,22 @@ use super::error::StoreError;
 /// A block by number and hash.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct BlockRef {
-    /// Height.
+    /// The block's number, which is its height in the chain.
     pub number: u64,
-    /// Hash.
+    /// The block's hash.
     pub hash: B256,
 }
 
-/// A canonical log.
+/// A log that a contract emitted in a block of the canonical chain.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct StoredLog {
-    /// Block it is in.
+    /// Number of the block that has the log.
     pub block: u64,
-    /// Index within the block.
+    /// Index of the log within its block.
     pub index: u64,
-    /// Transaction it came from.
+    /// Hash of the transaction that emitted the log.
     pub transaction: B256,
-    /// Contract, topics and data.
+    /// The emitting contract's address, and the log's topics and data.
     pub log: Log,
 }
 
@@ -68,14 +68,14 @@ impl StoredLog {
 /// A filter for stored logs.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LogQuery {
-    /// Blocks.
+    /// Numbers of the blocks whose logs are selected.
     pub blocks: RangeInclusive<u64>,
-    /// Of this contract only.
+    /// The only contract whose logs are selected; `None` selects all contracts.
     pub address: Option<Address>,
 }
 
 impl LogQuery {
-    /// All logs of these blocks.
+    /// A query for the logs of all contracts in these blocks.
     #[must_use]
     pub fn blocks(blocks: RangeInclusive<u64>) -> Self {
         Self { blocks, address: None }
@@ -91,7 +91,7 @@ pub struct Batch<'a> {
     pub blocks: &'a [BlockRef],
     /// Logs of the range.
     pub logs: &'a [StoredLog],
-    /// The caller's own changes.
+    /// Changes of the daemon's documents, which are written in the same transaction as the blocks.
     pub changes: &'a [Change],
     /// The lowest block to which a rollback has to stay possible. Stored blocks below it are deleted, but a range stores
     /// only its last block, so the highest of them stays if this one is not stored.
@@ -103,20 +103,20 @@ pub struct Batch<'a> {
 pub enum Change {
     /// Writes a document.
     Put {
-        /// Namespace.
+        /// Namespace of the document.
         namespace: String,
-        /// Key within it.
+        /// Key of the document within its namespace.
         key: String,
-        /// Its new body.
+        /// The document's new body.
         body: Value,
-        /// The version that it must have now, 0 when it must not exist; `None` for any.
+        /// The version that the document must have now, 0 when it must not exist; `None` for any.
         version: Option<u64>,
     },
     /// Deletes a document, if it exists.
     Delete {
-        /// Namespace.
+        /// Namespace of the document.
         namespace: String,
-        /// Key within it.
+        /// Key of the document within its namespace.
         key: String,
     },
 }
@@ -146,11 +146,11 @@ impl Change {
 /// A document as it is stored.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Document {
-    /// Key within its namespace.
+    /// Key of the document within its namespace.
     pub key: String,
-    /// Number of its changes, from 1.
+    /// How often the document was written; a new one has version 1.
     pub version: u64,
-    /// Its content.
+    /// The document's content as JSON.
     pub body: Value,
 }
 
@@ -171,23 +171,23 @@ impl Document {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum IntentState {
-    /// In the journal, not sent.
+    /// The transaction is in the journal, and was not sent yet.
     Queued,
-    /// Signed and handed to an RPC; it may be in the mempool, mined or lost.
+    /// The transaction was signed and handed to an RPC endpoint; it may be in the mempool, mined or lost.
     Sent,
-    /// In a block that may still be re-organised away.
+    /// The transaction is in a block that a reorganisation may still remove.
     Mined,
-    /// In a final block.
+    /// The transaction is in a final block.
     Final,
-    /// Reverted; it will not be sent again.
+    /// The transaction reverted, and will not be sent again.
     Failed,
 }
 
 impl IntentState {
-    /// All of them.
+    /// Every state that an intent can have.
     pub const ALL: [Self; 5] = [Self::Queued, Self::Sent, Self::Mined, Self::Final, Self::Failed];
 
-    /// The name under which it is stored.
+    /// The name under which the state is stored.
     #[must_use]
     pub fn as_str(self) -> &'static str {
         match self {
@@ -199,7 +199,7 @@ impl IntentState {
         }
     }
 
-    /// Whether the sender still has to act on it.
+    /// Whether the sender still has to act on an intent in this state.
     #[must_use]
     pub fn is_open(self) -> bool {
         !matches!(self, Self::Final | Self::Failed)
@@ -213,9 +213,9 @@ pub struct Intent {
     pub key: String,
     /// The account that sends.
     pub sender: Address,
-    /// Its progress.
+    /// How far the transaction has got.
     pub state: IntentState,
-    /// The nonce it was signed with.
+    /// The nonce with which the transaction was signed; `None` while it has none.
     pub nonce: Option<u64>,
     /// The call and its attempts, in the sender's own format.
     pub body: Value,

@@ -12,7 +12,7 @@ use super::model::{BlockRef, Document, Intent, IntentState};
 /// Rows in one INSERT. Each has at most four parameters, and SQLite allows 32,766 in a statement.
 pub(crate) const ROWS_PER_INSERT: usize = 1_000;
 
-/// The databases' integers are signed.
+/// Converts a number for a column. The databases' integers are signed, so a number above `i64::MAX` is an error.
 pub(crate) fn to_i64(number: u64) -> Result<i64, StoreError> {
     i64::try_from(number).map_err(|_| StoreError::NumberTooLarge(number))
 }

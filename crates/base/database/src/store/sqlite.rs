@@ -19,13 +19,13 @@ use super::sql::{
 };
 use crate::sqlite::{BEGIN_WRITE, Durability, Options};
 
-/// The connections for the journal and the documents.
+/// Options of the connections for the journal and the documents, whose commits wait for the disk.
 const SYNCED: Options = Options {
     durability: Durability::SyncEveryCommit,
     busy_timeout: Duration::from_secs(10),
     max_connections: 4,
 };
-/// The connection for what can be read again from the chain.
+/// Options of the connection for data that can be read again from the chain.
 const UNSYNCED: Options = Options { durability: Durability::SyncAtCheckpoints, max_connections: 1, ..SYNCED };
 /// Unused connections are closed after this time.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(60);

@@ -5,7 +5,8 @@ use super::GpuName;
 use super::catalog::{ALIASES, MODELS_BY_TIER, UNNAMED_MEMORY_GIB};
 use crate::resources::GpuModel;
 
-/// A laptop's chip is smaller than the desktop card of the same number, and gets a fraction of its power.
+/// Highest tier of a laptop's chip, which is smaller than the desktop card of the same number and gets a fraction of
+/// its power.
 const MAX_LAPTOP_TIER: u8 = 2;
 /// With error correction, drivers report this much of a card that is sold with [`SOLD_GIB`].
 const REPORTED_GIB: u16 = 45;
