@@ -14,7 +14,7 @@ use iono_client::staking::{
 };
 use iono_client::token::Token;
 use iono_client::tx::{Step, StepReceipt};
-use iono_client::{Client, Error, ErrorKind, Result, allowance};
+use iono_client::{AmountOrAll, Client, Error, ErrorKind, Result, allowance};
 use serde::Serialize;
 
 use crate::SPON_ID;
@@ -164,9 +164,9 @@ impl<'a> Foundation<'a> {
         let pools = self.pools();
         let held = pools.staking.sharesOf(U256::from(provider), self.contract).call().await;
         let held = held.or_call("cannot read the foundation's delegation")?;
-        let shares = match amount {
-            "all" => held,
-            amount => pools.shares_for(provider, self.spon.parse(amount)?).await?,
+        let shares = match AmountOrAll::from(amount) {
+            AmountOrAll::All => held,
+            AmountOrAll::Exact(amount) => pools.shares_for(provider, self.spon.parse(amount)?).await?,
         };
         if held.is_zero() || shares > held {
             let what = if held.is_zero() { "nothing" } else { "less than that" };

@@ -47,6 +47,22 @@ impl Serialize for Amount {
     }
 }
 
+/// How much to take out of a balance or a stake.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum AmountOrAll<'a> {
+    /// Everything that is there when the call reads the balance.
+    All,
+    /// An amount in whole tokens, such as `12.5`. The call parses it, since only it knows the token's decimals.
+    Exact(&'a str),
+}
+
+impl<'a> From<&'a str> for AmountOrAll<'a> {
+    /// Decodes what a user has typed: `all`, or an amount in whole tokens.
+    fn from(text: &'a str) -> Self {
+        if text == "all" { Self::All } else { Self::Exact(text) }
+    }
+}
+
 /// A price for time. It is displayed as `0.5 DUSD/h`, and is `"0.5"` in JSON.
 #[derive(Debug, Clone, PartialEq, Eq, JsonSchema)]
 #[schemars(with = "String")]

@@ -18,7 +18,6 @@ use std::time::Duration;
 use alloy::eips::BlockId;
 use alloy::primitives::{B256, U256};
 use alloy::providers::{DynProvider, Provider as _, ProviderBuilder};
-use alloy::sol_types::SolError;
 use futures::future::try_join_all;
 use iono_bindings::{
     AddressBook, IArbiter, IEscrow, IFoundationDelegation, ILeaseAccess, ILeaseBook, IMatchPolicy,
@@ -41,7 +40,7 @@ pub use self::rpc_cost::RpcCost;
 pub(crate) use self::transactions::{SentHash, SentNotes};
 use self::transport::{with_cached_calls, with_counted_requests};
 pub(crate) use self::views::Matches;
-use crate::error::{Error, ErrorContext, ErrorKind, Result};
+use crate::error::{Error, ErrorCode, ErrorContext, ErrorKind, Result};
 
 /// How long one RPC URL may take to answer before the next is tried.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
@@ -365,7 +364,8 @@ pub fn revert_failure(doing: &str, explained: &errors::DecodedRevert) -> Error {
         }
         _ => ErrorKind::Refused,
     };
-    let failure = Error::new(kind, format!("{doing}: {} [{}]", explained.what, explained.code));
+    let code = ErrorCode::from_name(&explained.code);
+    let failure = Error::with_code(kind, format!("{doing}: {}", explained.what), code);
     if explained.hint.is_empty() { failure } else { failure.hint(&explained.hint) }
 }
 
@@ -373,15 +373,6 @@ impl From<MissingStage> for Error {
     fn from(missing: MissingStage) -> Self {
         Self::new(ErrorKind::Setup, missing)
             .hint("its governance can add it; `iono admin stage list` shows what is announced")
-    }
-}
-
-impl Error {
-    /// Whether a contract has refused with the error `E`.
-    pub fn is_revert<E: SolError>(&self) -> bool {
-        // `revert_failure` puts the name of the contract's error at the end of the message.
-        let name = E::SIGNATURE.split('(').next().unwrap_or_default();
-        self.message.ends_with(&format!("[{name}]"))
     }
 }
 

@@ -1,11 +1,14 @@
 //! Errors for people and scripts: one sentence, a hint and a stable exit code.
 
+mod code;
+
 use std::fmt;
 
 use iono_primitives::with_causes;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+pub(crate) use self::code::ErrorCode;
 use crate::step::Plan;
 
 /// The result type of this crate.

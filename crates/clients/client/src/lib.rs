@@ -80,7 +80,7 @@ pub use alloy::primitives::{Address, B256, U256};
 pub use alloy::signers::local::PrivateKeySigner;
 pub use iono_bindings::AddressBook;
 
-pub use self::amount::{Amount, ETHER_DECIMALS, HourlyRate};
+pub use self::amount::{Amount, AmountOrAll, ETHER_DECIMALS, HourlyRate};
 pub use self::client::{Client, ClientBuilder, FundsLock};
 pub use self::dollar_rates::DollarRates;
 pub use self::error::{Error, ErrorContext, ErrorKind, Result};

@@ -211,6 +211,11 @@ impl Manifest {
         Ok(deployment)
     }
 
+    /// The mistakes for which the manifest cannot be parsed, without its warnings. Empty if it has none.
+    pub fn mistakes(&self) -> Vec<Diagnostic> {
+        self.load().err().map(|found| found.0).unwrap_or_default()
+    }
+
     /// The time that `ready` allows the replicas of a service, one after the other. Zero for a manifest with mistakes.
     pub fn ready_within(&self) -> Duration {
         let services =
@@ -247,7 +252,7 @@ impl Manifest {
         }
         let found = format_findings(&self.path, &deployment.unavailable);
         Err(Error::new(ErrorKind::Manifest, format!("no provider can serve this yet:\n{found}"))
-            .hint("nothing was sent and nothing is paid; change these lines"))
+            .hint("nothing was sent for this order, and nothing is paid for it; change these lines"))
     }
 
     /// The manifest for the provider, with its secrets and a new random salt.

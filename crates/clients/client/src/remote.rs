@@ -14,7 +14,7 @@ use iono_time::machine_unix_now;
 
 use crate::chain::{CallContext, Chain};
 use crate::client::Client;
-use crate::error::{Error, ErrorContext, ErrorKind, Result};
+use crate::error::{Error, ErrorCode, ErrorContext, ErrorKind, Result};
 use crate::leases::existing_lease;
 use crate::light_nodes;
 use crate::providers::Provider;
@@ -210,26 +210,13 @@ pub(crate) fn failure(doing: impl std::fmt::Display, error: ClientError) -> Erro
     match error {
         ClientError::Refused { body, .. } => {
             let kind = if body.code == "not_found" { ErrorKind::NotFound } else { ErrorKind::Provider };
-            let failure = Error::new(kind, format!("{doing}: {} [{}]", body.message, body.code));
+            let code = ErrorCode::from_name(&body.code);
+            let failure = Error::with_code(kind, format!("{doing}: {}", body.message), code);
             if body.hint.is_empty() { failure } else { failure.hint(body.hint) }
         }
         ClientError::Unreachable { .. } => Error::new(ErrorKind::Provider, format!("{doing}: {error}"))
             .hint("try again; the lease is billed unless `iono status` shows it as paused, and `iono close` works without the provider"),
         other => Error::new(ErrorKind::Provider, format!("{doing}: {other}")),
-    }
-}
-
-impl Error {
-    /// Whether a provider has refused a request because the lease is closed.
-    pub fn is_lease_closed(&self) -> bool {
-        // `failure` puts the provider's code at the end of the message. A field for it would break the programs that
-        // construct an `Error`.
-        self.message.ends_with("[lease_closed]")
-    }
-
-    /// Whether a provider has refused a request because a disk is full.
-    pub fn is_out_of_space(&self) -> bool {
-        self.message.ends_with("[no_space]")
     }
 }
 

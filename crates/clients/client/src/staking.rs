@@ -14,7 +14,7 @@ use crate::permit::SignedPermit;
 use crate::spon::Spon;
 use crate::token::Token;
 use crate::tx::{Sender, Step, StepReceipt};
-use crate::{Client, Error, ErrorKind, Result, allowance};
+use crate::{AmountOrAll, Client, Error, ErrorKind, Result, allowance};
 
 /// An account's stakes. Amounts are whole tokens, such as `12.5`.
 #[derive(Clone)]
@@ -159,6 +159,11 @@ impl Staking {
 
     /// Begins to unbond an amount, or `all`.
     pub async fn undelegate(&self, holder: u32, amount: &str) -> Result<Unstaked> {
+        self.undelegate_amount(holder, amount.into()).await
+    }
+
+    /// Begins to unbond a part or all of the account's stake in the pool of `holder`.
+    pub async fn undelegate_amount(&self, holder: u32, amount: AmountOrAll<'_>) -> Result<Unstaked> {
         let shares = self.own_shares(holder, amount).await?;
         let call = IStakingManager::unstakeCall { provider: U256::from(holder), shares };
         let doing = format!("unstake from {}", (self.pools.pool)(holder));
@@ -168,6 +173,16 @@ impl Staking {
 
     /// Begins to move an amount, or `all`, to another provider. [`Self::withdraw`] completes it.
     pub async fn redelegate(&self, from: u32, to: u32, amount: &str) -> Result<Redelegated> {
+        self.redelegate_amount(from, to, amount.into()).await
+    }
+
+    /// Begins to move a part or all of the account's stake to another provider. [`Self::withdraw`] completes it.
+    pub async fn redelegate_amount(
+        &self,
+        from: u32,
+        to: u32,
+        amount: AmountOrAll<'_>,
+    ) -> Result<Redelegated> {
         let shares = self.own_shares(from, amount).await?;
         let call = IStakingManager::redelegateCall {
             from: U256::from(from),
@@ -200,7 +215,7 @@ impl Staking {
     }
 
     /// The number of the account's shares that are worth `amount`, or all of them.
-    async fn own_shares(&self, holder: u32, amount: &str) -> Result<U256> {
+    async fn own_shares(&self, holder: u32, amount: AmountOrAll<'_>) -> Result<U256> {
         let (pools, account) = (&self.pools, self.client.address().await?);
         let pool = (pools.pool)(holder);
         let have = pools.staking.sharesOf(U256::from(holder), account).call().await;
@@ -209,9 +224,7 @@ impl Staking {
             return Err(Error::new(ErrorKind::NotFound, format!("{account} has no stake at {pool}"))
                 .hint(format_args!("`{}` shows it", pools.show_command)));
         }
-        if amount == "all" {
-            return Ok(have);
-        }
+        let AmountOrAll::Exact(amount) = amount else { return Ok(have) };
         let shares = pools.shares_for(holder, self.spon().await?.parse(amount)?).await?;
         if shares > have {
             return Err(Error::new(

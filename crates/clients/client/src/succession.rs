@@ -9,7 +9,7 @@ use serde::Serialize;
 use crate::chain::{CallContext as _, Chain};
 use crate::funds::{DepositTarget, free_balance, wallets_of};
 use crate::tx::StepReceipt;
-use crate::{Amount, Client, Error, ErrorKind, Result, files};
+use crate::{Amount, AmountOrAll, Client, Error, ErrorKind, Result, files};
 
 /// The free money of an escrow account after a move.
 #[derive(Debug, Clone, Default, Serialize)]
@@ -96,7 +96,7 @@ impl Client {
             }
             // The two markets may number their tokens differently.
             let asset = token.asset.to_string();
-            let withdrawal = self.withdraw("all", Some(&asset), Some(wallet), None).await?;
+            let withdrawal = self.withdraw_amount(AmountOrAll::All, Some(&asset), Some(wallet), None).await?;
             let amount = withdrawal.withdrawn;
             let whole_tokens = token.plain(amount.units);
             let deposit = next.deposit(&whole_tokens, Some(&asset), target).await.map_err(|failure| {

@@ -357,7 +357,8 @@ impl Sender {
                     "cannot {}: your browser wallet replaced the transaction by another one",
                     step.doing
                 );
-                Err(Error::new(ErrorKind::Declined, message).hint("nothing was done and nothing is paid"))
+                Err(Error::new(ErrorKind::Declined, message)
+                    .hint("this step was not done, and nothing is paid for it"))
             }
             None => Ok(None),
         }

@@ -7,7 +7,7 @@ use iono_bindings::{AddressBook, ICases, ICommittees, IFunctionFlags, IPool};
 use iono_client::chain::CallContext as _;
 use iono_client::spon::Spon;
 use iono_client::tx::Step;
-use iono_client::{Error, ErrorKind, Result};
+use iono_client::{AmountOrAll, Error, ErrorKind, Result};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -159,10 +159,15 @@ impl Economy {
 
     /// Takes delegated SPON back from a committee. `amount` may be `all`.
     pub async fn withdraw(&self, committee: &str, amount: &str) -> Result<Sent<Committee>> {
+        self.withdraw_amount(committee, amount.into()).await
+    }
+
+    /// Takes back a part or all of the SPON that the account has delegated to a committee.
+    pub async fn withdraw_amount(&self, committee: &str, amount: AmountOrAll<'_>) -> Result<Sent<Committee>> {
         let number = self.find_committee(committee).await?;
         let tokens = match amount {
-            "all" => U256::from(self.read_committee(number).await?.own.0),
-            amount => U256::from(Self::spon(amount)?),
+            AmountOrAll::All => U256::from(self.read_committee(number).await?.own.0),
+            AmountOrAll::Exact(amount) => U256::from(Self::spon(amount)?),
         };
         let call = ICommittees::withdrawCall { committee: U256::from(number), tokens };
         let doing = format!("withdraw {} SPON from committee {number}", Spon::from(tokens));

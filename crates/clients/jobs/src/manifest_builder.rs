@@ -128,15 +128,11 @@ impl<'a> ManifestBuilder<'a> {
 /// Parses a manifest that was built. Its mistakes are those of the tenant's options.
 pub(crate) fn validate(manifest: &Manifest) -> Result<Deployment> {
     manifest.parse().map_err(|error| {
-        let findings: Vec<&str> = error.message.lines().map(without_position).collect();
-        Error::new(ErrorKind::Usage, findings.join("\n"))
+        // Positions in a file that the tenant has never seen are of no use, so only the messages are shown.
+        let mistakes: Vec<String> = manifest.mistakes().into_iter().map(|mistake| mistake.message).collect();
+        let message = if mistakes.is_empty() { error.message } else { mistakes.join("\n") };
+        Error::new(ErrorKind::Usage, message)
     })
-}
-
-/// A place in a file that the tenant has never seen is of no use.
-fn without_position(finding: &str) -> &str {
-    let Some(positioned) = finding.strip_prefix("deploy.yaml:") else { return finding };
-    positioned.split_once(": ").map_or(finding, |(_, why)| why)
 }
 
 #[cfg(test)]

@@ -433,13 +433,7 @@ impl Scheduler {
     fn no_lease_error(&self) -> Error {
         let context = &self.context;
         match self.supply.last_obstacle() {
-            Obstacle::Failure(error) => {
-                let has_paid = !context.job.state().cost().is_zero();
-                // Such a hint holds for the one order, but not for the job. The kind of an error does not tell
-                // whether it has one.
-                let says_free = error.hint.as_ref().is_some_and(|hint| hint.contains("nothing is paid"));
-                if says_free && has_paid { Error { hint: None, ..error.clone() } } else { error.clone() }
-            }
+            Obstacle::Failure(error) => error.clone(),
             Obstacle::BudgetTooSmall { needed, left } => {
                 let who = if context.spec().is_spread { "the nodes need" } else { "a lease needs" };
                 let needed = context.token.show(*needed);

@@ -6,7 +6,7 @@ use serde::Serialize;
 
 use super::{free_balance, wallets_of};
 use crate::allowance;
-use crate::amount::Amount;
+use crate::amount::{Amount, AmountOrAll};
 use crate::chain::{CallContext, Chain};
 use crate::client::Client;
 use crate::error::{Error, ErrorKind, Result};
@@ -119,6 +119,17 @@ impl Client {
         wallet: Option<u64>,
         to: Option<Address>,
     ) -> Result<Withdrawn> {
+        self.withdraw_amount(amount.into(), token, wallet, to).await
+    }
+
+    /// Pays a part or all of a wallet's free balance to the account, or to another address.
+    pub async fn withdraw_amount(
+        &self,
+        amount: AmountOrAll<'_>,
+        token: Option<&str>,
+        wallet: Option<u64>,
+        to: Option<Address>,
+    ) -> Result<Withdrawn> {
         let chain = self.chain();
         let tokens = self.tokens().await?;
         let token = self.pick_token(&tokens, token)?;
@@ -126,7 +137,10 @@ impl Client {
         let _funds = self.lock_funds().await;
         let wallet = self.choose_wallet(wallet).await?;
         let free = free_balance(chain, wallet, token).await?;
-        let amount = if amount == "all" { free } else { token.parse(amount)? };
+        let amount = match amount {
+            AmountOrAll::All => free,
+            AmountOrAll::Exact(amount) => token.parse(amount)?,
+        };
         if amount.is_zero() {
             return Err(Error::new(
                 ErrorKind::Funds,

@@ -45,7 +45,7 @@ impl ImageNeeds {
                 && query.is_missing().await
             {
                 return Err(Error::new(ErrorKind::Manifest, format!("the registry has no image {image}"))
-                    .hint("nothing is paid; check its name and its tag, or name a provider that has it with --allow"));
+                    .hint("nothing is paid for this order; check the image's name and tag, or name a provider that has it with --allow"));
             }
         }
         Ok(())

@@ -103,8 +103,17 @@ pub(super) async fn shell(
     request: &ShellRequest,
     user: Option<&str>,
 ) -> Result<ShellSession<Error>> {
-    let session =
-        remote.api.shell_as(remote.lease, request, user).await.or_remote("the shell did not start")?;
+    start_command(remote, request, user, "the shell did not start").await
+}
+
+/// Starts a command through the lease API's shell. If it does not start, the error begins with `doing`.
+pub(super) async fn start_command(
+    remote: &RemoteLease,
+    request: &ShellRequest,
+    user: Option<&str>,
+    doing: &str,
+) -> Result<ShellSession<Error>> {
+    let session = remote.api.shell_as(remote.lease, request, user).await.or_remote(doing)?;
     Ok(with_failures(session, "the shell was cut off"))
 }
 

@@ -74,7 +74,7 @@ pub(super) async fn require_provider(chain: &Chain, draft: &OrderDraft, may_ask:
         ErrorKind::NoMatch,
         format!("nobody can take this order now:\n{}{more}{advice}", reasons.join("\n")),
     )
-    .hint("nothing was sent and nothing is paid; `iono market` shows who offers what"))
+    .hint("nothing was sent for this order, and nothing is paid for it; `iono market` shows who offers what"))
 }
 
 async fn check_provider(chain: &Chain, draft: &OrderDraft, id: u32, may_ask: bool) -> Result<Availability> {

@@ -13,7 +13,7 @@ use rand::seq::SliceRandom as _;
 use crate::client::Client;
 use crate::compose_features::{self, ComposeFeature};
 use crate::draft::{MAX_LISTED_PROVIDERS, OrderDraft, ProviderFilter};
-use crate::error::{Error, ErrorKind, Result};
+use crate::error::{Error, ErrorCode, ErrorKind, Result};
 use crate::image_fit::{ImageNeeds, LeftOut};
 use crate::lease::Lease;
 use crate::manifest::new_keys;
@@ -395,18 +395,8 @@ pub(super) async fn close_for_misfit(lease: &Lease, fault: &str) -> Error {
     if let Err(error) = lease.close().await {
         return error;
     }
-    let why = format!("lease {} went to a provider that {fault}{CLOSED_FOR_MISFIT}", lease.id());
-    Error::new(ErrorKind::NoMatch, why).hint("deploy again")
-}
-
-/// The end of that message. A field for this would break the programs that construct an `Error`.
-const CLOSED_FOR_MISFIT: &str = ", and is closed";
-
-impl Error {
-    /// Whether the client itself has closed a new lease, because its machine cannot run the manifest.
-    pub fn is_closed_for_misfit(&self) -> bool {
-        self.kind == ErrorKind::NoMatch && self.message.ends_with(CLOSED_FOR_MISFIT)
-    }
+    let why = format!("lease {} went to a provider that {fault}, and is closed", lease.id());
+    Error::with_code(ErrorKind::NoMatch, why, ErrorCode::ClosedForMisfit).hint("deploy again")
 }
 
 #[cfg(test)]

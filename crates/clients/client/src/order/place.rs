@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use alloy::primitives::{B256, U256};
 use alloy::providers::Provider as _;
-use iono_bindings::{IOrderBook, ISpendingKey};
+use iono_bindings::{IERC20, IOrderBook, ISpendingKey};
 use iono_primitives::Region;
 
 use super::addresses::filter_providers;
@@ -21,7 +21,7 @@ use crate::allowance;
 use crate::chain::GasUse;
 use crate::client::Client;
 use crate::draft::{Cost, OrderDraft, Price, ProviderFilter};
-use crate::error::{Error, ErrorContext, ErrorKind, Result};
+use crate::error::{Error, ErrorCode, ErrorContext, ErrorKind, Result};
 use crate::event::{Event, OrderCost};
 use crate::funds::deposit_into;
 use crate::image_fit::ImageNeeds;
@@ -249,7 +249,7 @@ impl PendingOrder {
                 Err(failure) => return Err(failure),
             };
             // Another order has used the permit or the approval, in a block that the RPC may not show yet.
-            let lacks_allowance = failure.message.to_lowercase().contains("allowance");
+            let lacks_allowance = is_lack_of_allowance(&failure);
             if lacks_allowance {
                 tokio::time::sleep(POLL_INTERVAL * 2_u32.pow(attempts)).await;
             }
@@ -390,5 +390,16 @@ impl PendingOrder {
             };
             Step::new("permit_and_create", ORDERING, chain.book.order_book, &call)
         })
+    }
+}
+
+/// Whether a token has refused a payment because the spender's allowance is too small.
+fn is_lack_of_allowance(failure: &Error) -> bool {
+    match failure.code() {
+        // Tokens without custom errors say it in their own words, such as "ERC20: transfer amount exceeds allowance".
+        Some(ErrorCode::RevertWithText | ErrorCode::RevertWithoutData) => {
+            failure.message.to_lowercase().contains("allowance")
+        }
+        _ => failure.is_revert::<IERC20::ERC20InsufficientAllowance>(),
     }
 }

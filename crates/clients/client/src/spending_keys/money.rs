@@ -6,7 +6,7 @@ use iono_primitives::{LeaseState, OrderState};
 use serde::Serialize;
 
 use super::SpendingKey;
-use crate::amount::Amount;
+use crate::amount::{Amount, AmountOrAll};
 use crate::chain::CallContext as _;
 use crate::client::Client;
 use crate::draft::minimum_balance;
@@ -113,7 +113,10 @@ impl SpendingKey {
 
     async fn withdraw_to(&self, units: U256, to: Option<Address>) -> Result<Withdrawn> {
         let token = self.token();
-        self.client.withdraw(&token.plain(units), Some(&token.id.to_string()), Some(self.wallet()), to).await
+        let (amount, token_id) = (token.plain(units), token.id.to_string());
+        self.client
+            .withdraw_amount(AmountOrAll::Exact(&amount), Some(&token_id), Some(self.wallet()), to)
+            .await
     }
 
     /// Its free balance, and the part of that which it still needs.
@@ -159,7 +162,7 @@ impl Client {
         let mut withdrawals = Vec::new();
         // Without anything from the keys, this gives the error that says why there is nothing.
         if spare_by_key.is_empty() || self.has_free_balance(chosen).await? {
-            let withdrawn = self.withdraw("all", token, None, to).await;
+            let withdrawn = self.withdraw_amount(AmountOrAll::All, token, None, to).await;
             withdrawals.push(withdrawn.map_err(|error| with_advice(error, &kept))?);
         }
         for (key, spare) in spare_by_key {

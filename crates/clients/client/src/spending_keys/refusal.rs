@@ -12,7 +12,7 @@ use iono_bindings::ISpendingKey::{
 use iono_primitives::Rate;
 
 use super::{KeyState, SpendingKey};
-use crate::error::{Error, ErrorKind};
+use crate::error::{Error, ErrorCode, ErrorKind};
 
 /// Why a call through a spending key was refused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -52,8 +52,7 @@ impl Error {
 
 /// A refusal that the client foresees has the code of the contract's own, so that callers see no difference.
 fn foreseen<E: SolError>(kind: ErrorKind, why: &str) -> Error {
-    let code = E::SIGNATURE.split('(').next().unwrap_or_default();
-    Error::new(kind, format!("{why} [{code}]"))
+    Error::with_code(kind, why, ErrorCode::of_revert::<E>())
 }
 
 impl SpendingKey {

@@ -19,8 +19,9 @@ const FEE_BITS: usize = 80;
 const CENT: u64 = 1_000_000;
 /// The most strategies that `EigenLayerSource` accepts.
 const MAX_STRATEGIES: usize = 16;
-/// How the script's message ends when a constructor has reverted.
-const CONSTRUCTOR_REFUSED: &str = "refuses its parameters";
+/// The marker with which `contracts/script/Deployer.sol` reports that a constructor has reverted. Forge passes on a
+/// script's failure only as text, so a test checks that the script has this marker.
+pub(super) const CONSTRUCTOR_REFUSED: &str = "refuses its parameters";
 
 /// The values that the script has read, by the names of their variables.
 pub(crate) type UsedValues = BTreeMap<String, String>;

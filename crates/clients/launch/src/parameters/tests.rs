@@ -213,3 +213,9 @@ fn a_refusal_of_the_script_names_keys_and_values() {
         assert_eq!(explain_refusal(parameters, &used(&values), reason), expected);
     }
 }
+
+#[test]
+fn the_script_has_the_marker_of_a_refusing_constructor() {
+    let script = include_str!("../../../../../contracts/script/Deployer.sol");
+    assert!(script.contains(super::review::CONSTRUCTOR_REFUSED));
+}

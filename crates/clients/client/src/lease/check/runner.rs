@@ -12,6 +12,8 @@ use tokio::task::JoinHandle;
 use super::local_program::{LOADER_PREFIX, LocalProgram};
 use crate::error::{Error, ErrorContext, ErrorKind, Result};
 use crate::lease::Lease;
+use crate::lease::replica::start_command;
+use crate::remote::Permission;
 
 /// MiB that the program and its libraries need at most.
 pub(super) const MAX_PROGRAM_MIB: u32 = 64;
@@ -63,10 +65,8 @@ impl CopiedProgram {
     pub(super) async fn start(&self, lease: &Lease, arguments: &[&str]) -> Result<Runner> {
         let mut request = self.request.clone();
         request.command.extend(arguments.iter().map(|argument| (*argument).to_owned()));
-        let session = lease.shell(&request).await.map_err(|error| Error {
-            message: error.message.replacen("the shell", "the copied program", 1),
-            ..error
-        })?;
+        let remote = lease.connect(Permission::Write).await?;
+        let session = start_command(&remote, &request, None, "the copied program did not start").await?;
         let (near, far) = tokio::io::duplex(PIPE_SIZE);
         Ok(Runner { stream: BufReader::new(near), errors: tokio::spawn(forward(session, far)) })
     }

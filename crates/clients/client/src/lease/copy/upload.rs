@@ -13,7 +13,7 @@ use tokio_util::io::{ReaderStream, SyncIoBridge};
 use super::journal::Journal;
 use super::source::{self, Entry, FolderHeaders};
 use super::transfer::{PIECE_BYTES, Transfer, content_id};
-use crate::error::{Error, ErrorContext, ErrorKind, Result};
+use crate::error::{Error, ErrorCode, ErrorContext, ErrorKind, Result};
 use crate::event::Event;
 
 /// Files of this size can be continued. That costs several requests.
@@ -111,8 +111,12 @@ async fn send_file(
         }
         let Some(offset) = state.offset else { return Ok(false) };
         if let Some(why) = state.no_space {
-            return Err(Error::new(ErrorKind::Provider, format!("{REFUSED}: {why} [no_space]"))
-                .hint("delete files there, or rent more disk with `iono update`"));
+            return Err(Error::with_code(
+                ErrorKind::Provider,
+                format!("{REFUSED}: {why}"),
+                ErrorCode::NoSpace,
+            )
+            .hint("delete files there, or rent more disk with `iono update`"));
         }
         upload.offset = offset.min(upload.size);
         if offset > 0 {
