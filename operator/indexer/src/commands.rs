@@ -130,7 +130,7 @@ pub(crate) async fn run(config: Config) -> Result<()> {
     let node = Arc::new(Node::start(parts, daemon.shutdown.clone()).await?);
     let sharing_routes =
         sharing::start(&node, config.sharing.as_ref(), config.data_dir(), &daemon.shutdown).await?;
-    let routes = sharing_routes.merge(api::routes(node));
+    let routes = server::with_vault_spans(sharing_routes.merge(api::routes(node)));
     server::serve(config.indexer.listen, &dialer, routes, &daemon.shutdown).await?;
     tracing::info!(manager = %daemon.key.address(), "indexer running");
     // It reads state before each audit, and follows no logs.

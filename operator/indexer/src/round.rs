@@ -11,6 +11,7 @@ use iono_storage_api::{Code, FundView, ServiceError};
 use iono_storage_rules::holders::schedule::{self, Schedule};
 use iono_storage_rules::holders::{Member, Visit};
 use iono_storage_rules::standby::Role;
+use tracing::Instrument as _;
 
 use crate::channels::Channels;
 use crate::heartbeat::{self, States};
@@ -55,8 +56,11 @@ impl Rounds {
         let pause = Duration::from_secs(self.vault().parts.settings.heartbeat_seconds.get());
         loop {
             let are_audits_due = self.schedule.are_audits_due(Instant::now());
-            let outcome = self.round(are_audits_due).await;
-            self.report(outcome, are_audits_due);
+            let span = tracing::info_span!("vault", id = %self.vault().id);
+            let outcome = self.round(are_audits_due).instrument(span.clone()).await;
+            span.in_scope(|| self.report(outcome, are_audits_due));
+            // The span ends with its round, and does not include the pause.
+            drop(span);
             let registration = self.managed.progress.wait_for_registration();
             if tokio::time::timeout(pause, registration).await.is_ok() {
                 self.schedule.make_audits_due();

@@ -19,6 +19,7 @@ use iono_time::unix_now;
 use iono_usage::SignedVoucher;
 use iono_vault::{Commit, Custody, Piece, Receipt, Session, Signed, SignedUndoTime};
 use serde::Deserialize;
+use tracing::Instrument as _;
 
 use crate::admission::Read;
 use crate::journal::Asker;
@@ -221,8 +222,9 @@ async fn upload(
     let header =
         headers.get(GRANT_HEADER).ok_or_else(|| Code::Forbidden.because("an upload needs a grant"))?;
     let grant = read_grant(header.as_bytes())?;
+    let uploading = async move { node.uploads.upload(id, grant, body).await };
     // It runs in a task of its own, so that a closed connection leaves no file without a row.
-    tokio::spawn(async move { node.uploads.upload(id, grant, body).await }).await?.map(Record)
+    tokio::spawn(uploading.in_current_span()).await?.map(Record)
 }
 
 async fn read(

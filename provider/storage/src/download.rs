@@ -11,6 +11,7 @@ use iono_storage_rules::undo::require_unlocked;
 use iono_time::unix_now;
 use iono_vault::{Piece, Receipt, Recycled, Signed};
 use tokio::sync::Semaphore;
+use tracing::Instrument as _;
 
 use crate::admission::{self, Charge, Read, Reader};
 use crate::parts::Parts;
@@ -52,7 +53,8 @@ impl Downloads {
         self.unreceipted.take(id, allowance, bytes)?;
         self.signable.add_sent(id, bytes);
         // A task of its own does the reading, since a bad sector can take longer to fail than the caller waits.
-        let proof = tokio::spawn(prove_as_asked(Arc::clone(&self.parts), id, piece, read)).await?;
+        let proof =
+            tokio::spawn(prove_as_asked(Arc::clone(&self.parts), id, piece, read).in_current_span()).await?;
         match proof {
             Ok(_) => metrics::counter!("iono_storage_sent_bytes_total").increment(bytes),
             Err(_) => self.unreceipted.restore(id, allowance, bytes),

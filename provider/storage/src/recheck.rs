@@ -9,6 +9,7 @@ use iono_storage_api::{ServiceError, database};
 use iono_time::{HOUR, Periodic};
 use iono_vault::Piece;
 use sqlx::SqlitePool;
+use tracing::Instrument as _;
 
 use crate::files::PieceFiles;
 use crate::parts::Parts;
@@ -42,7 +43,8 @@ async fn unmark_intact(pool: &SqlitePool, files: &PieceFiles) -> Result<(), Serv
         after = Some(*last);
         for marked in batch {
             if is_intact(files.clone(), marked).await {
-                unmark(pool, marked).await?;
+                let span = tracing::info_span!("vault", id = %marked.vault);
+                unmark(pool, marked).instrument(span).await?;
             }
         }
     }

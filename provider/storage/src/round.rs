@@ -10,6 +10,7 @@ use iono_storage_api::FundView;
 use iono_storage_rules::money::ledger::Account;
 use iono_telemetry::Check;
 use iono_time::Periodic;
+use tracing::Instrument as _;
 
 use crate::drain::{Size, Stage};
 use crate::node::Node;
@@ -43,7 +44,8 @@ async fn round(node: &Node) -> Result<()> {
     let mut outcome = Ok(());
     let mut funds_by_token = BTreeMap::new();
     for vault in vaults {
-        match settle(node, vault).await {
+        let span = tracing::info_span!("vault", id = %vault);
+        match settle(node, vault).instrument(span).await {
             Ok(view) => {
                 funds_by_token.insert(view.token.id, view);
             }

@@ -11,6 +11,7 @@ use iono_storage_api::{Code, PAGE_ITEMS, ServiceError};
 use iono_storage_rules::scrub::next_step;
 use iono_time::{MINUTE, Periodic, unix_now};
 use iono_vault::Piece;
+use tracing::Instrument as _;
 
 use crate::download::prove_or_mark_damaged;
 use crate::parts::Parts;
@@ -34,7 +35,8 @@ async fn take_step(parts: &Arc<Parts>) -> Result<(), ServiceError> {
     metrics::gauge!("iono_storage_scrub_lag_seconds").set(unix_now().saturating_sub(scrubbed_until) as f64);
     let step = next_step(scrubbed_until, unix_now(), parts.settings.scrub_seconds.get());
     for vault in Vault::all_ids(database).await? {
-        scrub_vault(parts, vault, &step.roots).await?;
+        let span = tracing::info_span!("vault", id = %vault);
+        scrub_vault(parts, vault, &step.roots).instrument(span).await?;
     }
     sqlx::query("UPDATE scrub SET scrubbed_until = ?").bind(integer(step.until)).execute(database).await?;
     Ok(())

@@ -3,6 +3,7 @@
 
 mod body;
 mod caller;
+mod vault_span;
 
 use std::io;
 use std::net::SocketAddr;
@@ -19,6 +20,7 @@ use tokio_rustls::rustls::ServerConfig;
 
 pub use self::body::{JsonBody, Record};
 pub use self::caller::Caller;
+pub use self::vault_span::with_vault_spans;
 use crate::peer::Dialer;
 
 /// This stays within the usual limit of 1,024 open files.

@@ -8,6 +8,7 @@ use futures::stream::FuturesUnordered;
 use iono_storage_api::{Acknowledgements, Code, Holder, ServiceError};
 use iono_storage_rules::journal::unproven;
 use iono_vault::{Commit, Custody, Head, Signed};
+use tracing::Instrument as _;
 
 use super::snapshots;
 use crate::undo;
@@ -29,8 +30,9 @@ pub(super) async fn replicate(
     let mut sending = FuturesUnordered::new();
     for provider in providers {
         let vault = Arc::clone(vault);
+        let sent = async move { (provider, send(&vault, provider, head).await) };
         // A task goes on after the client has its answer.
-        sending.push(tokio::spawn(async move { (provider, send(&vault, provider, head).await) }));
+        sending.push(tokio::spawn(sent.in_current_span()));
     }
 
     let needed = vault.descriptor().write_quorum();
