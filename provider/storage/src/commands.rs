@@ -94,7 +94,7 @@ pub(crate) async fn run(config: Config) -> Result<()> {
     }));
     let parts = &node.parts;
     expiry::remove_interrupted(parts).await?;
-    let routes = api::routes(Arc::clone(&node));
+    let routes = server::with_vault_spans(api::routes(Arc::clone(&node)));
     server::serve(parts.settings.listen, &parts.dialer, routes, &daemon.shutdown).await?;
     tracing::info!(provider = parts.settings.provider, prices = %parts.prices, "storage-node running");
     // It reads state in each round, and follows no logs.
@@ -115,8 +115,8 @@ pub(crate) async fn status(config: &Config) -> Result<Status> {
             vault: id,
             bytes: vault.billed_bytes,
             sent_bytes: vault.sent_bytes,
-            owed: format_decimal(vault.account.owed, ACCOUNT_DECIMALS),
-            paid: format_decimal(vault.account.paid, ACCOUNT_DECIMALS),
+            owed: format_decimal(vault.account.owed.attotokens(), ACCOUNT_DECIMALS),
+            paid: format_decimal(vault.account.paid.attotokens(), ACCOUNT_DECIMALS),
             is_unpaid: vault.account.is_unpaid(),
         });
     }

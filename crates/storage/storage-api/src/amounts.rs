@@ -1,11 +1,8 @@
 //! The two units in which holders and indexers count money.
 
 use alloy::primitives::U256;
+pub use iono_metered::PreciseAmount;
 
-/// An amount in 1e-18 whole tokens. Rent is counted in this unit, because an hour of it can be less than the
-/// token's smallest unit. [`FundView::units`](crate::FundView::units) converts it.
-pub type PreciseAmount = U256;
-
-/// An amount in the token's smallest unit, which channels and vouchers use.
-/// [`FundView::precise`](crate::FundView::precise) converts it.
+/// An amount in the token's smallest unit, which channels and vouchers use. It is the chain's own type.
+/// [`FundView::precise`](crate::FundView::precise) converts it to a [`PreciseAmount`].
 pub type TokenUnits = U256;

@@ -8,7 +8,7 @@ use futures::future::join_all;
 use iono_client::Result;
 use iono_client::time::format_timestamp;
 use iono_storage_api::{Code, FundView};
-use iono_storage_rules::money::limit::is_automatic;
+use iono_storage_rules::money::limit::DailyLimit;
 use iono_storage_rules::money::outlook::{Cause, Creditor, Danger, danger};
 use iono_time::DAY;
 use iono_vault::GRACE;
@@ -111,7 +111,7 @@ async fn creditor(answer: &HolderResponse, view: &FundView) -> Creditor {
             _ => Some(state.paid_at.saturating_add(GRACE)),
         };
     }
-    let daily_rent = state.prices.storage.rent(state.bytes, DAY, view.token.price);
+    let daily_rent = view.rent(state.prices.storage, state.bytes, DAY);
     Creditor { daily_rent, outstanding, deletes_at }
 }
 
@@ -156,7 +156,7 @@ fn remedy(cause: Cause, id: B256, view: &FundView) -> String {
             None => format!("add money with {top_up}"),
         },
         Cause::Money { .. } => format!("add money with {top_up}"),
-        Cause::DailyLimit if is_automatic(U256::from(view.fund.settings.dailyLimit)) => {
+        Cause::DailyLimit if matches!(DailyLimit::of(view), DailyLimit::Automatic(_)) => {
             format!(
                 "`{storage} pay` pays the debts today; with your key, `{storage} init` fits the limit to the rent, \
                  and `{storage} init --daily-limit AMOUNT` sets more"

@@ -116,8 +116,8 @@ fn account_of(answer: &HolderResponse, nominal_price: Price, fund: &FundView) ->
     });
     HolderAccount {
         debt: pay::asked_amount(answer, fund),
-        collateral: fund.units(nominal_price.of(state.bytes, fund.token.price)),
-        monthly_rent: fund.units(state.prices.storage.rent(state.bytes, MONTH, fund.token.price)),
+        collateral: fund.units(fund.cost(nominal_price, state.bytes)),
+        monthly_rent: fund.units(fund.rent(state.prices.storage, state.bytes, MONTH)),
         unpromised,
     }
 }

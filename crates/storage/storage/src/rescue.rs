@@ -4,9 +4,8 @@ mod copy;
 
 use std::sync::Arc;
 
-use alloy::primitives::U256;
 use iono_client::{Error, ErrorKind, Result};
-use iono_storage_rules::money::limit::is_automatic;
+use iono_storage_rules::money::limit::DailyLimit;
 use iono_vault::{Change, Object, ObjectName, UndoTime};
 use serde::Serialize;
 
@@ -163,13 +162,16 @@ async fn create(
     let descriptor = &terms.signed.descriptor;
     let indexer = terms.indexer.endpoint.clone();
     let standby = descriptor.standby.as_ref().map(|standby| standby.endpoint.clone());
-    let limit = U256::from(terms.fund.fund.settings.dailyLimit);
+    let daily_limit = match DailyLimit::of(&terms.fund) {
+        DailyLimit::Automatic(_) => None,
+        DailyLimit::Explicit(limit) => Some(terms.fund.token.amount(limit).plain()),
+    };
     let settings = InitOptions {
         standby: Some(standby.filter(|standby| *standby != indexer)),
         indexer: Some(indexer),
         deposit: options.deposit.clone(),
         token: Some(terms.fund.token.id.to_string()),
-        daily_limit: (!is_automatic(limit)).then(|| terms.fund.token.amount(limit).plain()),
+        daily_limit,
         replicas: Some(descriptor.replicas),
         is_coded: descriptor.is_coded,
         max_price: Some(descriptor.ceiling.storage),

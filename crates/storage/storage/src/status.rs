@@ -5,7 +5,7 @@ mod costs;
 use alloy::primitives::aliases::U160;
 use alloy::primitives::{B256, U256};
 use iono_client::{Amount, Result};
-use iono_storage_api::{Fee, FundView, HolderHealth, HolderInfo};
+use iono_storage_api::{Fee, FundView, HolderHealth, HolderInfo, PreciseAmount};
 use iono_vault::{Endpoint, MONTH, SHARDS};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -148,7 +148,7 @@ pub(crate) async fn examine(vault: &Vault, effort: Effort) -> Result<Examined> {
     let money_left = costs::money_left(fund.fund.free + fund.fund.reserved, &promises(fund, &report));
     // Rent and fee are in 1e-18 whole tokens, since a small vault costs less than the token's smallest unit.
     let rents = report.holders.iter().map(|holder| monthly_rent(fund, holder));
-    let monthly_rent = rents.fold(U256::ZERO, U256::saturating_add);
+    let monthly_rent = rents.fold(PreciseAmount::ZERO, PreciseAmount::saturating_add);
     let monthly_fee = costs::monthly_fee(report.fee, monthly_rent, fund.precise(fund.cents(1)));
 
     // The indexer of a closed fund no longer asks the holders, and would call them unreachable and empty.
@@ -206,10 +206,10 @@ fn promises(fund: &FundView, report: &IndexerReport) -> Vec<Promise> {
     promises
 }
 
-/// A holder's rent for 30 days, in 1e-18 whole tokens.
-fn monthly_rent(fund: &FundView, holder: &HolderInfo) -> U256 {
-    let Some(prices) = holder.prices else { return U256::ZERO };
-    prices.storage.rent(holder.bytes, MONTH, fund.token.price)
+/// A holder's rent for 30 days.
+fn monthly_rent(fund: &FundView, holder: &HolderInfo) -> PreciseAmount {
+    let Some(prices) = holder.prices else { return PreciseAmount::ZERO };
+    fund.rent(prices.storage, holder.bytes, MONTH)
 }
 
 fn holder_status(fund: &FundView, holder: &HolderInfo) -> HolderStatus {

@@ -8,7 +8,10 @@ use std::collections::BTreeSet;
 use alloy::primitives::U256;
 use alloy::primitives::aliases::U160;
 use iono_client::token::Token;
+use iono_records::Price;
 use iono_usage::{Channel, ChannelKey, Fund, Payee};
+
+use crate::amount::PreciseAmount;
 
 #[cfg(test)]
 mod tests;
@@ -58,14 +61,26 @@ impl FundView {
 
     /// Converts an amount in 1e-18 whole tokens to the token's smallest units, rounded down.
     #[must_use]
-    pub fn units(&self, precise: U256) -> U256 {
-        precise / self.precise_per_unit()
+    pub fn units(&self, precise: PreciseAmount) -> U256 {
+        precise.attotokens() / self.precise_per_unit()
     }
 
     /// Converts the token's smallest units to an amount in 1e-18 whole tokens.
     #[must_use]
-    pub fn precise(&self, units: U256) -> U256 {
-        units.saturating_mul(self.precise_per_unit())
+    pub fn precise(&self, units: U256) -> PreciseAmount {
+        PreciseAmount::from_attotokens(units.saturating_mul(self.precise_per_unit()))
+    }
+
+    /// Returns the cost of keeping `bytes` for `seconds` at `price`, in the fund's token at today's rate.
+    #[must_use]
+    pub fn rent(&self, price: Price, bytes: u64, seconds: u64) -> PreciseAmount {
+        PreciseAmount::from_attotokens(price.rent(bytes, seconds, self.token.price))
+    }
+
+    /// Returns the cost of `bytes` that are paid once at `price`, such as traffic, in the fund's token at today's rate.
+    #[must_use]
+    pub fn cost(&self, price: Price, bytes: u64) -> PreciseAmount {
+        PreciseAmount::from_attotokens(price.of(bytes, self.token.price))
     }
 
     /// Converts cents of a dollar to the smallest units of the fund's token, as [`cents`] does.

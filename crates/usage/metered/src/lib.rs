@@ -7,6 +7,7 @@
 //! | job | part |
 //! |---|---|
 //! | find a provider's daemon, and read funds and channels | [`Market`], [`FundView`] |
+//! | count rent that is less than a token's smallest unit | [`PreciseAmount`] |
 //! | have the provider name that daemon | [`ProviderLine`], [`Listing`] |
 //! | learn whether a holder is leaving | [`DrainState`] |
 //! | call a daemon that is not trusted | [`Dialer`], [`peer`] |
@@ -19,6 +20,7 @@
 //!
 //! The keys and prices themselves are in `iono-records`, and vouchers and the contract in `iono-usage`.
 
+mod amount;
 pub mod database;
 mod drain;
 mod fund;
@@ -30,6 +32,7 @@ mod provider_line;
 pub mod server;
 mod service_error;
 
+pub use self::amount::PreciseAmount;
 pub use self::drain::DrainState;
 pub use self::fund::{FundView, cents, is_lasting};
 pub use self::listing::Listing;

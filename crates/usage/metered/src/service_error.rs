@@ -61,10 +61,12 @@ pub struct ServiceError {
 pub type Refusal = ServiceError;
 
 impl ServiceError {
-    /// Whether a client's error was made from [`Code::Full`]. That error has no field for a code, so the hint, which
-    /// only this module writes, stands for it.
+    /// Whether a client's error was made from [`Code::Full`]. Code that still has the `ServiceError` matches on its
+    /// `code` instead.
     #[must_use]
     pub fn is_no_room(error: &iono_client::Error) -> bool {
+        // The released methods of a vault return `iono_client::Error`, and a field for the code would break the
+        // programs that construct one. So the hint, which only this module writes, stands for the code.
         error.hint.as_deref() == Some(NO_ROOM_HINT)
     }
 }

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use alloy::primitives::U256;
 use alloy::primitives::aliases::U160;
 use iono_storage_api::{Fee, FundView, PreciseAmount, ServiceError, TokenUnits, is_lasting};
 use iono_storage_rules::money::channels::Reserve;
@@ -19,8 +18,8 @@ const MIN_REDEEM_CENTS: u64 = 100;
 
 /// What the indexer earns in `seconds` during which the holders have earned `earned_by_holders`.
 fn earned_fee(fee: Fee, earned_by_holders: PreciseAmount, seconds: u64, view: &FundView) -> PreciseAmount {
-    let share = earned_by_holders * U256::from(fee.percent) / U256::from(100);
-    let monthly_part = amount_of_cents(fee.monthly_cents, view) * U256::from(seconds) / U256::from(MONTH);
+    let share = earned_by_holders * u64::from(fee.percent) / 100;
+    let monthly_part = amount_of_cents(fee.monthly_cents, view) * seconds / MONTH;
     share + monthly_part
 }
 

@@ -3,7 +3,6 @@
 
 use std::collections::BTreeMap;
 
-use alloy::primitives::U256;
 use iono_storage_api::{FundView, Holder, HolderState, PAGE_ITEMS, PreciseAmount, ServiceError};
 use iono_storage_rules::holders::{Member, MemberMap};
 use iono_time::unix_now;
@@ -44,7 +43,7 @@ fn credit(
     view: &FundView,
     unix_now: u64,
 ) -> PreciseAmount {
-    let price_of = |bytes| price.of(bytes, view.token.price);
+    let price_of = |bytes| view.cost(price, bytes);
     let mut amount = price_of(evidence.new_bytes);
     let proven_bytes = match member.traffic.proven {
         Some(proven_bytes) => proven_bytes.saturating_add(evidence.new_bytes),
@@ -88,8 +87,7 @@ fn share_with_others(others: &mut MemberMap, amount: PreciseAmount) -> PreciseAm
     let all_bytes: u128 = others.values().map(|other| u128::from(other.bytes)).sum();
     let mut shared = PreciseAmount::ZERO;
     for other in others.values_mut() {
-        let share = amount * U256::from(SHARED_PERCENT) * U256::from(other.bytes)
-            / U256::from(100 * all_bytes.max(1));
+        let share = (amount * SHARED_PERCENT).fraction(other.bytes.into(), 100 * all_bytes.max(1));
         other.account.earn_by_traffic(share);
         shared += share;
     }

@@ -209,7 +209,7 @@ impl Member {
     /// The rent that the holder will earn in `seconds` if its bytes stay as they are.
     pub fn expected_rent(&self, seconds: u64, view: &FundView) -> PreciseAmount {
         match self.prices {
-            Some(prices) => prices.storage.rent(self.bytes, seconds, view.token.price),
+            Some(prices) => view.rent(prices.storage, self.bytes, seconds),
             None => PreciseAmount::ZERO,
         }
     }

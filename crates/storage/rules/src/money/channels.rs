@@ -35,10 +35,7 @@ pub enum Coverage {
 impl Reserve {
     /// The reserve of a holder with this rent for a day.
     pub fn for_rent(daily_rent: PreciseAmount) -> Self {
-        Self {
-            minimum: daily_rent * U256::from(MIN_RESERVE_DAYS),
-            target: daily_rent * U256::from(TARGET_RESERVE_DAYS),
-        }
+        Self { minimum: daily_rent * MIN_RESERVE_DAYS, target: daily_rent * TARGET_RESERVE_DAYS }
     }
 
     /// Whether a channel with this limit needs a raise.

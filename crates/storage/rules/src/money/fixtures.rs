@@ -15,7 +15,7 @@ pub(crate) const NOW: u64 = 1_000_000_000;
 pub(crate) const MANAGER: Address = Address::repeat_byte(1);
 
 pub(crate) fn precise(cents: u64) -> PreciseAmount {
-    U256::from(cents) * U256::from(10_u64.pow(16))
+    PreciseAmount::from_attotokens(U256::from(cents) * U256::from(10_u64.pow(16)))
 }
 
 pub(crate) fn units(cents: u64) -> TokenUnits {

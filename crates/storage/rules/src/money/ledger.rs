@@ -211,7 +211,7 @@ impl Account {
             .fold(U256::ZERO, U256::saturating_add);
         self.agreement.uncovered = view.precise(uncovered_units);
 
-        let daily_rent = usage.prices.storage.rent(usage.stored_bytes, DAY, view.token.price);
+        let daily_rent = view.rent(usage.prices.storage, usage.stored_bytes, DAY);
         let credit = view.precise(view.cents(CREDIT_CENTS)).max(daily_rent);
         if has_taken_voucher && let Some(Payment::Statement(signed)) = payment {
             self.agree(&signed.statement, usage, credit, view);
@@ -254,9 +254,9 @@ impl Account {
     }
 
     fn add_usage(&mut self, usage: Usage, view: &FundView) {
-        let rent = usage.prices.storage.rent(usage.stored_bytes, usage.seconds, view.token.price);
+        let rent = view.rent(usage.prices.storage, usage.stored_bytes, usage.seconds);
         let newly_sent_bytes = usage.total_sent_bytes - self.counted_sent_bytes;
-        let traffic = usage.prices.traffic.of(newly_sent_bytes, view.token.price);
+        let traffic = view.cost(usage.prices.traffic, newly_sent_bytes);
         self.owed += rent + traffic;
         self.counted_at = self.counted_at.max(view.now);
         self.counted_sent_bytes = usage.total_sent_bytes;
@@ -282,7 +282,7 @@ impl Account {
         }
         let rent = self.divide_open_rent(until, statement, usage, view);
         let later_sent_bytes = self.counted_sent_bytes.saturating_sub(statement.sent_bytes);
-        let later = rent.later + usage.prices.traffic.of(later_sent_bytes, view.token.price);
+        let later = rent.later + view.cost(usage.prices.traffic, later_sent_bytes);
         let own_count = self.owed.saturating_sub(later);
         let insisted = own_count.saturating_sub(rent.unprovable_earlier);
 
@@ -329,7 +329,7 @@ impl Account {
     }
 
     fn tolerance(&self) -> PreciseAmount {
-        self.paid * U256::from(TOLERATED_PERCENT) / U256::from(100)
+        self.paid * TOLERATED_PERCENT / 100
     }
 
     /// What a channel has paid, or will have when its voucher is redeemed. The contract pays no more than the limit.

@@ -31,16 +31,35 @@ pub struct Stored {
     pub ceiling: Price,
 }
 
-/// Whether the owner's commands raise this limit.
-#[must_use]
-pub fn is_automatic(limit: TokenUnits) -> bool {
-    limit % U256::from(MARK_MODULUS) == U256::from(MARK)
+/// The most that the indexer may reserve of a fund in a day, and how that amount is chosen.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum DailyLimit {
+    /// The owner's commands raise the limit when the rent grows.
+    Automatic(TokenUnits),
+    /// The limit stays until the owner names another amount.
+    Explicit(TokenUnits),
+}
+
+impl DailyLimit {
+    /// Reads the limit that a fund has on the chain.
+    #[must_use]
+    pub fn of(view: &FundView) -> Self {
+        Self::decode(U256::from(view.fund.settings.dailyLimit))
+    }
+
+    fn decode(amount: TokenUnits) -> Self {
+        let has_mark = amount % U256::from(MARK_MODULUS) == U256::from(MARK);
+        if has_mark { Self::Automatic(amount) } else { Self::Explicit(amount) }
+    }
 }
 
 /// The limit for an amount that the owner has named. It is one unit less if it would look automatic.
 #[must_use]
 pub fn explicit(asked: TokenUnits) -> TokenUnits {
-    if is_automatic(asked) { asked - U256::ONE } else { asked }
+    match DailyLimit::decode(asked) {
+        DailyLimit::Automatic(_) => asked - U256::ONE,
+        DailyLimit::Explicit(_) => asked,
+    }
 }
 
 /// The automatic limit with which a fund begins. `minimum` is worth [`MIN_AUTOMATIC_CENTS`].
@@ -56,15 +75,15 @@ pub fn first(balance: TokenUnits, minimum: TokenUnits) -> TokenUnits {
 /// download of everything does not stop.
 #[must_use]
 pub fn raised(stored: Stored, view: &FundView) -> Option<TokenUnits> {
+    let DailyLimit::Automatic(present) = DailyLimit::of(view) else { return None };
     let held_bytes = if stored.is_coded {
         stored.bytes.saturating_mul(SHARDS as u64) / DATA_SHARDS as u64
     } else {
         stored.bytes.saturating_mul(stored.replicas.into())
     };
-    let needed = view.units(stored.ceiling.rent(held_bytes, MONTH, view.token.price));
-    let present = U256::from(view.fund.settings.dailyLimit);
+    let needed = view.units(view.rent(stored.ceiling, held_bytes, MONTH));
     let headroom = needed * U256::from(HEADROOM_PERCENT) / U256::from(100);
-    (is_automatic(present) && present < needed).then(|| marked(needed + headroom))
+    (present < needed).then(|| marked(needed + headroom))
 }
 
 /// The least automatic limit of at least `amount`.

@@ -58,8 +58,7 @@ pub fn danger(creditors: &[Creditor], view: &FundView) -> Option<Danger> {
         money = money.saturating_sub(creditor.outstanding);
         daily_rent = daily_rent.saturating_add(creditor.daily_rent);
     }
-    let lasts = (view.precise(money) * U256::from(DAY)).checked_div(daily_rent);
-    let seconds_left: u64 = lasts.map_or(u64::MAX, |seconds| seconds.saturating_to());
+    let seconds_left = view.precise(money).lasts(DAY, daily_rent).unwrap_or(u64::MAX);
     let announced = creditors.iter().filter_map(|creditor| creditor.deletes_at).min();
     let is_unpaid = announced.is_some();
     let is_limit_below_rent = U256::from(fund.settings.dailyLimit) < view.units(daily_rent);

@@ -5,7 +5,6 @@
 //!
 //! Neither side can tell whose fault a missing answer is. So rent waits while audits are unanswered, and is not lost.
 
-use alloy::primitives::U256;
 use iono_storage_api::{Bill, FundView, PreciseAmount};
 use iono_time::DAY;
 use iono_vault::Price;
@@ -39,7 +38,7 @@ impl Holding {
     }
 
     fn rent(self, view: &FundView) -> PreciseAmount {
-        self.price.rent(self.bytes, self.seconds, view.token.price)
+        view.rent(self.price, self.bytes, self.seconds)
     }
 }
 
@@ -50,9 +49,8 @@ pub(super) fn seconds_to_earn(
     bytes: u64,
     view: &FundView,
 ) -> Option<u64> {
-    let daily_rent = price.rent(bytes, DAY, view.token.price);
-    let seconds = amount.saturating_mul(U256::from(DAY)).checked_div(daily_rent)?;
-    Some(seconds.saturating_to())
+    let daily_rent = view.rent(price, bytes, DAY);
+    amount.lasts(DAY, daily_rent)
 }
 
 /// A holder's own record of when it was at work for a vault. It goes by the machine's clock, and is kept in memory.
@@ -295,8 +293,8 @@ impl<'a> Waiting<'a> {
 
 /// The part of `byte_seconds` that is left when `rent` is paid of their `full_rent`.
 fn unspent(byte_seconds: u128, rent: PreciseAmount, full_rent: PreciseAmount) -> u128 {
-    let spent = U256::from(byte_seconds).saturating_mul(rent).checked_div(full_rent).unwrap_or_default();
-    byte_seconds.saturating_sub(spent.saturating_to())
+    let spent = rent.buys(byte_seconds, full_rent).unwrap_or(0);
+    byte_seconds.saturating_sub(spent)
 }
 
 pub(crate) fn byte_seconds(bytes: u64, seconds: u64) -> u128 {

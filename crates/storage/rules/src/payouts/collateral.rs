@@ -26,7 +26,7 @@ pub fn gaps(members: &MemberMap, nominal_price: Price, view: &FundView) -> Vec<G
         if !member.health().counts() || !is_lasting(channel) {
             continue;
         }
-        let collateral = view.units(nominal_price.of(member.bytes, view.token.price));
+        let collateral = view.units(view.cost(nominal_price, member.bytes));
         let missing = missing(collateral, view.units(member.account.earned), channel.limit);
         if !missing.is_zero() {
             gaps.push(Gap { channel: channel.clone(), missing });

@@ -27,8 +27,7 @@ pub fn has_spent_channel(provider: u32, member: &Member, view: &FundView) -> boo
 pub fn expected_earnings(member: &Member, view: &FundView) -> PreciseAmount {
     let Some(prices) = member.prices else { return member.account.earned };
     let byte_hours = member.notes.waiting_byte_seconds / u128::from(HOUR);
-    let waiting_rent =
-        prices.storage.rent(u64::try_from(byte_hours).unwrap_or(u64::MAX), HOUR, view.token.price);
+    let waiting_rent = view.rent(prices.storage, u64::try_from(byte_hours).unwrap_or(u64::MAX), HOUR);
     member.account.earned + waiting_rent
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
-use iono_storage_api::TokenUnits;
+use iono_storage_api::{PreciseAmount, TokenUnits};
 use iono_time::{DAY, HOUR};
 use iono_vault::{Prices, Slice};
 
@@ -195,11 +195,9 @@ pub(crate) fn rent_is_agreed(world: &mut World, manager: &Indexer, tenures: &Ten
         let sampling = u128::from(meter.peak_bytes) * u128::from(SAMPLING_SECONDS);
         let unprovable = if has_new_manager { meter.deleted_unpaid } else { 0 };
         let cost = |byte_seconds: u128, token_price: &u128| {
-            view.units(holder.prices.storage.rent(
-                (byte_seconds / u128::from(HOUR)) as u64,
-                HOUR,
-                *token_price,
-            ))
+            let byte_hours = (byte_seconds / u128::from(HOUR)) as u64;
+            let rent = holder.prices.storage.rent(byte_hours, HOUR, *token_price);
+            view.units(PreciseAmount::from_attotokens(rent))
         };
         let least = cost(meter.least.saturating_sub(sampling + unprovable), season.token_prices.end());
         let most = cost(meter.most + sampling, season.token_prices.start());

@@ -1,6 +1,5 @@
 //! Lets time pass: the daemons make their rounds, outages end, and the owner answers warnings about money.
 
-use alloy::primitives::U256;
 use iono_storage_api::TokenUnits;
 use iono_storage_rules::money::limit::{self, MIN_AUTOMATIC_CENTS};
 use iono_storage_rules::money::outlook::{Cause, Creditor, danger};
@@ -113,7 +112,7 @@ impl Parties {
             let Some(holder) = self.world.holders.get(&provider) else { continue };
             let redeemed: TokenUnits = view.channels_of(provider).map(|channel| channel.paid).sum();
             creditors.push(Creditor {
-                daily_rent: holder.prices.storage.rent(holder.billed_bytes(), DAY, view.token.price),
+                daily_rent: view.rent(holder.prices.storage, holder.billed_bytes(), DAY),
                 outstanding: view.units(holder.account.owed).saturating_sub(redeemed),
                 deletes_at: holder.account.bill().deletes_at,
             });
@@ -145,10 +144,10 @@ impl Parties {
         let view = self.world.view();
         let mut wanted = view.cents(FIRST_DEPOSIT_CENTS);
         for creditor in self.creditors() {
-            wanted += creditor.outstanding + view.units(creditor.daily_rent * U256::from(30));
+            wanted += creditor.outstanding + view.units(creditor.daily_rent * 30);
         }
         for holder in view.providers().iter().filter_map(|provider| self.world.holders.get(provider)) {
-            wanted += view.units(self.world.nominal_price.of(holder.billed_bytes(), view.token.price));
+            wanted += view.units(view.cost(self.world.nominal_price, holder.billed_bytes()));
         }
         self.world.chain.view.fund.free = wanted.max(view.fund.free);
         self.top_up_at = None;

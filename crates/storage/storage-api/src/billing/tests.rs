@@ -1,3 +1,5 @@
+use alloy::primitives::U256;
+
 use super::*;
 
 #[test]
@@ -5,7 +7,7 @@ fn a_holder_cannot_date_a_statement_back() {
     let key = PrivateKeySigner::random();
     let statement = Statement {
         voucher: SignedVoucher::default(),
-        earned: PreciseAmount::ONE,
+        earned: PreciseAmount::from_attotokens(U256::ONE),
         counted_at: 9,
         billed_rent: None,
         sent_bytes: 0,

@@ -1,7 +1,7 @@
 //! Works out what a vault costs, and how long its money lasts.
 
 use alloy::primitives::U256;
-use iono_storage_api::Fee;
+use iono_storage_api::{Fee, PreciseAmount};
 
 const DAYS_PER_MONTH: u64 = 30;
 
@@ -24,17 +24,16 @@ pub(super) fn money_left(balance: U256, promises: &[Promise]) -> U256 {
     left
 }
 
-/// The indexer's fee for 30 days: its share of the holders' rent, and a fixed sum. `cent` is in the unit of the rent.
-pub(super) fn monthly_fee(fee: Fee, monthly_rent: U256, cent: U256) -> U256 {
-    let share = monthly_rent / U256::from(100) * U256::from(fee.percent);
-    let fixed = cent * U256::from(fee.monthly_cents);
+/// The indexer's fee for 30 days: its share of the holders' rent, and a fixed sum. `cent` is worth one cent.
+pub(super) fn monthly_fee(fee: Fee, monthly_rent: PreciseAmount, cent: PreciseAmount) -> PreciseAmount {
+    let share = monthly_rent / 100 * u64::from(fee.percent);
+    let fixed = cent * u64::from(fee.monthly_cents);
     share + fixed
 }
 
 /// The whole days for which money pays a cost. It is `None` if nothing costs anything.
-pub(super) fn days_left(money: U256, monthly_cost: U256) -> Option<u64> {
-    let days = (money * U256::from(DAYS_PER_MONTH)).checked_div(monthly_cost)?;
-    Some(days.saturating_to())
+pub(super) fn days_left(money: PreciseAmount, monthly_cost: PreciseAmount) -> Option<u64> {
+    money.lasts(DAYS_PER_MONTH, monthly_cost)
 }
 
 #[cfg(test)]

@@ -70,8 +70,8 @@ fn precise_amounts_are_rounded_down_to_units() {
         [(18, 7_u64, 7_u64, 7_u64), (6, 999_999_999_999, 0, 0), (6, 2_500_000_000_000, 2, 2_000_000_000_000)];
     for (decimals, precise, units, rounded) in cases {
         let fund = view(token(decimals, DOLLAR), Vec::new());
-        assert_eq!(fund.units(U256::from(precise)), U256::from(units));
-        assert_eq!(fund.precise(U256::from(units)), U256::from(rounded));
+        assert_eq!(fund.units(PreciseAmount::from_attotokens(U256::from(precise))), U256::from(units));
+        assert_eq!(fund.precise(U256::from(units)).attotokens(), U256::from(rounded));
     }
-    assert_eq!(view(token(6, DOLLAR), Vec::new()).precise(U256::MAX), U256::MAX);
+    assert_eq!(view(token(6, DOLLAR), Vec::new()).precise(U256::MAX), PreciseAmount::MAX);
 }

@@ -13,7 +13,8 @@ fn managed(free_cents: u64, limit_cents: u64, reserved_today_cents: u64) -> Fund
 fn a_danger_has_its_true_cause_and_its_date() {
     let paid = Creditor { daily_rent: precise(10), outstanding: units(0), deletes_at: None };
     let unpaid = Creditor { outstanding: units(200), deletes_at: Some(NOW + 5 * DAY), ..paid };
-    let liar = Creditor { daily_rent: U256::MAX, outstanding: U256::MAX, deletes_at: Some(u64::MAX) };
+    let liar =
+        Creditor { daily_rent: PreciseAmount::MAX, outstanding: U256::MAX, deletes_at: Some(u64::MAX) };
     let in_days = |days: u64, cause| Some(Danger { cause, deletes_at: NOW + days * DAY });
     let money_for = |days: u64| Cause::Money { seconds_left: days * DAY };
     let mut all_reserved = managed(0, 50, 0);
