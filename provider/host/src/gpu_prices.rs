@@ -15,7 +15,8 @@ use crate::pricing::PriceTable;
 pub fn check(table: &PriceTable, offer: &MachineOffer) -> Option<CheckResult> {
     let cards = || offer.gpus.iter().chain(offer.withheld.iter().map(|withheld| &withheld.gpu));
     let unused = table.gpu.keys().filter(|line| !cards().any(|card| card.serves_or_served(line)));
-    let misspelt: Vec<String> = unused.filter_map(GpuModel::spelling_advice).collect();
+    let (unknown_gpu_models, misspelt): (Vec<GpuModel>, Vec<String>) =
+        unused.filter_map(|line| Some((*line, line.spelling_advice()?))).unzip();
     let without_price = offer.gpus.iter().filter(|card| !table.has_gpu(card));
     let unpriced: BTreeSet<String> =
         without_price.map(|card| format!("no line covers the card {}", card.model.as_str())).collect();
@@ -25,6 +26,7 @@ pub fn check(table: &PriceTable, offer: &MachineOffer) -> Option<CheckResult> {
         name: "prices.gpu".into(),
         ok,
         message: findings.join("; "),
+        unknown_gpu_models,
     })
 }
 
@@ -65,6 +67,7 @@ mod tests {
         let offer = MachineOffer { gpus: vec![laptop()], ..MachineOffer::default() };
         let misspelt = check(&table("4090"), &offer).unwrap();
         assert!(!misspelt.ok);
+        assert_eq!(misspelt.unknown_gpu_models, ["4090".parse::<GpuModel>().unwrap()]);
         assert_eq!(
             misspelt.message,
             "no line covers the card rtx4090m-16gi; `4090` is no known GPU model; did you mean `rtx4090`?"

@@ -79,7 +79,7 @@ pub async fn engine(engine: &dyn Runtime, config: &Config, offer: Option<&Machin
             Limit::Gpu if local.is_some_and(|offer| sells_nvidia(config, offer)) => "limit: gpus",
             Limit::Gpu => continue,
         };
-        checks.push(CheckResult { name: name.into(), ok: limit.enforced, message: limit.note });
+        checks.push(CheckResult::new(name, limit.enforced, limit.note));
     }
     checks.extend(trial(engine, "trial", "a container", &[]).await);
     for card in local.map_or(&[][..], |offer| &offer.gpus) {

@@ -37,7 +37,7 @@ pub(super) fn capacity(
     // A withheld GPU is a problem only if the owner has set a price for it.
     let is_priced = offer.withheld.iter().any(|card| config.prices.has_gpu(&card.gpu));
     let why = seen.gpu_support_error.as_deref().map(|why| format!(" ({why})")).unwrap_or_default();
-    checks.push(CheckResult { name: "gpus".into(), ok: !is_priced, message: format!("{withheld}{why}") });
+    checks.push(CheckResult::new("gpus", !is_priced, format!("{withheld}{why}")));
 }
 
 /// Whether the pricing script can be started.

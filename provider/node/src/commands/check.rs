@@ -57,8 +57,9 @@ fn unreported_spellings<'m>(
     models: impl Iterator<Item = &'m GpuModel>,
     results: &[CheckResult],
 ) -> Vec<String> {
-    let is_reported = |advice: &str| results.iter().any(|result| result.message.contains(advice));
-    models.filter_map(GpuModel::spelling_advice).filter(|advice| !is_reported(advice)).collect()
+    let is_reported =
+        |model: &GpuModel| results.iter().any(|result| result.unknown_gpu_models.contains(model));
+    models.filter(|model| !is_reported(model)).filter_map(GpuModel::spelling_advice).collect()
 }
 
 #[cfg(test)]
@@ -70,6 +71,8 @@ mod tests {
         let models: [GpuModel; 2] = ["h100", "i40s"].map(|name| name.parse().unwrap());
         let advice = "`i40s` is no known GPU model; did you mean `l40s`?";
         assert_eq!(unreported_spellings(models.iter(), &[]), [advice]);
-        assert!(unreported_spellings(models.iter(), &[passed("prices.gpu", advice)]).is_empty());
+        let reported =
+            CheckResult { unknown_gpu_models: models[1..].to_vec(), ..passed("prices.gpu", advice) };
+        assert!(unreported_spellings(models.iter(), &[reported]).is_empty());
     }
 }
