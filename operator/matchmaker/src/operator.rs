@@ -18,6 +18,7 @@ use iono_quorum::{AddOutcome, Domain, Results, Roster, SharePool, SignedShare, a
 use iono_telemetry::{Check, fail_point};
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::JoinSet;
+use tracing::Instrument as _;
 
 use crate::config::OperatorConfig;
 use crate::journal;
@@ -270,7 +271,7 @@ impl Operator {
     /// Submits the proof of a lie to the contract, once.
     fn submit_lie_proof(&mut self, operator: u32, order: OrderId, call: Bytes) {
         let (sender, tasks) = (self.sender.clone(), self.domain.tasks);
-        self.work.spawn(async move {
+        let proof = async move {
             match sender.submit(&format!("lie:{operator}:{order}"), tasks, call).await {
                 Ok(mined) => {
                     metrics::counter!("iono_matchmaker_lies_proven_total").increment(1);
@@ -279,7 +280,8 @@ impl Operator {
                 Err(error) => tracing::info!(operator, %order, %error, "the lie was not proven by us"),
             }
             FinishedWork::Sent
-        });
+        };
+        self.work.spawn(proof.instrument(tracing::info_span!("order", id = order.0)));
     }
 
     fn submit_all_due(&mut self, view: &ChainView<'_>) {
@@ -353,6 +355,10 @@ async fn submit(
                 gas = mined.gas_used,
                 "submitted"
             );
+            for entry in &call.matches {
+                let span = tracing::info_span!("order", id = entry.order.saturating_to::<u64>());
+                span.in_scope(|| tracing::debug!(key, block = mined.block, "submitted in a batch"));
+            }
             true
         }
         Err(error) => {

@@ -12,6 +12,7 @@ use iono_database::{SharedStore, StoredLog};
 use iono_primitives::{LeaseId, OrderId};
 use iono_quorum::Roster;
 use tokio::task::JoinSet;
+use tracing::Instrument as _;
 
 use crate::auctions::Auctions;
 use crate::config::Config;
@@ -118,14 +119,18 @@ impl MatchmakerState {
         let keeper = self.keeper.clone();
         match task {
             KeeperTask::ResolveOrder(order) => {
-                self.attempts.spawn(async move { (task, keeper.resolve(order).await) });
+                let span = tracing::info_span!("order", id = order.0);
+                self.attempts.spawn(async move { (task, keeper.resolve(order).await) }.instrument(span));
             }
             KeeperTask::ExpireLease(lease) => {
-                self.attempts.spawn(async move { (task, keeper.expire(lease, now).await) });
+                let span = tracing::info_span!("lease", id = lease.0);
+                self.attempts.spawn(async move { (task, keeper.expire(lease, now).await) }.instrument(span));
             }
             KeeperTask::ChallengeMatch(order) => {
                 let (wrong, roster) = (self.wrong_matches[&order].clone(), self.roster.clone());
-                self.attempts.spawn(async move { (task, wrong.challenge(&keeper, &roster).await) });
+                let span = tracing::info_span!("order", id = order.0);
+                self.attempts
+                    .spawn(async move { (task, wrong.challenge(&keeper, &roster).await) }.instrument(span));
             }
             KeeperTask::SubmitSeed(block) => {
                 if let Some(drand) = self.drand.clone() {

@@ -6,10 +6,12 @@ use std::time::Duration;
 use iono_database::{Change, Document, SharedStore, StoreError};
 use iono_host::config::{Config, Public};
 use iono_host::node::HostNode;
+use iono_host::spans;
 use iono_host::startup::DAEMON_NAMESPACE;
 use iono_host::subnet::{GatewayMessage, LightNodeMessage};
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
+use tracing::Instrument as _;
 
 use crate::gateway_client::{GatewayAddresses, GatewayClient};
 use crate::ingress::IngressAnnouncer;
@@ -36,13 +38,15 @@ pub(crate) async fn run(
         tokio::select! {
             Some(message) = messages.recv() => match message {
                 GatewayMessage::Ask { order } => {
-                    tokio::spawn(offers::answer(Arc::clone(&node), Arc::clone(&client), Arc::clone(&activity), order));
+                    let answer = offers::answer(Arc::clone(&node), Arc::clone(&client), Arc::clone(&activity), order);
+                    tokio::spawn(answer.instrument(spans::order(order)));
                 }
                 GatewayMessage::Release { order } => {
-                    offers::release(&node, order, "the gateway chose another light node").await;
+                    let reason = "the gateway chose another light node";
+                    offers::release(&node, order, reason).instrument(spans::order(order)).await;
                 }
                 GatewayMessage::Opened { lease, revision, index: at, address } => {
-                    announcer.record_opened(&node, lease, revision, at, address);
+                    spans::lease(lease).in_scope(|| announcer.record_opened(&node, lease, revision, at, address));
                 }
                 GatewayMessage::Event { lease, kind, message } => node.report(lease, kind, message),
                 GatewayMessage::Welcome { .. } | GatewayMessage::Refused { .. } | GatewayMessage::Done { .. } => {}

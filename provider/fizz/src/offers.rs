@@ -11,10 +11,12 @@ use iono_host::order::Decision;
 use iono_host::pricing::{MAX_SCRIPT_TIME, PriceRequest};
 use iono_host::program::lost_order::mark_lost;
 use iono_host::reason::Reason;
+use iono_host::spans;
 use iono_host::subnet::{LightNodeMessage, LightNodeOffer, OfferResponse};
 use iono_host::traffic;
 use iono_primitives::OrderId;
 use iono_time::unix_now;
+use tracing::Instrument as _;
 
 use crate::gateway_client::GatewayClient;
 use crate::owner_activity::OwnerActivity;
@@ -148,7 +150,7 @@ pub async fn release_stale(node: &HostNode) {
         }
     }
     for order in without_bid {
-        release(node, order, "the gateway did not bid in time").await;
+        release(node, order, "the gateway did not bid in time").instrument(spans::order(order)).await;
     }
     for order in unresolved {
         let Ok(winner) = node.reader.winner_of(order).await else { continue };

@@ -21,6 +21,7 @@
 //! - [`api`]: the lease API's methods.
 //! - [`challenge`], [`gpu_check`]: answers to Slark operators.
 //! - [`subnet`]: messages between light nodes and their gateway.
+//! - [`spans`]: the tracing spans by which the log is filtered for one order or lease.
 //! - [`program`]: what the programs `provider` and `fizz` have in common besides hosting.
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
@@ -65,6 +66,7 @@ pub mod reason;
 pub mod reload;
 pub mod runner_source;
 pub mod service_note;
+pub mod spans;
 pub mod start_block;
 pub mod startup;
 pub mod stored;

@@ -18,6 +18,7 @@ use crate::transactor::send;
 use iono_host::market::lease::{Lease, LeaseFacts};
 use iono_host::market::reader::{ChainReader, ReadError};
 use iono_host::node::HostNode;
+use iono_host::spans;
 use iono_host::values::Dollars;
 
 /// How often the schedule is checked.
@@ -94,6 +95,7 @@ async fn run_due(node: &HostNode, sender: &Sender) -> Result<(), SettlementError
     if now.saturating_sub(last_runs.cashed_out) >= config.money.cash_out_every.0.as_secs() {
         // A token that is not accepted any more may still have earnings.
         let tokens = node.reader.token_ids().await?;
+        // The ledgers are read no earlier than the settlement's block, so that the cash-out counts what it has added.
         let (minimum, reader) = (config.money.min_cash_out, node.reader.at_or_after(settled_in));
         cash_out(sender, &reader, node.host_id.provider, &tokens, minimum, last_runs.cashed_out).await?;
         last_runs.cashed_out = now;
@@ -174,6 +176,9 @@ async fn settle(
         fail_point("provider.settle.after_send");
         settled_in = settled_in.max(mined.block);
         tracing::info!(leases = batch.len(), gas = mined.gas_used, "settled");
+        for lease in batch.iter().copied() {
+            spans::lease(lease).in_scope(|| tracing::debug!(%lease, block = mined.block, "lease settled"));
+        }
     }
     Ok(settled_in)
 }

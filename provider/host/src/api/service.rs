@@ -20,6 +20,7 @@ use iono_primitives::{LeaseId, LeaseState, OrderId};
 use iono_telemetry::fail_point;
 use iono_time::machine_unix_now;
 use tokio::sync::Semaphore;
+use tracing::instrument;
 
 use super::stream::{self, api_error};
 use super::{public_info, stats, status};
@@ -168,6 +169,7 @@ impl LeaseService for LeaseApiService {
         })
     }
 
+    #[instrument(name = "order", skip_all, fields(id = order.0))]
     async fn why_no_bid(&self, order: OrderId) -> Result<BidAnswer, ApiError> {
         Ok(public_info::bid_answer(
             order,
@@ -176,6 +178,7 @@ impl LeaseService for LeaseApiService {
         ))
     }
 
+    #[instrument(name = "lease", skip_all, fields(id = lease.0))]
     async fn put_manifest(
         &self,
         lease: LeaseId,
@@ -226,6 +229,7 @@ impl LeaseService for LeaseApiService {
         Ok(ManifestReceipt { hash, changed })
     }
 
+    #[instrument(name = "lease", skip_all, fields(id = lease.0))]
     async fn get_manifest(&self, lease: LeaseId) -> Result<SaltedManifest, ApiError> {
         let stored = self.node.manifests.get(lease).await.map_err(|error| api_error(&error))?;
         let hint = "send it with `iono deploy` or `iono update`";
@@ -234,6 +238,7 @@ impl LeaseService for LeaseApiService {
             .ok_or_else(|| ApiError::not_found("no manifest was sent for this lease", hint))
     }
 
+    #[instrument(name = "lease", skip_all, fields(id = lease.0))]
     async fn status(&self, lease: LeaseId) -> Result<LeaseStatus, ApiError> {
         // Read from the newest block; the last known facts while the chain cannot be reached.
         let facts = match self.read_facts(lease).await {
@@ -261,6 +266,7 @@ impl LeaseService for LeaseApiService {
         Ok(status)
     }
 
+    #[instrument(name = "lease", skip_all, fields(id = lease.0))]
     async fn logs(&self, lease: LeaseId, query: LogQuery) -> Result<LogStream, ApiError> {
         match self.node.ended_leases.load(lease) {
             Some(ended) => Ok(stream::stored_logs(ended.logs, &query)),
@@ -268,6 +274,7 @@ impl LeaseService for LeaseApiService {
         }
     }
 
+    #[instrument(name = "lease", skip_all, fields(id = lease.0))]
     async fn events(&self, lease: LeaseId, query: EventQuery) -> Result<EventStream, ApiError> {
         match self.node.ended_leases.load(lease) {
             Some(ended) => Ok(stream::stored_events(ended.events, &query)),
@@ -275,12 +282,14 @@ impl LeaseService for LeaseApiService {
         }
     }
 
+    #[instrument(name = "lease", skip_all, fields(id = lease.0))]
     async fn shell(&self, lease: LeaseId, request: ShellRequest) -> Result<ShellSession<ApiError>, ApiError> {
         self.require_unsealed(lease).await?;
         self.require_uncut(lease)?;
         stream::shell(&*self.node.runtime, lease, request, None).await
     }
 
+    #[instrument(name = "lease", skip_all, fields(id = lease.0))]
     async fn shell_as(
         &self,
         lease: LeaseId,
@@ -292,6 +301,7 @@ impl LeaseService for LeaseApiService {
         stream::shell(&*self.node.runtime, lease, request, Some(user)).await
     }
 
+    #[instrument(name = "lease", skip_all, fields(id = lease.0))]
     async fn open_port(&self, lease: LeaseId, to: ReplicaPort) -> Result<PortConnection, ApiError> {
         self.require_unsealed(lease).await?;
         self.require_uncut(lease)?;
@@ -299,6 +309,7 @@ impl LeaseService for LeaseApiService {
         Ok(Box::new(connection.map_err(|error| api_error(&error))?))
     }
 
+    #[instrument(name = "lease", skip_all, fields(id = lease.0))]
     async fn stats(&self, lease: LeaseId) -> Result<LeaseStats, ApiError> {
         let measured = tokio::try_join!(
             self.measurements.usage(&*self.node.runtime, lease),
@@ -308,14 +319,17 @@ impl LeaseService for LeaseApiService {
         Ok(stats::stats(lease, usage, manifest.as_deref().map(SaltedManifest::manifest)))
     }
 
+    #[instrument(name = "lease", skip_all, fields(id = lease.0))]
     async fn unfinished_lines(&self, lease: LeaseId, service: Option<String>) -> Result<LogStream, ApiError> {
         stream::unfinished_lines(&*self.node.runtime, lease, service.as_deref()).await
     }
 
+    #[instrument(name = "lease", skip_all, fields(id = lease.0))]
     async fn quote(&self, lease: LeaseId, request: QuoteRequest) -> Result<SignedQuote, ApiError> {
         self.signed_quote(lease, request).await
     }
 
+    #[instrument(name = "lease", skip_all, fields(id = lease.0))]
     async fn restart(&self, lease: LeaseId, request: RestartRequest) -> Result<(), ApiError> {
         self.require_uncut(lease)?;
         let stored = self.node.manifests.get(lease).await.map_err(|error| api_error(&error))?;
@@ -330,6 +344,7 @@ impl LeaseService for LeaseApiService {
         restarted.map_err(|error| api_error(&error))
     }
 
+    #[instrument(name = "lease", skip_all, fields(id = lease.0))]
     async fn copy_in(&self, lease: LeaseId, target: FilePath, archive: ByteStream) -> Result<(), ApiError> {
         self.require_unsealed(lease).await?;
         let FilePath { service, replica, path } = target;
@@ -338,14 +353,17 @@ impl LeaseService for LeaseApiService {
         copied.map_err(|error| api_error(&error))
     }
 
+    #[instrument(name = "lease", skip_all, fields(id = lease.0))]
     async fn blob_states(&self, lease: LeaseId, digests: Vec<BlobDigest>) -> Result<BlobStates, ApiError> {
         self.states_of_blobs(lease, digests).await
     }
 
+    #[instrument(name = "lease", skip_all, fields(id = lease.0))]
     async fn put_blob(&self, lease: LeaseId, upload: BlobUpload, bytes: ByteStream) -> Result<(), ApiError> {
         self.write_blob(lease, upload, bytes).await
     }
 
+    #[instrument(name = "lease", skip_all, fields(id = lease.0))]
     async fn copy_in_blob(
         &self,
         lease: LeaseId,
@@ -366,6 +384,7 @@ impl LeaseService for LeaseApiService {
         self.download(lease, source, DownloadRequest::default()).await
     }
 
+    #[instrument(name = "lease", skip_all, fields(id = lease.0))]
     async fn download(
         &self,
         lease: LeaseId,
@@ -376,6 +395,7 @@ impl LeaseService for LeaseApiService {
         self.read_from_replica(lease, source, request).await
     }
 
+    #[instrument(name = "lease", skip_all, fields(id = lease.0))]
     async fn download_kept(
         &self,
         lease: LeaseId,
@@ -385,18 +405,22 @@ impl LeaseService for LeaseApiService {
         self.read_kept(lease, source, request).await
     }
 
+    #[instrument(name = "lease", skip_all, fields(id = lease.0))]
     async fn delete_kept(&self, lease: LeaseId) -> Result<(), ApiError> {
         self.discard_kept(lease).await
     }
 
+    #[instrument(name = "lease", skip_all, fields(id = lease.0))]
     async fn snapshot(&self, lease: LeaseId, stop: bool) -> Result<ByteStream, ApiError> {
         self.read_volumes(lease, stop).await
     }
 
+    #[instrument(name = "lease", skip_all, fields(id = lease.0))]
     async fn snapshot_kept(&self, lease: LeaseId) -> Result<ByteStream, ApiError> {
         self.read_kept_volumes(lease).await
     }
 
+    #[instrument(name = "lease", skip_all, fields(id = lease.0))]
     async fn restore_volume(
         &self,
         lease: LeaseId,
@@ -406,29 +430,35 @@ impl LeaseService for LeaseApiService {
         self.write_volume(lease, &volume, part).await
     }
 
+    #[instrument(name = "lease", skip_all, fields(id = lease.0))]
     async fn finish_restore(&self, lease: LeaseId) -> Result<(), ApiError> {
         self.start_restored(lease).await
     }
 
+    #[instrument(name = "lease", skip_all, fields(id = lease.0))]
     async fn join_network(&self, lease: LeaseId, request: NetworkRequest) -> Result<NetworkStatus, ApiError> {
         self.require_unsealed(lease).await?;
         self.require_uncut(lease)?;
         self.join(lease, request).await
     }
 
+    #[instrument(name = "lease", skip_all, fields(id = lease.0))]
     async fn network(&self, lease: LeaseId) -> Result<NetworkStatus, ApiError> {
         self.network_status(lease).await
     }
 
+    #[instrument(name = "lease", skip_all, fields(id = lease.0))]
     async fn leave_network(&self, lease: LeaseId) -> Result<(), ApiError> {
         self.leave(lease).await
     }
 
+    #[instrument(name = "lease", skip_all, fields(id = lease.0))]
     async fn upload_state(&self, lease: LeaseId, upload: FileUpload) -> Result<UploadState, ApiError> {
         self.require_unsealed(lease).await?;
         self.state_of_upload(lease, upload).await
     }
 
+    #[instrument(name = "lease", skip_all, fields(id = lease.0))]
     async fn upload(&self, lease: LeaseId, upload: FileUpload, bytes: ByteStream) -> Result<(), ApiError> {
         self.require_unsealed(lease).await?;
         self.write_upload(lease, upload, bytes).await

@@ -5,12 +5,14 @@ use std::time::Duration;
 
 use alloy::primitives::B256;
 use iono_primitives::{LeaseState, OrderId, OrderState, Rate};
+use tracing::Instrument as _;
 
 use crate::market::host_id::HostId;
 use crate::market::reader::ReadError;
 use crate::market::tracked_order::Outcome;
 use crate::node::HostNode;
 use crate::reason::Reason;
+use crate::spans;
 
 /// Interval of the check.
 pub(super) const CHECK_INTERVAL: Duration = Duration::from_secs(10);
@@ -28,18 +30,23 @@ pub(super) async fn check(node: &HostNode) {
         overdue.take(MAX_ORDERS_PER_CHECK).map(|tracked| tracked.order.id).collect()
     };
     for order in overdue {
-        let was_open = is_open(node, order);
-        match read_outcome(node, order, head).await {
-            // Its event has come meanwhile.
-            Ok(Some(_)) if was_open && !is_open(node, order) => {}
-            Ok(Some(outcome)) => {
-                tracing::info!(%order, ?outcome, "this order was decided and its event never came");
-                node.market().change_order(order, |tracked| tracked.outcome = outcome);
-                node.orders_changed.notify_one();
-            }
-            Ok(None) => {}
-            Err(error) => tracing::debug!(%order, %error, "the order cannot be read; trying again"),
+        check_order(node, order, head).instrument(spans::order(order)).await;
+    }
+}
+
+/// Records the outcome of an order if the chain has decided it and no event has said so.
+async fn check_order(node: &HostNode, order: OrderId, head: u64) {
+    let was_open = is_open(node, order);
+    match read_outcome(node, order, head).await {
+        // Its event has come meanwhile.
+        Ok(Some(_)) if was_open && !is_open(node, order) => {}
+        Ok(Some(outcome)) => {
+            tracing::info!(%order, ?outcome, "this order was decided and its event never came");
+            node.market().change_order(order, |tracked| tracked.outcome = outcome);
+            node.orders_changed.notify_one();
         }
+        Ok(None) => {}
+        Err(error) => tracing::debug!(%order, %error, "the order cannot be read; trying again"),
     }
 }
 

@@ -10,11 +10,13 @@ use iono_host::lease::abuse::Cut;
 use iono_host::lease::abuse::billing::MAX_CUT_SECONDS;
 use iono_host::market::lease::Lease;
 use iono_host::node::HostNode;
+use iono_host::spans;
 use iono_primitives::LeaseId;
 use iono_runtime::{EventKind, RuntimeError};
 use iono_time::unix_now;
 use serde::Serialize;
 use serde_json::{Value, json};
+use tracing::Instrument as _;
 
 use super::{is_open, known_lease, open_leases};
 use crate::notice::format_time;
@@ -111,14 +113,14 @@ impl Cuts {
         }
         self.applied_at.retain(|_, at| at.elapsed() < REAPPLY_INTERVAL);
         for lease in &cut {
-            self.apply_again(lease).await;
+            self.apply_again(lease).instrument(spans::lease(lease.id)).await;
         }
         let began = Instant::now();
         for lease in &others {
             if began.elapsed() >= MAX_CHECK_TIME {
                 break;
             }
-            self.lift_forgotten_cut(lease).await;
+            self.lift_forgotten_cut(lease).instrument(spans::lease(lease.id)).await;
         }
     }
 

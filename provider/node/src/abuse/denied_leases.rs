@@ -4,6 +4,7 @@
 use iono_host::lease::abuse::Cut;
 use iono_host::market::lease::Lease;
 use iono_host::node::HostNode;
+use iono_host::spans;
 use iono_primitives::LeaseState;
 use iono_runtime::EventKind;
 use iono_time::unix_now;
@@ -66,6 +67,7 @@ pub(super) fn follow_denials(node: &HostNode, denials: &Denials) {
     // The newest block is some seconds old.
     let now = node.view().head.timestamp.max(unix_now());
     for lease in open_leases(node) {
+        let _span = spans::lease(lease.id).entered();
         let is_ending = lease.abuse.cut.as_ref().is_some_and(|cut| cut.ends_lease);
         // The end of a pending lease is only the deadline of its confirmation.
         let is_skipped = is_ending || lease.state() == LeaseState::Pending || !lease.has_recent_facts();

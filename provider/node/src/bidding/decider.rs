@@ -15,6 +15,7 @@ use iono_host::order::{Decision, Order};
 use iono_host::pricing::PriceRequest;
 use iono_host::pricing::gas::AskedPrice;
 use iono_host::reason::Reason;
+use iono_host::spans;
 use iono_matching::Weights;
 use iono_primitives::{LightNodeId, OrderId, Rate, WalletId};
 use iono_time::unix_now;
@@ -195,6 +196,7 @@ impl Decider {
         obstacle: Option<&str>,
         pass: &mut Pass,
     ) {
+        let _span = spans::order(id).entered();
         let Some(tracked) = market.orders().get(&id).cloned() else { return };
         // What prevents bids now says nothing about an order that is over.
         let obstacle = obstacle.filter(|_| !tracked.is_over());
@@ -311,7 +313,7 @@ fn record_refusal(market: &mut MarketState, id: OrderId, reason: Reason, pass: &
     let decision = Decision::Decline { reason };
     let Some(tracked) = market.orders().get(&id) else { return };
     if tracked.decision.as_ref() != Some(&decision) {
-        log_decision(tracked, &decision);
+        spans::order(id).in_scope(|| log_decision(tracked, &decision));
         pass.has_decided = true;
         market.change_order(id, |tracked| tracked.decision = Some(decision));
     }

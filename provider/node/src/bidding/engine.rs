@@ -15,6 +15,7 @@ use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::OnceCell;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
+use tracing::Instrument as _;
 
 use super::decider::Decider;
 use super::late;
@@ -28,6 +29,7 @@ use iono_host::market::tracked_order::{BidStage, Outcome};
 use iono_host::node::HostNode;
 use iono_host::order::Decision;
 use iono_host::pricing::PriceRequest;
+use iono_host::spans;
 
 /// Standard blocks after an order became ready in which a keeper can resolve it, before this provider does.
 const KEEPER_GRACE_BLOCKS: u64 = 5;
@@ -150,7 +152,7 @@ impl BidEngine {
         }
         let (engine, work) = (Arc::clone(self), work(Arc::clone(self)));
         self.tasks.spawn(async move {
-            work.await;
+            work.instrument(spans::order(order)).await;
             engine.busy_orders().remove(&order);
         });
     }
@@ -161,7 +163,9 @@ impl BidEngine {
         self.decider.pricer.mark_pending(request.order);
         let engine = Arc::clone(self);
         self.tasks.spawn(async move {
-            let script = engine.decider.pricer.run_script(&engine.node, request, close_block);
+            let span = spans::order(request.order);
+            let script =
+                engine.decider.pricer.run_script(&engine.node, request, close_block).instrument(span);
             tokio::select! {
                 () = script => engine.node.orders_changed.notify_one(),
                 () = engine.token.cancelled() => {}

@@ -8,11 +8,13 @@ use std::time::Duration;
 
 use iono_host::lease::used_ports::UsedPorts;
 use iono_host::public_addresses::{self, PublicAddress};
+use iono_host::spans;
 use iono_host::subnet::{GatewayMessage, Ingress, port_service};
 use iono_primitives::{LeaseId, LeaseState, LightNodeId};
 use iono_router::{HttpOptions, PortKey, Protocol, RetryCase, Route, RouterError, SocketClaim};
 
 use iono_runtime::EventKind;
+use tracing::Instrument as _;
 
 use super::Gateway;
 use super::member::{LeaseIngress, OpenPort};
@@ -74,7 +76,8 @@ impl Gateway {
     /// Sends the light node of a lease its public addresses again, since one has become an HTTPS URL.
     pub fn announce_addresses(self: &Arc<Self>, lease: LeaseId) {
         if let Some(light_node) = self.light_node_of(lease) {
-            self.tasks.spawn(Arc::clone(self).open_ingress(light_node, lease));
+            self.tasks
+                .spawn(Arc::clone(self).open_ingress(light_node, lease).instrument(spans::lease(lease)));
         }
     }
 

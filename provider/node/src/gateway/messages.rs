@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use iono_host::spans;
 use iono_host::subnet::{GatewayMessage, HTTP, LightNodeMessage, VERSION};
 use iono_identity::Pin;
 use iono_primitives::LightNodeId;
@@ -11,6 +12,7 @@ use iono_time::unix_now;
 use iono_tunnel::Event;
 use tokio::net::TcpListener;
 use tokio::sync::mpsc;
+use tracing::Instrument as _;
 
 use super::Gateway;
 use super::member::{self, Member};
@@ -83,17 +85,19 @@ impl Gateway {
             LightNodeMessage::Route { lease, revision, count: of, index: at, ingress: way } => {
                 if self.record_ingress(light_node, lease, revision, (at, of), way) {
                     let gateway = Arc::clone(self);
-                    self.tasks.spawn(async move { gateway.open_ingress(light_node, lease).await });
+                    let opening = async move { gateway.open_ingress(light_node, lease).await };
+                    self.tasks.spawn(opening.instrument(spans::lease(lease)));
                 }
             }
             LightNodeMessage::ChangeLease { call, lease, change } => {
                 let gateway = Arc::clone(self);
-                self.tasks
-                    .spawn(async move { gateway.handle_action(light_node, pin, call, lease, change).await });
+                let action = async move { gateway.handle_action(light_node, pin, call, lease, change).await };
+                self.tasks.spawn(action.instrument(spans::lease(lease)));
             }
             LightNodeMessage::SignQuote { call, offer } => {
                 let gateway = Arc::clone(self);
-                self.tasks.spawn(async move { gateway.handle_quote(light_node, pin, call, offer).await });
+                let span = spans::lease(offer.lease);
+                self.tasks.spawn(gateway.handle_quote(light_node, pin, call, offer).instrument(span));
             }
         }
     }

@@ -18,6 +18,7 @@ use iono_matching::eligibility::MachineKind;
 use iono_primitives::{LightNodeId, OrderId, Rate};
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Notify;
+use tracing::Instrument as _;
 
 use super::Gateway;
 use super::ranking::{Candidate, rank};
@@ -99,7 +100,7 @@ impl Gateway {
         };
         orders.insert(order.id, request);
         let (gateway, order) = (Arc::clone(self), order.clone());
-        self.tasks.spawn(async move {
+        let search = async move {
             let answer = tokio::select! {
                 answer = gateway.find_light_node(&order, limit) => answer,
                 () = gateway.token.cancelled() => return,
@@ -108,7 +109,8 @@ impl Gateway {
                 request.answer = answer;
             }
             gateway.node.orders_changed.notify_one();
-        });
+        };
+        self.tasks.spawn(search.in_current_span());
         SubnetAnswer::Pending
     }
 

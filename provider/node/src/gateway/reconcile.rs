@@ -11,9 +11,11 @@ use iono_host::lease::actions;
 use iono_host::lease::next::Timeouts;
 use iono_host::market::lease::{Lease, LeaseFacts};
 use iono_host::market::reader::CloseRules;
+use iono_host::spans;
 use iono_host::transactor::LeaseAction;
 use iono_primitives::{LeaseState, LightNodeId};
 use iono_time::{Periodic, unix_now};
+use tracing::Instrument as _;
 
 use super::Gateway;
 use super::absence::{self, Connection, Evidence};
@@ -98,7 +100,10 @@ impl Gateway {
             };
             // Each pause is a transaction, and many leases may be lost with one light node.
             let all = futures::stream::iter(&leases);
-            all.for_each_concurrent(MAX_CONCURRENT_LEASES, |lease| self.reconcile_lease(lease, start)).await;
+            all.for_each_concurrent(MAX_CONCURRENT_LEASES, |lease| {
+                self.reconcile_lease(lease, start).instrument(spans::lease(lease.id))
+            })
+            .await;
         }
     }
 

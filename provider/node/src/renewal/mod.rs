@@ -18,11 +18,13 @@ use iono_host::market::lease::Lease;
 use iono_host::market::reader::{ChainReader, ReadError};
 use iono_host::node::HostNode;
 use iono_host::pricing::renewal::Unprofitable;
+use iono_host::spans;
 use iono_primitives::{LeaseId, LeaseState, WalletId};
 use iono_runtime::EventKind;
 use iono_time::{Periodic, unix_now};
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
+use tracing::Instrument as _;
 
 use self::watch::Watch;
 use crate::gateway::Gateway;
@@ -125,7 +127,7 @@ impl Renewer {
         let leases: Vec<LeaseId> = served.keys().filter(is_look_due).copied().collect();
         let renewals = self.node.reader.renewals(self.contract, &leases).await?;
         for (lease, next) in leases.into_iter().zip(renewals) {
-            self.handle(lease, &served[&lease], next, now);
+            spans::lease(lease).in_scope(|| self.handle(lease, &served[&lease], next, now));
         }
         Ok(())
     }
@@ -180,10 +182,11 @@ impl Renewer {
         let sender = self.sender.clone();
         let reader = self.node.reader.clone();
         let contract = self.contract;
-        self.sending.spawn(async move {
+        let renewal = async move {
             let outcome = renew(&sender, &reader, contract, &due).await;
             (due, outcome)
-        });
+        };
+        self.sending.spawn(renewal.in_current_span());
     }
 
     fn report_refusal(&self, lease: LeaseId, why: Unprofitable) {
@@ -199,6 +202,7 @@ impl Renewer {
     fn note_outcomes(&mut self) {
         while let Some(joined) = self.sending.try_join_next() {
             let (due, outcome) = joined.unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()));
+            let _span = spans::lease(due.lease).entered();
             let Some(Some(watch)) = self.known.get_mut(&due.lease) else { continue };
             match outcome {
                 Ok(block) => {

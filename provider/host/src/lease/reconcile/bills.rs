@@ -7,6 +7,7 @@ use std::time::Instant;
 use iono_lease_api::SaltedManifest;
 use iono_primitives::{LeaseId, LeaseState};
 use iono_runtime::{EventKind, ObservedLease};
+use tracing::Instrument as _;
 
 use super::Reconciler;
 use super::progress::PassTime;
@@ -208,7 +209,8 @@ impl Reconciler {
                     EndingPause { since: facts.words.stopped_at, unbilled_seconds: now.unbilled_seconds };
                 self.progress().entry(lease.id).or_default().ending_pause = Some(pause);
             }
-            self.tasks.spawn(Arc::clone(self).change_billing(lease.id, facts.clone(), action));
+            let change = Arc::clone(self).change_billing(lease.id, facts.clone(), action);
+            self.tasks.spawn(change.in_current_span());
         }
     }
 

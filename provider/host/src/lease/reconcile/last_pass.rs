@@ -5,10 +5,12 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use iono_primitives::LeaseState;
+use tracing::Instrument as _;
 
 use super::Reconciler;
 use crate::market::lease::Lease;
 use crate::market::reader::ChainReader;
+use crate::spans;
 
 /// Time for each read of the chain. A slow chain must not hold up a restart.
 const READ_TIMEOUT: Duration = Duration::from_secs(2);
@@ -25,7 +27,11 @@ impl Reconciler {
         }
         let newest = tokio::time::timeout(READ_TIMEOUT, self.node.reader.at_newest()).await;
         let Ok(Ok(newest)) = newest else { return };
-        join_all(leases.into_iter().map(|lease| self.remove_if_closed(&newest, lease))).await;
+        let removals = leases.into_iter().map(|lease| {
+            let span = spans::lease(lease.id);
+            self.remove_if_closed(&newest, lease).instrument(span)
+        });
+        join_all(removals).await;
     }
 
     async fn remove_if_closed(&self, newest: &ChainReader, lease: Lease) {

@@ -21,6 +21,7 @@ use iono_time::unix_now;
 use parking_lot::{Mutex, MutexGuard};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
+use tracing::Instrument as _;
 
 use super::expiry_metrics;
 use super::network::Networks;
@@ -34,6 +35,7 @@ use crate::machine;
 use crate::market::lease::Lease;
 use crate::market::reader::CloseRules;
 use crate::node::HostNode;
+use crate::spans;
 use count_file::CountFile;
 use progress::Progress;
 
@@ -139,13 +141,13 @@ impl Reconciler {
         // Confirmations do not wait for the engine.
         for lease in self.open_leases() {
             if lease.state() == LeaseState::Pending {
-                self.start_step(&lease, None, true).await;
+                self.start_step(&lease, None, true).instrument(spans::lease(lease.id)).await;
             }
         }
         let observed = self.observe().await;
         for lease in self.open_leases() {
             if lease.state() != LeaseState::Pending {
-                self.start_step(&lease, observed.as_ref(), true).await;
+                self.start_step(&lease, observed.as_ref(), true).instrument(spans::lease(lease.id)).await;
             }
         }
         if let Some(observed) = observed {
@@ -184,7 +186,9 @@ impl Reconciler {
                 && !lease.abuse.is_cut()
                 && let Ok(Some(manifest)) = restore::usable_manifest(&self.node, lease.id).await
             {
-                self.update_replica_addresses(lease.id, observed.get(&lease.id), &manifest).await;
+                self.update_replica_addresses(lease.id, observed.get(&lease.id), &manifest)
+                    .instrument(spans::lease(lease.id))
+                    .await;
             }
         }
     }
@@ -194,7 +198,7 @@ impl Reconciler {
     async fn keep_running(self: &Arc<Self>) {
         let observed = self.observe().await;
         for lease in self.open_leases().iter().filter(|lease| lease.facts.is_some()) {
-            self.start_step(lease, observed.as_ref(), false).await;
+            self.start_step(lease, observed.as_ref(), false).instrument(spans::lease(lease.id)).await;
         }
     }
 

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use iono_manifest::VolumeKind;
 use iono_primitives::{CloseReason, LeaseId, LeaseState};
+use tracing::Instrument as _;
 
 use super::Reconciler;
 use crate::lease::actions;
@@ -12,6 +13,7 @@ use crate::lease::next::Step;
 use crate::lease::snapshot::ObservedLeases;
 use crate::market::host_id::HostId;
 use crate::market::lease::Lease;
+use crate::spans;
 
 impl Reconciler {
     /// Removes a lease that does not exist on chain, for example after a re-org, once this is final.
@@ -56,14 +58,17 @@ impl Reconciler {
                 None => false,
             };
             if gone && self.try_begin(lease) {
-                tracing::warn!(%lease, "a workload without a lease is removed");
+                let span = spans::lease(lease);
+                span.in_scope(|| tracing::warn!(%lease, "a workload without a lease is removed"));
                 let this = Arc::clone(self);
-                self.tasks.spawn(async move {
+                let removal = async move {
                     let done = actions::remove(&this.node, lease).await;
                     this.finish_step(lease, &Step::Remove, done).await;
-                });
+                };
+                self.tasks.spawn(removal.instrument(span));
             } else if !gone && ours && words.lease_state() != Some(LeaseState::None) {
-                tracing::info!(%lease, "a workload without records is adopted");
+                spans::lease(lease)
+                    .in_scope(|| tracing::info!(%lease, "a workload without records is adopted"));
                 self.node.market().adopt(lease, 0);
                 self.node.leases_changed.notify_one();
             }

@@ -2,11 +2,13 @@
 
 use futures::StreamExt as _;
 use iono_primitives::{CloseReason, LeaseId};
+use tracing::Instrument as _;
 
 use super::Reconciler;
 use crate::market::lease::{Lease, LeaseFacts, MissedConfirmation};
 use crate::market::reader::ReadError;
 use crate::market::state::staleness::LeaseRead;
+use crate::spans;
 
 /// Limit of leases that are read from the chain at the same time.
 const MAX_CONCURRENT_READS: usize = 8;
@@ -17,7 +19,10 @@ impl Reconciler {
         let stale: Vec<Lease> =
             self.node.market().leases().values().filter(|lease| lease.stale).cloned().collect();
         futures::stream::iter(stale)
-            .for_each_concurrent(MAX_CONCURRENT_READS, |lease| self.refresh_one(lease))
+            .for_each_concurrent(MAX_CONCURRENT_READS, |lease| {
+                let span = spans::lease(lease.id);
+                self.refresh_one(lease).instrument(span)
+            })
             .await;
     }
 

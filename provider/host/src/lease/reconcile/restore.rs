@@ -8,6 +8,7 @@ use iono_manifest::{Service, VolumeKind};
 use iono_primitives::LeaseId;
 use iono_runtime::{EventKind, RuntimeError};
 use iono_time::unix_now;
+use tracing::Instrument as _;
 
 use super::Reconciler;
 use crate::config::Engine;
@@ -17,6 +18,7 @@ use crate::lease::ending::persistent_mib;
 use crate::market::lease::{Lease, VolumeRestore};
 use crate::node::HostNode;
 use crate::service_note::{ServiceNote, ServiceNoteFile};
+use crate::spans;
 
 /// The time between two service notes. A tenant may be told of a backup that is so much older than the real one.
 const NOTE_INTERVAL: Duration = Duration::from_secs(60);
@@ -42,7 +44,7 @@ impl Reconciler {
         }
         for lease in &leases {
             if lease.facts.as_ref().is_some_and(|facts| note.has_run_since(lease.id, &facts.words)) {
-                self.note_restore(lease, note.time).await;
+                self.note_restore(lease, note.time).instrument(spans::lease(lease.id)).await;
             }
         }
         self.save().await;
@@ -65,7 +67,7 @@ impl Reconciler {
         }
         for lease in &leases {
             if note.has_run_since(lease) {
-                self.note_restore(lease, note.time).await;
+                self.note_restore(lease, note.time).instrument(spans::lease(lease.id)).await;
             }
             self.node.market().change_lease(lease.id, |lease| lease.served_at = 0);
         }

@@ -9,6 +9,7 @@ use iono_lease_api::SaltedManifest;
 use iono_primitives::{LeaseId, LeaseState};
 use iono_runtime::{ObservedLease, RuntimeError};
 use iono_time::unix_now;
+use tracing::Instrument as _;
 
 use super::Reconciler;
 use super::restore::usable_manifest;
@@ -73,7 +74,8 @@ impl Reconciler {
         }
         if self.try_begin(lease.id) {
             let owes_downtime = billing::owes_pause(&now, self.timeouts());
-            self.tasks.spawn(Arc::clone(self).run_step(lease.clone(), facts, manifest, step, owes_downtime));
+            let work = Arc::clone(self).run_step(lease.clone(), facts, manifest, step, owes_downtime);
+            self.tasks.spawn(work.in_current_span());
         }
     }
 

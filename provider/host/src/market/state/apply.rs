@@ -12,6 +12,7 @@ use crate::market::lease::{Lease, LeaseFacts};
 use crate::market::tracked_order::{BidStage, Outcome, TrackedOrder};
 use crate::order::{Decision, Order};
 use crate::reason::Reason;
+use crate::spans;
 
 /// Data that has to be refreshed because of an event.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -53,6 +54,10 @@ impl MarketState {
             }
             MarketEvent::LeaseStarted { lease, host } => {
                 if self.host_id.includes(host) {
+                    // A lease has the number of its order. This line appears under the filters for both.
+                    let _order = spans::order(OrderId(lease.0)).entered();
+                    let _lease = spans::lease(lease).entered();
+                    tracing::info!(order = lease.0, %lease, block, "the order has become a lease");
                     // A lease that was adopted without its event has no block yet.
                     let known = self.leases.entry(lease).or_insert_with(|| Lease::new(lease, block));
                     known.created = known.created.max(block);
