@@ -14,7 +14,7 @@ const KEPT_TOKENS: usize = 64;
 
 pub(crate) struct Access {
     version: Arc<Version>,
-    /// The newest comes first.
+    /// The tokens whose signatures were checked, newest first.
     checked: Mutex<VecDeque<CheckedToken>>,
 }
 

@@ -26,7 +26,8 @@ use crate::workload::Workloads;
 pub(crate) const MAX_REVEALS: usize = 1_024;
 /// How many unknown budgets one IP address may make the provider read from the chain in a second.
 const BUDGET_READS_PER_SECOND: NonZeroU32 = NonZeroU32::new(5).expect("it is not zero");
-/// Nodes that are no archives keep the state of 128 blocks, which are 25 seconds on the fastest chains.
+/// Oldest head whose state is still asked for. Nodes that are no archives keep the state of 128 blocks, which are 25
+/// seconds on the fastest chains.
 const MAX_STATE_AGE: Duration = Duration::from_secs(15);
 /// How long a read of state waits for a newer head. During an outage it then fails as any other request does.
 const NEW_HEAD_TIMEOUT: Duration = Duration::from_secs(5);
@@ -45,7 +46,7 @@ pub struct Parts {
     pub key: PrivateKeySigner,
     /// The hot keys that it has replaced.
     pub former_keys: Vec<PrivateKeySigner>,
-    /// Ends all tasks.
+    /// Ends all tasks when the daemon stops.
     pub shutdown: Shutdown,
 }
 

@@ -22,7 +22,7 @@ use crate::readiness::Readiness;
 use crate::version::Version;
 use crate::workload::Workload;
 
-/// The pause before anything here is tried again.
+/// The pause before a failed step of following the database is retried.
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 /// How often a node tries to get a checkpoint from its peers before it replays all writes.
 const CHECKPOINT_ATTEMPTS: u32 = 4;
@@ -50,7 +50,7 @@ impl WriteFollower {
         Self { version, readiness }
     }
 
-    /// Never returns.
+    /// Keeps the database in step with the writes on the chain. Never returns.
     pub(crate) async fn run(self) {
         let confirmations = match &self.version.definition {
             Ok(definition) if self.version.is_database() => definition.confirmations,
@@ -121,7 +121,8 @@ impl WriteFollower {
         Ok(position)
     }
 
-    /// Asks twice, since an RPC may be late with a log.
+    /// Whether a re-org has removed a write that the database has applied. Asks twice, since an RPC may be late with a
+    /// log.
     async fn was_removed_by_reorg(&self, position: Position, block: u64) -> Result<bool> {
         if self.is_on_chain(position, block).await? {
             return Ok(false);

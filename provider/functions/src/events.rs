@@ -16,7 +16,7 @@ use crate::version::{ReadPeers, Version};
 
 /// How often the version, the budgets and the peers' addresses are read again without any event.
 const FULL_READ_INTERVAL: Duration = Duration::from_secs(3_600);
-/// The same while a peer is unreachable, since it may have moved.
+/// The interval of full reads while a peer is unreachable. It is shorter, since the peer may have moved.
 const FULL_READ_INTERVAL_IF_UNREACHABLE: Duration = Duration::from_secs(120);
 /// The most messages that are taken from one post.
 const MAX_POSTED_MESSAGES: usize = 2 * MAX_NODES;
@@ -50,7 +50,7 @@ impl EventFollower {
         }
     }
 
-    /// Never returns.
+    /// Follows the function's events on the chain. Never returns.
     pub(crate) async fn run(mut self) {
         let context = Arc::clone(&self.version.context);
         loop {
@@ -136,7 +136,7 @@ impl EventFollower {
         self.fully_read_at.elapsed() > interval
     }
 
-    /// After a failure nothing is noted, so the next block tries again.
+    /// Reads the version from the chain again. After a failure nothing is noted, so the next block tries again.
     async fn read_version(&mut self, read_peers: ReadPeers) {
         let refreshed = self.version.refresh(read_peers).await;
         let next_start = self.read_start_of_next_version().await;
@@ -152,7 +152,7 @@ impl EventFollower {
         }
     }
 
-    /// `None` unless there is a next version and all its nodes have joined.
+    /// When the function's next version starts; `None` unless there is one and all its nodes have joined.
     async fn read_start_of_next_version(&self) -> Result<Option<u64>> {
         let Some(next) = self.version.state().next_version() else { return Ok(None) };
         let context = &self.version.context;

@@ -109,7 +109,7 @@ impl Feed {
         self.recent.lock().ended_in.contains_key(&call)
     }
 
-    /// `None` if the block was read as part of a range, as most blocks of a fast chain are.
+    /// The hash of a block; `None` if the block was read as part of a range, as most blocks of a fast chain are.
     pub(crate) fn block_hash(&self, block: u64) -> Option<B256> {
         self.recent.lock().block_hashes.get(&block).copied()
     }

@@ -54,7 +54,7 @@ pub(crate) struct Joiner {
     readiness: Arc<Readiness>,
     /// The function's standing as it was last read.
     standing: Option<Standing>,
-    /// When that was, in unix seconds.
+    /// When the standing was last read, in unix seconds.
     standing_read_at: u64,
 }
 
@@ -63,7 +63,7 @@ impl Joiner {
         Self { version, readiness, standing: None, standing_read_at: 0 }
     }
 
-    /// Never returns.
+    /// Joins the version, and keeps checking that the node may serve it. Never returns.
     pub(crate) async fn run(mut self) {
         let mut failures_in_a_row = 0_u32;
         loop {
@@ -184,7 +184,7 @@ impl Joiner {
         Ok(workload)
     }
 
-    /// While the chain cannot be read, the last standing counts.
+    /// The function's flags, bond and source. While the chain cannot be read, the last standing counts.
     async fn standing(&mut self) -> Result<Standing, Obstacle> {
         let context = &self.version.context;
         let now = context.now();
@@ -205,7 +205,8 @@ impl Joiner {
         }
     }
 
-    /// Fails unless the lease runs exactly the manifest that follows from the definition.
+    /// Opens the workload in the node's lease. Fails unless the lease runs exactly the manifest that follows from the
+    /// definition.
     async fn open_workload(&self, definition: &Definition) -> Result<Arc<Workload>, Obstacle> {
         let version = &self.version;
         let host = &version.context.host;
@@ -251,7 +252,8 @@ impl Joiner {
         })
     }
 
-    /// Without this check, an owner who sets the price of work near zero would get a core for a fiftieth of its rent.
+    /// Refuses a version whose price of work is below that of a rented core. Without this check, an owner who sets the
+    /// price of work near zero would get a core for a fiftieth of its rent.
     fn check_work_price(&self, definition: &Definition, state: &State) -> Result<(), Obstacle> {
         if !shares_its_core(definition) {
             return Ok(());

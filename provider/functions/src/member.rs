@@ -32,7 +32,7 @@ pub(crate) struct Member {
     pub(crate) signed_calls: SignedCalls,
     pub(crate) totals: Totals,
     pub(crate) access: Access,
-    /// All members of the function share it.
+    /// The function's queue of triggers, which all members of the function share.
     pub(crate) queue: Arc<StoredQueue>,
     timers_at_start: Timers,
 }

@@ -17,7 +17,7 @@ const PEAK_LIFE: Duration = Duration::from_secs(150);
 pub(crate) struct Pacer {
     gate: Arc<HostGate>,
     demand: Mutex<Demand>,
-    /// The call that is repeated holds this lock.
+    /// The lock that a call holds while it is repeated alone.
     repetition: tokio::sync::Mutex<()>,
 }
 

@@ -39,7 +39,7 @@ pub(crate) struct Peers(Vec<Arc<Peer>>);
 
 /// Another node.
 pub(crate) struct Peer {
-    /// Its place among the version's nodes.
+    /// The peer's place among the version's nodes.
     pub(crate) node: usize,
     registration: Registration,
     link: Arc<Link>,
@@ -59,7 +59,7 @@ struct Registration {
 /// The connection to a peer.
 struct Link {
     version: B256,
-    /// `None` if the peer's endpoint cannot be used.
+    /// The client of the peer's lease API; `None` if its endpoint cannot be used.
     api: Option<Client>,
     /// Proves to the peer who this node is.
     token: Signature,

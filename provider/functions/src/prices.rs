@@ -15,7 +15,8 @@ use parking_lot::Mutex;
 
 /// How long a gas price is used before it is read again.
 const GAS_PRICE_LIFE: Duration = Duration::from_secs(12);
-/// Only an upgrade of the chain changes the gas of a slot, but a node runs for months.
+/// How long the measured gas of a slot is cached. Only an upgrade of the chain changes the gas of a slot, but a node
+/// runs for months.
 const NODE_GAS_LIFE: Duration = Duration::from_secs(iono_time::HOUR);
 const WEI_PER_NATIVE_TOKEN: u64 = 10_u64.pow(18);
 const ATTODOLLARS_PER_DOLLAR: u64 = 10_u64.pow(18);

@@ -92,7 +92,8 @@ async fn answer_private(member: &Member, from: IpAddr, body: &[u8]) -> Result<By
     }
 }
 
-/// A node that is not ready takes the items too. Its error only tells the peer not to wait for it.
+/// Takes the packets and calls that a peer has sent. A node that is not ready takes the items too. Its error only tells
+/// the peer not to wait for it.
 async fn take_items(member: &Member, from: IpAddr, peer: &Peer, items: Vec<Item>) -> Result<(), ApiError> {
     let readiness = member.readiness.require_ready();
     peer.note_heard();

@@ -70,7 +70,7 @@ impl Collector {
         Self { version, accounts, totals, timers }
     }
 
-    /// Returns when the node leaves the version.
+    /// Settles and claims until the node leaves the version.
     pub(crate) async fn run(mut self) {
         let version = Arc::clone(&self.version);
         let mut progress = HashMap::new();
@@ -128,7 +128,7 @@ impl Collector {
         }
     }
 
-    /// Returns [`Look::Settled`] if any account was settled.
+    /// Settles the accounts that are due. Returns [`Look::Settled`] if any account was settled.
     async fn look_at_all_accounts(
         &self,
         all: &mut HashMap<Account, Progress>,

@@ -106,7 +106,7 @@ impl SignedCalls {
             && recover(digest, &signed.signature) == Some(call.account.caller)
     }
 
-    /// A round holds one reveal of each node.
+    /// Sets memory aside for the reveals of a call. A round holds one reveal of each node.
     fn take_reveal_slots(&self, node_count: usize) -> Option<RevealSlots> {
         let take = |slots: &Arc<Semaphore>| Arc::clone(slots).try_acquire_many_owned(node_count as u32).ok();
         Some(RevealSlots {

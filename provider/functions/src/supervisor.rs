@@ -186,7 +186,8 @@ impl Supervisor {
         }
     }
 
-    /// The feed costs requests to the RPC, so it runs only while the provider has to do with a function.
+    /// Starts and stops the feed of events. The feed costs requests to the RPC, so it runs only while the provider has
+    /// to do with a function.
     async fn run_feed_while_needed(&mut self, leases: &[FunctionLease]) {
         let has_members = !self.nodes.members.read().is_empty();
         let has_stored_members = self.to_resume.as_ref().is_some_and(|stored| !stored.is_empty());

@@ -58,7 +58,8 @@ impl TriggerWatcher {
         Self { version, readiness, queue, running, compared_at: None }
     }
 
-    /// Never returns. A version without triggers runs this too, to drop what an earlier one has left.
+    /// Finds the version's triggers and starts their calls. Never returns. A version without triggers runs this too, to
+    /// drop what an earlier one has left.
     pub(crate) async fn run(mut self) {
         let version = Arc::clone(&self.version);
         let Ok(definition) = &version.definition else { return std::future::pending().await };

@@ -41,7 +41,8 @@ pub(crate) struct State {
     pub(crate) info: FunctionInfo,
     pub(crate) record: FunctionVersion,
     pub(crate) peers: Peers,
-    /// `None` until all nodes have joined, this one with a hot key that the provider still has.
+    /// The keys and rules of the rounds; `None` until all nodes have joined, this one with a hot key that the provider
+    /// still has.
     setups: Option<Setups>,
 }
 
@@ -99,7 +100,8 @@ impl State {
 }
 
 impl Version {
-    /// `None` unless the version names this lease. It has no peers and no rounds before its first refresh.
+    /// Reads a version from the chain. `None` unless the version names this lease. It has no peers and no rounds before
+    /// its first refresh.
     pub(crate) async fn load(context: Arc<Context>, id: B256, lease: LeaseId) -> Result<Option<Self>> {
         let block = context.head_block().await;
         let record = context.book.versionOf(id).block(block).call().await?;

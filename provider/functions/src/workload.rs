@@ -28,7 +28,8 @@ pub(crate) struct Workload {
     pub(crate) writer: tokio::sync::Mutex<()>,
     /// The number of writes that a database has applied.
     applied_writes: watch::Sender<u64>,
-    /// All workloads of a lease share it, so that more versions do not get more requests.
+    /// The relay of outbound connections. All workloads of a lease share it, so that more versions do not get more
+    /// requests.
     relay: Arc<Mutex<Option<Relay>>>,
 }
 

@@ -6,7 +6,8 @@ use std::path::PathBuf;
 
 use anyhow::ensure;
 
-/// The first end may have had another cause, such as a restart of the machine.
+/// Compiling is given up after the process has ended during it this many times. The first end may have had another
+/// cause, such as a restart of the machine.
 const MAX_UNFINISHED: usize = 2;
 
 /// A compilation that is under way. Its file stays if the process ends first.

@@ -85,7 +85,7 @@ impl Function {
         })
     }
 
-    /// The same in a runner that has the code of other versions too.
+    /// Makes a function in a runner that has the code of other versions too.
     pub(crate) fn beside_other_versions(self) -> Self {
         Self { shares_its_runner: true, ..self }
     }
@@ -224,7 +224,7 @@ impl Function {
         Ok(upload)
     }
 
-    /// A call without a caller follows the rules of a definition's format 1.
+    /// Runs a call. A call without a caller follows the rules of a definition's format 1.
     pub(crate) async fn call(self: Arc<Self>, call: Call, caller: Option<Caller>) -> anyhow::Result<Outcome> {
         let id = short(&call.id);
         // In its own task, a call keeps its place until it ends, even if the caller has left.

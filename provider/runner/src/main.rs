@@ -38,14 +38,15 @@ use crate::turns::Turns;
 
 const LATEST_FORMAT: u32 = 2;
 const MAX_SECONDS: u32 = 15 * 60;
-/// SQLite recurses for each query that selects from another one, without a limit. Only used pages take memory.
+/// The stack size in bytes. SQLite recurses for each query that selects from another one, without a limit. Only used
+/// pages take memory.
 const STACK_BYTES: usize = 128 << 20;
 
 /// Answers the calls of one function.
 #[derive(Parser)]
 #[command(name = "function-runner", version = iono_version::VERSION)]
 struct Arguments {
-    /// The engine and its limits.
+    /// The engine and its limits, as JSON.
     #[arg(long, value_name = "JSON")]
     setup: String,
     /// Run the WebAssembly that each request names. The setup's file states only its largest size.
@@ -54,7 +55,7 @@ struct Arguments {
     /// Folder for files, compiled code and the database.
     #[arg(long, value_name = "DIR", default_value = "/tmp/function")]
     data: PathBuf,
-    /// Address for the provider.
+    /// Address at which the provider's node reaches the runner.
     #[arg(long, value_name = "ADDR", default_value_t = SocketAddr::from(([0; 4], PORT)))]
     listen: SocketAddr,
     /// Address of the HTTP proxy. It is opened for a container only.

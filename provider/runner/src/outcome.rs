@@ -31,7 +31,8 @@ impl Limits {
         }
     }
 
-    /// A timeout costs all units, so that it is the same on nodes that got further or less far.
+    /// The response for a call's output and usage. A timeout costs all units, so that it is the same on nodes that got
+    /// further or less far.
     pub(crate) fn answer(&self, output: Output, units: u64, requests: u32) -> CallResponse {
         let units = match output {
             Err(Failure::Timeout) => self.units,

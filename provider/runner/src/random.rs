@@ -11,7 +11,7 @@ impl Random {
         Self(ChaCha20::new(seed.into(), &[0; 12].into()))
     }
 
-    /// After its 256 GiB, the stream has only zeros.
+    /// Fills a buffer with the next bytes. After its 256 GiB, the stream has only zeros.
     pub(crate) fn fill(&mut self, bytes: &mut [u8]) {
         bytes.fill(0);
         let _ = self.0.try_apply_keystream(bytes);

@@ -65,7 +65,7 @@ pub(crate) async fn serve(listener: TcpListener, served: Served, outbound: Arc<O
     server.serve_with(move |connection| serve_connection(connection, router.clone(), outbound.clone())).await;
 }
 
-/// The first byte tells a connection of the relay from one for requests.
+/// Serves one connection. The first byte tells a connection of the relay from one for requests.
 async fn serve_connection(
     mut connection: Connection,
     router: Router,

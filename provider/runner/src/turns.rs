@@ -46,7 +46,8 @@ impl Turns {
         self.running.acquire().await
     }
 
-    /// A lease has room for one call beside the compiler, so the current version goes on during an update.
+    /// Waits for the turn to compile. A lease has room for one call beside the compiler, so the current version goes on
+    /// during an update.
     pub(crate) async fn for_compiler(&self, code_bytes: u64) -> Result<CompilerTurn, AcquireError> {
         let compiler = self.compiler.clone().acquire_owned().await?;
         let displaced_calls = (code_bytes * COMPILER_FACTOR).div_ceil(self.call_bytes);

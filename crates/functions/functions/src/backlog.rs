@@ -28,7 +28,7 @@ const MAX_OBSTACLE_CHARS: usize = 300;
 pub struct Backlog {
     /// The number of the version's requests on the chain that have not ended.
     pub open_request_count: usize,
-    /// The latest of them, newest first.
+    /// The latest open requests, newest first.
     pub open_requests: Vec<OpenRequest>,
     /// The triggers that wait or run, if there are any.
     pub open_triggers: Option<OpenTriggers>,
@@ -40,15 +40,15 @@ pub struct Backlog {
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 #[non_exhaustive]
 pub struct OpenRequest {
-    /// Its id.
+    /// The id of the request's call.
     #[schemars(with = "String")]
     pub call: B256,
-    /// Who has sent it.
+    /// The account or contract that has sent the request.
     #[schemars(with = "String")]
     pub caller: Address,
-    /// The last unix second at which it can get a result.
+    /// The last unix second at which the request can get a result.
     pub deadline: u64,
-    /// Why it is open.
+    /// Why the request is still open.
     pub why: String,
 }
 
@@ -56,11 +56,11 @@ pub struct OpenRequest {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 #[non_exhaustive]
 pub struct OpenTriggers {
-    /// How many they are.
+    /// The number of triggers that wait or run.
     pub count: u64,
-    /// When the oldest fired, in unix seconds.
+    /// When the oldest open trigger fired, in unix seconds.
     pub oldest_at: Option<u64>,
-    /// Why they are open.
+    /// Why the triggers are still open.
     pub why: String,
 }
 
@@ -70,7 +70,7 @@ struct Delays {
     is_overdue: bool,
     node_count: usize,
     ready_nodes: usize,
-    /// What stands against it in gas or money.
+    /// Why gas or money keeps the call from being delivered.
     obstacle: Option<String>,
     missing_confirmations: u64,
 }

@@ -31,21 +31,21 @@ pub enum Spender {
     Triggers,
 }
 
-/// A budget.
+/// Money that a payer has set aside for the calls of one caller.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct BudgetSummary {
-    /// `http`, `chain` or `triggers`.
+    /// The kind of calls that the budget pays for: `http`, `chain` or `triggers`.
     pub kind: &'static str,
-    /// Who can spend it; zero for triggers.
+    /// Who can spend the budget; zero for triggers.
     #[schemars(with = "String")]
     pub caller: Address,
-    /// What is free. Calls over HTTP are taken from it later.
+    /// The free balance. Calls over HTTP are taken from it later.
     pub balance: Amount,
-    /// For open requests, or for what the nodes of a version have not collected.
+    /// The amount that is reserved for open requests, or for what the nodes of a version have not collected.
     pub reserved: Amount,
-    /// The highest price of a call that it accepts.
+    /// The highest price of a call that the budget accepts.
     pub price_limit: Amount,
-    /// When its notice ends, in unix seconds.
+    /// When the notice period before a withdrawal ends, in unix seconds.
     pub closes_at: Option<u64>,
 }
 
@@ -56,7 +56,7 @@ pub(crate) struct OwnBudget {
 }
 
 impl OwnBudget {
-    /// All that it holds, whether that is reserved or not.
+    /// The budget's balance and reserve together.
     pub(crate) fn funds(&self) -> u128 {
         self.record.balance + self.record.reserved
     }
@@ -72,7 +72,7 @@ impl OwnBudget {
 
 /// The limit for work of a budget for calls over HTTP.
 pub(crate) struct WorkLimit {
-    /// `None` if the payer has set none.
+    /// The limit in the token's smallest unit; `None` if the payer has set none.
     pub(crate) amount: Option<u128>,
     /// Whether the market's contract knows such limits. If not, the limit is kept under a [`spare_key`].
     is_known_to_contract: bool,
@@ -85,8 +85,9 @@ impl WorkLimit {
     }
 }
 
-/// A budget of triggers that names a caller pays for nothing, and only its payer can set its price limit. So on
-/// markets of 0.3.0, that field keeps the limit for work where every machine with the caller's key finds it.
+/// The key under which a market of 0.3.0 stores a caller's limit for work. A budget of triggers that names a caller
+/// pays for nothing, and only its payer can set its price limit. So on markets of 0.3.0, that field keeps the limit for
+/// work where every machine with the caller's key finds it.
 fn spare_key(key: &BudgetKey) -> BudgetKey {
     BudgetKey { kind: Kind::Trigger as u8, ..key.clone() }
 }
@@ -225,7 +226,8 @@ impl Function {
         Ok(self.gas_quote(id, &self.record(id).await?).await?.isMetered)
     }
 
-    /// The contract checks this too. But an estimate of gas may see no gas price, and the deposit would then revert.
+    /// Fails if a deposit is too small for its key fee. The contract checks this too. But an estimate of gas may see no
+    /// gas price, and the deposit would then revert.
     async fn require_key_fee(&self, key: &BudgetKey, amount: U256) -> Result<()> {
         let book = &self.functions.book;
         if key.kind != Kind::Signed as u8 || amount.is_zero() || !Meter::find(book).await?.exists() {

@@ -57,7 +57,7 @@ impl Caller {
         Self { function, payer: payer.unwrap_or(key.address()), key, session: tokio::sync::Mutex::default() }
     }
 
-    /// The function that it calls.
+    /// The function that this caller calls.
     #[must_use]
     pub fn function(&self) -> &Function {
         &self.function

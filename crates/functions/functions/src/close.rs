@@ -16,7 +16,7 @@ pub struct Closed {
     pub withdrawn: Amount,
     /// What the budgets still hold.
     pub remaining: Amount,
-    /// When to close again for the rest, in unix seconds.
+    /// When to run the close again to withdraw what remains, in unix seconds.
     pub repeat_at: Option<u64>,
     /// Leases that open calls still need.
     pub leases: Vec<u64>,

@@ -98,7 +98,7 @@ pub fn with_owner_fee(version: &FunctionVersion, for_nodes: U256) -> U256 {
     add_owner_fee(&version.terms, for_nodes)
 }
 
-/// The same as [`with_owner_fee`], for terms that are not published yet.
+/// Adds the owner's fee as [`with_owner_fee`] does, for terms that are not published yet.
 pub(crate) fn add_owner_fee(terms: &FunctionTerms, for_nodes: U256) -> U256 {
     for_nodes + for_nodes * U256::from(terms.ownerFee) / U256::from(BP)
 }

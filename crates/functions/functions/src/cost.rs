@@ -48,7 +48,7 @@ pub struct Cost {
 #[derive(Debug, Clone, Serialize)]
 #[non_exhaustive]
 pub struct CostWithGas {
-    /// The other costs.
+    /// All costs other than the providers' gas.
     #[serde(flatten)]
     pub cost: Cost,
     /// What the providers of all nodes ask once, for the gas of new leases.

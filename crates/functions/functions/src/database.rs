@@ -44,14 +44,14 @@ pub struct Write {
     pub number: u64,
     /// The time of its block, in unix seconds.
     pub time: u64,
-    /// Who sent it.
+    /// The account or contract that sent the write.
     pub caller: Address,
-    /// Its statements.
+    /// The write's SQL statements.
     pub sql: String,
 }
 
 impl Function {
-    /// Fails unless it is a database. Returns the confirmations that its writes need.
+    /// Fails unless the function is a database. Returns the confirmations that its writes need.
     pub async fn require_database(&self) -> Result<u32> {
         let definition = self.version(self.info.latest).await?.definition;
         if definition.code == Code::Database {

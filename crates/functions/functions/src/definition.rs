@@ -33,7 +33,8 @@ const MAX_CODE_BYTES: u64 = 64 << 20;
 const MAX_STORED_BYTES: u64 = 64 << 30;
 /// How long nodes wait for each other at each step of a call over HTTP. A peer may be 250 ms away.
 const WAIT: Duration = Duration::from_secs(2);
-/// The same for a call on the chain. It is longer, since nodes see a block at different times.
+/// How long nodes wait for each other at each step of a call on the chain. It is longer than for a call over HTTP,
+/// since nodes see a block at different times.
 const CHAIN_WAIT: Duration = Duration::from_secs(4);
 
 /// What answers calls (SS-4).
@@ -44,12 +45,12 @@ pub enum Code {
     Wasm(File),
     /// A server that answers `POST /`.
     Container {
-        /// Its image.
+        /// The container's image.
         image: String,
-        /// Its port.
+        /// The port at which the server listens.
         port: u16,
     },
-    /// SQLite.
+    /// An SQLite database.
     Database,
     /// Proofs that these files are kept.
     Storage(Vec<File>),
@@ -59,31 +60,31 @@ pub enum Code {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Definition {
-    /// Its format, which is [`FORMAT`] or [`SECOND_FORMAT`].
+    /// The definition's format, which is [`FORMAT`] or [`SECOND_FORMAT`].
     pub format: u32,
-    /// The version of the runner that it needs, which is [`iono_runner_api::VERSION`].
+    /// The version of the runner that the function needs, which is [`iono_runner_api::VERSION`].
     pub runner: u32,
     /// What answers calls.
     pub code: Code,
-    /// The longest run of a call.
+    /// The longest run of a call, in seconds.
     pub seconds: u32,
-    /// Memory of a call, or the size of a database.
+    /// The memory of a call, or the size of a database, in MiB.
     pub memory_mib: u32,
-    /// Millicores of a node.
+    /// The CPU of one node, in thousandths of a core.
     pub cpu_millis: u32,
-    /// What it may connect to: `name` or `name:port`.
+    /// The hosts that the function may connect to, as `name` or `name:port`.
     pub hosts: Vec<String>,
-    /// Names of its secret variables.
+    /// The names of the function's secret variables.
     pub secrets: Vec<String>,
-    /// How far outputs may differ.
+    /// How far the nodes' outputs may differ and still agree.
     pub deviation: Option<Deviation>,
     /// Blocks that a request or a log needs, its own included. They are the chain's own blocks, however fast it is, since
     /// nodes of all releases and the readers of a database have to count alike.
     pub confirmations: u32,
-    /// What a node gets for a second.
+    /// What a node gets for a second of a call, in the token's smallest unit.
     #[serde(with = "iono_rounds::amount")]
     pub second_price: u128,
-    /// What a node gets for an outbound request.
+    /// What a node gets for an outbound request, in the token's smallest unit.
     #[serde(with = "iono_rounds::amount")]
     pub request_price: u128,
     /// When the function calls itself.
@@ -191,7 +192,7 @@ impl Definition {
         prices.bill(self.seconds * 1_000, requests)
     }
 
-    /// The rules of its rounds.
+    /// The rules of the function's rounds for one kind of call.
     #[must_use]
     pub fn rules(&self, terms: &FunctionTerms, kind: Kind) -> Rules {
         let is_over_http = kind == Kind::Signed;

@@ -20,7 +20,7 @@ use crate::split::Split;
 pub struct Functions {
     pub(crate) client: Client,
     pub(crate) book: IFunctionBook::IFunctionBookInstance<DynProvider>,
-    /// Set by [`Functions::renewing`].
+    /// The owner's wish that the nodes' leases renew, as set by [`Functions::renewing`].
     pub(crate) renewal: Option<NodeRenewal>,
 }
 
@@ -28,11 +28,11 @@ pub struct Functions {
 #[derive(Clone)]
 pub struct Function {
     pub(crate) functions: Functions,
-    /// The id by which contracts call it.
+    /// The id by which contracts call the function.
     pub id: B256,
-    /// What `FunctionBook` has about it.
+    /// The function's record in `FunctionBook`.
     pub info: FunctionInfo,
-    /// The token in which it is paid.
+    /// The token in which the function is paid.
     pub token: Token,
 }
 
@@ -126,7 +126,7 @@ impl Functions {
 }
 
 impl Function {
-    /// The address of the `FunctionBook` at which contracts call it.
+    /// The address of the `FunctionBook` at which contracts call the function.
     #[must_use]
     pub fn book_address(&self) -> Address {
         *self.functions.book.address()

@@ -29,9 +29,9 @@ const RESERVE_EXTRA_GAS: u64 = 50_000;
 /// What a transaction pays for a unit of gas, in wei.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct GasPrice {
-    /// The part that the block sets.
+    /// The base fee, which the block sets.
     pub base_fee: u128,
-    /// The part that the sender chooses.
+    /// The priority fee, which the sender chooses.
     pub tip: u128,
 }
 
@@ -43,7 +43,7 @@ impl GasPrice {
         Ok(Self { base_fee: price.base_fee, tip: price.tip })
     }
 
-    /// Both parts together.
+    /// The base fee and the tip together, in wei.
     #[must_use]
     pub fn total(self) -> U256 {
         U256::from(self.base_fee) + U256::from(self.tip)
@@ -69,7 +69,7 @@ impl Meter {
         Ok(Self { book: book.clone(), contract, has_data_fee })
     }
 
-    /// Whether the market has the contract, which those of 0.3.0 lack.
+    /// Whether the market has the contract `GasMeter`, which those of 0.3.0 lack.
     #[must_use]
     pub fn exists(&self) -> bool {
         self.contract.is_some()
@@ -121,26 +121,26 @@ pub fn price_without_gas(version: &FunctionVersion) -> U256 {
 /// The most that is repaid for a report, and what sets that amount.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Cap {
-    /// The owner's `max_gas_price`.
+    /// The cap follows from the owner's `max_gas_price`.
     OfVersion(U256),
-    /// The gas price at the time of the request.
+    /// The cap follows from the gas price at the time of the request.
     OfRequest(U256),
 }
 
 /// What a report would cost its sender now, and what it would get back.
 #[derive(Debug, Clone, Copy)]
 pub struct ReportCost {
-    /// The most gas that it needs. A callback can burn all its gas, whatever a simulation has shown.
+    /// The most gas that the report needs. A callback can burn all its gas, whatever a simulation has shown.
     pub gas: u64,
     /// The present gas price.
     pub gas_price: GasPrice,
-    /// What a rollup's fee for data adds to that price.
+    /// What a rollup's fee for data adds to the gas price, in wei.
     pub data_price: U256,
     /// What the sender has to earn to pay for one native token.
     pub one_native_token: U256,
-    /// What it is repaid for 1e18 gas.
+    /// What the sender is repaid for 1e18 gas.
     pub repaid_price: U256,
-    /// The most that it is repaid.
+    /// The most that the sender is repaid.
     pub cap: Cap,
 }
 
@@ -165,9 +165,9 @@ impl ReportCost {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum GasObstacle {
-    /// It could cost more than the version's cap.
+    /// The report could cost more than the version's cap.
     AboveCap,
-    /// It could cost more than its request has reserved.
+    /// The report could cost more than its request has reserved.
     AboveReserve,
     /// Each unit of gas costs more than is repaid for it.
     RepaidTooLittle,

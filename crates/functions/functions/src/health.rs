@@ -26,7 +26,8 @@ struct Cover {
 }
 
 impl Function {
-    /// Whether it has stopped, is about to, or has too few ready nodes. It reads the chain and asks the nodes.
+    /// The findings that the function has stopped, is about to, or has too few ready nodes. It reads the chain and asks
+    /// the nodes.
     pub async fn findings(&self) -> Result<Vec<Finding>> {
         if self.is_closed() {
             return Ok(Vec::new());
@@ -82,7 +83,7 @@ impl Function {
         Ok(findings)
     }
 
-    /// `None` for a budget from which this version takes no calls.
+    /// The budget beside what one call needs of it; `None` for a budget from which this version takes no calls.
     async fn cover(&self, budget: &OwnBudget, version: &Version) -> Result<Option<Cover>> {
         let OwnBudget { key, record } = budget;
         if key.kind == CallKind::Signed as u8 {

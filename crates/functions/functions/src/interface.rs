@@ -10,11 +10,11 @@ use crate::function::Function;
 #[derive(Debug, Clone, Serialize)]
 #[non_exhaustive]
 pub struct Interface {
-    /// The format of its definition.
+    /// The format of the version's definition.
     pub format: u32,
-    /// Whether only its owner and its `callers` may call.
+    /// Whether only the function's owner and its `callers` may call.
     pub is_private: bool,
-    /// The types of its output, if it declares them.
+    /// The types of the function's output, if it declares them.
     pub output: Option<OutputTypes>,
 }
 

@@ -14,7 +14,8 @@ use crate::manifest::{self, Secrets};
 
 /// How long an ended version keeps its leases beyond the longest run of a call.
 const DRAIN_MARGIN_SECS: u64 = 5;
-/// How long it keeps them for each further confirmation that a request needs: a block of Ethereum, the slowest chain.
+/// How long an ended version keeps its leases for each further confirmation that a request needs: a block of Ethereum,
+/// the slowest chain.
 const SECS_PER_CONFIRMATION: u64 = 12;
 /// The longest wait for open calls. If they need longer, their leases stay open until the next repair.
 const MAX_DRAIN_WAIT_SECS: u64 = 60;
@@ -35,7 +36,7 @@ pub(crate) struct Holder {
     pub(crate) provider: u32,
     /// The lease's place in the latest version, if that has secrets.
     pub(crate) node: Option<usize>,
-    /// The secrets that it was sent. `None` if the manifest is lost.
+    /// The secrets that the provider was sent. `None` if the manifest is lost.
     pub(crate) secrets: Option<Secrets>,
 }
 

@@ -22,7 +22,7 @@ use crate::summary::FunctionRow;
 
 const HOUR_SECS: u64 = 3_600;
 const MONTH_SECS: u64 = 730 * HOUR_SECS;
-/// The warning begins so long before the end that a weekend does not hide it.
+/// The owner is warned this long before the function stops, so that a weekend does not hide the warning.
 const WARNING_SECS: u64 = 72 * HOUR_SECS;
 const CRITICAL_SECS: u64 = 6 * HOUR_SECS;
 
@@ -53,7 +53,7 @@ impl Function {
         self.life_with(&leases).await
     }
 
-    /// The same for a version with these leases, which need not have started.
+    /// Reads how long a version with these leases is paid for. The version need not have started.
     pub async fn life_with(&self, leases: &[u64]) -> Result<FunctionLife> {
         let chain = self.client().chain();
         let (_, now) = chain.head().await?;
@@ -100,7 +100,7 @@ impl Function {
     }
 }
 
-/// A lease stays active on the chain after its end, until somebody closes it.
+/// Whether a lease still has paid time. A lease stays active on the chain after its end, until somebody closes it.
 pub(crate) fn is_paid(lease: &LeaseWords, now: u64) -> bool {
     matches!(lease.lease_state(), Some(LeaseState::Active | LeaseState::Paused)) && now < lease.end
 }
@@ -138,7 +138,7 @@ fn end_of_life(name: &str, paid_until: Option<u64>, now: u64) -> Option<Finding>
     )
 }
 
-/// `cause` is a clause that follows the time, or empty.
+/// The finding that the function is about to stop. `cause` is a clause that follows the time, or empty.
 fn ending(name: &str, end: u64, now: u64, cause: &str, remedy: &str) -> Option<Finding> {
     let seconds_left = end.saturating_sub(now);
     if seconds_left > WARNING_SECS {

@@ -70,9 +70,10 @@ pub struct TrialWithWrites {
     pub trial: Trial,
     /// The output of each run as text, if it has declared fields.
     pub decoded: Vec<Option<String>>,
-    /// It is empty for a container and for format 1, whose writes the runner does not list.
+    /// What the runs have written to web APIs. It is empty for a container and for format 1, whose writes the runner
+    /// does not list.
     pub writes: Vec<Writes>,
-    /// Says so if a run without a limit has made more requests than a new function may.
+    /// A warning if a run without a limit has made more requests than a new function may.
     pub warning: Option<String>,
 }
 

@@ -115,9 +115,9 @@ fn place_of(definition: &Definition, name: &str) -> (&'static str, String) {
 /// One service of a node's lease.
 struct Service {
     name: &'static str,
-    /// Its entry under `services`.
+    /// The service's entry under `services`.
     description: Value,
-    /// Its entry under `profiles.compute`.
+    /// The service's entry under `profiles.compute`.
     resources: Value,
 }
 
@@ -239,7 +239,8 @@ fn engine_resources(definition: &Definition) -> Value {
     resources(definition.cpu_millis, RUNNER_MIB + memory_mib, RUNNER_MIB + disk_mib)
 }
 
-/// Fewer calls run while new code is compiled, so the two needs for memory do not add up.
+/// The resources of a runner whose code can be replaced. Fewer calls run while new code is compiled, so the two needs
+/// for memory do not add up.
 fn resources_for_any_code(definition: &Definition, code_mib: u64) -> Value {
     let call_mib = u64::from(definition.memory_mib);
     let serving_mib = RUNNER_MIB + CALL_MEMORY_FACTOR * call_mib;

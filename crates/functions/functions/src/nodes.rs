@@ -28,7 +28,7 @@ const CHUNK_TIMEOUT: Duration = Duration::from_secs(120);
 pub(crate) struct Node {
     pub(crate) provider: u32,
     version: B256,
-    /// `None` if the provider has registered an endpoint that cannot be used.
+    /// The client of the provider's lease API; `None` if the provider has registered an endpoint that cannot be used.
     api: Option<iono_lease_api::Client>,
 }
 

@@ -127,7 +127,7 @@ async fn candidates_in_order(
     Ok(candidates)
 }
 
-/// Among several ranks, each is the lowest with a chance in proportion to its weight.
+/// Draws a provider's rank. Among several ranks, each is the lowest with a chance in proportion to its weight.
 fn random_rank(weight: f64) -> u64 {
     // That holds for exponentially distributed times with the weights as their rates.
     let time = -rand::random::<f64>().ln() / weight;

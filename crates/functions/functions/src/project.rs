@@ -30,7 +30,7 @@ const DEFAULT_PORT: u16 = 8_080;
 const DEFAULT_SECONDS: u32 = 10;
 const DEFAULT_MEMORY_MIB: u32 = 128;
 const DEFAULT_CPU_MILLIS: u128 = 1_000;
-/// The contract stores a name in one word.
+/// Longest name of a function. The contract stores a name in one word.
 const MAX_NAME_BYTES: usize = 32;
 
 /// A function's folder with its `function.yaml`, from which a version is made.

@@ -17,7 +17,7 @@ use crate::function::Function;
 
 /// Characters of the function's name in that of its key, which has at most 32.
 const NAME_CHARS: usize = 20;
-/// The marks outlast any wallet, so that a deposit alone keeps the function running.
+/// For how long leases are marked as renewing. That outlasts any wallet, so a deposit alone keeps the function running.
 const MARKED_SECONDS: u64 = 10 * YEAR;
 /// How long the leases of a version renew beyond its end, for the calls that are open then.
 const DRAIN_SECONDS: u64 = HOUR;
@@ -191,7 +191,8 @@ pub(crate) async fn owner_of_wallet(client: &Client, wallet: u64) -> Result<Addr
     escrow.ownerOf(U256::from(wallet)).call().await.or_call("cannot read the owner of an escrow account")
 }
 
-/// A part of the id keeps it apart from the names that the owner chooses, and from those of other long functions.
+/// The name of a function's spending key. A part of the id keeps it apart from the names that the owner chooses, and
+/// from those of other functions with long names.
 fn key_name(function: &str, id: B256) -> String {
     format!("fn-{function:.NAME_CHARS$}-{}", alloy::hex::encode(&id[..4]))
 }

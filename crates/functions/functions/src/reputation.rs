@@ -18,7 +18,8 @@ use crate::function::Functions;
 const BLOCKS_PER_READ: u64 = 2_000;
 /// The most blocks that are read in all. It stands for no time: it bounds the work of the RPC, which goes by blocks.
 const MAX_BLOCKS: u64 = 20_000;
-/// The most reads. An RPC that allows only ten blocks in each would else keep a deployment waiting for minutes.
+/// Largest number of requests for logs. An RPC that allows only ten blocks in each would else keep a deployment waiting
+/// for minutes.
 const MAX_READS: usize = 50;
 /// No older blocks are read once there are this many reports.
 const ENOUGH_REPORTS: usize = 5_000;
@@ -28,15 +29,15 @@ const PRIOR_OWNERS: f64 = 2.0;
 /// A provider in the latest calls with a result. An owner can make a node disagree, so each owner counts once.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, JsonSchema)]
 pub struct NodeReputation {
-    /// Functions that it has served.
+    /// The number of functions that the provider has served.
     pub functions: u32,
-    /// Their owners.
+    /// The number of different owners of the functions that the provider has served.
     pub owners: u32,
-    /// The share of calls in which it had another output or was late, from 0 to 1.
+    /// The share of calls in which the provider's node had another output or was late, from 0 to 1.
     pub minority: f64,
-    /// The share in which it answered.
+    /// The share of calls in which the provider's node answered, from 0 to 1.
     pub uptime: Option<f64>,
-    /// Complaints that were upheld, at any time.
+    /// The number of complaints against the provider that were ever upheld.
     pub marks: u32,
 }
 

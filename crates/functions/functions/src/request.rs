@@ -61,7 +61,8 @@ impl Function {
     }
 }
 
-/// The contract checks this too. But an estimate of gas may see no base fee, and the request would then revert.
+/// Fails unless the budget covers what a request reserves. The contract checks this too. But an estimate of gas may see
+/// no base fee, and the request would then revert.
 async fn require_reserve(function: &Function, version: &Version, payer: Address) -> Result<()> {
     let quote = function.gas_quote(version.id, &version.record).await?;
     let caller = function.client().address().await?;

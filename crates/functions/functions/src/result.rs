@@ -7,7 +7,7 @@ use serde::Serialize;
 
 use crate::function::Version;
 
-/// The end of a call.
+/// How a call has ended, with its output and its price.
 #[derive(Debug, Clone, Serialize)]
 pub struct CallResult {
     /// The call's id.
@@ -31,7 +31,7 @@ pub struct CallResult {
 /// The proof of a result, which a contract can verify.
 #[derive(Debug, Clone, Serialize)]
 pub struct Proof {
-    /// The call.
+    /// The call that the result belongs to.
     pub call: Call,
     /// The report with its signatures.
     #[serde(flatten)]

@@ -15,7 +15,8 @@ struct File {
     text: &'static str,
 }
 
-/// A source keeps its path below `contracts/src`, so its relative imports hold in both places.
+/// Embeds a Solidity source with its path. A source keeps its path below `contracts/src`, so its relative imports hold
+/// in both places.
 macro_rules! source {
     ($path:literal) => {
         File { path: $path, text: include_str!(concat!("../../../../contracts/src/", $path)) }

@@ -10,13 +10,13 @@ use crate::settings::FILE;
 /// What a function is written in.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Language {
-    /// A component.
+    /// JavaScript, which is built into a WebAssembly component.
     JavaScript,
-    /// A component.
+    /// Python, which is built into a WebAssembly component.
     Python,
-    /// A WASI command.
+    /// Go, which is built into a WASI command.
     Go,
-    /// An image with a server.
+    /// Any language, as a container image with an HTTP server.
     Container,
 }
 

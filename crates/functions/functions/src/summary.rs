@@ -26,18 +26,18 @@ const MAX_LISTED_CALLS: usize = 50;
 /// A function in a list.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct FunctionRow {
-    /// Its name.
+    /// The function's name.
     pub name: String,
-    /// Its id.
+    /// The id by which contracts call the function.
     #[schemars(with = "String")]
     pub id: B256,
-    /// Its owner.
+    /// The account that owns the function.
     #[schemars(with = "String")]
     pub owner: Address,
     /// `running`, `starting` or `closed`; `stopped` if too few nodes have a lease; in a summary `unavailable` if too
     /// few are ready.
     pub state: &'static str,
-    /// Its token's symbol.
+    /// The symbol of the token in which the function is paid.
     pub token: String,
     /// The number of all requests on the chain.
     pub requests: u64,
@@ -46,17 +46,17 @@ pub struct FunctionRow {
 /// A function with its current version, or else its latest.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct FunctionSummary {
-    /// The function.
+    /// The function's name, id, owner and state.
     #[serde(flatten)]
     pub row: FunctionRow,
     /// The version's id.
     #[schemars(with = "String")]
     pub version: B256,
-    /// Its number.
+    /// The version's number.
     pub number: u32,
     /// What answers calls.
     pub code: String,
-    /// What it may connect to.
+    /// The hosts that the function may connect to.
     pub hosts: Vec<String>,
     /// Seconds from the last join of a later version to its start.
     pub delay: u32,
@@ -66,59 +66,60 @@ pub struct FunctionSummary {
     pub spent: Amount,
     /// The owner's fees that are not claimed.
     pub fees: Amount,
-    /// What the chain says about it.
+    /// The function's source attestation, bond, flag, uptime and ratings.
     pub reputation: FunctionReputation,
-    /// Its nodes.
+    /// The version's nodes.
     pub nodes: Vec<NodeSummary>,
-    /// Its latest calls, newest first.
+    /// The version's latest calls, newest first.
     pub calls: Vec<CallSummary>,
     /// The account's budgets.
     pub budgets: Vec<BudgetSummary>,
 }
 
-/// A node. Its counts are of the version's calls on the chain and the latest over HTTP, except those without a result.
+/// One node of a function's version. Its counts are of the version's calls on the chain and the latest over HTTP,
+/// except those without a result.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct NodeSummary {
-    /// Its provider.
+    /// The number of the provider that runs the node.
     pub provider: u32,
-    /// Its lease.
+    /// The number of the node's lease.
     pub lease: u64,
-    /// When that ends, in unix seconds.
+    /// When the node's lease ends, in unix seconds.
     pub ends_at: u64,
-    /// `ready`, or what is wrong.
+    /// `ready`, or what is wrong with the node.
     pub state: String,
-    /// Whole SPON.
+    /// The provider's stake, in whole SPON.
     pub stake: u32,
     /// Slashes of the provider that still count.
     pub slashes: u8,
-    /// It had the result in time.
+    /// The number of calls in which the node had the result in time.
     pub agreed: u32,
-    /// It had another output, or was late.
+    /// The number of calls in which the node had another output, or was late.
     pub minority: u32,
-    /// It revealed nothing valid.
+    /// The number of calls in which the node revealed nothing valid.
     pub absent: u32,
-    /// Its provider in all functions.
+    /// The reputation of the node's provider across all functions.
     pub reputation: NodeReputation,
 }
 
 /// A call that has ended.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct CallSummary {
-    /// Its id.
+    /// The call's id.
     #[schemars(with = "String")]
     pub call: B256,
     /// `chain` if a transaction ended it, else `http` or `triggers`.
     pub kind: &'static str,
-    /// Unix seconds.
+    /// The time of the call, in unix seconds.
     pub time: u64,
-    /// How it ended.
+    /// How the call ended.
     #[schemars(with = "String", extend("enum" = ["ok", "failed", "disagreed", "expired"]))]
     pub status: Status,
     /// The number of paid nodes.
     pub paid: usize,
-    /// What it cost.
+    /// What the call cost.
     pub price: Amount,
-    /// Whether its callback failed.
+    /// Whether the call's callback failed.
     pub callback_failed: bool,
 }
 

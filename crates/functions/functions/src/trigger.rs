@@ -15,16 +15,16 @@ const MAX_SCHEDULE_BYTES: usize = 256;
 pub enum Trigger {
     /// At the times of a cron expression in UTC. The input is the text.
     Cron {
-        /// Five fields, or six with seconds first.
+        /// The cron expression: five fields, or six with seconds first.
         schedule: String,
-        /// The input.
+        /// The input of each call.
         input: String,
     },
     /// For each confirmed log. The input is `abi.encode(address, topics, data)`.
     Log {
-        /// The contract.
+        /// The contract whose logs fire the trigger.
         address: Address,
-        /// The first topic.
+        /// The hash of the event's signature, which is a log's first topic.
         event: B256,
     },
     /// At one block in so many. The input is a seed of 32 bytes.
@@ -51,7 +51,7 @@ pub fn draw(function: B256, block_hash: B256, blocks: u64) -> Option<B256> {
 pub struct Schedule(Cron);
 
 impl Schedule {
-    /// The error says what is wrong.
+    /// Parses a cron expression. The error says what is wrong.
     pub fn parse(text: &str) -> Result<Self, String> {
         if !text.is_ascii() || text.len() > MAX_SCHEDULE_BYTES {
             return Err(format!("a cron expression has at most {MAX_SCHEDULE_BYTES} characters, all ASCII"));
@@ -59,7 +59,7 @@ impl Schedule {
         Cron::from_str(text).map(Self).map_err(|error| format!("`{text}` is no cron expression: {error}"))
     }
 
-    /// Whether it has this unix second.
+    /// Whether the schedule fires at this unix second.
     #[must_use]
     pub fn has(&self, time: u64) -> bool {
         let time = i64::try_from(time).ok().and_then(|time| DateTime::from_timestamp(time, 0));

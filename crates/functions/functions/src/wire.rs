@@ -5,13 +5,13 @@ use iono_rounds::{Account, Call, Domain, NodeSet, Packet, Signature, Status};
 use iono_runner_api::{Checkpoint, File};
 use serde::{Deserialize, Serialize};
 
-/// Nothing → [`NodeStatus`], as JSON.
+/// The operation that takes nothing and returns a [`NodeStatus`], as JSON.
 pub const STATUS: &str = "status";
-/// [`SignedCall`] → [`iono_rounds::Outcome`], as JSON.
+/// The operation that takes a [`SignedCall`] and returns an [`iono_rounds::Outcome`], as JSON.
 pub const CALL: &str = "call";
-/// [`StatementRequest`] → [`Statement`], as JSON.
+/// The operation that takes a [`StatementRequest`] and returns a [`Statement`], as JSON.
 pub const STATEMENT: &str = "statement";
-/// [`Private`] → what its request names, in postcard's encoding.
+/// The operation that takes a [`Private`] and returns what its request names, in postcard's encoding.
 pub const PRIVATE: &str = "private";
 /// The error code for a call that needs the present version, time, epoch or cap.
 pub const OUTDATED: &str = "outdated";
@@ -24,13 +24,13 @@ pub const BUSY: &str = "busy";
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct NodeStatus {
-    /// Whether it can compute.
+    /// Whether the node can run calls.
     pub is_ready: bool,
-    /// Why it will not join or serve.
+    /// Why the node will not join or serve the version.
     pub refusal: Option<String>,
-    /// What it waits for.
+    /// What the node waits for before it can serve.
     pub waiting: Option<String>,
-    /// Files that it lacks.
+    /// The function's files that the node lacks.
     pub missing: Vec<File>,
     /// A database's checkpoints, newest first.
     pub checkpoints: Vec<Checkpoint>,
@@ -41,24 +41,24 @@ pub struct NodeStatus {
 /// A call that no transaction has ended.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 pub struct EndedCall {
-    /// The call.
+    /// The call that has ended.
     pub call: Call,
-    /// How it ended.
+    /// How the call ended.
     pub status: Status,
     /// Nodes with a valid reveal.
     pub revealed: NodeSet,
     /// Nodes that were paid.
     pub paid: NodeSet,
-    /// What the budget owes for it.
+    /// What the budget owes for the call, in the token's smallest unit.
     pub price: U256,
 }
 
 /// A call over HTTP.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SignedCall {
-    /// The call.
+    /// The call that the caller has signed.
     pub call: Call,
-    /// Its input.
+    /// The call's input.
     pub input: Bytes,
     /// The most that one node gets for all calls of the account so far.
     #[serde(with = "iono_rounds::amount")]
@@ -70,7 +70,7 @@ pub struct SignedCall {
 /// Asks what the nodes have earned of an account.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 pub struct StatementRequest {
-    /// The account.
+    /// The account whose totals are asked for.
     pub account: Account,
     /// The period for [`Statement::before`], as a number of ten-minute periods since 1970.
     #[serde(default)]
@@ -99,20 +99,21 @@ pub struct Statement {
 pub struct Private {
     /// The sender's signature of [`access_digest`].
     pub token: Signature,
-    /// The request.
+    /// What the sender asks of the node.
     pub request: Request,
 }
 
 /// What owners and nodes ask.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub enum Request {
-    /// A part of a file, at an offset → the bytes that the node has, as `u64`.
+    /// Uploads a part of a file at an offset. Returns the number of bytes that the node has, as `u64`.
     Upload(File, u64, Bytes),
-    /// A hash and an offset → the next part, as `Bytes`.
+    /// Downloads the part of the file with this hash that begins at an offset. Returns it as `Bytes`.
     Download(String, u64),
-    /// The asking node has earned this much → at most that, with its signature, as `(u128, Signature)`.
+    /// Asks for a signature that the asking node has earned this much from an account. Returns at most that total with
+    /// its signature, as `(u128, Signature)`.
     Total(Account, u128),
-    /// Steps of rounds → nothing.
+    /// Delivers steps of rounds. Returns nothing.
     Items(Vec<Item>),
 }
 

@@ -2,12 +2,12 @@
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-/// For `#[serde(with)]`.
+/// Writes an amount, for `#[serde(with)]`.
 pub fn serialize<S: Serializer>(amount: &u128, to: S) -> Result<S::Ok, S::Error> {
     if to.is_human_readable() { to.collect_str(amount) } else { amount.serialize(to) }
 }
 
-/// For `#[serde(with)]`.
+/// Reads an amount, for `#[serde(with)]`.
 pub fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<u128, D::Error> {
     if !from.is_human_readable() {
         return u128::deserialize(from);

@@ -31,18 +31,18 @@ impl Kind {
 /// A budget between two withdrawals.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Account {
-    /// Who can withdraw.
+    /// The account that fills the budget and can withdraw it.
     pub payer: Address,
-    /// Who can spend; zero for triggers.
+    /// Who can spend the budget; zero for triggers.
     pub caller: Address,
-    /// The kind of calls that it pays for.
+    /// The kind of calls that the budget pays for.
     pub kind: Kind,
     /// How often the budget was withdrawn before.
     pub epoch: u32,
 }
 
 impl Account {
-    /// The id of its budget.
+    /// The id of the account's budget.
     #[must_use]
     pub fn budget(&self, function: B256) -> B256 {
         hash(&[function, self.payer.into_word(), self.caller.into_word(), word(self.kind as u8)])

@@ -10,9 +10,9 @@ const BP: u64 = 10_000;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Deviation {
-    /// Basis points of the median.
+    /// The largest distance, in basis points of the median.
     Relative(u32),
-    /// An amount.
+    /// The largest distance, as an absolute amount.
     Absolute(u64),
 }
 

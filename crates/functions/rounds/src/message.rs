@@ -13,9 +13,9 @@ use crate::signing::{Domain, Signature, hash};
 pub struct Salt {
     /// The hash of each node's salt.
     pub hashes: Vec<B256>,
-    /// The node.
+    /// The place of the node that gets the salt.
     pub to: usize,
-    /// Its salt.
+    /// The salt for the receiving node.
     pub salt: B256,
 }
 
@@ -46,7 +46,7 @@ impl Commit {
         Self { app_salt: keccak256(app_salt), node_salt: keccak256(node_salt), commitment }
     }
 
-    /// How a list names it.
+    /// The hash by which the lists in reveals name this commit.
     #[must_use]
     pub fn entry(&self) -> B256 {
         hash(&[self.app_salt, self.node_salt, self.commitment])
@@ -56,26 +56,26 @@ impl Commit {
 /// Shows a node's answer, and opens its commit: steps 6 to 8.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Reveal {
-    /// The commitment that it opens.
+    /// The commitment that this reveal opens.
     pub commitment: B256,
     /// The leader's salt.
     pub app_salt: B256,
     /// The node's salt.
     pub node_salt: B256,
-    /// The answer.
+    /// What the node has computed.
     pub answer: NodeResult,
     /// Each node's [`Commit::entry`] when this one closed its list; zero for none.
     pub list: Vec<B256>,
 }
 
 impl Reveal {
-    /// The commit that it really opens.
+    /// The commit that this reveal really opens.
     #[must_use]
     pub fn commit(&self, key: Address) -> Commit {
         Commit::new(key, self.app_salt, self.node_salt, &self.answer)
     }
 
-    /// The hash of its list.
+    /// The hash of the reveal's list of commits.
     #[must_use]
     pub fn list_hash(&self) -> B256 {
         hash(&self.list)
@@ -89,11 +89,11 @@ pub enum Body {
     Salt(Salt),
     /// A leader has signed a false salt.
     Complaint {
-        /// That leader.
+        /// The place of the leader that has signed the false salt.
         leader: usize,
-        /// Its message.
+        /// The leader's message with the false salt.
         salt: Salt,
-        /// Its signature.
+        /// The leader's signature of that message.
         signature: Signature,
     },
     /// The node has computed its answer.
@@ -128,11 +128,11 @@ impl Body {
 /// A step with its node's signature, which anybody can pass on.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Signed {
-    /// The node.
+    /// The place of the node that has signed the step.
     pub from: usize,
-    /// The step.
+    /// The step that the node has taken.
     pub body: Body,
-    /// The signature.
+    /// The node's signature of the step.
     pub signature: Signature,
 }
 
@@ -154,8 +154,8 @@ impl Signed {
 /// What travels between the nodes of a round.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Packet {
-    /// A step.
+    /// A signed step of one node.
     Message(Signed),
-    /// The end, for a node that is behind.
+    /// The round's outcome, for a node that is behind.
     Outcome(Outcome),
 }

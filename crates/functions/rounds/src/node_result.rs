@@ -10,11 +10,11 @@ use crate::signing::{hash, word};
 pub struct NodeResult {
     /// Whether the output is the text of an error.
     pub is_error: bool,
-    /// The output.
+    /// The function's output, or the text of its error.
     pub output: Bytes,
-    /// Its time, in about milliseconds.
+    /// The time of the run, in units of about a millisecond.
     pub units: u32,
-    /// Its outbound requests.
+    /// The number of outbound requests of the run.
     pub requests: u32,
 }
 

@@ -17,12 +17,12 @@ pub const fn tolerated(nodes: usize) -> usize {
     nodes.saturating_sub(quorum(nodes))
 }
 
-/// A bit for each node, as the contract takes it.
+/// A set of nodes, with a bit for each node, as the contract takes it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct NodeSet(pub u16);
 
 impl NodeSet {
-    /// Whether it has this node.
+    /// Whether the set has this node.
     #[must_use]
     pub fn contains(self, node: usize) -> bool {
         node < MAX_NODES && self.0 >> node & 1 == 1
@@ -33,13 +33,13 @@ impl NodeSet {
         self.0 |= 1 << node;
     }
 
-    /// Its number of nodes.
+    /// The number of nodes in the set.
     #[must_use]
     pub fn count(self) -> usize {
         self.0.count_ones() as usize
     }
 
-    /// Its nodes, lowest first.
+    /// The places of the nodes in the set, lowest first.
     pub fn iter(self) -> impl Iterator<Item = usize> {
         (0..MAX_NODES).filter(move |node| self.contains(*node))
     }

@@ -18,7 +18,7 @@ const MAX_FIELDS: usize = 64;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Field {
-    /// Its type.
+    /// The field's type in Solidity.
     #[serde(rename = "type")]
     pub kind: FieldType,
     /// How far its numbers may be from the median. Without a deviation, the field has to be equal.
@@ -108,7 +108,7 @@ impl OutputTypes {
         median.exact == output.exact && pairs.all(|(number, middle)| number.is_near(middle))
     }
 
-    /// `None` unless the output has these types.
+    /// Divides an output into its exact part and its numbers. `None` unless the output has these types.
     fn divide(&self, output: &[u8]) -> Option<Divided> {
         let mut divided = Divided { exact: output.to_vec(), numbers: Vec::new() };
         // Each field has one word in the head. The contents of lists and texts follow in their order, without gaps.
@@ -168,7 +168,8 @@ impl Number {
         if self.is_signed { I256::MIN.into_raw() } else { U256::ZERO }
     }
 
-    /// With their sign bits flipped, signed numbers keep their order and their distances as unsigned ones.
+    /// Maps a number to an unsigned one for comparison. With their sign bits flipped, signed numbers keep their order
+    /// and their distances as unsigned ones.
     fn rank(&self) -> U256 {
         self.word ^ self.sign_bit()
     }

@@ -10,9 +10,9 @@ use crate::signing::{Domain, SIGNATURE_BYTES, Signature, word};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Status {
-    /// With an output.
+    /// The call has ended with an output.
     Ok,
-    /// With an error that the nodes agree on; the output is its text.
+    /// The call has ended with an error that the nodes agree on. The output is the error's text.
     Failed,
     /// No quorum has the same output.
     Disagreed,
@@ -40,14 +40,14 @@ pub struct Report {
     pub bill: u128,
     /// Nodes with a valid reveal.
     pub revealed: NodeSet,
-    /// Those of them that agree and had committed in time.
+    /// The nodes that are paid: those with a valid reveal that agree and had committed in time.
     pub paid: NodeSet,
     /// Hash of the reveals.
     pub transcript: B256,
 }
 
 impl Report {
-    /// What is signed.
+    /// The digest that nodes sign to vote for this report.
     #[must_use]
     pub fn digest(&self, domain: &Domain, call: B256) -> B256 {
         let kind = "Report(bytes32 call,uint8 status,bytes32 output,uint128 bill,uint16 revealed,uint16 paid,\
@@ -68,9 +68,9 @@ impl Report {
 /// The contract's `NodeSignatures`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Signatures {
-    /// Who has signed.
+    /// The nodes that have signed.
     pub signers: NodeSet,
-    /// Their signatures, one after the other.
+    /// The signers' signatures, concatenated in the order of the nodes.
     pub signatures: Bytes,
 }
 
@@ -88,11 +88,11 @@ impl Signatures {
 /// A report that a quorum has signed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Outcome {
-    /// The report.
+    /// The report that the quorum has voted for.
     pub report: Report,
     /// The output, or the error's text.
     pub output: Bytes,
-    /// The signatures.
+    /// The quorum's signatures of the report.
     pub quorum: Signatures,
 }
 

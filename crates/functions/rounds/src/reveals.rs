@@ -10,9 +10,9 @@ use crate::tally::Revealed;
 /// What is known of one node.
 #[derive(Clone, Default)]
 struct Known {
-    /// Its reveal, or those that exclude it.
+    /// The node's reveal, or the reveals that exclude it.
     messages: Vec<Signed>,
-    /// `None` unless the node has exactly one reveal, and that is valid.
+    /// The hashes of the node's reveal; `None` unless it has exactly one, and that is valid.
     hashes: Option<Hashes>,
     is_false: bool,
 }
@@ -27,9 +27,9 @@ struct Hashes {
 
 /// What a reveal has turned out to be.
 pub(crate) enum Checked {
-    /// It opens the commit with this entry.
+    /// The reveal opens the commit with this entry.
     Valid(B256),
-    /// It is the node's first that does not open its commitment.
+    /// The reveal is the node's first that does not open its commitment.
     False,
     /// Anything else.
     Other,

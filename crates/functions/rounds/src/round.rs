@@ -52,9 +52,9 @@ pub struct Round {
     /// What the last tally was made of.
     tallied: Option<TallyInput>,
     votes: Votes,
-    /// Its messages, but for its reveal and earlier votes.
+    /// This node's messages, except its reveal and its earlier votes.
     own: Vec<Signed>,
-    /// How often it has repeated its messages since the start, or since its first tally.
+    /// How often this node has repeated its messages since the start, or since its first tally.
     repeats: u32,
     repeated_at: Duration,
     outcome: Option<Outcome>,

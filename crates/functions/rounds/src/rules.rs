@@ -33,14 +33,14 @@ impl Prices {
     }
 }
 
-/// How a result is found.
+/// The rules by which a round finds and bills a call's result.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Rules {
-    /// How far outputs may differ.
+    /// How far the nodes' outputs may differ and still agree.
     pub deviation: Option<Deviation>,
     /// Most bytes of an output.
     pub max_output: usize,
-    /// The prices.
+    /// What a node gets for its work.
     pub prices: Prices,
     /// The longest time that the code runs.
     pub run_time: Duration,
@@ -70,9 +70,9 @@ pub struct Setup {
     pub keys: Vec<Address>,
     /// This node's place among them.
     pub me: usize,
-    /// Signs with its key.
+    /// Signs with this node's key, and checks the signatures of others.
     pub scheme: Arc<dyn Scheme>,
-    /// How a result is found.
+    /// The rules by which a round finds and bills a call's result.
     pub rules: Rules,
     /// The types of an output, if the function declares them. They take the place of the deviation in `rules`.
     pub output: Option<OutputTypes>,

@@ -50,7 +50,7 @@ pub fn sign(key: &PrivateKeySigner, digest: B256) -> Signature {
     key.sign_hash_sync(&digest).expect("a valid key signs every digest").as_bytes().into()
 }
 
-/// The signer. `None` also for those forms of a signature that the contracts refuse.
+/// Recovers the signer of a digest. `None` also for those forms of a signature that the contracts refuse.
 #[must_use]
 pub fn recover(digest: B256, signature: &Signature) -> Option<Address> {
     let parsed = alloy::primitives::Signature::from_raw_array(&signature.0).ok()?;

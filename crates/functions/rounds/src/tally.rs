@@ -16,7 +16,7 @@ use crate::tolerance::Tolerance;
 pub(crate) struct Revealed<'a> {
     pub(crate) node: usize,
     pub(crate) reveal: &'a Reveal,
-    /// How lists name its commit.
+    /// The hash by which the lists in reveals name this reveal's commit.
     pub(crate) entry: B256,
     pub(crate) digest: B256,
 }

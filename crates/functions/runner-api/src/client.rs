@@ -22,9 +22,9 @@ pub const CHUNK_BYTES: usize = 1 << 20;
 
 /// How long the runner has to answer a request that only reads.
 const READ_TIME: Duration = Duration::from_secs(60);
-/// How long it has for a request for which it may hash or copy a whole file.
+/// How long the runner has for a request for which it may hash or copy a whole file.
 const FILE_TIME: Duration = Duration::from_secs(10 * 60);
-/// How long it has for a call. This is above the longest run and its wait in the queue.
+/// How long the runner has for a call. This is above the longest run and its wait in the queue.
 const CALL_TIME: Duration = Duration::from_secs(20 * 60);
 const MAX_REFUSAL_BYTES: usize = 1_024;
 
@@ -39,7 +39,7 @@ pub enum RunnerError {
     Refused(String),
 }
 
-/// A runner. Clones share one connection.
+/// The client of one runner. Clones share one connection.
 #[derive(Clone)]
 pub struct Runner {
     link: Arc<Link>,
@@ -48,7 +48,7 @@ pub struct Runner {
 }
 
 impl Runner {
-    /// It connects at the first request.
+    /// Makes a client, which connects at its first request.
     #[must_use]
     pub fn new(connector: Arc<dyn Connector>) -> Self {
         Self { link: Arc::new(Link::new(connector)), code: None }

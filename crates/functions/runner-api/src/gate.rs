@@ -46,8 +46,9 @@ pub struct Allowance {
 }
 
 impl HostGate {
-    /// `hosts` are in lower case, as `name` for ports 80 and 443 or as `name:port`. Those that are also in
-    /// `private_hosts`, as `name` for any port or as `name:port`, may have addresses that are not public.
+    /// Makes a gate for a function's declared hosts. `hosts` are in lower case, as `name` for ports 80 and 443 or as
+    /// `name:port`. Those that are also in `private_hosts`, as `name` for any port or as `name:port`, may have
+    /// addresses that are not public.
     #[must_use]
     pub fn new(hosts: Vec<String>, per_minute: Option<u32>, private_hosts: Vec<String>) -> Self {
         Self { hosts, per_minute, private_hosts, recent: Mutex::default(), refusals: AtomicU64::new(0) }

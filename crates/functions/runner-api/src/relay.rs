@@ -26,7 +26,7 @@ const GATE_TIME: Duration = Duration::from_secs(10);
 const RETRY_DELAY: Duration = Duration::from_millis(500);
 const MAX_HOST_BYTES: usize = 255;
 
-/// Never returns. Dropping it closes all its connections.
+/// Relays the runner's outbound connections through the gate. Never returns, and dropping it closes all of them.
 pub(crate) async fn run(link: &Arc<Link>, gate: Arc<dyn Gate>) {
     let mut waiting = JoinSet::new();
     let mut open = JoinSet::new();

@@ -21,9 +21,9 @@ pub const CHECKPOINT_WRITES: u64 = 256;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct File {
-    /// BLAKE3, in 64 small hexadecimal digits.
+    /// The BLAKE3 hash of the content, in 64 lower-case hexadecimal digits.
     pub hash: String,
-    /// Its length.
+    /// The file's length in bytes.
     pub bytes: u64,
 }
 
@@ -35,7 +35,7 @@ pub enum Engine {
     Wasm(File),
     /// A server at `host:port` that answers `POST /`.
     Container(String),
-    /// SQLite.
+    /// An SQLite database.
     Database,
     /// Proofs that these files are kept.
     Storage(Vec<File>),
@@ -49,16 +49,16 @@ pub struct Setup {
     pub engine: Engine,
     /// Longest time of a call. It may use 1,000 units for each second.
     pub seconds: u32,
-    /// Most memory of a call, or the largest size of a database.
+    /// Most memory of a call, or the largest size of a database, in MiB.
     pub memory_mib: u32,
 }
 
 /// How far a database has come in its log of writes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Position {
-    /// Number of writes.
+    /// The number of writes that the database has applied.
     pub count: u64,
-    /// The chain's hash over them.
+    /// The chain's hash over the applied writes.
     pub hash: [u8; 32],
     /// The block of the last write.
     pub block: u64,
@@ -67,20 +67,20 @@ pub struct Position {
 /// A database at a position. Equal databases have equal files.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Checkpoint {
-    /// Its last write.
+    /// The last write that the checkpoint contains.
     pub position: Position,
-    /// Its content.
+    /// The file with the database's content.
     pub file: File,
 }
 
 /// What a runner can do now.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Status {
-    /// Files that it lacks.
+    /// The files that the runner lacks.
     pub missing: Vec<File>,
-    /// Whether it takes calls: it has all files, and the code is compiled.
+    /// Whether the runner takes calls: it has all files, and the code is compiled.
     pub is_ready: bool,
-    /// Why it never will, such as code that is no WebAssembly.
+    /// Why the runner will never take calls, such as code that is no WebAssembly.
     pub problem: Option<String>,
     /// How far a database has come in its writes.
     pub position: Position,
@@ -88,16 +88,16 @@ pub struct Status {
     pub checkpoints: Vec<Checkpoint>,
 }
 
-/// A call.
+/// One call of a function, as the runner gets it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Call {
     /// Seeds the randomness and the idempotency keys of outbound requests.
     pub id: [u8; 32],
     /// What the clock shows, in unix seconds.
     pub time: u64,
-    /// The input.
+    /// The input that the function's code gets.
     pub input: Vec<u8>,
-    /// A longer output is a failure.
+    /// Largest output in bytes. A longer output is a failure.
     pub max_output: usize,
     /// For a write to a database: the position after it.
     pub write: Option<Position>,
@@ -108,13 +108,13 @@ pub struct Call {
 pub enum Failure {
     /// The function's own message, of at most 1,024 bytes.
     Error(String),
-    /// It used up its time or fuel.
+    /// The call used up its time or fuel.
     Timeout,
-    /// It asked for more memory than it has.
+    /// The call asked for more memory than it has.
     OutOfMemory,
     /// A trap, or a container that broke the connection.
     Crashed,
-    /// Its output is above the limit.
+    /// The call's output is above the limit.
     OutputTooLong,
 }
 
@@ -130,15 +130,15 @@ impl fmt::Display for Failure {
     }
 }
 
-/// The end of a call.
+/// The result of a call, with the usage that is billed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CallResponse {
-    /// The output.
+    /// The call's output, or why it has none.
     pub output: Result<Vec<u8>, Failure>,
     /// The time that is billed, in units of about a millisecond: a million units of fuel, a container's millisecond, or
     /// 10,000 steps of SQLite. It is at least 1.
     pub units: u32,
-    /// Outbound requests; connections for a container.
+    /// The number of outbound requests, or of connections for a container.
     pub requests: u32,
 }
 
@@ -151,7 +151,7 @@ pub type Caller = [u8; 20];
 /// An answer with what the code has written to web APIs.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Outcome {
-    /// The answer.
+    /// The call's result and usage.
     pub answer: CallResponse,
     /// Each attempt of a write. The runner sees them only for WebAssembly.
     pub writes: Vec<OutboundWrite>,
@@ -166,9 +166,9 @@ impl From<CallResponse> for Outcome {
 /// An outbound request with another method than GET and HEAD.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OutboundWrite {
-    /// Its method and host.
+    /// The request's method and host.
     pub target: String,
-    /// A hash of its idempotency key.
+    /// A hash of the request's idempotency key.
     pub key: [u8; 32],
     /// A hash of its body; `None` if the code has set the key, since the runner then does not read the body.
     pub body: Option<[u8; 32]>,

@@ -17,7 +17,7 @@ pub const RELAY_GREETING: u8 = b'R';
 pub const MAX_BODY_BYTES: usize = MAX_BYTES + (256 << 10);
 /// The header that names a request's code as `HASH-BYTES`, for a runner that takes any code.
 pub const CODE_HEADER: &str = "iono-code";
-/// How many codes such a runner keeps: those of the previous, the current and the next version.
+/// How many codes a runner that takes any code keeps: those of the previous, the current and the next version.
 pub const KEPT_CODES: usize = 3;
 /// HTTP/2 window of a stream. A whole body fits.
 pub const STREAM_WINDOW: u32 = 2 << 20;
@@ -29,7 +29,7 @@ pub const CONNECTION_WINDOW: u32 = 16 << 20;
 pub struct CallFrom {
     /// Who makes the call.
     pub caller: Caller,
-    /// The call.
+    /// The call to run.
     pub call: Call,
 }
 

@@ -65,7 +65,8 @@ async fn remove_staging(folder: &Folder, service: &ServiceKey) -> Result<()> {
     relocation.remove().await
 }
 
-/// A request that stayed would have the controller take over replicas that have ended.
+/// Withdraws the request of an unfinished move. A request that stayed would have the controller take over replicas that
+/// have ended.
 fn give_up_move(tenant: &dyn Tenant, folder: &Folder, name: &str) -> Result<()> {
     let relocation = Relocation::of(folder);
     if relocation.is_unfinished() {

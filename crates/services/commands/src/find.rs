@@ -9,7 +9,7 @@ use crate::tenant::Tenant;
 /// Says which service is meant.
 #[derive(Debug, Clone, Copy)]
 pub struct Named<'a> {
-    /// Its name.
+    /// The service's name.
     pub name: &'a str,
     /// The escrow wallet of its spending key, if that is not found by itself.
     pub wallet: Option<u64>,
@@ -17,11 +17,11 @@ pub struct Named<'a> {
 
 /// A description that its controller was given.
 pub struct Changed {
-    /// The way to the controller.
+    /// The handle by which commands reach the controller.
     pub control: Box<dyn Control>,
     /// The new description.
     pub description: Description,
-    /// Whether a controller runs, and follows it.
+    /// Whether a controller runs, and follows the description.
     pub has_controller: bool,
 }
 

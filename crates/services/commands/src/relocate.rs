@@ -37,11 +37,11 @@ pub struct MoveOptions {
 /// A service that runs in the next market.
 #[derive(Debug, Serialize)]
 pub struct Moved {
-    /// Its address, which has not changed.
+    /// The service's address, which has not changed.
     pub url: String,
-    /// The escrow account of its new spending key.
+    /// The escrow account of the service's new spending key.
     pub wallet: u64,
-    /// What it had in the former market.
+    /// What was closed and returned in the former market.
     pub former: Ended,
 }
 
@@ -172,7 +172,8 @@ impl Staging<'_> {
         })
     }
 
-    /// The second controller gets no visitors, so it is told how many replicas their load needs.
+    /// The description for the second controller. The second controller gets no visitors, so it is told how many
+    /// replicas their load needs.
     async fn staged_description(&self, former: &Description, serving: u32) -> Result<Description> {
         let earlier = self.folder_of(&former.name)?.read_description()?;
         let any_port = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
@@ -204,7 +205,8 @@ impl Staging<'_> {
         })
     }
 
-    /// The new spending key gets the token and the daily limit of the former one.
+    /// The request that starts the service in the next market. The new spending key gets the token and the daily limit
+    /// of the former one.
     async fn request(&self, name: &str, former: &ServiceKey, options: &MoveOptions) -> Result<Request> {
         let token = former.key.token();
         let money = MoneyOptions {

@@ -11,22 +11,22 @@ use iono_storage::Access;
 /// a controller on this machine is reached without either.
 #[async_trait]
 pub trait Tenant: Sync {
-    /// The client.
+    /// The tenant's client of the market.
     async fn client(&self) -> Result<&Client>;
 
     /// The key of the client's account.
     async fn signer(&self) -> Result<PrivateKeySigner>;
 
-    /// The way to the account's vault of this name.
+    /// What opens the account's vault of this name.
     async fn vault_access(&self, name: String) -> Result<Access>;
 
     /// The folder in which each service has its folder.
     fn services_folder(&self) -> PathBuf;
 
-    /// Tells of a step.
+    /// Tells the user of a step.
     fn note(&self, text: &str);
 
-    /// Tells of something that needs attention.
+    /// Tells the user of something that needs attention.
     fn warn(&self, text: &str);
 
     /// The folder of one service.

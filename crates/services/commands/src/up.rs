@@ -19,11 +19,11 @@ pub struct UpOptions<'a> {
     pub start: Start,
     /// Whether the controller is to run in a lease. One that does so already stays there.
     pub is_hosted: bool,
-    /// The options of that lease.
+    /// The options of the lease in which a hosted controller runs.
     pub host: HostOptions,
     /// The vault for snapshots, if it has to be created.
     pub vault: InitOptions,
-    /// Is asked before anything is paid. An error stops the command.
+    /// Approves the money that the service can spend. Is asked before anything is paid. An error stops the command.
     pub approve: &'a (dyn Fn(&Commitment<'_>) -> Result<()> + Sync),
 }
 
@@ -39,7 +39,7 @@ pub struct Commitment<'a> {
 
 /// A service whose controller has got its description. Its replicas may still be starting.
 pub struct Installed {
-    /// The description.
+    /// The description that the controller has got.
     pub description: Description,
     controller: Controller,
     is_changed: bool,
@@ -57,10 +57,10 @@ enum Controller {
 #[derive(Serialize, JsonSchema)]
 #[schemars(rename = "StartedService")]
 pub struct Started {
-    /// How it is doing.
+    /// How the service is doing.
     #[serde(flatten)]
     pub status: Status,
-    /// Whether its description or its limits are new.
+    /// Whether the service's description or its limits are new.
     pub changed: bool,
     /// One line for each thing in which its description differs from the one before.
     pub changes: Vec<String>,
@@ -71,7 +71,7 @@ pub struct Started {
 }
 
 impl Installed {
-    /// The way to the controller.
+    /// The handle by which commands reach the controller.
     pub fn control(&self) -> &dyn Control {
         match &self.controller {
             Controller::Local { folder, .. } => folder,
@@ -79,7 +79,7 @@ impl Installed {
         }
     }
 
-    /// The API key that was made for it, if any.
+    /// The API key that was made for the service, if any.
     pub fn api_key(&self) -> Option<&str> {
         self.api_key.as_deref()
     }

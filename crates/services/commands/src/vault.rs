@@ -20,7 +20,8 @@ pub(crate) async fn provide(
     Ok(())
 }
 
-/// A service has to start also while its vault is away, so a failure is a warning.
+/// Raises the vault's daily limit to fit the snapshots. A service has to start also while its vault is away, so a
+/// failure is a warning.
 async fn fit_daily_limit(tenant: &dyn Tenant, description: &Description, access: &Access) {
     let vault = &access.name;
     match Box::pin(vault::fit_daily_limit(description, access)).await {
@@ -34,8 +35,8 @@ async fn fit_daily_limit(tenant: &dyn Tenant, description: &Description, access:
     }
 }
 
-/// A machine without the service's description, or with that of an earlier service of this name, would otherwise
-/// replace a replica with data by one without.
+/// Fails if the service may have a replica with data. A machine without the service's description, or with that of an
+/// earlier service of this name, would otherwise replace a replica with data by one without.
 pub(crate) async fn require_no_data(
     tenant: &dyn Tenant,
     service: &ServiceKey,

@@ -7,7 +7,7 @@ use iono_gateway::{KeyHash, generate_api_key};
 
 use crate::description::{ApiKey, ListenerSettings};
 
-/// The gateway probes each replica twice a second.
+/// Largest number of replicas of a service. The gateway probes each replica twice a second.
 pub(crate) const MAX_REPLICAS: u32 = 100;
 const MAX_API_KEYS: usize = 1_000;
 const MAX_LABEL_BYTES: usize = 64;
@@ -16,9 +16,9 @@ const MAX_LABEL_BYTES: usize = 64;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct ReplicaRange {
-    /// The least number.
+    /// The minimum number of replicas.
     pub min: u32,
-    /// The largest number.
+    /// The maximum number of replicas.
     pub max: u32,
 }
 
@@ -77,7 +77,7 @@ impl ListenerSettings {
         Ok(())
     }
 
-    /// Whether it asks for an API key, and has none.
+    /// Whether the gateway asks for an API key, and has none.
     pub fn refuses_everybody(&self) -> bool {
         self.api_keys.as_ref().is_some_and(Vec::is_empty)
     }

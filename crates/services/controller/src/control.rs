@@ -20,16 +20,16 @@ const OVERTAKING_CHECK_PAUSE: Duration = Duration::from_secs(2);
 /// The time for a replica's order and for the requests of the one that it replaces.
 const ORDER_SECS: u64 = 5 * MINUTE;
 
-/// The way to a controller, wherever it runs.
+/// The handle by which commands reach a controller, wherever it runs.
 #[async_trait]
 pub trait Control: Send + Sync {
-    /// The description that it was given last.
+    /// The description that the controller was given last.
     async fn description(&self) -> Result<Option<Description>>;
 
-    /// Gives it another description.
+    /// Gives the controller another description.
     async fn set_description(&self, description: &Description) -> Result<()>;
 
-    /// What it reports. This is `None` unless it runs.
+    /// The status that the controller reports; `None` unless it runs.
     async fn status(&self) -> Result<Option<Status>>;
 }
 
@@ -137,7 +137,7 @@ fn overtaken(description: &Description, later: Version) -> Error {
     .hint(format!("`iono service status {name}` shows how that one does"))
 }
 
-/// `None` while the controller is still on its way to this version.
+/// How the wait has ended; `None` while the controller is still on its way to this version.
 fn outcome(status: &Status, version: &str) -> Option<Result<()>> {
     if has_arrived(status, version) {
         return Some(Ok(()));

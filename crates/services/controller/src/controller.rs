@@ -75,9 +75,9 @@ enum Outcome {
     LookedUp(u64, Option<u16>, Lookup),
     Routed(u64, Result<link::Route>),
     Delivered(u64, Result<()>),
-    /// `None` if the provider has not answered.
+    /// What a replica's provider says of it; `None` if the provider has not answered.
     Asked(u64, Option<ProviderReport>),
-    /// `None` if the log has none, or cannot be read.
+    /// The last lines of a replica's log; `None` if the log has none, or cannot be read.
     LastLines(u64, Option<String>),
     MarketAsked(bool),
     HostProlonged(Result<()>),
@@ -89,9 +89,9 @@ enum Outcome {
 /// How far the last order has come.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Ordering {
-    /// The rules are told this.
+    /// The state of the last order, as the rules are told it.
     Told(LastOrder),
-    /// It is in a block under this number, and no view has had the chance to list it.
+    /// The order is in a block under this number, and no view has had the chance to list it.
     Placed(u64),
 }
 
@@ -127,7 +127,7 @@ struct Controller {
     replicas: Replicas,
     former_replicas: FormerReplicas,
     releases: Releases,
-    /// It stays empty unless the description has snapshots.
+    /// The state of the service's volumes. It stays empty unless the description has snapshots.
     data: Data,
     refusals: Refusals,
     memory: Memory,
@@ -273,7 +273,7 @@ impl Controller {
         self.replicas.iter().map(|(id, _)| id).filter(|id| Some(*id) != open).collect()
     }
 
-    /// Whether it holds the claim and the key, as of the latest read.
+    /// Whether the controller holds the claim and the key, as of the latest read.
     fn is_in_charge(&self) -> bool {
         let key = self.view.as_ref().map(|view| view.key_state(self.secret.address()));
         self.claim.standing() == ClaimStatus::Ours && matches!(key, Some(rules::KeyState::Valid { .. }))
@@ -301,7 +301,8 @@ impl Controller {
         }
     }
 
-    /// `None` while the controller lacks something that it will know in a moment, and without which it would decide wrongly.
+    /// Collects what the rules need for a decision. `None` while the controller lacks something that it will know in a
+    /// moment, and without which it would decide wrongly.
     fn observe(&mut self) -> Option<Observation> {
         let chain = match &self.view {
             Some(view) => Some(self.chain_view(view)?),
@@ -460,8 +461,8 @@ impl Controller {
         note(&mut self.causes.order, placed.map(drop).map_err(|failure| failure.error));
     }
 
-    /// An order that may still be mined could become a second one beside its retry. After a new claim it is either on the
-    /// chain, or can only fail.
+    /// Gives up an order whose fate is unknown, by renewing the claim. An order that may still be mined could become a
+    /// second one beside its retry. After a new claim it is either on the chain, or can only fail.
     fn give_up_uncertain_order(&mut self) {
         self.claim.renew();
         self.ordering = Ordering::Told(LastOrder::Failed);

@@ -8,7 +8,7 @@ use iono_time::DAY;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// An extension through a spending key.
+/// The gas of an extension through a spending key.
 pub const EXTENSION_GAS: GasUse = GasUse { transactions: 1, gas: 110_000, new_slots: 1 };
 
 /// What 24 hours cost with the leases that run now, at the present prices. A replacement and a vault cost more.

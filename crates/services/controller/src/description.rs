@@ -31,7 +31,7 @@ pub struct Description {
     pub format: u32,
     /// The service's name.
     pub name: String,
-    /// The market.
+    /// The market in which the service runs.
     pub network: Network,
     /// The escrow wallet of the spending key that pays.
     pub wallet: u64,
@@ -43,7 +43,7 @@ pub struct Description {
     pub terms: Terms,
     /// How many replicas run.
     pub replicas: Replicas,
-    /// How visitors reach them.
+    /// How visitors reach the service.
     #[serde(rename = "entrance")]
     pub listener: ListenerSettings,
     /// How its volumes are kept, if it has persistent ones.
@@ -57,11 +57,11 @@ pub struct Description {
 /// The snapshots of a service with persistent volumes.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Snapshots {
-    /// The time from the end of one to the beginning of the next.
+    /// The seconds from the end of one snapshot to the beginning of the next.
     pub every_secs: u64,
-    /// The number that are kept.
+    /// The number of snapshots that are kept.
     pub keep: NonZeroU32,
-    /// What runs before each. Without a hook, the replica is stopped.
+    /// The command that runs before each snapshot. Without a hook, the replica is stopped.
     pub hook: Option<Hook>,
     /// The secret that opens the service's vault. A draft has none before [`crate::vault::provide`].
     pub credential: String,
@@ -96,7 +96,7 @@ impl Network {
 pub struct Terms {
     /// The highest price of one replica.
     pub max_rate: Rate,
-    /// Where that price is from, which decides whether the next `up` keeps it.
+    /// Where the highest price is from, which decides whether the next `up` keeps it.
     pub origin: RateOrigin,
     /// What the replicas leave of the daily limit and of the balance, in the token's smallest unit.
     pub reserve: U256,
@@ -106,35 +106,35 @@ pub struct Terms {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum RateOrigin {
-    /// The owner has named it on the command line.
+    /// The owner has named the price on the command line.
     Option,
-    /// The manifest states it.
+    /// The manifest states the price.
     Manifest,
-    /// It follows from the replica's size.
+    /// The price follows from the replica's size.
     Size,
 }
 
 /// How many replicas run, and how long the controller waits for each thing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Replicas {
-    /// The least number.
+    /// The minimum number of replicas.
     pub min: u32,
-    /// The largest number, apart from one more during a replacement.
+    /// The maximum number of replicas, apart from one more during a replacement.
     pub max: u32,
     /// The number of requests in flight that one replica should have.
     pub requests_per_replica: u32,
-    /// The times.
+    /// The duration of a lease, and the controller's timeouts.
     pub times: Times,
 }
 
 /// The settings of the gateway.
 #[derive(Clone, PartialEq, Serialize, Deserialize)]
 pub struct ListenerSettings {
-    /// Where it serves HTTP.
+    /// The address at which the gateway serves HTTP.
     pub listen: SocketAddr,
     /// The owner's domain.
     pub domain: Option<String>,
-    /// How it serves that domain. Without this, a proxy in front of it has the certificate.
+    /// How the gateway serves the owner's domain over HTTPS. Without this, a proxy in front of it has the certificate.
     pub https: Option<HttpsSettings>,
     /// The address that visitors use, if a proxy is in front of the gateway.
     pub public_url: Option<String>,
@@ -151,13 +151,13 @@ pub struct ListenerSettings {
 /// Where the gateway serves HTTPS, and with which certificate.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HttpsSettings {
-    /// The address.
+    /// The address at which the gateway serves HTTPS.
     pub listen: SocketAddr,
     /// The owner's own certificate. Without one, the gateway gets one by ACME.
     pub files: Option<CertificateFiles>,
     /// The directory of the certificate authority, if that is not Let's Encrypt.
     pub acme_directory: Option<String>,
-    /// The address to which the authority writes.
+    /// The owner's contact address for the certificate authority.
     pub acme_contact: Option<String>,
 }
 
@@ -166,31 +166,31 @@ pub struct HttpsSettings {
 pub struct CertificateFiles {
     /// The certificate with those of its issuers.
     pub chain: PathBuf,
-    /// Its key.
+    /// The file with the certificate's private key.
     pub key: PathBuf,
 }
 
 /// An API key, of which only the hash is kept.
 #[derive(Clone, PartialEq, Serialize, Deserialize)]
 pub struct ApiKey {
-    /// The owner's name for it.
+    /// The owner's name for the key.
     pub label: String,
-    /// Its hash.
+    /// The SHA-256 hash of the key.
     pub hash: KeyHash,
 }
 
 impl Description {
-    /// The content of its file.
+    /// Encodes the description as the content of its file.
     pub fn to_json(&self) -> Vec<u8> {
         stored::encode(self)
     }
 
-    /// Reads the content of its file.
+    /// Decodes the content of a description's file.
     pub fn from_json(bytes: &[u8]) -> Result<Self> {
         stored::decode(bytes, "the service's description")
     }
 
-    /// A hash of all of it, by which a controller tells which description it follows.
+    /// A hash of the whole description, by which a controller tells which description it follows.
     pub fn revision(&self) -> String {
         hex::encode(&keccak256(self.to_json())[..8])
     }

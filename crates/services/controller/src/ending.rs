@@ -18,7 +18,7 @@ use crate::signers::{ReturnedGas, Signers};
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 #[schemars(rename = "EndedService")]
 pub struct Ended {
-    /// Its name.
+    /// The service's name.
     pub name: String,
     /// The orders and leases that were still open.
     pub closed: Vec<u64>,
@@ -97,7 +97,7 @@ impl ServiceKey {
         })
     }
 
-    /// Pays the key's free balance and its compensation to the owner, and returns the former.
+    /// Pays the key's free balance and its compensation to the owner, and returns the free balance.
     async fn withdraw_all(&self) -> Result<U256> {
         let free = self.key.info().await?.free;
         if !free.is_zero() {

@@ -14,28 +14,29 @@ use crate::description::Description;
 use crate::signers::SignerSecret;
 use crate::status::Status;
 
-/// The [`Description`]. A controller reads it each second, and ends when it is removed.
+/// The file with the [`Description`]. A controller reads it each second, and ends when it is removed.
 pub const DESCRIPTION_FILE: &str = "description.json";
-/// The [`SignerSecret`].
+/// The file with the [`SignerSecret`].
 pub const SIGNER_FILE: &str = "signer";
-/// The controller's [`Status`].
+/// The file with the controller's [`Status`].
 pub const STATUS_FILE: &str = "status.json";
 /// The archives of the images that no registry has.
 pub const IMAGES_FOLDER: &str = "images";
-/// What the controller remembers.
+/// The file with what the controller remembers across restarts.
 pub(crate) const STATE_FILE: &str = "state.json";
 /// The output of a controller that runs in the background.
 const LOG_FILE: &str = "controller.log";
-/// The controller holds a lock on it.
+/// The file on which a running controller holds a lock.
 const CONTROLLER_LOCK_FILE: &str = "lock";
-/// Asks the controller to end. A signal could hit another process, since the controller may run in a container.
+/// The file that asks the controller to end. A signal could hit another process, since the controller may run in a
+/// container.
 const STOP_FILE: &str = "stop";
 
 /// A controller writes its status every ten seconds. One that has not done so for this long hangs.
 const MAX_STATUS_AGE_SECS: u64 = 120;
-/// Other commands hold a lock for a moment to see whether it is taken.
+/// The retries for taking a lock. Other commands hold a lock for a moment to see whether it is taken.
 const LOCK_RETRY: Backoff = Backoff::constant(Duration::from_millis(100)).attempts(20);
-/// A controller lets its requests finish for half a minute.
+/// The retries while a command waits for a controller to end. A controller lets its requests finish for half a minute.
 const STOP_RETRY: Backoff = Backoff::constant(Duration::from_millis(100)).attempts(1_200);
 
 /// The folder of one service.
@@ -62,7 +63,7 @@ impl Folder {
         Ok(Self::new(services_folder.join(name)))
     }
 
-    /// Its path.
+    /// The folder's path.
     pub fn path(&self) -> &Path {
         &self.path
     }
@@ -157,12 +158,12 @@ impl Folder {
         Ok(lock)
     }
 
-    /// Whether a controller has run in it since it was last meant for another machine.
+    /// Whether a controller has run in the folder since it was last meant for another machine.
     pub(crate) fn has_had_controller(&self) -> bool {
         self.path.join(STATUS_FILE).exists()
     }
 
-    /// Whether a controller runs in it.
+    /// Whether a controller runs in the folder.
     pub fn has_controller(&self) -> bool {
         let lock = File::open(self.path.join(CONTROLLER_LOCK_FILE));
         lock.is_ok_and(|file| matches!(file.try_lock_shared(), Err(TryLockError::WouldBlock)))
@@ -172,7 +173,7 @@ impl Folder {
         self.path.join(STOP_FILE).exists()
     }
 
-    /// Returns when no controller runs in it. The replicas go on.
+    /// Stops the folder's controller, and returns when none runs. The replicas go on.
     pub(crate) async fn stop_controller(&self) -> Result<()> {
         if !self.has_controller() {
             return Ok(());

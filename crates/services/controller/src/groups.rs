@@ -4,7 +4,7 @@ use alloy::primitives::B256;
 use iono_client::spending_keys::{HOST_GROUP_PREFIX, REPLICAS_GROUP_PREFIX, check_key_name, group_name};
 use iono_client::{Error, ErrorKind, Result};
 
-/// A group's name has 32 bytes with its prefix.
+/// Longest name of a service. A group's name has 32 bytes with its prefix.
 const MAX_NAME_BYTES: usize = B256::len_bytes() - REPLICAS_GROUP_PREFIX.len();
 
 /// The claim of a service after `iono service down`. Only `iono service up` replaces it.

@@ -9,7 +9,7 @@ use iono_time::{DAY, WEEK};
 
 /// For how long a host renews beyond its next two periods, unless somebody moves that on.
 pub const HOST_RENEWAL_SECS: u64 = 30 * DAY;
-/// The last time is moved by at least this much, since that costs gas.
+/// The end of a host's renewal is moved by at least this many seconds, since each move costs gas.
 const MIN_STEP_SECS: u64 = WEEK;
 /// Earlier releases named a last time beyond this, in place of none.
 const ENDLESS_SECS: u64 = 100 * 365 * DAY;

@@ -45,7 +45,8 @@ pub(crate) fn version_of(agreed: &SaltedManifest, known: &[Workload]) -> Option<
     (!known.iter().any(is_forged)).then_some(stated)
 }
 
-/// Whether both have the same persistent volumes. Only then can neither an update nor its way back delete or cut one.
+/// Whether two manifests have the same persistent volumes. Only then can neither an update nor its way back delete or
+/// cut one.
 pub(crate) fn has_same_volumes(running: &LeaseManifest, next: &LeaseManifest) -> bool {
     fn volumes(manifest: &LeaseManifest) -> Vec<(&str, u16, &Volume)> {
         let mut all = Vec::new();

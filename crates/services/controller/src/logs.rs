@@ -30,7 +30,7 @@ const MAX_READ_BYTES: u64 = 1 << 20;
 pub struct ReplicaLine {
     /// The replica's lease.
     pub lease: u64,
-    /// The line.
+    /// The log line with its origin in the lease.
     #[serde(flatten)]
     pub line: LogLine,
 }

@@ -20,7 +20,7 @@ pub(crate) struct Order {
 /// How far an order has come.
 #[derive(Debug, Clone)]
 pub(crate) enum Stage {
-    /// It is not decided.
+    /// The order is not decided yet.
     Open,
     /// Its lease waits for the provider's confirmation.
     Pending(LeaseWords),
@@ -28,9 +28,9 @@ pub(crate) enum Stage {
     Running(LeaseWords),
     /// Its lease is closed.
     Closed(LeaseWords),
-    /// It was decided without a winner.
+    /// The order was decided without a winner.
     Void,
-    /// It was taken back.
+    /// The tenant has cancelled the order.
     Cancelled,
 }
 
@@ -42,12 +42,12 @@ impl Order {
         }
     }
 
-    /// Whether it still holds money.
+    /// Whether the order still holds money.
     pub(crate) fn is_open(&self) -> bool {
         matches!(self.stage, Stage::Open | Stage::Pending(_) | Stage::Running(_))
     }
 
-    /// Whether it serves or may come to serve, at this time of the chain.
+    /// Whether the order serves or may come to serve, at this time of the chain.
     pub(crate) fn is_live(&self, now: u64) -> bool {
         match &self.stage {
             Stage::Running(words) => words.end > now,

@@ -107,7 +107,7 @@ impl Relocation {
     }
 }
 
-/// An image can have many gigabytes, so it is not copied.
+/// Links the files of one folder into another. An image can have many gigabytes, so it is not copied.
 fn link_files(from: &Path, to: &Path) -> std::io::Result<()> {
     if !from.is_dir() {
         return Ok(());

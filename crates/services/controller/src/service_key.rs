@@ -11,7 +11,7 @@ use iono_time::Backoff;
 use crate::groups;
 use crate::orders::{self, Order};
 
-/// An order whose bidding is over can be resolved only some blocks later.
+/// The retries for ending an order. An order whose bidding is over can be resolved only some blocks later.
 const END_RETRY: Backoff = Backoff::constant(Duration::from_secs(1)).attempts(300);
 
 /// A service and the spending key that pays for it.
@@ -19,7 +19,7 @@ const END_RETRY: Backoff = Backoff::constant(Duration::from_secs(1)).attempts(30
 pub struct ServiceKey {
     /// The service's name.
     pub name: String,
-    /// The spending key.
+    /// The spending key that pays for the service.
     pub key: SpendingKey,
     /// The key's escrow wallet.
     pub wallet: u64,
@@ -30,7 +30,7 @@ pub struct ServiceKey {
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Orders {
     OfGroup(B256),
-    /// Those of the service's hosts, apart from this one.
+    /// The orders of the service's hosts, apart from the one with this number.
     HostsBut(u64),
     OfKey,
 }
@@ -154,8 +154,8 @@ impl ServiceKey {
     }
 }
 
-/// Any signer can claim any name in its key. So that a thief cannot hide another service by that, the key of the service's
-/// own name comes first, and a revoked one last.
+/// Chooses among the keys that claim a service's name. Any signer can claim any name in its key. So that a thief cannot
+/// hide another service by that, the key of the service's own name comes first, and a revoked one last.
 async fn likeliest(keys: Vec<SpendingKey>, name: &str) -> Result<Vec<SpendingKey>> {
     let mut ranked = Vec::new();
     for key in keys {

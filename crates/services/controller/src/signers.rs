@@ -36,17 +36,17 @@ impl SignerSecret {
         })
     }
 
-    /// The account.
+    /// The address of the signer's account.
     pub fn address(&self) -> Address {
         self.0.address()
     }
 
-    /// The content of its file.
+    /// The secret in hexadecimal, as its file has it.
     pub fn to_hex(&self) -> Zeroizing<String> {
         Zeroizing::new(hex::encode(self.0.to_bytes()))
     }
 
-    /// The key.
+    /// The private key that signs.
     pub fn signer(&self) -> PrivateKeySigner {
         self.0.clone()
     }
@@ -108,7 +108,8 @@ impl Signers {
         Ok(self.take_back_gas(&self.used().await?).await)
     }
 
-    /// Whoever knows a former signer's secret can make its transfer fail, so a failure stops nothing else.
+    /// Takes back the signers' money for gas. Whoever knows a former signer's secret can make its transfer fail, so a
+    /// failure stops nothing else.
     async fn take_back_gas(&self, secrets: &[SignerSecret]) -> ReturnedGas {
         let mut returned = ReturnedGas::default();
         for secret in secrets {
@@ -135,7 +136,7 @@ impl Signers {
     }
 }
 
-/// `None` if the hash is no valid secret, which happens once in 2^128.
+/// Derives the signer with this number. `None` if the hash is no valid secret, which happens once in 2^128.
 fn derive(
     owner: &PrivateKeySigner,
     chain_id: u64,

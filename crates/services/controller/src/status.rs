@@ -47,9 +47,9 @@ pub struct Status {
     pub has_version_answered: bool,
     /// The revision of the description that the controller follows.
     pub revision: Option<String>,
-    /// The least number of replicas.
+    /// The minimum number of replicas.
     pub min: Option<u32>,
-    /// The largest number of replicas.
+    /// The maximum number of replicas.
     pub max: Option<u32>,
     /// The number of replicas that the load asks for.
     pub wanted: Option<u32>,
@@ -59,7 +59,7 @@ pub struct Status {
     pub in_flight: Option<usize>,
     /// The number of requests that wait for a replica.
     pub waiting: Option<usize>,
-    /// The controller that has written this.
+    /// The controller that has written this status.
     pub controller: Option<ControllerStatus>,
     /// The lease in which the controller runs.
     pub host_lease: Option<u64>,
@@ -81,7 +81,7 @@ pub struct Status {
     /// The times of a minute or more in which no replica served, if they have ended within a day.
     #[serde(default)]
     pub outages: Vec<Outage>,
-    /// When this was true, in unix seconds.
+    /// When this status was written, in unix seconds.
     pub written_at: u64,
 }
 
@@ -99,13 +99,13 @@ pub enum State {
 /// The snapshots of a service with persistent volumes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct SnapshotStatus {
-    /// The name of their vault.
+    /// The name of the vault that stores the snapshots.
     pub vault: String,
-    /// The time between two.
+    /// The seconds between two snapshots.
     pub every_secs: u64,
-    /// The name of the latest.
+    /// The name of the latest snapshot.
     pub latest: Option<String>,
-    /// When that was taken, in unix seconds.
+    /// When the latest snapshot was taken, in unix seconds.
     pub taken_at: Option<u64>,
     /// The lease that has the service's data.
     pub primary: Option<u64>,
@@ -118,11 +118,11 @@ pub struct SnapshotStatus {
 /// A running controller.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ControllerStatus {
-    /// The id of its process.
+    /// The id of the controller's process.
     pub pid: u32,
-    /// Whether it runs in a lease.
+    /// Whether the controller runs in a lease.
     pub hosted: bool,
-    /// Whether it holds the service's claim. Any other controller only passes on requests.
+    /// Whether the controller holds the service's claim. Any other controller only passes on requests.
     pub ordering: bool,
 }
 
@@ -134,21 +134,21 @@ pub struct ReplicaStatus {
     pub lease: u64,
     /// The provider that has won the order.
     pub provider: Option<u32>,
-    /// What it is doing, or `unknown`.
+    /// What the replica is doing, or `unknown` if no controller probes it.
     pub state: String,
-    /// The version that it runs.
+    /// The version that the replica runs.
     pub version: Option<String>,
-    /// The number of requests that it is answering.
+    /// The number of requests that the replica is answering.
     pub in_flight: Option<usize>,
-    /// The end of its paid time in unix seconds.
+    /// The end of the replica's paid time, in unix seconds.
     pub ends_at: Option<u64>,
     /// The paid time that is left by the chain's clock, rounded down to minutes.
     pub seconds_left: Option<u64>,
-    /// Its price in whole tokens an hour.
+    /// The replica's price, in whole tokens an hour.
     pub rate_per_hour: Option<String>,
-    /// Why it does not serve.
+    /// Why the replica does not serve.
     pub problem: Option<String>,
-    /// Whether its provider names a problem that waiting will hardly mend, such as a missing image.
+    /// Whether the replica's provider names a problem that waiting will hardly mend, such as a missing image.
     pub is_problem_lasting: bool,
 }
 
@@ -159,19 +159,19 @@ pub struct FundsStatus {
     pub token: String,
     /// The most that may be locked in 24 hours.
     pub daily_limit: String,
-    /// What counts against that limit now.
+    /// What counts against the daily limit now.
     pub used: String,
-    /// The free balance.
+    /// The free balance of the key's escrow account.
     pub free: String,
     /// The account that orders. A revoked key has none.
     #[schemars(with = "Option<String>")]
     pub signer: Option<Address>,
-    /// The ether that it has for gas.
+    /// The ether that the signer has for gas.
     pub ether: String,
-    /// The tokens that it has for gas, on a market whose paymaster takes a token.
+    /// The tokens that the signer has for gas, on a market whose paymaster takes a token.
     #[serde(default)]
     pub gas_tokens: Option<GasTokens>,
-    /// Whether it has no ether, and a sponsor pays its gas.
+    /// Whether the signer has no ether, and a sponsor pays its gas.
     #[serde(default)]
     pub is_gas_sponsored: bool,
 }
@@ -265,7 +265,7 @@ impl Status {
         self.replicas.iter().filter_map(|replica| replica.ends_at).min()
     }
 
-    /// A controller of 0.4.0 writes only states and warnings.
+    /// The findings of a status from an earlier release. A controller of 0.4.0 writes only states and warnings.
     fn findings_of_released_controller(&self) -> Vec<Finding> {
         let State::Known(state) = self.state else { return Vec::new() };
         let name = &self.name;
@@ -296,7 +296,7 @@ impl State {
         matches!(self, Self::Known(RuleState::Superseded | RuleState::KeyRevoked))
     }
 
-    /// Whether it lasts until the owner acts.
+    /// Whether the state lasts until the owner acts.
     pub fn needs_owner(self) -> bool {
         match self {
             Self::NoController => true,
@@ -304,7 +304,7 @@ impl State {
         }
     }
 
-    /// Whether the owner should hear of it.
+    /// Whether the owner should hear of the state.
     pub fn needs_attention(self) -> bool {
         match self {
             Self::NoController => true,
@@ -332,7 +332,7 @@ pub(crate) fn explain(state: RuleState, service: &str, cause: Option<&str>) -> S
 }
 
 impl ReplicaStatus {
-    /// Whether it answers, and is meant to stay.
+    /// Whether the replica answers, and is meant to stay.
     pub fn is_serving(&self) -> bool {
         self.state == ReplicaState::Serving.name()
     }
@@ -352,7 +352,7 @@ impl ReplicaStatus {
 }
 
 impl FundsStatus {
-    /// `gas` is that of the key's signer, if it has one.
+    /// Describes what a spending key can spend. `gas` is that of the key's signer, if it has one.
     pub(crate) fn new(token: &Token, key: &KeyState, gas: Option<&GasBalance>) -> Self {
         let money = gas.map(|gas| gas.money.clone()).unwrap_or_default();
         Self {

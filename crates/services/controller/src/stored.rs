@@ -4,7 +4,7 @@ use iono_client::{Error, ErrorKind, Result};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-/// The version that this release writes, and the newest that it reads.
+/// The version of the files' format that this release writes, and the newest that it reads.
 pub(crate) const FORMAT: u32 = 1;
 
 #[derive(Deserialize)]

@@ -8,7 +8,8 @@ use crate::status::Status;
 
 const REMEDY: &str = "`iono service up` and `iono service down` both save the latest writes";
 
-/// `on_chain` has the leases that are still paid, and `last` is the status that the controller has left.
+/// The finding about writes that no snapshot has, for a service without a controller. `on_chain` has the leases that
+/// are still paid, and `last` is the status that the controller has left.
 pub(crate) fn finding(on_chain: &Status, last: Option<&Status>, now: u64) -> Finding {
     let name = &on_chain.name;
     let is_paid = |lease: u64| on_chain.replicas.iter().any(|replica| replica.lease == lease);

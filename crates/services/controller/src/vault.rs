@@ -26,7 +26,7 @@ const ROLES_FILE: &str = "roles.json";
 pub(crate) struct StoredRoles {
     #[serde(flatten)]
     pub(crate) roles: Roles,
-    /// Unix seconds.
+    /// When the roles were stored, in unix seconds.
     pub(crate) written_at: u64,
     /// The writes that handovers have had to give up.
     #[serde(flatten)]
@@ -107,7 +107,8 @@ pub async fn fit_daily_limit(description: &Description, access: &Access) -> Resu
     vault.fit_daily_limit_to(max_billed_bytes(volume_bytes, snapshots, undo_secs)).await
 }
 
-/// Each snapshot is a full copy, and a pruned one is billed for the vault's undo time.
+/// The most bytes that the vault is billed for. Each snapshot is a full copy, and a pruned one is billed for the
+/// vault's undo time.
 fn max_billed_bytes(volume_bytes: u64, snapshots: &Snapshots, undo_secs: u64) -> u64 {
     // A new snapshot is stored before the oldest one is pruned.
     let stored = u64::from(snapshots.keep.get()) + 1;
@@ -132,7 +133,7 @@ async fn require_nothing_else(series: &Series, vault_name: &str) -> Result<()> {
 
 /// The lease that has a service's data.
 pub struct Primary {
-    /// Whether it runs. Otherwise its provider may still keep its volumes.
+    /// Whether the lease runs. Otherwise its provider may still keep its volumes.
     pub is_open: bool,
     /// The lease's number.
     pub lease: u64,

@@ -30,9 +30,9 @@ pub struct Workload {
     pub manifest: PreparedManifest,
     /// Where the gateway sends requests.
     pub target: Target,
-    /// The only providers that may run it; empty for all.
+    /// The only providers that may run a replica; empty for all.
     pub allowed: Vec<u32>,
-    /// The providers that may not run it.
+    /// The providers that may not run a replica.
     pub denied: Vec<u32>,
 }
 
@@ -54,7 +54,7 @@ pub struct TargetOptions {
     pub service: Option<String>,
     /// The port in its container.
     pub port: Option<u16>,
-    /// The path that has to succeed.
+    /// The path at which a health check has to succeed.
     pub health_path: Option<String>,
 }
 
@@ -115,7 +115,8 @@ pub(crate) fn version_name(version: Version) -> String {
     format!("{:08x}", version.0)
 }
 
-/// A public port of a replica would let visitors pass by the gateway and its API keys.
+/// Takes the public ports out of a manifest. A public port of a replica would let visitors pass by the gateway and its
+/// API keys.
 fn make_private(manifest: &mut LeaseManifest) {
     manifest.endpoints.clear();
     for port in manifest.services.iter_mut().flat_map(|service| &mut service.expose) {
@@ -129,7 +130,8 @@ fn make_private(manifest: &mut LeaseManifest) {
     }
 }
 
-/// A replica with volumes waits until the controller has restored them, and no other one waits.
+/// Marks the services whose volumes the controller restores. A replica with volumes waits until the controller has
+/// restored them, and no other one waits.
 fn leave_start_to_controller(manifest: &mut LeaseManifest) {
     for service in &mut manifest.services {
         service.env.remove(RESTORE_VARIABLE);

@@ -55,7 +55,7 @@ impl TryFrom<String> for KeyHash {
 /// Who may send requests.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub enum Access {
-    /// Everybody.
+    /// Everybody may send requests.
     #[default]
     Open,
     /// Whoever sends one of these keys as `Authorization: Bearer KEY`. An empty list admits nobody.

@@ -27,7 +27,7 @@ pub(crate) struct Outgoing {
     pub(crate) uri: Uri,
     pub(crate) headers: HeaderMap,
     pub(crate) upload: Upload,
-    /// It is idempotent, and its body is kept.
+    /// Whether the request is idempotent and its body is kept, so that it can be sent again.
     pub(crate) is_repeatable: bool,
     pub(crate) worker: WorkerId,
 }
@@ -48,7 +48,7 @@ impl Outgoing {
 /// The body of a replica's response.
 pub(crate) enum AnswerBody {
     Whole(Bytes),
-    /// It is still coming over this connection.
+    /// The body is still coming over this connection.
     Open(Incoming, Connection),
 }
 

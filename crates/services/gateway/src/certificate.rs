@@ -17,7 +17,8 @@ use crate::error::GatewayError;
 
 /// How often the files are read, or the time of renewal is compared with the clock.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
-/// The rate limits count orders by lease, and those of a gateway belong to none.
+/// The lease under which a gateway's certificates are ordered. The rate limits count orders by lease, and those of a
+/// gateway belong to none.
 const NO_LEASE: u64 = 0;
 /// The folder of an authority is named after so many bytes of the hash of its URL.
 const FOLDER_NAME_BYTES: usize = 8;
@@ -69,7 +70,7 @@ impl CertificateKeeper {
         Ok(keeper)
     }
 
-    /// Runs until it is dropped.
+    /// Keeps the certificate current. Runs until it is dropped.
     pub(crate) async fn run(mut self) {
         let mut rounds = Periodic::starting_now(CHECK_INTERVAL);
         while rounds.next().await {

@@ -7,11 +7,11 @@ const MAX_LEAD_OF_SUSPECT: usize = 8;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Rank {
     Trusted,
-    /// It is healthy, but its last requests have failed.
+    /// The replica is healthy, but its last requests have failed.
     Suspected,
-    /// It is unhealthy, and is due to show whether it serves again.
+    /// The replica is unhealthy, and is due to show whether it serves again.
     DueForTrial,
-    /// It answers no probes while it works on a long request, so a further one would have to wait.
+    /// The replica answers no probes while it works on a long request, so a further one would have to wait.
     Busy,
     Unhealthy,
 }
@@ -22,16 +22,17 @@ pub(crate) struct Candidate {
     pub(crate) index: usize,
     pub(crate) rank: Rank,
     pub(crate) in_flight: usize,
-    /// It has room, and has not had this request.
+    /// Whether the replica has room, and has not had this request.
     pub(crate) is_available: bool,
 }
 
 /// What a request accepts beside the least busy healthy replica.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Tolerance {
-    /// An unhealthy replica, for its trial or when none is healthy. The probes may be wrong.
+    /// Whether the request accepts an unhealthy replica, for its trial or when none is healthy. The probes may be
+    /// wrong.
     pub(crate) unhealthy: bool,
-    /// A draw between a suspect and a trusted replica.
+    /// Whether the request accepts a draw between a suspect and a trusted replica.
     pub(crate) draw: bool,
 }
 
@@ -43,7 +44,7 @@ pub(crate) struct Choice {
     pub(crate) suspect: Option<usize>,
 }
 
-/// Of equally busy candidates, the first is taken.
+/// Chooses the replica for a request. Of equally busy candidates, the first is taken.
 pub(crate) fn choose(
     candidates: impl Iterator<Item = Candidate>,
     tolerance: Tolerance,

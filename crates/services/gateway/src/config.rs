@@ -53,7 +53,7 @@ impl Default for GatewayConfig {
 /// An own domain with HTTPS.
 #[derive(Debug, Clone)]
 pub struct Https {
-    /// Port 0 selects a free port.
+    /// The address for HTTPS. Port 0 selects a free port.
     pub listen: SocketAddr,
     /// The name that visitors use.
     pub domain: String,
@@ -68,12 +68,12 @@ pub enum CertificateSource {
     Files {
         /// The domain's certificate, followed by those of its issuers.
         chain: PathBuf,
-        /// Its private key.
+        /// The file with the certificate's private key.
         key: PathBuf,
     },
     /// A certificate authority, to whose terms of service the user has agreed.
     Acme {
-        /// Which one.
+        /// The certificate authority that issues the certificate.
         authority: AuthoritySettings,
         /// The account and the certificate are stored below this folder.
         data_dir: PathBuf,

@@ -53,7 +53,7 @@ struct Running<'a> {
 /// How long a request may take.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct TimeLimits {
-    /// Until then it waits for a replica.
+    /// The time until which the request waits for a replica.
     pub(crate) deadline: Instant,
     pub(crate) silence: Duration,
 }
@@ -65,11 +65,11 @@ pub(crate) struct Delivery<'a> {
     request: &'a Outgoing,
     limits: TimeLimits,
     running: Vec<Running<'a>>,
-    /// The replicas that have failed it since the last pause.
+    /// The replicas that have failed the request since the last pause.
     failed_at: Vec<ReplicaId>,
-    /// How often a replica has had it and failed.
+    /// How often a replica has had the request and failed.
     failures: usize,
-    /// The visitor gets the service's own error if no replica does better.
+    /// The latest error response of a replica. The visitor gets the service's own error if no replica does better.
     error_answer: Option<Box<ReplicaResponse>>,
     pauses: Option<Retries>,
 }
@@ -118,7 +118,7 @@ impl<'a> Delivery<'a> {
         }
     }
 
-    /// Returns the time of the start.
+    /// Starts an attempt at a replica, and returns the time of its start.
     fn start(&mut self, slot: Slot) -> Instant {
         let request = self.request;
         let member = Arc::clone(&slot.member);
@@ -228,7 +228,8 @@ impl<'a> Delivery<'a> {
         self.failed_at.push(slot.member.id());
     }
 
-    /// The same request was served, so its failures were the fault of those replicas.
+    /// Records that a replica has served the request. The same request was served, so its failures were the fault of
+    /// those replicas.
     fn record_success(&mut self, served: &Slot) {
         served.record_success();
         self.running.clear();
@@ -249,7 +250,8 @@ impl<'a> Delivery<'a> {
 }
 
 impl Drop for Delivery<'_> {
-    /// A replica that passes probes and hangs for visitors shows only in this way: the visitor or the gateway gives up.
+    /// Counts a long wait without an answer against the replica. A replica that passes probes and hangs for visitors
+    /// shows only in this way: the visitor or the gateway gives up.
     fn drop(&mut self) {
         for abandoned in &self.running {
             if abandoned.started.elapsed() >= SUSPICIOUS_WAIT {

@@ -9,7 +9,7 @@ use serde_json::json;
 
 use crate::preflight::ANY_ORIGIN;
 
-/// A replica that was ordered needs some more seconds at least.
+/// The value of `Retry-After` in the gateway's own errors. A replica that was ordered needs some more seconds at least.
 const RETRY_AFTER_SECONDS: HeaderValue = HeaderValue::from_static("10");
 
 /// Why a request gets no answer from a replica. Visitors learn nothing about providers or leases.

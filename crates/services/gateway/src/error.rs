@@ -15,7 +15,7 @@ pub enum GatewayError {
     /// An address is in use, or not allowed.
     #[error("the gateway cannot listen on {address}: {reason}; free that address, or choose another")]
     Listen {
-        /// As configured.
+        /// The address from the gateway's settings.
         address: SocketAddr,
         /// The system's error.
         reason: io::Error,
@@ -35,7 +35,7 @@ pub enum GatewayError {
     /// A file of the certificate cannot be read.
     #[error("{} cannot be read: {reason}; check the path and its permissions", path.display())]
     CertificateFile {
-        /// As configured.
+        /// The file's path from the gateway's settings.
         path: PathBuf,
         /// The system's error.
         reason: io::Error,

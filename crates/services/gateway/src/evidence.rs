@@ -18,7 +18,8 @@ const FAILURES_UNTIL_SUSPECTED: u32 = 3;
 /// So many compared requests have to fail here, and as many to be served elsewhere. A guess of all these tosses
 /// succeeds once in 65,536 times.
 const MIN_COMPARISONS: u32 = 8;
-/// A trial can cost a visitor his request, so the pause between two doubles from the first to the longest.
+/// The first pause between two trials of a condemned replica. A trial can cost a visitor a request, so the pause
+/// doubles from this to the longest.
 const FIRST_TRIAL_PAUSE: Duration = Duration::from_secs(5);
 const LONGEST_TRIAL_PAUSE: Duration = Duration::from_secs(300);
 
@@ -36,7 +37,7 @@ pub(crate) enum TrustStatus {
     Trusted,
     Suspected,
     Condemned,
-    /// It is condemned, and the next request shows whether that is still right.
+    /// The replica is condemned, and the next request shows whether that is still right.
     DueForTrial,
 }
 
@@ -55,7 +56,7 @@ pub(crate) struct Evidence {
     served_elsewhere: u32,
     /// How often evidence was refuted in the replica's life.
     refutations: u32,
-    /// Is present while the replica is condemned.
+    /// The schedule of the replica's trials, while it is condemned.
     trials: Option<Trials>,
 }
 
@@ -74,7 +75,7 @@ impl Evidence {
         self.trials.as_ref().map(|_| self.last_reason.as_str())
     }
 
-    /// The replica has served a request, or its probes explain its failures.
+    /// Clears the evidence, because the replica has served a request or its probes explain its failures.
     pub(crate) fn acquit(&mut self) {
         self.refute();
         self.failures_in_a_row = 0;

@@ -155,7 +155,7 @@ impl Front {
     }
 }
 
-/// HTTP/2 has the host in the URI, and replicas expect it in a header.
+/// Sets the `Host` header. HTTP/2 has the host in the URI, and replicas expect it in a header.
 fn set_host(head: &mut request::Parts) -> Result<(), DeliveryError> {
     if !head.headers.contains_key(HOST) {
         let host = head.uri.authority().and_then(|authority| HeaderValue::from_str(authority.as_str()).ok());

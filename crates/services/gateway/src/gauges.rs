@@ -12,7 +12,7 @@ use crate::rotation::Rotation;
 
 const INTERVAL: Duration = Duration::from_secs(1);
 
-/// Runs until it is dropped.
+/// Keeps the gateway's gauges up to date. Runs until it is dropped.
 pub(crate) async fn publish(rotation: Arc<Rotation>, meter: LoadMeter) {
     let mut rounds = Periodic::starting_now(INTERVAL);
     while rounds.next().await {

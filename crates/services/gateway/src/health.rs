@@ -19,22 +19,23 @@ const FORGETTING_DIVISOR: u32 = 170;
 /// What the gateway knows about a replica.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Health {
-    /// It has not yet passed a probe of this gateway, and gets no requests.
+    /// The replica has not yet passed a probe of this gateway, and gets no requests.
     Starting {
         /// Why the last probe failed.
         reason: Option<String>,
     },
-    /// It gets requests.
+    /// The replica passes its probes, and gets requests.
     Healthy,
-    /// It answers no probes while it works on a long request, as a server with one worker does. It keeps its requests,
-    /// and gets new ones while no replica is healthy.
+    /// The replica answers no probes while it works on a long request, as a server with one worker does. It keeps its
+    /// requests, and gets new ones while no replica is healthy.
     Busy,
-    /// It is out of the rotation, and is tried only while no replica is healthy.
+    /// The replica is out of the rotation, and is tried only while no replica is healthy.
     FailsProbes {
         /// Why the last probe failed.
         reason: String,
     },
-    /// It passes probes, but fails requests that other replicas serve. It gets a request on trial now and then.
+    /// The replica passes probes, but fails requests that other replicas serve. It gets a request on trial now and
+    /// then.
     FailsRequests {
         /// Why the last request failed.
         reason: String,
@@ -45,7 +46,7 @@ impl Health {
     /// The values of [`Self::name`].
     pub(crate) const NAMES: [&str; 5] = ["starting", "healthy", "busy", "fails_probes", "fails_requests"];
 
-    /// Whether it does its work, so that it needs no replacement.
+    /// Whether the replica does its work, so that it needs no replacement.
     #[must_use]
     pub fn is_serving(&self) -> bool {
         matches!(self, Self::Healthy | Self::Busy)
@@ -74,13 +75,13 @@ pub(crate) enum ProbeResult {
     Passed,
     /// The replica has answered, and says that it is not ready.
     NotReady(StatusCode),
-    /// It has ended without an answer.
+    /// The probe has ended without an answer.
     Failed(String),
-    /// It has had no answer in time, and neither has any visitor. It goes on waiting.
+    /// The probe has had no answer in time, and neither has any visitor. It goes on waiting.
     Late,
-    /// It has no answer, and the replica holds a long request.
+    /// The probe has no answer, and the replica holds a long request.
     Busy,
-    /// The same, but the replica's provider does not answer either.
+    /// The probe has no answer, the replica holds a long request, and its provider does not answer either.
     CutOff,
 }
 
@@ -92,7 +93,8 @@ pub(crate) struct ProbeRecord {
     contrary_results: u32,
     /// Whether the latest probe has got no answer of any kind.
     is_silent: bool,
-    /// A request does not excuse a replica that was failing before it.
+    /// Whether a long request may explain the replica's silence. A request does not excuse a replica that was failing
+    /// before it.
     may_be_busy: bool,
 }
 
@@ -110,7 +112,8 @@ impl ProbeRecord {
         &self.health
     }
 
-    /// Whether it has stopped answering. One that only says that it is not ready can still finish its requests.
+    /// Whether the replica has stopped answering. One that only says that it is not ready can still finish its
+    /// requests.
     pub(crate) fn is_lost(&self) -> bool {
         self.is_silent && matches!(self.health, Health::FailsProbes { .. })
     }
@@ -155,7 +158,7 @@ impl ProbeRecord {
         });
     }
 
-    /// Returns whether there are now enough of them to change the health.
+    /// Counts a result that speaks against the present health. Returns whether there are now enough to change it.
     fn count_contrary_result(&mut self) -> bool {
         self.contrary_results += 1;
         self.contrary_results >= PROBES_IN_A_ROW
@@ -190,7 +193,7 @@ impl AdaptiveTimeout {
         self.slowest_recent = took.max(self.slowest_recent);
     }
 
-    /// Is called once for each probe, also if that has not needed this step.
+    /// Lets the memory of a slow step decay. Is called once for each probe, also if that has not needed this step.
     pub(crate) fn forget_a_little(&mut self) {
         self.slowest_recent -= self.slowest_recent / FORGETTING_DIVISOR;
     }

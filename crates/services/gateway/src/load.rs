@@ -13,19 +13,19 @@ pub struct Load {
     pub in_flight: usize,
     /// Requests that wait for a replica now.
     pub waiting: usize,
-    /// The mean of both together, since the load was last taken.
+    /// The mean number of requests in flight or waiting, since the load was last taken.
     pub mean: f64,
-    /// The highest number of both together in that time.
+    /// The highest number of requests in flight or waiting, since the load was last taken.
     pub peak: usize,
     /// The time since the last request ended, or since the start. It is zero while there is one.
     pub idle_for: Duration,
-    /// All requests since the start.
+    /// The number of requests since the gateway's start.
     pub requests: u64,
 }
 
 #[derive(Debug)]
 struct Counts {
-    /// In flight or waiting.
+    /// The number of requests that are in flight or waiting.
     present: usize,
     waiting: usize,
     requests: u64,
@@ -149,7 +149,7 @@ impl Drop for Visit {
 #[derive(Debug)]
 pub(crate) struct Waiting<'a> {
     counts: &'a Mutex<Counts>,
-    /// No other request was waiting when it began.
+    /// Whether no other request was waiting when this one began to.
     pub(crate) is_first: bool,
 }
 

@@ -15,7 +15,7 @@ pub(crate) struct Member {
     pub(crate) probe_path: Option<ProbePath>,
     pub(crate) header: Option<ReplicaHeader>,
     pub(crate) pool: Pool,
-    /// When it last sent something for a visitor.
+    /// When the replica last sent something for a visitor.
     pub(crate) activity: Activity,
     /// Ends its probes, connections and WebSockets.
     pub(crate) removed: CancellationToken,

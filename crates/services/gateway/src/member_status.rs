@@ -15,15 +15,15 @@ use crate::replica::ReplicaId;
 /// The state of one replica.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ReplicaStatus {
-    /// Its name.
+    /// The id by which the gateway knows the replica.
     pub id: ReplicaId,
-    /// Whether it gets requests, and why not.
+    /// Whether the replica gets requests, and why not.
     pub health: Health,
     /// For how long its health has had this variant.
     pub health_age: Duration,
-    /// The requests, streams and WebSockets that it has now.
+    /// The requests, streams and WebSockets that the replica has now.
     pub in_flight: usize,
-    /// It gets no new requests. It has drained when none is in flight.
+    /// Whether the replica gets no new requests. It has drained when none is in flight.
     pub is_draining: bool,
 }
 
@@ -73,7 +73,7 @@ impl MemberStatus {
         true
     }
 
-    /// `None` if the replica gets no request at all.
+    /// How far the replica is trusted; `None` if it gets no request at all.
     pub(crate) fn rank(&self, now: Instant) -> Option<Rank> {
         if self.is_draining {
             return None;

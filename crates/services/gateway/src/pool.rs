@@ -14,17 +14,18 @@ use tokio_util::sync::CancellationToken;
 use crate::replica::Connector;
 use crate::upload::OutgoingBody;
 
-/// For opening a connection.
+/// The timeout for opening a connection.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// A connection that was idle for this long is closed.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
-/// Shorter than the keep-alive timeouts of common Python and JavaScript servers.
+/// A connection that was idle for less than this is safe for any request. It is shorter than the keep-alive timeouts of
+/// common Python and JavaScript servers.
 const ALWAYS_SAFE_IDLE_TIME: Duration = Duration::from_millis(1_500);
 /// A request needs up to this much longer to reach the replica than the gateway's clock shows.
 const ROUND_TRIP_MARGIN: Duration = Duration::from_secs(1);
 /// So many unsuitable connections may stay open when a new one is opened, since a provider limits their number.
 const MAX_PASSED_OVER: usize = 16;
-/// A provider's own words can be part of the reason for a failure.
+/// Longest reason for a failure that is kept. A provider's own words can be part of the reason for a failure.
 const MAX_REASON_CHARACTERS: usize = 300;
 
 /// The number of a worker thread. A connection is fastest on the thread that has opened it.
@@ -44,7 +45,7 @@ struct IdleConnection {
 
 #[derive(Default)]
 struct Idle {
-    /// The most recently used one is last.
+    /// The idle connections, with the most recently used one last.
     connections: Vec<IdleConnection>,
     /// The longest time for which the replica was seen to keep an idle connection open.
     longest_kept: Duration,

@@ -10,9 +10,9 @@ use http::header::{
 };
 use http::{Method, Request, Response, StatusCode};
 
-/// Browsers send no cookies where this is the allowed origin.
+/// The allowed origin in answers to preflight requests. Browsers send no cookies where this is the allowed origin.
 pub(crate) const ANY_ORIGIN: HeaderValue = HeaderValue::from_static("*");
-/// Chromium keeps an answer for at most two hours.
+/// How long a browser may cache the answer to a preflight request. Chromium keeps an answer for at most two hours.
 const MAX_AGE_SECONDS: HeaderValue = HeaderValue::from_static("7200");
 
 /// The answer to a preflight request, or `None` for any other request.

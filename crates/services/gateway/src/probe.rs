@@ -30,7 +30,8 @@ const BUSY_WITHIN: Duration = Duration::from_millis(250);
 /// How long the provider of a busy replica may take to answer, and the pause until it is asked again.
 const PROVIDER_TIMEOUT: Duration = Duration::from_secs(5);
 const PROVIDER_PAUSE: Duration = Duration::from_secs(1);
-/// The body of an answer is read only to keep its connection, which is not worth more than this.
+/// Largest body of a probe's answer that is read. The body of an answer is read only to keep its connection, which is
+/// not worth more than this.
 const MAX_BODY_BYTES: usize = 256 << 10;
 const BODY_TIMEOUT: Duration = Duration::from_millis(500);
 
@@ -52,7 +53,7 @@ struct ProbeTimeouts {
 }
 
 impl Prober {
-    /// Runs until the replica is removed.
+    /// Probes the replica until it is removed.
     pub(crate) async fn run(self) {
         self.member.removed.run_until_cancelled(self.probe_repeatedly()).await;
     }
@@ -83,7 +84,8 @@ impl Prober {
         }
     }
 
-    /// Returns `None` when the probe has no result: the replica is busy with visitors, or was reported as late already.
+    /// Sends one probe. Returns `None` when the probe has no result: the replica is busy with visitors, or was reported
+    /// as late already.
     async fn probe(
         &self,
         timeouts: &mut ProbeTimeouts,

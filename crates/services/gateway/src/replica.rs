@@ -56,15 +56,16 @@ impl Connector for SocketAddr {
 /// One replica of the service.
 #[derive(Clone)]
 pub struct Replica {
-    /// Its name.
+    /// The id by which the gateway knows the replica.
     pub id: ReplicaId,
-    /// The way to it.
+    /// Opens connections to the replica.
     pub connector: Arc<dyn Connector>,
-    /// Has to answer with 2xx or 3xx. Without one, `/` may answer with anything but 500, 502, 503 and 504.
+    /// The path that has to answer probes with 2xx or 3xx. Without one, `/` may answer with anything but 500, 502, 503
+    /// and 504.
     pub probe_path: Option<ProbePath>,
-    /// Is set on every request and probe.
+    /// A header that is set on every request and probe.
     pub header: Option<ReplicaHeader>,
-    /// It finishes its requests, and gets no new ones.
+    /// Whether the replica only finishes its requests, and gets no new ones.
     pub is_draining: bool,
 }
 
@@ -108,7 +109,7 @@ impl ReplicaHeader {
         Ok(Self { name: name.parse().map_err(|_| refused())?, value })
     }
 
-    /// `Authorization: Bearer SECRET`.
+    /// The header `Authorization: Bearer SECRET`.
     ///
     /// # Errors
     /// [`GatewayError::Header`].

@@ -21,7 +21,7 @@ const MAX_ROUTES: usize = 4_096;
 pub(crate) struct Route(u64);
 
 impl Route {
-    /// Segments with a digit are taken for ids, so `/users/7` and `/users/8` are one route.
+    /// The route of a request. Segments with a digit are taken for ids, so `/users/7` and `/users/8` are one route.
     pub(crate) fn of(method: &Method, path: &str) -> Self {
         let mut hasher = DefaultHasher::new();
         method.hash(&mut hasher);

@@ -25,7 +25,7 @@ const DEFAULT_BUSY_TIMEOUT: Duration = Duration::from_secs(120);
 #[derive(Default)]
 struct Replicas {
     all: Vec<MemberStatus>,
-    /// Equally busy replicas take turns.
+    /// A counter by which equally busy replicas take turns.
     turn: usize,
 }
 
@@ -191,7 +191,7 @@ impl Rotation {
         }
     }
 
-    /// Returns the pause before the next probe, unless the replica is gone.
+    /// Records a probe's result. Returns the pause before the next probe, unless the replica is gone.
     pub(crate) fn record_probe(&self, id: ReplicaId, result: ProbeResult) -> Option<Duration> {
         self.update(id, |status| {
             status.probes.record(result);

@@ -12,7 +12,7 @@ use crate::delivery_error::DeliveryError;
 
 /// Largest body that is kept in memory.
 const MAX_KEPT_BYTES: u64 = 1 << 20;
-/// For all of a kept body, and for each part of another.
+/// The timeout for receiving all of a kept body, or each part of a streamed one.
 const UPLOAD_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The body of a request to a replica.
@@ -21,7 +21,7 @@ pub(crate) type OutgoingBody = Either<Full<Bytes>, AttemptBody>;
 /// A request's body, shared by all attempts to send the request.
 pub(crate) enum Upload {
     Kept(Bytes),
-    /// It is large or of unknown length, and is passed on as it comes.
+    /// The body is large or of unknown length, and is passed on as it comes.
     Streamed(Arc<RequestBody>),
 }
 
@@ -52,7 +52,7 @@ impl Upload {
         }
     }
 
-    /// For how long nothing of it has been passed on. A kept body has no such time of its own.
+    /// For how long nothing of the body has been passed on. A kept body has no such time of its own.
     pub(crate) fn idle_time(&self) -> Duration {
         match self {
             Self::Kept(_) => Duration::MAX,

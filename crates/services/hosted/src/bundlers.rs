@@ -7,7 +7,7 @@ use url::Url;
 
 use crate::rpc::is_reachable;
 
-/// A part of a path that is at least this long may be a customer's key. Public bundlers have short ones, as in
+/// A part of a URL's path that is at least this long may be a customer's key. Public bundlers have short ones, as in
 /// `/v2/8453/rpc`.
 const SHORTEST_KEY: usize = 16;
 const ADVICE: &str = "nothing was paid; name a public bundler that the host may use with --host-bundler URL";
@@ -58,7 +58,7 @@ async fn keep_public(bundlers: &[String]) -> Vec<String> {
     public
 }
 
-/// The host's provider would read the key.
+/// Whether a URL may hold a key, which the host's provider would read.
 fn may_hold_key(url: &Url) -> bool {
     let has_login = !url.username().is_empty() || url.password().is_some();
     has_login || url.query().is_some() || url.path().split('/').any(|part| part.len() >= SHORTEST_KEY)

@@ -5,7 +5,7 @@ use iono_client::spending_keys::GasBalance;
 use iono_controller::{EXTENSION_GAS, Replicas, extension_gas};
 use iono_time::DAY;
 
-/// The host's provider can take the money, so it gets no more than for this many days.
+/// A host's signer gets money for the gas of this many days and no more, since the host's provider can take it.
 const USUAL_DAYS: u64 = 30;
 
 /// The gas that extending the least number of replicas takes.

@@ -39,7 +39,7 @@ impl Host {
         }
     }
 
-    /// Its lease, whose log is the controller's.
+    /// The host's lease, whose log is the controller's.
     pub fn lease(&self) -> &Lease {
         &self.lease
     }

@@ -22,14 +22,16 @@ use crate::report::{domain_advice, public_url};
 use crate::survey::RunningHost;
 use crate::{Progress, budget, order};
 
-/// A controller needs some seconds for its first status, and longer on a busy machine.
+/// The retries while a command waits for a new host's controller. A controller needs some seconds for its first status,
+/// and longer on a busy machine.
 const START_RETRY: Backoff = Backoff::constant(Duration::from_secs(1)).attempts(180);
-/// The controller in a published image may be of a release that does not move the last time of its host's renewal on.
+/// For how long a host with a published image renews. The controller in a published image may be of a release that does
+/// not move the last time of its host's renewal on.
 const PUBLISHED_IMAGE_RENEWAL_SECS: u64 = 365 * DAY;
 
 /// The owner's side of a service whose spending key exists and has its deposit.
 pub struct Owner<'a> {
-    /// The service.
+    /// The service and its spending key.
     pub service: &'a ServiceKey,
     /// The owner's key. The signers and the seal are derived from it.
     pub account: &'a PrivateKeySigner,
@@ -158,8 +160,9 @@ impl Plan {
         renew_host_for(&self.client, host.lease.id(), period_seconds, span_secs).await
     }
 
-    /// The signer sends this, so that the new price counts against the daily limit. The owner has no limit, and the
-    /// host's provider has a say in both the price and the time that is left.
+    /// Updates the host's lease to a new manifest. The signer sends this, so that the new price counts against the
+    /// daily limit. The owner has no limit, and the host's provider has a say in both the price and the time that is
+    /// left.
     async fn update_lease(&self, host: &Host, secret: &SignerSecret) -> Result<()> {
         let owners_client = self.client.clone();
         let builder = self
@@ -201,8 +204,8 @@ async fn end_other_hosts(host: &Host, progress: Progress<'_>) -> Result<()> {
     Ok(())
 }
 
-/// A host renews by the time that was ordered, over which its provider has spread the gas. The lease's own duration tells
-/// that only until the first renewal.
+/// The seconds by which a host renews. A host renews by the time that was ordered, over which its provider has spread
+/// the gas. The lease's own duration tells that only until the first renewal.
 async fn period_seconds(host: &Host) -> Result<u32> {
     match host.lease.renewal().await? {
         Some(renewal) => Ok(renewal.period_seconds),

@@ -19,18 +19,20 @@ pub(crate) const FOLDER: &str = "/data/service";
 pub(crate) const PORT: u16 = 8080;
 
 const VOLUME_MOUNT: &str = "/data";
-/// An update waits for a new container, which a provider does not make for another host name alone.
+/// The variable that has the owner's domain, so that a new domain changes the container. An update waits for a new
+/// container, which a provider does not make for another host name alone.
 const DOMAIN_VARIABLE: &str = "SERVED_DOMAIN";
 const MILLICORES: u32 = 500;
 const MEMORY_MIB: u32 = 512;
-/// For the container's own layer, and for the volume of a service without own images.
+/// The disk of the container's own layer, and of the volume of a service without own images, in MiB.
 const DISK_MIB: u32 = 1_024;
-/// The controller unpacks an image beside its archive to send it.
+/// How many times an image's size the volume needs. The controller unpacks an image beside its archive to send it.
 const IMAGE_COPIES: u64 = 2;
 /// What the volume keeps free for the controller's other files.
 const SPARE_MIB: u64 = 256;
 const STOP_GRACE_SECONDS: u32 = 30;
-/// The gateway has the limits on requests, so those of the provider's router are as wide as the gateway's can be.
+/// Largest body that the provider's router passes to the host. The gateway has the limits on requests, so those of the
+/// provider's router are as wide as the gateway's can be.
 const MAX_BODY_BYTES: u64 = 1 << 30;
 const TIMEOUT_MILLIS: u32 = 3_600_000;
 

@@ -81,7 +81,7 @@ async fn rent_from(client: &Client, plan: &Plan, providers: ProviderFilter) -> R
     rented.map(|deployed| deployed.lease)
 }
 
-/// The client's own advice is about `iono deploy`.
+/// Adds advice about hosts to the error of an order. The client's own advice is about `iono deploy`.
 fn explain(error: Error, name: &str) -> Error {
     let advice = match error.kind {
         ErrorKind::NoMatch => {

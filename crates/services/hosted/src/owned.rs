@@ -17,7 +17,7 @@ const COPY_FILE: &str = "hosted.json";
 
 /// The way to a hosted controller.
 pub struct OwnedHost {
-    /// Its host.
+    /// The lease in which the controller runs.
     pub host: Host,
     seal: Seal,
     copy_file: PathBuf,

@@ -23,11 +23,11 @@ use crate::program::{self, Program};
 use crate::survey::Survey;
 use crate::{Progress, budget, bundlers, rpc};
 
-/// Each period pays the provider's gas, which at 1 gwei is the rent of two days. A lost host is billed until the end of
-/// its period, so that is not much longer.
+/// The default period of a host's lease. Each period pays the provider's gas, which at 1 gwei is the rent of two days.
+/// A lost host is billed until the end of its period, so that is not much longer.
 const USUAL_PERIOD_SECONDS: u32 = 3 * DAY as u32;
-/// The provider stops a container half a minute before its lease ends, and renews it half a period before. With a
-/// renewal, a lease is paid for one and a half periods.
+/// The periods that an owner may choose for a host's lease. The provider stops a container half a minute before its
+/// lease ends, and renews it half a period before. With a renewal, a lease is paid for one and a half periods.
 const PERIOD_SECONDS: RangeInclusive<u32> = 2 * MINUTE as u32..=iono_manifest::MAX_DURATION / 2;
 /// The usual highest price covers the provider's gas up to about 3 gwei. A host is given this many times as much for it.
 const GAS_ALLOWANCE_MULTIPLE: u32 = 2;
@@ -41,7 +41,7 @@ pub struct HostOptions {
     pub image: Option<String>,
     /// The RPC endpoints of the controller, in place of those that it or this machine has.
     pub rpc: Vec<Url>,
-    /// The same for its bundlers.
+    /// The bundlers of the controller, in place of those that it or this machine has.
     pub bundlers: Vec<Url>,
     /// The seconds for which a new host is ordered, and which each renewal adds.
     pub period_seconds: Option<u32>,
@@ -51,16 +51,16 @@ pub struct HostOptions {
 
 /// How a service gets a host that runs its description.
 pub struct Plan {
-    /// It finds the packed program among its own images.
+    /// A client that finds the packed program among its own images.
     pub(crate) client: Client,
     pub(crate) folder: Folder,
     pub(crate) survey: Survey,
     pub(crate) wanted: HostManifest,
-    /// That manifest with the conditions of its order.
+    /// The host's manifest with the conditions of its order.
     pub(crate) manifest: Manifest,
     pub(crate) price: Price,
     pub(crate) max_rate: Rate,
-    /// The part of the daily limit that a new host would need at that rate.
+    /// The part of the daily limit that a new host would need at the highest rate.
     new_host_reserve: U256,
     gas: GasNeed,
     /// The archives of the replicas' own images that the host lacks.

@@ -10,11 +10,13 @@ use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use serde::{Deserialize, Serialize};
 use tempfile::TempDir;
 
-/// Commands read the host's volume with the first four. Providers copy files with the others.
+/// The programs that a host's image needs beside `iono`. Commands read the host's volume with the first four. Providers
+/// copy files with the others.
 const TOOLS: [&str; 12] =
     ["sh", "cat", "date", "df", "tar", "mv", "rm", "stat", "dd", "chmod", "chown", "touch"];
 const TOOL_FOLDERS: [&str; 2] = ["/usr/bin", "/bin"];
-/// Before version 2.34, glibc loads these at run time to resolve names, so `ldd` does not list them.
+/// The libraries for name resolution. Before version 2.34, glibc loads these at run time to resolve names, so `ldd`
+/// does not list them.
 const RESOLVER_LIBRARIES: [&str; 3] = ["libnss_dns.so.2", "libnss_files.so.2", "libresolv.so.2"];
 /// Where Debian, Fedora, openSUSE and Alpine keep the certificate authorities. The image has them at the first path.
 const AUTHORITY_FILES: [&str; 4] = [
@@ -70,7 +72,7 @@ pub(crate) fn choose(
 }
 
 impl Program {
-    /// Whether it is known to be of a release that cannot use a paymaster.
+    /// Whether the program is known to be of a release that cannot use a paymaster.
     pub(crate) fn needs_ether(&self) -> bool {
         self.packed_release
             .as_ref()

@@ -105,7 +105,7 @@ impl Host {
         Ok(on_chain)
     }
 
-    /// A controller counts only its replicas.
+    /// Adds the host's rent to the daily cost in a status. A controller counts only its replicas.
     async fn with_own_rent(&self, reported: Option<DailyCost>) -> Result<Option<DailyCost>> {
         let Some(cost) = reported else { return Ok(None) };
         let (lease, rates) = tokio::try_join!(

@@ -38,7 +38,8 @@ async fn keep_reachable(urls: &[Url]) -> Result<Vec<Url>> {
     if reachable.is_empty() { Err(refusal(urls)) } else { Ok(reachable) }
 }
 
-/// Services put a customer's key into the path, the query or the login of a URL, and the host's provider would read it.
+/// Keeps the endpoints whose URLs have no secret. Services put a customer's key into the path, the query or the login
+/// of a URL, and the host's provider would read it.
 fn keep_without_secrets(mut urls: Vec<Url>) -> Result<Vec<Url>> {
     urls.retain(|url| {
         url.path() == "/" && url.query().is_none() && url.username().is_empty() && url.password().is_none()
@@ -68,7 +69,7 @@ pub(crate) async fn is_reachable(url: &Url) -> bool {
     }
 }
 
-/// Providers keep containers out of private networks, and give them no IPv6.
+/// Whether a container can reach this URL. Providers keep containers out of private networks, and give them no IPv6.
 fn lease_can_reach(address: IpAddr) -> bool {
     match address {
         IpAddr::V4(address) => !iono_net::is_in_private_network(address),
@@ -76,7 +77,7 @@ fn lease_can_reach(address: IpAddr) -> bool {
     }
 }
 
-/// It names only the hosts, since the rest of a URL may hold a key.
+/// The error for endpoints that a host cannot use. It names only the hosts, since the rest of a URL may hold a key.
 fn refusal(urls: &[Url]) -> Error {
     let hosts: Vec<&str> = urls.iter().filter_map(Url::host_str).collect();
     let why =

@@ -71,7 +71,8 @@ impl Seal {
         serde_json::from_slice(file).ok()
     }
 
-    /// Keccak needs no HMAC around it, since its hashes cannot be extended.
+    /// The keyed hash that is the first line of a sealed file. Keccak needs no HMAC around it, since its hashes cannot
+    /// be extended.
     fn first_line(&self, body: &[u8]) -> String {
         let mut hasher = Keccak256::new();
         hasher.update(self.0);

@@ -90,7 +90,8 @@ async fn settled_condition(host: &Host, progress: Progress<'_>) -> Result<Condit
     Ok(condition)
 }
 
-/// An owner who revokes the key distrusts this host, so it gets no new secret. An expired key keeps its signer.
+/// Whether the spending key no longer has the host's signer. An owner who revokes the key distrusts this host, so it
+/// gets no new secret. An expired key keeps its signer.
 async fn has_lost_its_signer(host: &Host) -> Result<bool> {
     let key = host.service.key.info().await?;
     let (_, now) = host.client.chain().head().await?;

@@ -19,7 +19,8 @@ const CONTAINER: Option<u32> = Some(0);
 
 pub(crate) struct Volume {
     lease: Lease,
-    /// A command that waits reads the status several times a second, and this spares it the chain.
+    /// The host's container, once it was looked up. A command that waits reads the status several times a second, and
+    /// this spares it the chain.
     container: OnceCell<Replica>,
 }
 
@@ -28,7 +29,7 @@ pub(crate) struct Volume {
 pub(crate) struct Reading {
     /// Unix seconds by the host's clock, which may differ from this machine's.
     pub(crate) host_time: u64,
-    /// It is `None` if there is no such file.
+    /// The file's content; `None` if there is no such file.
     pub(crate) content: Option<Vec<u8>>,
 }
 

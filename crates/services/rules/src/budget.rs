@@ -39,7 +39,7 @@ pub(crate) struct Budget<'a> {
     kept: Vec<(&'a Member<'a>, &'a Lease)>,
     /// Number of open orders and leases.
     open_count: u64,
-    /// What was lacking for an extension.
+    /// What was lacking for an extension, as states of the service.
     pub(crate) shortages: BTreeSet<State>,
 }
 

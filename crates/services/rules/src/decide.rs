@@ -128,7 +128,8 @@ fn remember(plan: &Plan, tick: Tick, memory: &mut Memory) {
     }
 }
 
-/// Sends nothing. A drain or a hold goes on through a few failed reads, and is called off when the chain stays away.
+/// The plan while the chain does not answer. Sends nothing. A drain or a hold goes on through a few failed reads, and
+/// is called off when the chain stays away.
 fn wait_for_chain(memory: &Memory) -> Decision {
     let draining = memory
         .tracks
@@ -141,7 +142,7 @@ fn wait_for_chain(memory: &Memory) -> Decision {
     Decision { actions: Vec::new(), draining, held, status }
 }
 
-/// Sends nothing, and lets the gateway use all replicas.
+/// The plan of a controller that may not act: it sends nothing, and lets the gateway use all replicas.
 fn stand_by(state: State, view: &ChainView, memory: &mut Memory) -> Decision {
     memory.forget_recent();
     let replicas = view.replicas.iter().map(report::plain_replica_state).collect();

@@ -26,33 +26,33 @@ pub struct Decision {
 pub enum Action {
     /// Close a lease. An open order is cancelled, or resolved if its bidding is over.
     Close {
-        /// The order or lease.
+        /// The order or lease to close.
         replica: ReplicaId,
-        /// Why it is closed.
+        /// Why the replica is closed.
         reason: CloseReason,
     },
     /// Extend a lease.
     Extend {
-        /// The lease.
+        /// The lease to extend.
         replica: ReplicaId,
         /// Seconds to add.
         secs: u64,
     },
     /// Agree on the chain that a lease runs another version. Its provider does not get the manifest yet.
     Update {
-        /// The lease.
+        /// The lease to update.
         replica: ReplicaId,
-        /// The version that it will run.
+        /// The version that the lease will run.
         version: Version,
     },
     /// Give a provider the manifest that the chain names, so that it replaces the containers that differ.
     SendManifest {
-        /// The lease.
+        /// The lease whose provider gets the manifest.
         replica: ReplicaId,
     },
     /// Order one replica for [`Times::lease_secs`](crate::Times::lease_secs).
     Order {
-        /// The version that it runs.
+        /// The version that the new replica runs.
         version: Version,
         /// Tells which providers may bid.
         placement: Placement,
@@ -65,15 +65,15 @@ pub enum Action {
 pub enum CloseReason {
     /// The service has enough replicas without it.
     Surplus,
-    /// It runs another version than the service should.
+    /// The replica runs another version than the service should.
     Outdated,
     /// Its provider has announced maintenance, or its lease cannot be extended.
     Moved,
-    /// It has failed, and another replica serves in its place.
+    /// The replica has failed, and another replica serves in its place.
     Replaced,
-    /// It has failed, and cannot wait for its replacement.
+    /// The replica has failed, and cannot wait for its replacement.
     Abandoned,
-    /// It has never served.
+    /// The replica has never served.
     NeverStarted,
     /// The service has ended.
     Ended,
@@ -108,7 +108,7 @@ pub struct Status {
     pub trial: Trial,
     /// Why new replicas have failed at two providers, if they have.
     pub problem: Option<Problem>,
-    /// The open orders and leases. It is empty while the chain is away.
+    /// The open orders and leases. The list is empty while the chain is away.
     pub replicas: Vec<ReplicaStatus>,
 }
 
@@ -116,23 +116,23 @@ pub struct Status {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Trial {
-    /// None of its replicas has answered yet.
+    /// No replica of the version has answered yet.
     #[default]
     Untried,
-    /// One has answered, so the next update can fall back to this version.
+    /// A replica has answered, so the next update can fall back to this version.
     Answered,
-    /// One has served for five minutes. The service will not go back to an older version.
+    /// A replica has served for five minutes. The service will not go back to an older version.
     Proven,
-    /// It has failed, and is not ordered any more.
+    /// The version has failed, and is not ordered any more.
     Rejected,
 }
 
 /// How one replica is doing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReplicaStatus {
-    /// Its order or lease.
+    /// The number of the replica's order or lease.
     pub id: ReplicaId,
-    /// What it is doing.
+    /// What the replica is doing.
     pub state: ReplicaState,
 }
 
@@ -144,19 +144,19 @@ pub enum ReplicaState {
     Ordered,
     /// Its lease runs, and it has not answered yet.
     Starting,
-    /// It answers.
+    /// The replica answers its probes.
     Serving,
-    /// It answers, and will be closed when its replacement does.
+    /// The replica answers, and will be closed when its replacement does.
     Leaving,
-    /// It gets another version in its own lease.
+    /// The replica gets another version in its own lease.
     Updating,
-    /// It does not answer, and may still return.
+    /// The replica does not answer, and may still return.
     Down,
-    /// It does not answer, and is replaced.
+    /// The replica does not answer, and is replaced.
     Failed,
-    /// It finishes its requests before it is closed.
+    /// The replica finishes its requests before it is closed.
     Draining,
-    /// It is being closed.
+    /// The replica is being closed.
     Closing,
 }
 

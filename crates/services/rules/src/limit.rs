@@ -14,9 +14,9 @@ const GAS_MULTIPLE_IN_A_DAY: u128 = 2;
 /// What one replica is expected to cost, in the smallest unit of the spending key's token.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ReplicaCosts {
-    /// What its order reserves: the highest price for the whole duration, with both fees.
+    /// What the replica's order reserves: the highest price for the whole duration, with both fees.
     pub order_reserve: u128,
-    /// The fee for deciding that order.
+    /// The fee for deciding the replica's order.
     pub match_fee: u128,
     /// The listed price of its resources for an hour.
     pub hourly_rent: u128,
@@ -27,9 +27,9 @@ pub struct ReplicaCosts {
 /// The smallest daily limits under which a service can replace one replica.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct LimitNeeds {
-    /// While its replicas are new. Under a lower limit, none can ever be replaced.
+    /// The limit that is needed while the replicas are new. Under a lower limit, none can ever be replaced.
     pub at_start: u128,
-    /// At any time, also when the extensions of a whole day count.
+    /// The limit that is enough at any time, also when the extensions of a whole day count.
     pub at_any_time: u128,
 }
 

@@ -57,9 +57,9 @@ pub struct Memory {
 /// A replica that has failed or has ended against the controller's will.
 struct Failure {
     version: Version,
-    /// `None` if no provider is to blame.
+    /// The provider that is to blame, if any.
     provider: Option<ProviderId>,
-    /// `None` if the workload is not to blame.
+    /// The problem of the workload, if that is to blame.
     problem: Option<Problem>,
 }
 
@@ -227,7 +227,8 @@ impl Memory {
         self.learn_failure(settings, &failure, &track);
     }
 
-    /// The provider may be the one that does not take the data, so the next replica goes to another.
+    /// Learns that a new replica has not got the data. The provider may be the one that does not take the data, so the
+    /// next replica goes to another.
     fn learn_failed_handover(&mut self, failure: &Failure) {
         self.pace.note_failed_handover();
         if let Some(provider) = failure.provider {

@@ -99,11 +99,11 @@ pub struct Funds {
 /// An open order or lease of the service.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Replica {
-    /// Its number.
+    /// The number of the replica's order and lease.
     pub id: ReplicaId,
     /// The version of its manifest. A manifest that the controller does not know gets any other value.
     pub version: Version,
-    /// How far it has come.
+    /// How far the replica's order has come.
     pub phase: Phase,
 }
 
@@ -121,7 +121,7 @@ pub enum Phase {
 /// A confirmed lease.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Lease {
-    /// Its provider.
+    /// The provider that runs the lease.
     pub provider: ProviderId,
     /// Seconds since its confirmation.
     pub age_secs: u64,
@@ -134,7 +134,7 @@ pub struct Lease {
     pub can_extend: bool,
     /// Whether its provider has announced maintenance.
     pub has_notice: bool,
-    /// Whether it serves.
+    /// Whether the replica serves.
     pub health: Health,
     /// Number of the gateway's requests that it is answering now.
     pub requests: u32,
@@ -152,11 +152,11 @@ pub enum Rollout {
     /// The provider has not said, has no manifest at all, or waits for the lease's volumes.
     #[default]
     Unknown,
-    /// It runs an earlier manifest.
+    /// The provider runs an earlier manifest.
     Unsent,
-    /// It fetches the images, and has not touched a container yet.
+    /// The provider fetches the images, and has not touched a container yet.
     Fetching,
-    /// It replaces or starts containers, or cannot.
+    /// The provider replaces or starts containers, or cannot.
     Starting(Problem),
     /// All containers have been as the manifest says. That stays so until the next manifest.
     Done,
@@ -165,11 +165,11 @@ pub enum Rollout {
 /// Whether a replica serves, as far as the controller can tell.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Health {
-    /// It answers the gateway's probes, over the path that visitors take.
+    /// The replica answers the gateway's probes, over the path that visitors take.
     Serving,
-    /// It does not, but its provider answers on the lease API.
+    /// The replica does not answer the probes, but its provider answers on the lease API.
     NotServing(Problem),
-    /// Neither it nor its provider answers, or they have not been asked yet.
+    /// Neither the replica nor its provider answers, or they have not been asked yet.
     Unreachable,
 }
 
@@ -203,11 +203,11 @@ impl Problem {
 /// An order or lease of the service that is over.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Ended {
-    /// Its number.
+    /// The number of the order or lease.
     pub id: ReplicaId,
     /// The version of its manifest.
     pub version: Version,
-    /// Why it is over.
+    /// Why the order or lease is over.
     pub cause: EndCause,
 }
 

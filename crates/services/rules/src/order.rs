@@ -9,11 +9,11 @@ use crate::settings::{Settings, Version};
 /// Why the service wants another replica.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Need {
-    /// It has too few, or one has to be replaced.
+    /// The service has too few replicas, or one has to be replaced.
     Missing,
-    /// None answers. If a new one does, the old ones have really failed.
+    /// No replica answers. If a new one does, the old ones have really failed.
     Partitioned,
-    /// Two have shared a provider for so long that those which had failed are forgiven.
+    /// Two replicas have shared a provider for so long that those which had failed are forgiven.
     Spread,
 }
 

@@ -8,13 +8,13 @@ const MAX_LISTED: usize = 8;
 /// A provider of the market.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Provider {
-    /// Its number.
+    /// The provider's number in the registry.
     pub id: ProviderId,
     /// The address of its owner.
     pub owner: [u8; 20],
     /// Its region, as the registry has it.
     pub region: u16,
-    /// Whether it could take the order.
+    /// Whether the provider could take the order.
     pub eligibility: Eligibility,
 }
 
@@ -32,9 +32,9 @@ pub enum Eligibility {
 /// The list of an order, with at most eight providers.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Bidders {
-    /// Only these may bid.
+    /// Only these providers may bid.
     Only(Vec<ProviderId>),
-    /// All but these may bid. The list may be empty.
+    /// All providers but these may bid. The list may be empty.
     AllBut(Vec<ProviderId>),
 }
 
@@ -45,7 +45,7 @@ pub struct Placement {
     pub(crate) occupied: Vec<ProviderId>,
     /// The providers that have lost one replica lately.
     pub(crate) doubted: Vec<ProviderId>,
-    /// The providers that have lost several, have not served a lease, or have announced maintenance.
+    /// The providers that have lost several replicas, have not served a lease, or have announced maintenance.
     pub(crate) shunned: Vec<ProviderId>,
     /// The providers at which the order's version has not started.
     pub(crate) tried: Vec<ProviderId>,
@@ -61,11 +61,13 @@ enum Fit {
     NewOwnerAndRegion,
     NewOwner,
     NewProvider,
-    /// One hung container says little about its provider, while a shared provider is a lasting risk.
+    /// The provider has lost one replica lately. One hung container says little about its provider, while a shared
+    /// provider is a lasting risk.
     Doubted,
     Shared,
     Shunned,
-    /// A second failure here would not tell whether the version or the provider is at fault.
+    /// The version has not started at this provider. A second failure here would not tell whether the version or the
+    /// provider is at fault.
     Tried,
 }
 

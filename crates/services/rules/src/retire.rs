@@ -11,15 +11,16 @@ const LAPSING_PART: u64 = 8;
 /// The replicas that are on their way out.
 #[derive(Debug, Default)]
 pub(crate) struct Retirement {
-    /// Those that finish their requests before they are closed.
+    /// The replicas that finish their requests before they are closed.
     pub(crate) draining: Vec<ReplicaId>,
-    /// Those that finish their requests because their paid time is about to end.
+    /// The replicas that finish their requests because their paid time is about to end.
     pub(crate) lapsing: Vec<ReplicaId>,
     pub(crate) closing: Vec<(ReplicaId, CloseReason)>,
 }
 
 impl Retirement {
-    /// `needs_room` says that only the largest number of leases keeps the controller from ordering.
+    /// Decides which replicas drain and which are closed. `needs_room` says that only the largest number of leases
+    /// keeps the controller from ordering.
     pub(crate) fn plan(settings: &Settings, fleet: &Fleet, needs_room: bool) -> Self {
         let mut plan = Self::default();
         for member in &fleet.members {
@@ -41,7 +42,8 @@ impl Retirement {
         self.draining.contains(&id) || self.reason_to_close(id).is_some()
     }
 
-    /// A replica that serves goes only while enough others serve.
+    /// Retires the serving replicas that the service does not need. A replica that serves goes only while enough others
+    /// serve.
     fn retire_serving(&mut self, fleet: &Fleet, times: &Times) {
         let serving = || fleet.members.iter().filter(|member| member.condition == Condition::Serving);
         for member in serving().skip(fleet.target) {
@@ -75,7 +77,8 @@ impl Retirement {
         }
     }
 
-    /// A failed replica may return, so it stays until another one serves in its place, but not for long.
+    /// Retires the failed replicas. A failed replica may return, so it stays until another one serves in its place, but
+    /// not for long.
     fn retire_failed(&mut self, fleet: &Fleet, times: &Times, needs_room: bool) {
         let unreplaced = fleet.target.saturating_sub(fleet.count_in(Condition::Serving));
         let mut waiting = Vec::new();
@@ -102,7 +105,8 @@ impl Retirement {
     }
 }
 
-/// A replica that fails its probes may still answer the requests that it has, so they get the time of a drain.
+/// Whether a failed replica is still given time for its requests. A replica that fails its probes may still answer the
+/// requests that it has, so they get the time of a drain.
 fn is_finishing_requests(member: &Member, times: &Times) -> bool {
     let has_requests =
         member.lease().is_some_and(|lease| lease.requests > 0 && lease.health != Health::Unreachable);

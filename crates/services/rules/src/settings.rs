@@ -5,7 +5,8 @@ use serde::{Deserialize, Serialize};
 
 /// An update stops containers and starts others, so it gets this many grace times.
 const GRACE_TIMES_FOR_UPDATE: u64 = 2;
-/// A short grace time must not fail every update, since stopping a container alone may take ten seconds.
+/// Shortest time that an update in place gets. A short grace time must not fail every update, since stopping a
+/// container alone may take ten seconds.
 const MIN_UPDATE_SECS: u64 = MINUTE;
 
 /// Names one manifest of a service. The rules only compare versions for equality.

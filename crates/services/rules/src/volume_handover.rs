@@ -13,9 +13,9 @@ use crate::observation::ReplicaId;
 /// Who has the data. It is kept beside the snapshots, so that every later controller knows it.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Roles {
-    /// Its lease may have ended.
+    /// The replica that has the service's data. Its lease may have ended.
     pub primary: Option<ReplicaId>,
-    /// It is recorded before it may start.
+    /// The replica that is taking the data over. It is recorded before it may start.
     pub successor: Option<ReplicaId>,
     /// Whether the successor lacks the primary's last writes.
     pub is_lossy: bool,
@@ -24,26 +24,26 @@ pub struct Roles {
 /// An open order or lease of the service.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Member {
-    /// Its number.
+    /// The number of the replica's order and lease.
     pub id: ReplicaId,
-    /// What it does.
+    /// What the replica is doing.
     pub activity: Activity,
-    /// Whether [`decide`](crate::decide) calls it failed, or wants to close it.
+    /// Whether [`decide`](crate::decide) calls the replica failed, or wants to close it.
     pub is_given_up: bool,
-    /// Whether it wants to close it, as it does after the abandon time.
+    /// Whether [`decide`](crate::decide) wants to close the replica, as it does after the abandon time.
     pub is_abandoned: bool,
-    /// Whether it serves, or its provider says that a container of it has run.
+    /// Whether the replica serves, or its provider says that a container of it has run.
     pub has_run: bool,
 }
 
 /// What a replica does.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Activity {
-    /// It answers probes.
+    /// The replica answers probes.
     Serving,
     /// Its provider waits for its volumes.
     AwaitingRestore,
-    /// It starts, or is down.
+    /// The replica starts, or is down.
     NotServing,
     /// Its provider does not answer.
     Unreachable,
@@ -169,7 +169,8 @@ impl Roles {
         }
     }
 
-    /// Somebody may have removed the record. A replica then keeps its data, unless the vault has another one's.
+    /// Whether a replica may become the primary without a handover. Somebody may have removed the record. A replica
+    /// then keeps its data, unless the vault has another one's.
     fn may_adopt(self, member: &Member, saved: Option<ReplicaId>) -> bool {
         self == Self::default() && saved.is_none_or(|lease| lease == member.id)
     }
@@ -232,7 +233,8 @@ impl Roles {
         !has_role && (is_former || member.activity == Activity::Serving)
     }
 
-    /// `None` while the primary's provider is silent, and may only be rebooting.
+    /// The snapshot with which a handover begins. `None` while the primary's provider is silent, and may only be
+    /// rebooting.
     fn last_snapshot(self, members: &[Member], saved: Option<ReplicaId>) -> Option<LastSnapshot> {
         let Some(id) = self.primary else { return Some(LastSnapshot::Needless) };
         let Some(primary) = find(self.primary, members) else { return Some(LastSnapshot::Tried(id)) };

@@ -16,7 +16,7 @@ pub type Print = Box<dyn Fn(&Message) -> Result<()> + Send + Sync>;
 
 /// The destinations of all messages.
 pub struct Destinations {
-    /// The terminal.
+    /// Shows each message on the terminal.
     pub print: Print,
     /// A command that runs once for each message.
     pub command: Option<ShellCommand>,

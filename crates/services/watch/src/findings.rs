@@ -106,7 +106,8 @@ fn of_governance(market: &Market) -> Vec<Finding> {
     findings
 }
 
-/// It is reported again when users can move, since providers leave from then on.
+/// The finding that the market has a successor. It is reported again when users can move, since providers leave from
+/// then on.
 fn successor(about: &About, succession: Succession) -> Finding {
     let remedy = "docs/guides/next-market.md says what to move, and how";
     let finding = about.finding(Kind::Notice, "successor", succession.to_string(), remedy);

@@ -19,7 +19,7 @@ pub(crate) struct History {
     /// Nothing before this time is reported.
     begins_at: Option<u64>,
     live_leases: BTreeSet<u64>,
-    /// The tenant's names for those leases. A provider no longer tells them once a lease has ended.
+    /// The tenant's names for its leases. A provider no longer tells them once a lease has ended.
     #[serde(default)]
     names: BTreeMap<u64, String>,
     known_ends: BTreeSet<u64>,

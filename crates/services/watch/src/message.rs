@@ -12,24 +12,24 @@ use crate::text::{date, foreign};
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Message {
-    /// When it was found, in unix seconds. Together with `finding` it tells a message that arrives twice.
+    /// When the finding was found, in unix seconds. Together with `finding` it tells a message that arrives twice.
     pub at: u64,
     /// The watched account.
     pub account: Address,
     /// The finding's name, such as `lease:12:ending`.
     pub finding: String,
-    /// What sort of thing it is about.
+    /// What sort of thing the finding is about.
     pub kind: Kind,
-    /// Why it is reported.
+    /// Why the finding is reported.
     pub change: Change,
-    /// How urgent it is, or was before it ended.
+    /// How urgent the finding is, or was before it ended.
     pub severity: Severity,
-    /// The thing by the tenant's name for it, such as `service chat`.
+    /// What the finding is about, by the tenant's name for it, such as `service chat`.
     #[serde(default)]
     pub about: String,
     /// When something is lost unless the tenant acts, in unix seconds.
     pub deadline: Option<u64>,
-    /// That thing, and what is the matter with it.
+    /// A sentence that names what the finding is about, and says what is wrong with it.
     pub text: String,
     /// What to do; `None` once the finding has ended.
     pub remedy: Option<String>,

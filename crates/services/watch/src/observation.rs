@@ -17,14 +17,14 @@ use crate::subject::Subject;
 /// The result of one look.
 #[derive(Debug, Clone)]
 pub(crate) struct Observation {
-    /// The error says why the chain cannot be read.
+    /// The account's leases and money, or why the chain cannot be read.
     pub(crate) market: Result<Market, String>,
     pub(crate) services: Reading<Vec<Service>>,
     pub(crate) jobs: Reading<Vec<Job>>,
     pub(crate) vaults: Reading<Vec<Vault>>,
-    /// With the findings of their leases and nodes.
+    /// The account's functions, with the findings of their leases and nodes.
     pub(crate) functions: Reading<Vec<Function>>,
-    /// The same functions, with the findings of their budgets.
+    /// The account's functions, with the findings of their budgets.
     pub(crate) budgets: Reading<Vec<Function>>,
 }
 
@@ -32,9 +32,9 @@ pub(crate) struct Observation {
 #[derive(Debug, Clone)]
 pub(crate) enum Reading<T> {
     Read(T),
-    /// What is missing from it may still exist.
+    /// Only some of the part could be read. What is missing from it may still exist.
     Partial(T),
-    /// With the reason.
+    /// The part could not be read, for this reason.
     Failed(String),
     Skipped,
 }
@@ -50,7 +50,8 @@ pub(crate) struct Market {
     /// Leases that have ended other than by the tenant. Those that earlier looks have seen may be left out.
     pub(crate) ends: Vec<EndedLease>,
     pub(crate) escrow_accounts: Vec<EscrowAccount>,
-    /// Those that are not revoked. The key of `--renew` is left out, since its money is meant to run out with its plans.
+    /// The spending keys that are not revoked. The key of `--renew` is left out, since its money is meant to run out
+    /// with its plans.
     pub(crate) keys: Vec<Key>,
     /// The wallet of the spending key that the account is set up with, if it is no longer that key's signer.
     pub(crate) revoked_wallet: Option<u64>,
@@ -66,7 +67,7 @@ pub(crate) struct LiveLease {
     pub(crate) health: LeaseHealth,
     pub(crate) wallet: u64,
     pub(crate) token: u16,
-    /// With fees, in the token's smallest unit.
+    /// The rent of a day with fees, in the token's smallest unit.
     pub(crate) daily_rent: U256,
     pub(crate) will_renew: bool,
 }
@@ -124,7 +125,7 @@ pub(crate) struct GasPayer {
 pub(crate) struct Service {
     pub(crate) name: String,
     pub(crate) controller: Controller,
-    /// Whether its findings tell if it has lost data.
+    /// Whether the service's findings tell if it has lost data.
     pub(crate) knows_losses: bool,
     pub(crate) findings: Vec<Finding>,
     pub(crate) outages: Vec<Outage>,
@@ -134,7 +135,7 @@ pub(crate) struct Service {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Controller {
     Answers,
-    /// It cannot be asked from here, and keeps its replicas paid.
+    /// The controller cannot be asked from here, and keeps its replicas paid.
     Elsewhere,
     Missing,
 }
@@ -147,7 +148,7 @@ pub(crate) struct Job {
     pub(crate) leases: Vec<u64>,
     /// Whether a process follows it, and extends its leases.
     pub(crate) has_process: bool,
-    /// `None` if its provider does not tell.
+    /// The findings about the workload; `None` if its provider does not tell.
     pub(crate) findings: Option<Vec<Finding>>,
 }
 
@@ -162,7 +163,7 @@ pub(crate) struct Function {
 #[derive(Debug, Clone)]
 pub(crate) struct Vault {
     pub(crate) fund: B256,
-    /// If not, its only finding says why.
+    /// Whether the vault could be checked. If not, its only finding says why.
     pub(crate) is_readable: bool,
     pub(crate) findings: Vec<Finding>,
 }

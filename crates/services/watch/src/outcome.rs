@@ -22,7 +22,7 @@ pub struct Outcome {
     pub(crate) events: Vec<Finding>,
     pub(crate) chain_failure: Option<String>,
     pub(crate) undelivered: usize,
-    /// Of destinations, and of the memory's file.
+    /// The failures to reach a destination or to write the memory's file.
     pub(crate) failures: Vec<Error>,
 }
 

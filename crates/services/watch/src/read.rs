@@ -22,10 +22,11 @@ use crate::memory::Memory;
 use crate::observation::{Job, Market, Observation, Reading};
 use crate::text::date;
 
-/// A part that takes longer counts as unreadable, so that nothing that hangs stops the watching.
+/// The timeout for reading one part. A part that takes longer counts as unreadable, so that nothing that hangs stops
+/// the watching.
 const TIME_LIMIT: Duration = Duration::from_secs(10 * MINUTE);
-/// The check of a vault has all holders list their pieces, and that of budgets searches the chain's logs. Both are too
-/// much work for every look.
+/// How often vaults and budgets are read. The check of a vault has all holders list their pieces, and that of budgets
+/// searches the chain's logs. Both are too much work for every look.
 const COSTLY_READ_INTERVAL: Duration = Duration::from_secs(HOUR);
 /// An RPC whose newest block is older than this, and stays the same, no longer shows what happens.
 const MAX_BLOCK_AGE_SECONDS: u64 = 10 * MINUTE;
@@ -34,11 +35,11 @@ const MAX_BLOCK_AGE_SECONDS: u64 = 10 * MINUTE;
 pub struct Account {
     /// The key, from which the keys of vaults follow.
     pub signer: PrivateKeySigner,
-    /// Has a folder for each service whose controller runs here.
+    /// The folder that has a subfolder for each service whose controller runs here.
     pub services_folder: PathBuf,
     /// The jobs that were started here.
     pub jobs: JobStore,
-    /// Has the caches of vaults.
+    /// The folder with the caches of vaults.
     pub vaults_folder: PathBuf,
 }
 
@@ -127,7 +128,7 @@ impl Hourly {
     }
 }
 
-/// Gives the leases of jobs the names of those.
+/// Names each lease of a job after that job.
 fn name_leases(market: &mut Market, jobs: &[Job]) {
     let live = market.leases.iter_mut().map(|lease| (lease.health.id, &mut lease.health.name));
     let ended = market.ends.iter_mut().map(|end| (end.id, &mut end.name));
@@ -138,7 +139,8 @@ fn name_leases(market: &mut Market, jobs: &[Job]) {
     }
 }
 
-/// Silent providers can delay a read until the node has dropped the state of the snapshot's block.
+/// Whether a read may have failed because its block is too old. Silent providers can delay a read until the node has
+/// dropped the state of the snapshot's block.
 fn may_have_outlived_snapshot(failure: &Error) -> bool {
     failure.kind == ErrorKind::Rpc
 }
@@ -166,12 +168,12 @@ async fn read_market(client: &Client, history: &History) -> Result<Market> {
     Ok(market)
 }
 
-/// The age alone says nothing, since this machine's clock may be wrong.
+/// Whether the RPC has stopped showing new blocks. The age alone says nothing, since this machine's clock may be wrong.
 fn has_stalled(last_block: Option<u64>, block: u64, age_seconds: u64) -> bool {
     last_block == Some(block) && age_seconds > MAX_BLOCK_AGE_SECONDS
 }
 
-/// The future is boxed because those of the clients are large.
+/// Reads a part within the time limit. The future is boxed because those of the clients are large.
 async fn within_limit<T>(reading: impl Future<Output = Result<T>>) -> Result<T> {
     tokio::time::timeout(TIME_LIMIT, Box::pin(reading)).await.unwrap_or_else(|_| {
         let limit = format_span(TIME_LIMIT.as_secs());

@@ -41,6 +41,6 @@ pub(crate) enum Subject {
     Vaults,
     /// Whether the vault of a fund can be checked.
     Vault(B256),
-    /// The result of that check.
+    /// The result of the check of a fund's vault.
     VaultHealth(B256),
 }

@@ -19,7 +19,7 @@ use crate::outbox::Queue;
 use crate::outcome::Outcome;
 use crate::read::{Account, Reader};
 
-/// Unless the user chooses a pause, it is between these two, and as short as a free RPC plan allows.
+/// Shortest default pause between two looks. Unless the user chooses a pause, it is as short as a free RPC plan allows.
 const MIN_PAUSE: Duration = Duration::from_secs(MINUTE);
 const MAX_PAUSE: Duration = Duration::from_secs(10 * MINUTE);
 
@@ -32,7 +32,7 @@ pub struct Settings {
     pub interval: Option<Duration>,
     /// Names of findings that are never reported. `lease:12` stands for all that begin with `lease:12:`.
     pub ignored: Vec<String>,
-    /// The file of its memory.
+    /// The file in which the watcher remembers what it has reported.
     pub state_file: PathBuf,
 }
 

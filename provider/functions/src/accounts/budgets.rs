@@ -24,13 +24,13 @@ pub(crate) struct Budgets {
 
 #[derive(Default)]
 struct Cache {
-    /// The keys come from [`without_epoch`].
+    /// The cached budgets, by the keys from [`without_epoch`].
     budgets: HashMap<Account, Arc<Budget>>,
     /// Counts how often budgets were forgotten. A budget that was read across a change of this may be outdated.
     generation: u64,
 }
 
-/// The accounts of all epochs have the same budget.
+/// The key of an account's budget in the cache. The accounts of all epochs have the same budget.
 fn without_epoch(account: &Account) -> Account {
     Account { epoch: 0, ..*account }
 }

@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 const PERIOD_SECS: u64 = 600;
 /// Every call ends within an hour, so a period has no open calls this many periods later.
 const OPEN_PERIODS: u64 = 7;
-/// So many ended periods are not merged, since a peer whose clock is behind may still ask for them.
+/// This many ended periods are not merged, since a peer whose clock is behind may still ask for them.
 const KEPT_PERIODS: u64 = 12;
 
 /// The first period that may still have open calls at this unix time.

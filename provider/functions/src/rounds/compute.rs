@@ -13,8 +13,8 @@ use crate::readiness::Readiness;
 /// The pause between two attempts to reach the runner.
 const RETRY_PAUSE: Duration = Duration::from_millis(500);
 
-/// Runs the code. Nobody can send a trigger again, so one that fails because other calls have used up the outbound
-/// limit runs once more. The round drops this future when it ends.
+/// Runs the function's code for a call. Nobody can send a trigger again, so one that fails because other calls have
+/// used up the outbound limit runs once more. The round drops this future when it ends.
 pub(super) async fn answer(
     definition: &Definition,
     readiness: &Readiness,
@@ -34,7 +34,7 @@ pub(super) async fn answer(
     second
 }
 
-/// Tries until the runner answers.
+/// Sends a call to the runner, and retries until the runner answers.
 async fn run(definition: &Definition, readiness: &Readiness, job: &Job, max_output: usize) -> NodeResult {
     let has_hosts = !definition.hosts.is_empty();
     let call = &job.call;

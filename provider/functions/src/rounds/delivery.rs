@@ -19,7 +19,8 @@ use crate::version::Version;
 
 /// The nodes take turns to send a transaction, so that only one pays its gas. A turn lasts at least this long.
 const MIN_TURN_TIME: Duration = Duration::from_secs(5);
-/// A turn also lasts at least this many blocks, which a transaction may need. On a fast chain each stands for two seconds.
+/// A node's turn to send a transaction also lasts at least this many blocks, which a transaction may need. On a fast
+/// chain each stands for two seconds.
 const MIN_TURN_BLOCKS: u32 = 3;
 /// Nobody repays the gas of posted messages, so a version gets only this many posts in an hour.
 const MAX_POSTS_PER_HOUR: usize = 12;
@@ -59,7 +60,7 @@ impl Delivery {
         }
     }
 
-    /// Tries until the call has ended or is overdue. Returns whether this node has delivered the report.
+    /// Sends a report until the call has ended or is overdue. Returns whether this node has delivered it.
     async fn deliver_report(&self, job: &Job, outcome: &Outcome, deadline: u64) -> bool {
         let call = &job.call;
         let feed = &self.version.context.feed;

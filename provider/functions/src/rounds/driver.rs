@@ -136,7 +136,8 @@ impl Driver {
         }
     }
 
-    /// Fails if a reveal cannot be stored. The actions after that would send it, so they are dropped.
+    /// Carries out the actions of the round. Fails if a reveal cannot be stored. The actions after that would send it,
+    /// so they are dropped.
     async fn act(&self, actions: Vec<Action>) -> Result<()> {
         for action in actions {
             match action {
@@ -193,8 +194,8 @@ impl Driver {
         tracing::debug!(call = %self.id, result, is_paid, ?took, "a round has ended");
     }
 
-    /// The job is dropped only when the call is counted. Until then its admission keeps other calls from spending
-    /// the money.
+    /// Counts the call in the ledger, or starts the transaction that ends it. The job is dropped only when the call is
+    /// counted. Until then its admission keeps other calls from spending the money.
     fn arrange_pay(&self, job: Job, outcome: Option<&Outcome>) {
         match ending(self.call.account.kind, outcome) {
             Ending::Count(report) => self.rounds.accounts.count(&self.call, &report),

@@ -6,7 +6,7 @@ use iono_rounds::{Kind, Outcome, Report, Status};
 
 /// How long an ended round still answers nodes that are behind, and notices false reveals.
 const LINGER: Duration = Duration::from_secs(30);
-/// The same for a round that may hold large reveals, whose memory is needed for other calls.
+/// How long an ended round stays open if it may hold large reveals, whose memory is needed for other calls.
 const LINGER_IF_LARGE: Duration = Duration::from_secs(3);
 /// The most bytes of an output that counts as small.
 const SMALL_OUTPUT_BYTES: usize = 16 << 10;
@@ -32,7 +32,8 @@ pub(super) fn ending(kind: Kind, outcome: Option<&Outcome>) -> Ending {
     }
 }
 
-/// An empty output is how a conditional trigger says that there is nothing to deliver.
+/// Whether a trigger's outcome needs no delivery. An empty output is how a conditional trigger says that there is
+/// nothing to deliver.
 pub(crate) fn is_silent(outcome: &Outcome) -> bool {
     outcome.report.status == Status::Ok && outcome.output.is_empty()
 }

@@ -20,7 +20,8 @@ pub(crate) struct Job {
 }
 
 impl Job {
-    /// A trigger needs its outbound requests only while its code runs, and the job lasts until the delivery.
+    /// Takes the job's share of the outbound limit. A trigger needs its outbound requests only while its code runs, and
+    /// the job lasts until the delivery.
     pub(super) fn take_share(&mut self) -> Option<Share> {
         match &mut self.origin {
             Origin::Trigger { share, .. } => share.take(),

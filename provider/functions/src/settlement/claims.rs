@@ -13,8 +13,8 @@ pub(super) const RETRY_SECS: u64 = 20;
 /// How long a node stays after its version has ended. Its peers need its signature to settle, for as long
 /// as the contract's `BUDGET_NOTICE`.
 const STAY_AFTER_VERSION_SECS: u64 = 3 * DAY;
-/// The same for a version without a start, which owes nothing. A re-org may undo its end, or may have removed its
-/// publication and its start for a few blocks only.
+/// How long a node stays after the end of a version without a start, which owes nothing. A re-org may undo its end, or
+/// may have removed its publication and its start for a few blocks only.
 const STAY_AFTER_UNSTARTED_SECS: u64 = HOUR;
 /// How long a node stays after its lease has ended, while the version goes on with the other nodes.
 const STAY_AFTER_LEASE_SECS: u64 = 30 * DAY;

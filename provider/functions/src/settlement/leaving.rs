@@ -4,7 +4,8 @@ use iono_time::DAY;
 
 use super::claims::Stage;
 
-/// How long a node goes on trying. Its peers may have left for good, and nothing is settled without them.
+/// How long a node that would leave goes on trying to settle. Its peers may have left for good, and nothing is settled
+/// without them.
 const LAST_ATTEMPTS_SECS: u64 = 3 * DAY;
 
 #[derive(Debug, Default)]

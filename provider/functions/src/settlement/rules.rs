@@ -84,7 +84,7 @@ pub(super) enum Urgency {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Decision {
     Wait(Reason),
-    /// It settles if the sum [exceeds the minimum](exceeds_minimum) and [is worth the gas](is_worth_gas).
+    /// The node settles if the sum [exceeds the minimum](exceeds_minimum) and [is worth the gas](is_worth_gas).
     SettleIfLargeEnough(Urgency),
 }
 
@@ -136,12 +136,14 @@ fn urgency(facts: &Facts, history: &History) -> Urgency {
     }
 }
 
-/// A routine settlement needs more than a dollar, however cheap gas is. The others have no minimum.
+/// Whether a sum is large enough to be settled. A routine settlement needs more than a dollar, however cheap gas is.
+/// The others have no minimum.
 pub(super) fn exceeds_minimum(due: U256, one_dollar: U256, urgency: Urgency) -> bool {
     urgency != Urgency::Routine || due > one_dollar
 }
 
-/// The sum has to be above a multiple of what the settlement's gas costs. So no node ever settles at a loss.
+/// Whether a sum is worth the gas of its settlement. The sum has to be above a multiple of what the settlement's gas
+/// costs. So no node ever settles at a loss.
 pub(super) fn is_worth_gas(due: U256, break_even: U256, urgency: Urgency) -> bool {
     let multiple: u64 = match urgency {
         Urgency::LastChance => 1,

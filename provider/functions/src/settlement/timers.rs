@@ -12,12 +12,13 @@ use serde::{Deserialize, Serialize};
 /// The kind of the documents, of which each has the timers of one version.
 const TIMERS: &str = "function_timers";
 
-/// It is stored as JSON. All times are unix seconds.
+/// The timers of a version's settlements and claims, which survive a restart. They are stored as JSON, and all times
+/// are unix seconds.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Timers {
     /// When the node next looks whether its earnings are worth a claim.
     pub(super) next_claim_at: u64,
-    /// When it last saw its lease active. `None` while it does.
+    /// When the node last saw its lease active. `None` while the lease is active.
     pub(super) lease_lost_at: Option<u64>,
     /// For each budget, when the day until its next settlement began.
     day_starts: BTreeMap<B256, u64>,
@@ -28,7 +29,7 @@ impl Timers {
         Self { next_claim_at, lease_lost_at, day_starts: BTreeMap::new() }
     }
 
-    /// Without a document, all timers begin now.
+    /// Reads a version's timers from the store. Without a document, all timers begin now.
     pub(crate) async fn load(store: &SharedStore, version: B256, now: u64) -> Result<Self> {
         match store.document(TIMERS, &version.to_string()).await? {
             Some(document) => Ok(serde_json::from_value(document.body)?),
@@ -57,7 +58,7 @@ impl Timers {
     }
 }
 
-/// The version implies the function, so the budget's id is made without one.
+/// The key of an account's timer. The version implies the function, so the budget's id is made without one.
 fn key_of(account: &Account) -> B256 {
     account.budget(B256::ZERO)
 }

@@ -7,7 +7,7 @@ use alloy::primitives::B256;
 use anyhow::Result;
 
 const FIRST_PAUSE: Duration = Duration::from_millis(500);
-/// Each failure doubles the pause up to this length.
+/// Longest pause after failures. Each failure doubles the pause up to this length.
 const MAX_PAUSE: Duration = Duration::from_secs(60);
 /// A failure is forgotten after this time, so the next one has the first pause again.
 const FAILURE_MEMORY: Duration = Duration::from_secs(120);

@@ -6,16 +6,17 @@ use serde::{Deserialize, Serialize};
 /// One occasion on which a trigger has fired. It is stored as JSON.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Firing {
-    /// The contract delivers one result for each nonce, whatever the call's time and version.
+    /// The nonce of the trigger's call. The contract delivers one result for each nonce, whatever the call's time and
+    /// version.
     pub(super) nonce: B256,
     /// The version that took calls when it fired.
     pub(super) version: B256,
-    /// That version's number.
+    /// The number of the version that took calls when the trigger fired.
     pub(super) version_number: u32,
     /// Names its trigger with the filter, in the same way in every version.
     pub(super) trigger: B256,
     pub(super) cause: Cause,
-    /// Unix seconds.
+    /// When the trigger fired, in unix seconds.
     pub(super) time: u64,
     /// The block of a log or a draw. For a tick, it is the block at which this node has noticed it.
     pub(super) block: u64,

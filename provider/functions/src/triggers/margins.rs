@@ -4,7 +4,7 @@
 
 use iono_chain::BlockScale;
 
-/// Numbers of the chain's own blocks.
+/// How far searches for triggers reach back, in the chain's own blocks.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Margins {
     /// How many blocks each search reads again, since an RPC may be late with their logs.

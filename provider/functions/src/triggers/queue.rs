@@ -14,15 +14,16 @@ use super::timing::{Timing, TriggerDecision};
 
 /// The most triggers that wait or run.
 const MAX_OPEN: usize = 10_000;
-/// The most bytes of their inputs together.
+/// The most bytes of the inputs of all open triggers together.
 const MAX_OPEN_BYTES: usize = 16 << 20;
-/// Nobody pays for a result that is not delivered, so a trigger gets only this many.
+/// Largest number of undelivered results of one trigger. Nobody pays for a result that is not delivered, so a trigger
+/// gets only this many.
 const MAX_LOST_RESULTS: u32 = 5;
 
 #[derive(Default)]
 pub(super) struct Queue {
     pub(super) progress: Progress,
-    /// The keys are the nonces.
+    /// The triggers, by their nonces.
     pub(super) entries: HashMap<B256, Entry>,
     /// The nonces of the entries that were changed or removed since the last save.
     pub(super) unsaved: HashSet<B256>,
@@ -33,7 +34,7 @@ pub(super) struct Queue {
 /// All of a queue besides its entries. It is stored as JSON.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Progress {
-    /// The keys are the versions.
+    /// How far the chain was searched, for each version by its id.
     pub(super) searched: HashMap<B256, Searched>,
     /// The versions that need no more logs from the nodes before them.
     pub(super) taken_over: HashSet<B256>,
@@ -57,7 +58,7 @@ pub(super) struct Entry {
     pub(super) firing: Firing,
     /// How many of its results were not delivered by their deadline.
     lost_results: u32,
-    /// The length of the last of those, or 0.
+    /// The length in bytes of the last result that was not delivered, or 0.
     output_bytes: usize,
     end: Option<End>,
     /// The call that runs for it. After a restart the trigger waits again.
@@ -76,7 +77,7 @@ struct End {
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Due {
     pub(super) firing: Firing,
-    /// Unix seconds.
+    /// The time that the trigger's call gets, in unix seconds.
     pub(super) call_time: u64,
     /// The length of its output, if an earlier run has shown that. Otherwise it is 0.
     pub(super) output_bytes: usize,

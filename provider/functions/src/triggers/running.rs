@@ -22,13 +22,14 @@ pub(super) struct RunningCalls {
     accounts: Arc<Accounts>,
     rounds: Arc<Rounds>,
     queue: Arc<StoredQueue>,
-    /// Oldest first.
+    /// The calls that run, oldest first.
     calls: Vec<Running>,
 }
 
 struct Running {
     call: Call,
-    /// `None` if the node has no round for the call. The trigger then waits for its peers, or for the deadline.
+    /// Gets the outcome of the call's round. `None` if the node has no round for the call. The trigger then waits for
+    /// its peers, or for the deadline.
     outcome: Option<OutcomeWatch>,
     delivery: Arc<TriggerDelivery>,
     /// Keeps other calls from spending the money, until this one is counted or has ended on the chain.

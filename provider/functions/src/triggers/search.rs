@@ -39,7 +39,7 @@ const TICK_HORIZON: Duration = MAX_REST.saturating_mul(2);
 
 /// A trigger of the version with its filter.
 pub(super) struct Source {
-    /// Names both, in the same way in every version.
+    /// Names the trigger and its filter, in the same way in every version.
     pub(super) id: B256,
     trigger: Trigger,
     topics: Topics,
@@ -61,7 +61,7 @@ impl Source {
         !self.topics.allows_all() && all.iter().any(finds_all)
     }
 
-    /// Its logs in these blocks. It has none if it is no trigger on logs, or if another of `all` finds them.
+    /// The source's logs in these blocks. It has none if it is no trigger on logs, or if another of `all` finds them.
     async fn read_logs(
         &self,
         all: &[Self],
@@ -369,8 +369,8 @@ fn next_search_time(sources: &[Source], head_time: u64) -> Option<u64> {
     sources.iter().filter_map(due_at).min()
 }
 
-/// A version's last logs get their confirmations by its last deadline, and a node that was away finds them later
-/// still. All times are unix seconds.
+/// Whether the search goes on although the version has ended. A version's last logs get their confirmations by its last
+/// deadline, and a node that was away finds them later still. All times are unix seconds.
 fn goes_on_after_end(last_deadline: u64, caught_up_at: u64, now: u64) -> bool {
     caught_up_at <= last_deadline && now <= last_deadline + MAX_WAIT_SECS
 }

@@ -94,7 +94,8 @@ fn entries_of(function: B256) -> String {
     format!("function_trigger/{function}")
 }
 
-/// A search that finds nothing is not worth a write for each block.
+/// Whether the search is so far ahead of the store that its progress has to be saved. A search that finds nothing is
+/// not worth a write for each block.
 fn is_far_ahead(progress: &Progress, saved: &Progress) -> bool {
     progress.searched.iter().any(|(version, searched)| {
         saved.searched.get(version).is_none_or(|saved| searched.block >= saved.block + MAX_UNSAVED_BLOCKS)

@@ -41,7 +41,7 @@ struct Earlier {
     record: FunctionVersion,
 }
 
-/// The nodes of the last such version.
+/// The nodes of the last version that has taken calls before this one.
 struct FormerNodes {
     peers: Peers,
     count: usize,
@@ -49,7 +49,7 @@ struct FormerNodes {
 }
 
 impl Takeover<'_> {
-    /// Returns when the logs are in the queue, or too old to run.
+    /// Takes over the logs that have waited at the former nodes. Returns when they are in the queue, or too old to run.
     pub(super) async fn run(self) {
         let id = self.version.id;
         if self.queue.lock().progress.taken_over.contains(&id) {
@@ -164,8 +164,9 @@ fn as_it_fired(log: Firing, earlier: &[Earlier]) -> Option<Firing> {
     Some(Firing { version: then.id, version_number: then.record.number, ..log })
 }
 
-/// Believes more nodes than may lie. If so many are not left, it believes most of those that have seen the log. A lie
-/// then repeats a call that had no output, and distrust would lose every call.
+/// Whether a log still needs a call, by the former nodes' answers. Believes more nodes than may lie. If so many are not
+/// left, it believes most of those that have seen the log. A lie then repeats a call that had no output, and distrust
+/// would lose every call.
 fn is_open(log: &Firing, reports: &[QueueReport], node_count: usize) -> bool {
     let has_it_open = |report: &&QueueReport| report.open_of_asked.contains(&log.nonce);
     let has_seen_it = |report: &&QueueReport| report.searched_block >= log.block;

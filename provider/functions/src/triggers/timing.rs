@@ -39,7 +39,7 @@ pub(super) enum TriggerDecision {
 }
 
 impl Timing {
-    /// `has_fired_again` says whether its trigger has fired since.
+    /// Decides what happens to a waiting trigger. `has_fired_again` says whether its trigger has fired since.
     pub(super) fn decide(&self, firing: &Firing, has_fired_again: bool) -> TriggerDecision {
         let waited_secs = self.now.saturating_sub(firing.time);
         if waited_secs > MAX_WAIT_SECS {
@@ -84,7 +84,8 @@ impl Timing {
         self.starts_at <= self.now && self.ends_at.is_none_or(|ends_at| self.now < ends_at)
     }
 
-    /// A step is shorter than the timeout, so that a call which starts at its end can still be delivered.
+    /// The seconds by which the time of a late call advances. A step is shorter than the timeout, so that a call which
+    /// starts at its end can still be delivered.
     fn step_secs(&self) -> u64 {
         let margin_secs = self.round_secs.min(self.timeout_secs / 3);
         (self.timeout_secs - margin_secs).max(1)

@@ -16,7 +16,7 @@ use crate::files::{describe, publish, remove_others};
 
 /// The number of checkpoints that are kept.
 const KEPT: usize = 2;
-/// The name of the file that lists them.
+/// The name of the file that lists the checkpoints.
 const LIST: &str = "list";
 
 // The fields in SQLite's header that depend on a file's history. Each has four bytes.
@@ -26,7 +26,7 @@ const SQLITE_VERSION_OFFSET: u64 = 96;
 
 pub(super) struct Checkpoints {
     folder: PathBuf,
-    /// The newer one first.
+    /// The checkpoints that are kept, the newer one first.
     kept: Mutex<Vec<Checkpoint>>,
 }
 
@@ -45,7 +45,7 @@ impl Checkpoints {
         self.folder.join(hash)
     }
 
-    /// Drops those that are not in this database's past, as after a restore.
+    /// Drops the checkpoints that are not in this database's past, as after a restore.
     pub(super) fn drop_foreign(&self, database: &Connection) -> anyhow::Result<()> {
         let mut kept = Vec::new();
         for checkpoint in self.list() {
@@ -86,7 +86,7 @@ impl Checkpoints {
     }
 }
 
-/// Copies page by page, so that a restored database goes on exactly as the original.
+/// Copies a database into a file. Copies page by page, so that a restored database goes on exactly as the original.
 fn copy(database: &Connection, path: &Path) -> anyhow::Result<()> {
     let file = fs::File::create(path)?;
     let mut copy = Connection::open(path)?;

@@ -61,7 +61,8 @@ const DATE_FUNCTIONS: &[DateFunction] = &[
 const STEPS_PER_DATE: u64 = 100;
 const RANDOM_BYTES_PER_STEP: usize = 32;
 
-/// None is marked deterministic. That keeps them out of indexes and generated columns, which `'now'` would corrupt.
+/// The flags of the functions that replace built-in ones. None is marked deterministic. That keeps them out of indexes
+/// and generated columns, which `'now'` would corrupt.
 const FLAGS: FunctionFlags = FunctionFlags::SQLITE_UTF8;
 
 pub(super) fn is_refused(name: &str) -> bool {
@@ -126,7 +127,7 @@ fn replace_random(connection: &Connection, meter: Arc<Mutex<Meter>>, seed: &[u8;
 /// Runs the built-in date functions on another connection, with the call's time for "now" and UTC for local time.
 struct Calendar {
     time: u64,
-    /// That connection, and the call's time as text. Most calls never need them.
+    /// The connection with the built-in functions, and the call's time as text. Most calls never need them.
     plain: Option<(Connection, Value)>,
 }
 

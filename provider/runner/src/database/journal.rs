@@ -4,7 +4,7 @@ use iono_runner_api::{CallResponse, Position};
 use rusqlite::config::DbConfig;
 use rusqlite::{Connection, OptionalExtension, params};
 
-/// Callers cannot touch tables whose name starts with this.
+/// The prefix of the runner's own tables. Callers cannot touch tables whose name starts with this.
 pub(super) const OWN_PREFIX: &str = "_iono_";
 const KEPT_WRITES: i64 = 4_096;
 

@@ -46,7 +46,8 @@ const POSITION_TIME: Duration = Duration::from_secs(5);
 const FILE: &str = "main.db";
 const WAL: &str = "main.db-wal";
 const WAL_INDEX: &str = "main.db-shm";
-/// While this exists, it is the database. Renaming a file to it commits a restore.
+/// The name of a restored database's file. While this exists, it is the database. Renaming a file to it commits a
+/// restore.
 const RESTORED: &str = "restored.db";
 
 pub(crate) fn max_file_bytes(limits: Limits) -> u64 {
@@ -148,7 +149,7 @@ impl Database {
         Ok(())
     }
 
-    /// Blocks its thread until the call ends.
+    /// Runs a read or a write, and blocks its thread until that ends.
     pub(crate) fn call(&self, call: &Call) -> anyhow::Result<CallResponse> {
         match self.attempt(call) {
             // Each snapshot holds the schema, so together they can leave no memory for another connection.

@@ -19,7 +19,7 @@ pub(super) struct Query {
 #[derive(Debug, PartialEq)]
 pub(super) enum Request {
     Sql(String, Vec<Value>),
-    /// With its seed.
+    /// A hash over the rows that this seed chooses.
     Audit(String),
     Digest,
 }
@@ -35,7 +35,7 @@ struct Input {
 }
 
 impl Query {
-    /// The error is the call's message.
+    /// Parses a read's input. The error is the call's message.
     pub(super) fn parse(input: &[u8]) -> Result<Self, String> {
         let Input { at, sql, params, audit, digest } = serde_json::from_slice(input)
             .map_err(|error| format!("the read is malformed ({error}); {FORM}"))?;

@@ -24,7 +24,7 @@ pub(super) const FULL: &str = "the database is full; delete rows or raise its si
 
 /// Why a caller's SQL stopped.
 pub(super) enum Stop {
-    /// It is the same on every node.
+    /// The SQL has failed in a way that is the same on every node.
     Failed(Failure),
     /// A fault of this machine.
     Fault(anyhow::Error),
@@ -74,7 +74,7 @@ impl<'a> Sandbox<'a> {
         Self::metered(connection, limits, u64::MAX, Some(Instant::now() + limits.time))
     }
 
-    /// For a caller's SQL. `time` is what its clock shows.
+    /// A sandbox with all limits, for a caller's SQL. `time` is what its clock shows.
     pub(super) fn guarding(
         connection: &'a Connection,
         limits: Limits,

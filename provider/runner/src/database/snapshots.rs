@@ -20,7 +20,8 @@ struct Snapshot {
     connection: Mutex<Connection>,
 }
 
-/// The oldest first. Old ones are closed at the next write or read; until then, they hold nothing back.
+/// The open snapshots of the database, oldest first. Old ones are closed at the next write or read; until then, they
+/// hold nothing back.
 #[derive(Default)]
 pub(super) struct Snapshots(Mutex<VecDeque<Arc<Snapshot>>>);
 

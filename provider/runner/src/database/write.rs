@@ -8,7 +8,7 @@ use super::{journal, max_file_bytes, proofs, rows, sqlite_code};
 use crate::outcome::{Limits, MAX_MESSAGE_BYTES, error};
 
 const PAGE_BYTES: u64 = 4_096;
-/// Every call parses the schema and keeps it in memory.
+/// Largest schema of a database. Every call parses the schema and keeps it in memory.
 const MAX_SCHEMA_BYTES: i64 = 256 << 10;
 
 /// Commits the write with its answer if it succeeds. Otherwise the caller closes the connection, which rolls back.

@@ -79,7 +79,7 @@ impl StdoutStream for Capture {
         Box::new(self.clone())
     }
 
-    /// Only WASI 0.3 uses it, which is not linked.
+    /// Required by the trait. Only WASI 0.3 uses it, which is not linked.
     fn async_stream(&self) -> Box<dyn AsyncWrite + Send + Sync> {
         Box::new(tokio::io::sink())
     }

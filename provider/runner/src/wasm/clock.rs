@@ -9,7 +9,7 @@ use wasmtime_wasi::{HostMonotonicClock, HostWallClock};
 
 /// Nanoseconds that each reading adds.
 const TICK: u64 = 1_000;
-/// In the year 2242. Guests keep nanoseconds in 63 bits.
+/// The latest unix time that the clock shows, which is in the year 2242. Guests keep nanoseconds in 63 bits.
 const MAX_SECONDS: u64 = 1 << 33;
 
 #[derive(Clone)]

@@ -74,7 +74,8 @@ pub(super) fn load(engine: &Engine, code: &Path, cache: &Path) -> anyhow::Result
     Ok(linked)
 }
 
-/// Wasmtime does not tell how far it is, so the log shows the size of the work and the time so far.
+/// Logs that a compilation is still running. Wasmtime does not tell how far it is, so the log shows the size of the
+/// work and the time so far.
 async fn log_progress(code_bytes: usize) {
     let started = Instant::now();
     let mib = code_bytes.div_ceil(1 << 20);

@@ -28,7 +28,7 @@ const MAX_PARTS: usize = 256;
 const TABLE_ELEMENT_BYTES: u64 = 8;
 
 pub(super) struct Guest {
-    /// It holds the context of WASI 0.2 as well.
+    /// The context of WASI 0.1, which holds that of WASI 0.2 as well.
     pub(super) wasi: WasiP1Ctx,
     pub(super) clock: Clock,
     pub(super) random: Random,

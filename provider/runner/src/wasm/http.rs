@@ -128,7 +128,7 @@ impl Requests {
         Self { client, format: Format::Second { writes, refusals: Arc::default() }, count: 0 }
     }
 
-    /// It includes those that the relay refused, which may differ between nodes.
+    /// The number of the call's requests. It includes those that the relay refused, which may differ between nodes.
     pub(super) fn count(&self) -> u32 {
         self.count
     }

@@ -64,7 +64,7 @@ impl Program {
         Ok(Self { engine, code, limits, secrets: secrets(), client: Arc::new(Client::new(outbound)?) })
     }
 
-    /// Blocks its thread until the call ends.
+    /// Runs a call, and blocks its thread until the call ends.
     pub(crate) fn call(&self, call: Call, caller: Option<Caller>) -> anyhow::Result<Outcome> {
         let deadline = Instant::now() + self.limits.time;
         let is_command = matches!(self.code, Code::Command(_));

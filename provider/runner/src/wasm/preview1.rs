@@ -54,7 +54,8 @@ fn random_get(mut caller: Caller<'_, Guest>, start: u32, length: u32) -> Result<
     Ok(SUCCESS)
 }
 
-/// Never waits: a command's streams are always ready, and a sleep only moves the monotonic clock.
+/// Implements WASI's `poll_oneoff`. Never waits: a command's streams are always ready, and a sleep only moves the
+/// monotonic clock.
 fn poll_oneoff(
     mut caller: Caller<'_, Guest>,
     input: u32,

@@ -26,11 +26,11 @@ pub(super) fn linker(engine: &Engine) -> Result<Linker<Guest>> {
     Ok(linker)
 }
 
-/// It takes real time, so that it can limit a request. At its end, it moves the monotonic clock.
+/// A guest's timer. It takes real time, so that it can limit a request. At its end, it moves the monotonic clock.
 struct Timer {
     clock: Clock,
     instant: u64,
-    /// Absent if the timer has ended from the start.
+    /// When the timer ends in real time; `None` if it has ended from the start.
     real_end: Option<Instant>,
 }
 

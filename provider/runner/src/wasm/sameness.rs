@@ -8,7 +8,8 @@ use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
-/// A shorter secret could be part of a URL by chance, and at one node only.
+/// Shortest secret that is replaced by its name in a URL. A shorter secret could be part of a URL by chance, and at one
+/// node only.
 const MIN_SECRET_BYTES: usize = 8;
 /// The signs that stay unescaped in JavaScript's `encodeURIComponent` and `URLSearchParams`, and in Python's
 /// `urlencode` and `quote`.
@@ -68,7 +69,7 @@ pub(super) fn body_hash(headers: &HeaderMap, body: &[u8]) -> Hash {
     hasher.finalize()
 }
 
-/// Its values stay text, since parsing would round two large amounts to one number.
+/// A request of JSON-RPC. Its values stay text, since parsing would round two large amounts to one number.
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct RpcRequest<'a> {
@@ -86,7 +87,7 @@ enum RpcVersion {
     Second,
 }
 
-/// `None` unless the body is a request of JSON-RPC, or a batch of them.
+/// A body without its ids; `None` unless the body is a request of JSON-RPC, or a batch of them.
 fn rpc_without_ids(body: &[u8]) -> Option<Vec<u8>> {
     let requests: Vec<RpcRequest<'_>> = match serde_json::from_slice(body) {
         Ok(batch) => batch,

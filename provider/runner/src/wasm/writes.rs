@@ -158,7 +158,7 @@ impl AsRef<[u8]> for HeldBody {
     }
 }
 
-/// Method and host. The rest of a URL may have a secret.
+/// The method and the host of a request. The rest of its URL may have a secret.
 fn target(request: &Request<WasiBody>) -> String {
     let host = request.uri().host().unwrap_or_default();
     format!("{} {host}", request.method()).chars().take(MAX_TARGET_CHARS).collect()

@@ -22,10 +22,10 @@ pub struct StatusRequest {
 /// A node's whole answer.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct StatusWithQueue {
-    /// What every release says.
+    /// The part of the status that nodes of every release send.
     #[serde(flatten)]
     pub status: NodeStatus,
-    /// `None` if the node's release has no queue.
+    /// The node's queue of triggers; `None` if its release has no queue.
     pub queue: Option<QueueReport>,
 }
 
@@ -35,35 +35,35 @@ pub struct StatusWithQueue {
 pub struct QueueReport {
     /// The number of triggers that wait or run.
     pub open: u64,
-    /// When the oldest of them fired, in unix seconds.
+    /// When the oldest open trigger fired, in unix seconds.
     pub oldest_at: Option<u64>,
-    /// The block of the oldest.
+    /// The block in which the oldest open trigger fired.
     pub oldest_block: Option<u64>,
     /// Whether the node may still get logs that have waited at the nodes before it.
     pub is_taking_over: bool,
-    /// Why the next one does not start.
+    /// Why the next trigger does not start.
     pub obstacle: Option<String>,
     /// What the node has dropped.
     pub dropped: Vec<DroppedTriggers>,
-    /// The last block that it has searched.
+    /// The last block that the node has searched for triggers.
     pub searched_block: u64,
-    /// The unix time before which it knows of no trigger.
+    /// The unix time before which the node knows of no trigger.
     pub searched_since: u64,
     /// Those triggers of the request that wait or run at this node too.
     pub open_of_asked: BTreeSet<B256>,
-    /// Those whose delivery it has seen so recently that a re-org may undo it.
+    /// The triggers of the request whose delivery the node has seen so recently that a re-org may undo it.
     pub delivered_of_asked: BTreeSet<B256>,
 }
 
 /// The triggers that were dropped for one reason.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct DroppedTriggers {
-    /// Why they were dropped.
+    /// Why the triggers were dropped.
     #[schemars(with = "String")]
     pub reason: DropReason,
-    /// How many they are.
+    /// The number of triggers that were dropped for this reason.
     pub count: u64,
-    /// When the last one was dropped, in unix seconds.
+    /// When the last of these triggers was dropped, in unix seconds.
     pub last_at: u64,
 }
 
@@ -72,19 +72,19 @@ pub struct DroppedTriggers {
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum DropReason {
-    /// It has waited for a day, or as an audit for some minutes.
+    /// The trigger has waited for a day, or as an audit for some minutes.
     WaitedTooLong,
-    /// It is a late tick, and its schedule has a later one.
+    /// The trigger is a late tick, and its schedule has a later one.
     Overtaken,
     /// The queue had no room.
     QueueFull,
-    /// It is a log that does not fit into an input.
+    /// The trigger is a log that does not fit into an input.
     TooLong,
-    /// Several results for it have missed their deadlines.
+    /// Several results for the trigger have missed their deadlines.
     Undeliverable,
     /// The function is closed, or its new version lacks the trigger.
     Removed,
-    /// No quorum of the nodes has it.
+    /// No quorum of the nodes has the trigger.
     TooFewNodes,
     /// A later release knows the reason.
     #[serde(other)]

@@ -9,15 +9,16 @@ use crate::contract::work_price;
 
 /// A budget accepts this many times the highest price that its payer saw.
 const PRICE_LIMIT_MULTIPLE: u128 = 2;
-/// The same for work alone. It is larger, since a key's first cap has to cover the calls of programs that run at once.
+/// A budget's limit for work is this many times the price of work that its payer saw. It is larger, since a key's first
+/// cap has to cover the calls of programs that run at once.
 const WORK_LIMIT_MULTIPLE: u128 = 10;
 
 /// The most that one call may cost.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Limits {
-    /// For work and gas together. Nodes compare it with a version's highest price, also for calls over HTTP.
+    /// The limit for work and gas together. Nodes compare it with a version's highest price, also for calls over HTTP.
     pub(crate) price: u128,
-    /// For a call over HTTP, which has no gas.
+    /// The limit for a call over HTTP, which has no gas.
     pub(crate) work: u128,
 }
 
@@ -32,7 +33,8 @@ impl Limits {
         if matches!(spender, Spender::Key(_)) { self.work } else { self.price }
     }
 
-    /// Replaces that one of the needed limits. Over HTTP, the price limit still needs room for the version's gas.
+    /// Replaces the limit that binds this spender by the one that the payer has chosen. Over HTTP, the price limit
+    /// still needs room for the version's gas.
     pub(crate) fn with_chosen(self, spender: Spender, limit: u128) -> Self {
         let min_price = if matches!(spender, Spender::Key(_)) { self.with_room(None).price } else { 0 };
         Self { price: limit.max(min_price), work: limit }

@@ -24,7 +24,7 @@ pub(super) struct Session {
     /// The node that is asked first, which is the one that has answered last.
     pub(super) preferred_node: AtomicUsize,
     opened_at: Instant,
-    /// The nodes' clock at that moment, in unix seconds.
+    /// The nodes' clock when the session was opened, in unix seconds.
     time_at_opening: u64,
 }
 

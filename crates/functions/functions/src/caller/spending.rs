@@ -131,7 +131,8 @@ impl Caps {
     }
 }
 
-/// Settlements can move all that is left of a budget into its reserve, which pays for calls too.
+/// Whether a budget can still pay for calls. Settlements can move all that is left of a budget into its reserve, which
+/// pays for calls too.
 fn takes_calls(budget: &CallBudget) -> bool {
     budget.balance + budget.reserved != 0 && budget.closesAt == 0
 }

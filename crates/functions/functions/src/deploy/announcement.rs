@@ -28,7 +28,7 @@ const RENEWAL_GAS: GasUse = GasUse { transactions: 1, gas: 100_000, new_slots: 2
 pub(crate) struct Extension {
     pub(super) lease: u64,
     pub(super) seconds: u32,
-    /// With fees, in the token's smallest unit.
+    /// The most that the extension costs with fees, in the token's smallest unit.
     max_cost: U256,
 }
 
@@ -82,7 +82,7 @@ impl Spending<'_> {
         sum
     }
 
-    /// Such as `7d of 1 new and 3 kept nodes, and a new version`.
+    /// Describes the spending, such as `7d of 1 new and 3 kept nodes, and a new version`.
     fn describe(&self, duration: u32) -> String {
         let kinds = [(self.orders, "new"), (self.extensions.len(), "kept")];
         let counts =
@@ -117,7 +117,8 @@ impl Rollout<'_> {
         self.emit_price(spending, spending.describe(self.options.duration)).await
     }
 
-    /// Comes before each order. One that replaces a failed order is announced by itself, since that may have cost a fee.
+    /// Announces an order before it is placed, unless the rollout's announcement covers it. One that replaces a failed
+    /// order is announced by itself, since that may have cost a fee.
     pub(super) async fn announce_order(&self) -> Result<()> {
         if self.announced_orders.try_update(Relaxed, Relaxed, |left| left.checked_sub(1)).is_ok() {
             return Ok(());

@@ -41,7 +41,7 @@ struct Fitting {
     nodes: Vec<Option<Rented>>,
     /// What pays the kept leases for the wanted time.
     extensions: Vec<Extension>,
-    /// Those that are to be replaced only because their provider has withdrawn its pledge.
+    /// The leases that are to be replaced only because their provider has withdrawn its pledge.
     unpledged: Vec<OpenLease>,
 }
 
@@ -361,7 +361,7 @@ async fn order(rollout: &Rollout<'_>, node: usize, bidders: Vec<u32>) -> Result<
     Err(error)
 }
 
-/// The price of one order would pass for that of the whole rollout.
+/// A client that announces no prices. The price of one order would pass for that of the whole rollout.
 fn without_announcements(client: &Client) -> Client {
     let reporter = client.clone();
     client.reporting_to(move |event| {

@@ -11,7 +11,7 @@ use super::{Deployed, Rollout, funding, renewal, renting, start};
 use crate::function::Version;
 
 impl Rollout<'_> {
-    /// `sent` has the transactions that were sent before.
+    /// Carries out the deployment or repair. `sent` has the transactions that were sent before.
     pub(super) async fn run(&self, mut sent: Vec<StepReceipt>) -> Result<Deployed> {
         let function = self.function;
         let budget = match &self.options.budget {
@@ -71,7 +71,7 @@ impl Rollout<'_> {
         Ok((version, started))
     }
 
-    /// Returns the id of the new version.
+    /// Publishes a new version, and returns its id.
     async fn publish(&self, leases: &[u64], sent: &mut Vec<StepReceipt>) -> Result<B256> {
         let function = self.function;
         (self.options.progress)("publishing the version");

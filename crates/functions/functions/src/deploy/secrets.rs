@@ -62,8 +62,9 @@ pub(super) fn place_of(
     place
 }
 
-/// If too few manifests show the value, it may be in one that is lost. That is assumed of the node's earlier lease.
-/// It is not assumed otherwise, or a provider could get another's secret by withholding its own manifest.
+/// The providers that may have seen the value of a secret. If too few manifests show the value, it may be in one that
+/// is lost. That is assumed of the node's earlier lease. It is not assumed otherwise, or a provider could get another's
+/// secret by withholding its own manifest.
 fn providers_with(value: &Secret, copies: usize, node: usize, holders: &[Holder]) -> Vec<u32> {
     let mut providers = Vec::new();
     for holder in holders {
@@ -105,7 +106,7 @@ pub(super) fn fill_in_lost(known: &[Option<Secrets>], has_secrets: bool) -> Resu
     with_substitute(known, shared.as_ref())
 }
 
-/// The same for the first format, in which such a node gets the secrets of any other.
+/// Fills in the secrets for a repair in the first format: a node whose manifest is lost gets those of any other.
 pub(super) fn lend_to_lost(known: &[Option<Secrets>]) -> Result<Vec<Secrets>> {
     with_substitute(known, known.iter().flatten().next())
 }

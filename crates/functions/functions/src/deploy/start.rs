@@ -70,7 +70,7 @@ async fn still_preparing(nodes: Vec<Node>) -> Vec<Node> {
     preparing
 }
 
-/// Whether the node says so. Silence is no sign of a loss.
+/// Whether the node says that it lacks files. Silence is no sign of a loss.
 pub(super) async fn lacks_files(node: &Node) -> bool {
     node.status().await.is_ok_and(|status| !status.missing.is_empty())
 }

@@ -4,15 +4,16 @@ use crate::contract::{JOIN_GAS, report_gas};
 
 /// The constants of [`crate::contract`] include this much for each new slot.
 const OSAKA_SLOT_GAS: u64 = 20_000;
-/// The RPC names the gas of a slot. It must neither starve callbacks, which are not repeated, nor inflate fees.
+/// The most gas that is assumed for a new storage slot. The RPC names the gas of a slot. It must neither starve
+/// callbacks, which are not repeated, nor inflate fees.
 const MAX_SLOT_GAS: u64 = 200_000;
-/// What depends on that gas is rounded to this. RPCs differ a little in their estimates, and other terms would make a
-/// new version.
+/// Amounts that depend on the gas of a slot are rounded to a multiple of this. RPCs differ a little in their estimates,
+/// and other terms would make a new version.
 const GAS_STEP: u64 = 100_000;
 
-/// A node's key, and its provider's ledger when it claims.
+/// The new storage slots of a node in a version: its key, and its provider's ledger when it claims.
 const JOIN_NEW_SLOTS: u64 = 2;
-/// The mark that a trigger is delivered.
+/// The new storage slots of a report: the mark that a trigger is delivered.
 const REPORT_NEW_SLOTS: u64 = 1;
 /// By default a callback has this much gas for its work, and more for new storage.
 const CALLBACK_WORK_GAS: u64 = 100_000;
@@ -31,7 +32,7 @@ pub struct NodeGas {
 }
 
 impl NodeGas {
-    /// For a chain on which [`iono_chain::measure_new_slot_gas`] has given this result.
+    /// The gas needs on a chain on which [`iono_chain::measure_new_slot_gas`] has given this result.
     #[must_use]
     pub fn new(new_slot_gas: u64) -> Self {
         Self { new_slot_gas: new_slot_gas.clamp(OSAKA_SLOT_GAS, MAX_SLOT_GAS) }
@@ -56,7 +57,8 @@ impl NodeGas {
         report_gas(callback_gas, nodes, output_bytes).max(self.floor_for_data(nodes, output_bytes))
     }
 
-    /// The fork that makes storage dearer also raises the floor for data. Before it, [`report_gas`] covers the floor.
+    /// The least gas that the chain charges for a report's data. The fork that makes storage dearer also raises the
+    /// floor for data. Before it, [`report_gas`] covers the floor.
     fn floor_for_data(self, nodes: usize, output_bytes: usize) -> u64 {
         if self.surcharge(REPORT_NEW_SLOTS) == 0 {
             return 0;

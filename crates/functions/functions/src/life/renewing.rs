@@ -18,11 +18,11 @@ use crate::rent_key::owner_of_wallet;
 #[derive(Debug, Clone, Serialize)]
 #[non_exhaustive]
 pub struct RenewingNodes {
-    /// How many are going to renew when their time comes.
+    /// The number of nodes whose leases are going to renew when their time comes.
     pub nodes: usize,
     /// The escrow account that pays for the renewals. Anybody can deposit there.
     pub wallet: u64,
-    /// Its free balance.
+    /// The free balance of the escrow account that pays for the renewals.
     pub balance: Amount,
     /// From when too few nodes have a lease if nobody deposits, in unix seconds.
     pub funded_until: u64,
@@ -45,7 +45,8 @@ struct Renews {
 }
 
 impl Function {
-    /// `paid` has the leases that have not ended, of a version with so many `nodes`.
+    /// What renewal does for the function. `paid` has the leases that have not ended, of a version with so many
+    /// `nodes`.
     pub(super) async fn outlook(&self, paid: &BTreeMap<u64, LeaseWords>, nodes: usize) -> Result<Outlook> {
         let ids: Vec<u64> = paid.keys().copied().collect();
         let mut marks = self.client().renewals(&ids).await?;

@@ -36,7 +36,8 @@ pub struct LocalRunner {
 }
 
 impl LocalRunner {
-    /// It ends an `earlier` runner of the same project, and takes over its compiled code.
+    /// Starts a runner for a project. It ends an `earlier` runner of the same project, and takes over its compiled
+    /// code.
     pub(super) async fn start(
         project: &Project,
         definition: &Definition,
@@ -82,7 +83,7 @@ impl LocalRunner {
     }
 }
 
-/// The runner's first line says where it listens.
+/// Reads the runner's address from the first line of its log.
 async fn read_address(log: &mut BufReader<ChildStdout>) -> Option<SocketAddr> {
     let mut line = String::new();
     log.read_line(&mut line).await.ok()?;

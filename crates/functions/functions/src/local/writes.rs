@@ -19,7 +19,7 @@ pub struct Writes {
     pub warning: Option<String>,
 }
 
-/// Takes the writes of each run.
+/// Compares the outbound writes of the runs, for each host and method.
 pub(super) fn compare(runs: &[Vec<OutboundWrite>]) -> Vec<Writes> {
     let targets: BTreeSet<&str> = runs.iter().flatten().map(|write| write.target.as_str()).collect();
     targets.into_iter().map(|target| compare_at(target, runs)).collect()

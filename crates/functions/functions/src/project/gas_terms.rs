@@ -8,7 +8,8 @@ use crate::gas::GasMarket;
 const NATIVE_PRICE_MULTIPLE: u64 = 2;
 /// The default of `max_gas_price` is this multiple of the present gas price, if each request reserves the whole cap.
 const RESERVED_GAS_PRICE_MULTIPLE: u128 = 2;
-/// The same for a metered version, whose requests reserve only what the gas price of their block needs.
+/// The default of `max_gas_price` is this multiple of the present gas price in a metered version, whose requests
+/// reserve only what the gas price of their block needs.
 const METERED_GAS_PRICE_MULTIPLE: u128 = 20;
 
 /// What `function.yaml` says about gas.

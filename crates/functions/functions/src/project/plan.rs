@@ -24,8 +24,8 @@ const GWEI_DECIMALS: u8 = 9;
 
 /// The time that a call's deadline allows for the report's transaction.
 const DELIVERY_SECS: u64 = 210;
-/// The time that it allows for each confirmation of a request. It is a block of Ethereum, the slowest chain, so that a
-/// version outlasts any change of the block time.
+/// The time that a call's deadline allows for each confirmation of a request. It is a block of Ethereum, the slowest
+/// chain, so that a version outlasts any change of the block time.
 const SECS_PER_CONFIRMATION: u64 = 12;
 /// The longest timeout that the contract takes.
 const MAX_TIMEOUT_SECS: u64 = 3_599;
@@ -65,7 +65,7 @@ struct Prices {
     request: u128,
     /// The fee for validation, which the validators of a call share.
     validation: u128,
-    /// The smallest share of that fee.
+    /// The smallest share of the fee for validation that one validator gets.
     validation_floor: u128,
 }
 
@@ -123,7 +123,8 @@ impl Project {
 }
 
 impl Prices {
-    /// The settings state what nodes keep. If the market splits call fees, the prices are higher by what it takes.
+    /// The prices of a version with these settings. The settings state what nodes keep. If the market splits call fees,
+    /// the prices are higher by what it takes.
     fn of(settings: &PriceSettings, token: &Token, split: Split, nodes: usize) -> Result<Self, String> {
         let price_of_work = |setting: &Option<Text>, key: &str, default: u128| {
             amount(setting.as_ref(), key, default, token).map(|cost| split.price(cost))

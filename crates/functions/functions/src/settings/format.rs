@@ -10,7 +10,7 @@ use super::Text;
 pub(crate) enum FormatChoice {
     First,
     Second,
-    /// The second format, unless the function has the first already or its providers need that.
+    /// The second format, unless the function has the first already or its providers need the first.
     Auto,
 }
 

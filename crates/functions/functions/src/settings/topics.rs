@@ -33,7 +33,7 @@ pub(super) fn filter(event: &Event, wanted: &BTreeMap<String, Vec<Text>>) -> Res
     Ok(topics)
 }
 
-/// A log has the word of a value, or the hash of a `string` or of `bytes`.
+/// The topic that stands for a value: its word, or the hash of a `string` or of `bytes`.
 fn topic(type_name: &str, text: &str) -> Result<B256, String> {
     let unsupported = || "an array or a struct cannot be filtered".to_owned();
     let kind = DynSolType::parse(type_name).map_err(|_| unsupported())?;

@@ -10,33 +10,33 @@ use crate::function::{Function, Version};
 use crate::reputation::has_result;
 use crate::standing::{FIRST_RATE, Standing};
 
-/// Without committees it has no source, bond, flag or ratings.
+/// What is publicly known about a function. On a market without committees it has no source, bond, flag or ratings.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct FunctionReputation {
     /// Whether the flags committee has attested the version's source.
     pub is_open_source: bool,
-    /// What its owner has staked.
+    /// The SPON that the function's owner has staked for it.
     pub bond: Spon,
-    /// Unix seconds from which that can be withdrawn.
+    /// When the bond can be withdrawn, in unix seconds.
     pub unbonds_at: Option<u64>,
-    /// The banned activity for which providers refuse it.
+    /// The banned activity for which providers refuse the function.
     pub flag: Option<String>,
-    /// Unix seconds of its creation.
+    /// When the function was created, in unix seconds.
     pub created_at: u64,
-    /// The version's calls on the chain, and its latest over HTTP.
+    /// The number of known calls of the version: those on the chain, and the latest over HTTP.
     pub calls: u32,
-    /// The share of them that had a result, from 0 to 1.
+    /// The share of the known calls that had a result, from 0 to 1.
     pub uptime: Option<f64>,
-    /// Outbound requests a minute; `None` if only the providers limit them.
+    /// The limit of outbound requests a minute; `None` if only the providers limit them.
     pub requests_a_minute: Option<u32>,
-    /// The average stars of its nodes' providers.
+    /// The average number of stars in the ratings by the providers of the function's nodes.
     pub rating: Option<f64>,
-    /// Their number.
+    /// The number of ratings in the average.
     pub ratings: u32,
 }
 
 impl FunctionReputation {
-    /// `calls` has the status of each known call of the version.
+    /// Reads a function's reputation. `calls` has the status of each known call of the version.
     pub(super) async fn read(function: &Function, version: &Version, calls: &[Status]) -> Result<Self> {
         let chain = function.client().chain();
         let tokens = function.client().tokens().await?;

@@ -33,7 +33,8 @@ impl Round {
         self.setup.keys.len()
     }
 
-    /// A node also leads before its time for commits is up. Else lying leaders could keep others off its list.
+    /// Hands out salts when it is this node's turn to lead. A node also leads before its time for commits is up. Else
+    /// lying leaders could keep others off its list.
     fn lead(&mut self, now: Duration) {
         if self.has_led || self.committed.count() == self.nodes() {
             return;
@@ -66,7 +67,8 @@ impl Round {
         }
     }
 
-    /// A node closes only after its own commit. So each close is followed by a reveal, whose list shows copies.
+    /// Closes this node's list of commits when that is due. A node closes only after its own commit. So each close is
+    /// followed by a reveal, whose list shows copies.
     fn close(&mut self, now: Duration) {
         let committed = self.committed;
         if self.list.is_some() || committed.count() < quorum(self.nodes()) {

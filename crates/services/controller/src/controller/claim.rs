@@ -7,7 +7,7 @@ use crate::groups;
 /// What the chain's latest claim means for this run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum ClaimStatus {
-    /// It has to send its claim.
+    /// This run has to send its claim.
     Unclaimed,
     Ours,
     /// Another controller has claimed the service later, or this one only serves.
@@ -19,9 +19,9 @@ pub(super) enum ClaimStatus {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum MayReplace {
     Any,
-    /// Only this earlier one of its own.
+    /// The run may replace only this earlier claim of its own.
     Own(B256),
-    /// Two controllers that took the claim back from each other would do so for ever.
+    /// The run may replace no claim. Two controllers that took the claim back from each other would do so for ever.
     None,
 }
 
@@ -60,7 +60,8 @@ impl Claim {
         }
     }
 
-    /// Until the next view, the run still counts as unclaimed, but cannot replace a claim that has followed its own.
+    /// Notes that this run's claim is in a block. Until the next view, the run still counts as unclaimed, but cannot
+    /// replace a claim that has followed its own.
     pub(super) fn note_mined(&mut self) {
         self.may_replace = MayReplace::Own(self.on_chain);
     }

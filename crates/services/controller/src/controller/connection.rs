@@ -21,7 +21,7 @@ use crate::signers::SignerSecret;
 
 /// A chain that shows the same block for this long has stopped, or its RPC has.
 const MAX_BLOCK_AGE: Duration = Duration::from_secs(5 * MINUTE);
-/// The worth of tokens and ether is only shown, so it need not be new.
+/// How long exchange rates are cached. They are only shown, so they need not be new.
 const DOLLAR_RATES_LIFE: Duration = Duration::from_secs(iono_time::HOUR);
 
 /// A connection to the market of a service.
@@ -93,7 +93,8 @@ impl Connection {
     }
 }
 
-/// The client's sentences advise a person at a terminal, so they are only details here.
+/// Logs an event of the client at the debug level. The client's sentences advise a person at a terminal, so they are
+/// only details here.
 fn log(event: &Event) {
     if event.level() != Level::Waiting {
         tracing::debug!(event = event.to_string());

@@ -24,7 +24,7 @@ const DRAIN: Duration = Duration::from_secs(10);
 /// The vault is read this often, to learn of its alarm.
 const READ_PAUSE: Duration = Duration::from_secs(HOUR);
 const READ_RETRY_PAUSE: Duration = Duration::from_secs(10);
-/// Each attempt may stop the primary, and pays for what it has uploaded.
+/// The backoff after a failed step. Each attempt may stop the primary, and pays for what it has uploaded.
 const STEP_RETRY: Backoff = Backoff::doubling(Duration::from_secs(15), Duration::from_secs(HOUR));
 /// The pause after a failed snapshot lasts so many times as long as the attempt, up to the interval.
 const PAUSE_PER_ATTEMPT_TIME: u32 = 10;
@@ -52,7 +52,7 @@ pub(super) struct Data {
     task: Option<Task>,
     setback: Option<Setback>,
     stop: Option<Stop>,
-    /// When the last snapshot of this run ended, in unix seconds.
+    /// When the last snapshot of this controller's run ended, in unix seconds.
     snapshot_ended_at: u64,
     /// The time of the handovers to the replica that is starting.
     handover_time: Duration,
@@ -95,7 +95,7 @@ struct Handovers {
 /// The job that runs.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Task {
-    /// `None` if it only reads the vault.
+    /// The step that the job takes; `None` if it only reads the vault.
     pub(super) step: Option<Step>,
     began: Instant,
 }
@@ -115,10 +115,10 @@ struct Setback {
 #[derive(Debug, Clone, Copy)]
 struct Stop {
     primary: u64,
-    /// A primary that was down before has no excuse.
+    /// Whether the primary served before the stop. One that was down already has no excuse.
     was_serving: bool,
     began: Instant,
-    /// When its step has ended.
+    /// When the step that stopped the primary has ended.
     ended: Option<Instant>,
 }
 
@@ -278,7 +278,8 @@ impl Data {
         }
     }
 
-    /// The rules must neither replace a primary for its stop, nor count on a replica that gets no requests.
+    /// Corrects the health of the replicas that the rules are told. The rules must neither replace a primary for its
+    /// stop, nor count on a replica that gets no requests.
     pub(super) fn correct_health(&self, replica: &mut rules::Replica) {
         let Phase::Running(lease) = &mut replica.phase else { return };
         if self.is_excused(replica.id) {
@@ -293,7 +294,8 @@ impl Data {
         }
     }
 
-    /// A close deletes volumes, so the primary is closed only after another replica has taken its place.
+    /// Holds back the decided actions that would lose data. A close deletes volumes, so the primary is closed only
+    /// after another replica has taken its place.
     pub(super) fn correct_actions(&self, actions: &mut Vec<Action>, is_ordering: bool) {
         let is_changing = matches!(self.running_step(), Some(Step::HandOver(..) | Step::Record(_)));
         let roles = self.roles().filter(|_| !is_changing);
@@ -397,7 +399,8 @@ impl Data {
         findings
     }
 
-    /// Tells the owner before writes are lost, since a longer `--abandon` may still save them.
+    /// The warning about a primary whose provider does not answer. Tells the owner before writes are lost, since a
+    /// longer `--abandon` may still save them.
     fn silent_primary(&self, service: &str) -> Option<Finding> {
         let primary = self.primary().filter(|id| self.activity_of(*id) == Some(Activity::Unreachable))?;
         let (outlook, remedy) = match &self.holdings.as_ref()?.latest {
@@ -417,7 +420,8 @@ impl Data {
         Some(health::warning(service, "primary_silent", text, remedy))
     }
 
-    /// `has_recorded` says that the controller has just chosen these roles itself.
+    /// Takes what a job has read from the vault. `has_recorded` says that the controller has just chosen these roles
+    /// itself.
     fn take_holdings(&mut self, mut holdings: Holdings, has_recorded: bool) {
         let recorded = holdings.stored.roles;
         let open_primary = self.primary().filter(|primary| self.activity_of(*primary).is_some());
@@ -435,7 +439,8 @@ impl Data {
         self.adopt_unrecorded_primary();
     }
 
-    /// The record may have been removed, or restored to an earlier time, while no controller ran.
+    /// Adopts a primary that the vault's record does not name. The record may have been removed, or restored to an
+    /// earlier time, while no controller ran.
     fn adopt_unrecorded_primary(&mut self) {
         for waiting in self.members.iter().filter(|member| member.activity == Activity::AwaitingRestore) {
             self.inherited.remove(&waiting.id);

@@ -24,7 +24,7 @@ const RESCUE_RETRY: Backoff = Backoff::constant(Duration::from_secs(10)).attempt
 pub(super) struct Holdings {
     pub(super) stored: StoredRoles,
     pub(super) latest: Option<Snapshot>,
-    /// Why holders will delete it.
+    /// Why holders will delete the vault.
     pub(super) alarm: Option<Alarm>,
 }
 
@@ -94,7 +94,8 @@ impl DataJob {
 }
 
 impl Work {
-    /// Only this prunes, so the older snapshots stay for as long as no primary serves.
+    /// Takes a snapshot and prunes older ones. Only this step prunes, so older snapshots stay for as long as no primary
+    /// serves.
     async fn snapshot(&mut self, primary: u64) -> Result<()> {
         let method = self.job.settings.hook.clone().map_or(Method::Stop, Method::Hook);
         let taken = self.take(primary, &method).await;
@@ -133,7 +134,8 @@ impl Work {
         lease.volumes().await?.finish_restore().await
     }
 
-    /// Returns whether the volumes could be read. A fault of the vault or the chain is no reason to give them up.
+    /// Tries to take a last snapshot of a failed primary. Returns whether the volumes could be read. A fault of the
+    /// vault or the chain is no reason to give them up.
     async fn rescue(&mut self, primary: u64) -> Result<bool> {
         let mut retries = RESCUE_RETRY.start();
         loop {
@@ -150,7 +152,8 @@ impl Work {
         }
     }
 
-    /// This takes the place of that of a handover that has failed, so that retries do not push out older snapshots.
+    /// Takes the last snapshot of a handover. It replaces that of a handover that has failed, so that retries do not
+    /// push out older snapshots.
     async fn take_parting(&mut self, primary: u64) -> Result<(), TakeError> {
         let before = self
             .holdings

@@ -15,7 +15,8 @@ use crate::status::{ReplicaStatus, Status};
 /// The owner is warned this long before the gateway's certificate ends.
 const CERTIFICATE_WARNING_SECS: u64 = 7 * DAY;
 
-/// `serving` is the number of replicas that get the gateway's requests.
+/// What the controller knows of the service's health now. `serving` is the number of replicas that get the gateway's
+/// requests.
 pub(super) fn vitals(controller: &Controller, serving: u32) -> Vitals {
     let decided = controller.decision.as_ref().map(|decision| &decision.status);
     Vitals::new(decided, serving, controller.description.replicas.min, controller.load.waiting > 0)
@@ -67,7 +68,7 @@ fn nothing_serves(controller: &Controller, replicas: &[ReplicaStatus]) -> Option
     controller.outages.finding(&description.name, cause.as_deref(), start_timeout, unix_now())
 }
 
-/// `first_end` is that of the replicas' paid time.
+/// The finding about one of the service's states. `first_end` is when the paid time of the first replica ends.
 fn of_state(controller: &Controller, state: RuleState, first_end: Option<u64>) -> Option<Finding> {
     let finding = health::of_state(&controller.description.name, state, cause(controller, state).as_deref())?;
     let Some(view) = &controller.view else { return Some(finding) };
@@ -97,7 +98,8 @@ fn failed_steps(controller: &Controller) -> Vec<Finding> {
     failures.into_iter().filter_map(finding).collect()
 }
 
-/// `up` checks the limit too, but the owner can lower it or add replicas later, and prices change.
+/// The warning that the daily limit may not pay for a replacement. `up` checks the limit too, but the owner can lower
+/// it or add replicas later, and prices change.
 fn tight_limit(controller: &Controller, vitals: &Vitals) -> Option<Finding> {
     // During a replacement or an update, open orders and further leases hold a part of the limit for a short time.
     let is_settled = vitals.states.contains(&RuleState::Ready) || vitals.states.contains(&RuleState::Idle);

@@ -4,7 +4,8 @@ use std::time::{Duration, Instant};
 
 use iono_gateway::{Replica, ReplicaId, ReplicaStatus};
 
-/// Both markets number their leases from 1, so the former ones get this bit.
+/// The bit that marks the ids of replicas in the former market. Both markets number their leases from 1, so the former
+/// ones get this bit.
 const FORMER: u64 = 1 << 63;
 
 /// The name of a replica in the gateway, once its market is the former one.
@@ -12,7 +13,7 @@ pub(super) fn former_id(id: ReplicaId) -> ReplicaId {
     ReplicaId(id.0 | FORMER)
 }
 
-/// It is empty except in the seconds of a move.
+/// The replicas of the former market that still finish their requests. It is empty except in the seconds of a move.
 #[derive(Default)]
 pub(super) struct FormerReplicas {
     replicas: Vec<Replica>,

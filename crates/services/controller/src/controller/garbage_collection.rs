@@ -9,12 +9,12 @@ use iono_time::{DAY, HOUR, unix_now};
 
 use crate::folder::Folder;
 
-/// A younger manifest may belong to an order that no view has listed yet.
+/// A manifest is deleted only after this age. A younger manifest may belong to an order that no view has listed yet.
 const MIN_MANIFEST_AGE_SECS: u64 = HOUR;
-/// An image arrives before the description that needs it.
+/// An unused image is deleted only after this age. An image arrives before the description that needs it.
 const MIN_IMAGE_AGE: Duration = Duration::from_secs(DAY);
 
-/// Keeps the manifests of these orders, and these own images.
+/// Deletes the old manifests and images, except the manifests of these orders and these own images.
 pub(super) async fn collect(
     client: Client,
     folder: Folder,

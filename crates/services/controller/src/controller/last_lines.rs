@@ -14,14 +14,15 @@ use super::{Controller, Outcome};
 
 const SHOWN_LINES: usize = 5;
 const MAX_LINE_CHARS: usize = 160;
-/// A provider may send more than it was asked for.
+/// Largest number of log lines that are read. A provider may send more than it was asked for.
 const MAX_READ_LINES: usize = 200;
 const READ_TIMEOUT: Duration = Duration::from_secs(5);
 /// The pause between two reads for a replica whose provider names a lasting problem, which soon gets it closed.
 const FAILING_PAUSE: Duration = Duration::from_secs(3);
-/// The same for one that may only be starting. Its provider records each read for the owner.
+/// The pause between two reads of the log of a replica that may only be starting. Its provider records each read for
+/// the owner.
 const SILENT_PAUSE: Duration = Duration::from_secs(20);
-/// Shorter values, such as `true` or a port, are a part of too many lines to be masked.
+/// Shortest secret that is masked. Shorter values, such as `true` or a port, are a part of too many lines to be masked.
 const MIN_SECRET_BYTES: usize = 6;
 /// Stands for a secret that is not the whole value of a variable.
 const NAMELESS_SECRET: &str = "[secret]";
@@ -49,7 +50,7 @@ impl Masks {
         masks
     }
 
-    /// A log has a secret of several lines in as many pieces.
+    /// Adds a secret to mask. A log has a secret of several lines in as many pieces.
     fn add(&mut self, secret: &str, mask: &str) {
         let pieces = secret.lines().map(str::trim).filter(|piece| piece.len() >= MIN_SECRET_BYTES);
         self.0.extend(pieces.map(|piece| (Secret::from(piece), mask.to_owned())));
@@ -104,7 +105,7 @@ pub(super) fn with_last_lines(reason: String, lines: Option<&str>) -> String {
     }
 }
 
-/// This is `None` without an answer or a line.
+/// Reads the last lines of a replica's log; `None` without an answer or a line.
 async fn read(api: ApiClient, id: u64, query: LogQuery, masks: &Masks) -> Option<String> {
     let reading = async { api.logs(LeaseId(id), &query).await?.take(MAX_READ_LINES).try_collect().await };
     quote(tokio::time::timeout(READ_TIMEOUT, reading).await.ok()?.ok()?, masks)

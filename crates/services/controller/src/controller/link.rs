@@ -30,7 +30,8 @@ use crate::description::Description;
 use crate::signers::SignerSecret;
 use crate::workload::Target;
 
-/// A provider ends a connection with its certificate, so a new connection should have most of that lifetime ahead.
+/// How often a link gets a new client certificate. A provider ends a connection with its certificate, so a new
+/// connection should have most of that lifetime ahead.
 const CERTIFICATE_RENEWAL: Duration = Duration::from_secs(HOUR);
 const BUFFER_BYTES: usize = 64 << 10;
 
@@ -39,7 +40,7 @@ const BUFFER_BYTES: usize = 64 << 10;
 pub(super) struct Route {
     endpoint: String,
     pins: Vec<B256>,
-    /// A client certificate has to name this. It changes when the wallet's certificates are revoked.
+    /// The wallet's access nonce, which a client certificate has to name. It changes when the certificates are revoked.
     access_nonce: u64,
 }
 
@@ -82,7 +83,7 @@ impl Route {
 pub(super) struct Link {
     lease: LeaseId,
     port: ReplicaPort,
-    /// `None` while the provider's endpoint cannot be used.
+    /// The client of the provider's lease API; `None` while the provider's endpoint cannot be used.
     client: Mutex<Option<ApiClient>>,
     /// Whether the provider's release forwards a port only over a WebSocket.
     needs_frames: AtomicBool,

@@ -23,7 +23,7 @@ use crate::setup::market::quote;
 
 /// The number of providers that are asked to see whether the controller's own link works.
 const ASKED_PROVIDERS: usize = 4;
-/// They are taken from this many, since most of all that ever registered may have left.
+/// The providers to ask are taken from this many, since most of all that ever registered may have left.
 const DRAWN_PROVIDERS: usize = 128;
 
 /// What the order of one replica takes, in the token's smallest unit.
@@ -41,7 +41,7 @@ pub(super) struct OrderPlan {
     pub(super) placement: Placement,
     /// The providers that have a replica.
     pub(super) occupied: Vec<u32>,
-    /// Those of them that do not answer.
+    /// The providers that have a replica and do not answer.
     pub(super) silent: Vec<u32>,
     pub(super) claim: B256,
 }
@@ -57,7 +57,7 @@ pub(super) struct PlacedOrder {
 /// Why there is no order. The error is [`ErrorKind::NoMatch`] if no provider could take it.
 pub(super) struct OrderFailure {
     pub(super) error: Error,
-    /// Whether it may have been sent all the same.
+    /// Whether the order may have been sent all the same.
     pub(super) may_be_mined: bool,
 }
 
@@ -70,7 +70,7 @@ pub(super) async fn cost(connection: &Connection, release: &Release, times: &Tim
     })
 }
 
-/// Returns when the order is in a block.
+/// Orders one replica, and returns when the order is in a block.
 pub(super) async fn place(connection: &Connection, plan: OrderPlan) -> Result<PlacedOrder, OrderFailure> {
     let Connection { client, keeper, key, group, .. } = connection;
     let workload = &plan.release.workload;
@@ -147,8 +147,8 @@ async fn host_provider(connection: &Connection) -> Result<Option<u32>> {
     Ok(connection.host().await?.as_ref().and_then(Order::provider))
 }
 
-/// The loss of one provider should not take the controller and a replica at once. So the host's provider gets a replica
-/// only when all others have one.
+/// Keeps a new replica away from the provider of a hosted controller. The loss of one provider should not take the
+/// controller and a replica at once. So the host's provider gets a replica only when all others have one.
 fn spare_host(providers: &mut [(u32, Eligibility)], host: u32, occupied: &[u32]) {
     let is_free = |(id, eligibility): &(u32, Eligibility)| {
         *eligibility == Eligibility::CanBid && *id != host && !occupied.contains(id)

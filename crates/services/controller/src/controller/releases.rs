@@ -80,7 +80,7 @@ impl Releases {
         self.fallback.as_ref().filter(|_| self.trial == Trial::Rejected).unwrap_or(&self.wanted)
     }
 
-    /// The release of a version. For any other version it is the wanted one, whose port is the best guess.
+    /// The release of a version. For an unknown version it is the wanted one, whose port is the best guess.
     pub(super) fn of(&self, version: Version) -> &Release {
         self.all().find(|release| release.workload.version == version).unwrap_or(&self.wanted)
     }

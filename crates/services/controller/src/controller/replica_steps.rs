@@ -30,9 +30,9 @@ pub(super) struct ProviderReport {
     pub(super) awaits_restore: bool,
     /// Whether a container runs or has ended, so that the volumes are in use.
     pub(super) has_run: bool,
-    /// The hash of the manifest that it has, if it has one.
+    /// The hash of the manifest that the provider has, if it has one.
     pub(super) manifest_hash: Option<B256>,
-    /// How far it has come with that manifest.
+    /// How far the provider has come in applying its manifest.
     pub(super) rollout: Rollout,
     /// Whether the provider has cut its network for abuse.
     pub(super) is_cut: bool,

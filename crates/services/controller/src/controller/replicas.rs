@@ -34,7 +34,7 @@ const MAX_FRUITLESS_LOOKUPS: u32 = 2;
 /// What is enough to serve from a replica while the chain is away.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Facts {
-    /// Its version, and the port that this has.
+    /// The replica's version, and the port that gets that version's requests.
     identity: Option<(Version, Target)>,
     route: Option<Route>,
     is_running: bool,
@@ -44,11 +44,11 @@ pub(super) struct Facts {
 #[derive(Default)]
 pub(super) struct Replica {
     facts: Facts,
-    /// What the chain has said last.
+    /// The replica's order, as the chain has shown it last.
     pub(super) order: Option<Order>,
-    /// The provider to which this run has sent it as a direct order.
+    /// The provider to which this run has sent the order as a direct order.
     chosen_provider: Option<u32>,
-    /// Whether that provider has let it become void.
+    /// Whether the chosen provider has let the direct order become void.
     is_declined: bool,
     ended_at: Option<Instant>,
     /// The number of lookups that have found no manifest of the service.
@@ -59,14 +59,15 @@ pub(super) struct Replica {
     is_delivered: bool,
     /// Its manifest, and the number of changes that the lease had when that was looked up.
     agreed: Option<(SaltedManifest, u16)>,
-    /// How far its provider has come with that manifest.
+    /// How far the provider has come in applying the agreed manifest.
     rollout: Rollout,
-    /// Whether its provider had all images of that manifest before it.
+    /// Whether the provider had all images of the agreed manifest before the update.
     has_images: bool,
-    /// When this run has seen that manifest replace another, in unix seconds. Earlier lines of its log are not about it.
+    /// When this run has seen the agreed manifest replace another, in unix seconds. Earlier lines of its log are not
+    /// about it.
     pub(super) updated_at: Option<u64>,
     link: Option<KeptLink>,
-    /// The target for which that link was made.
+    /// The port for which the replica's link was made.
     linked_target: Option<Target>,
     probed: Option<gateway::ReplicaStatus>,
     /// The provider's latest answer since the replica has last served.
@@ -189,7 +190,7 @@ impl Replica {
         self.version().is_some() && (!self.is_delivered || self.has_lost_manifest())
     }
 
-    /// Why it does not serve. Its provider knows more than the probes do.
+    /// Why the replica does not serve. Its provider knows more than the probes do.
     pub(super) fn problem(&self) -> Option<String> {
         let probed = match &self.probed.as_ref()?.health {
             ProbedHealth::Healthy | ProbedHealth::Busy => return None,
@@ -283,7 +284,7 @@ impl Replicas {
         self.by_id.keys().copied().collect()
     }
 
-    /// Those that have not ended.
+    /// The replicas that have not ended, with their numbers.
     pub(super) fn iter(&self) -> impl Iterator<Item = (u64, &Replica)> {
         self.by_id
             .iter()
@@ -315,7 +316,8 @@ impl Replicas {
         self.by_id.retain(|_, replica| replica.ended_at.is_none_or(|at| at.elapsed() < WATCH_AFTER_END));
     }
 
-    /// `changes` are the [`Replica::manifest_changes`] at the beginning of the lookup.
+    /// Takes the result of a lookup of a replica's manifest. `changes` are the [`Replica::manifest_changes`] at the
+    /// beginning of the lookup.
     pub(super) fn note_lookup(&mut self, id: u64, changes: Option<u16>, lookup: Lookup, releases: &Releases) {
         let Some(replica) = self.by_id.get_mut(&id) else { return };
         match lookup {

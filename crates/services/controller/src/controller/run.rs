@@ -31,7 +31,8 @@ const STATUS_INTERVAL: Duration = Duration::from_secs(10);
 const MEMORY_INTERVAL: Duration = Duration::from_secs(30);
 /// How long the requests in flight get to finish when the controller ends.
 const SHUTDOWN_GRACE: Duration = Duration::from_secs(30);
-/// A late node of the RPC may still show the end of an earlier service of the same name.
+/// How long the service has to show as ended before its controller ends. A late node of the RPC may still show the end
+/// of an earlier service of the same name.
 const ENDED_GRACE_PERIOD: Duration = Duration::from_secs(10);
 
 /// What a controller's machine decides, in place of the description.
@@ -45,9 +46,10 @@ pub struct RunOptions {
     pub listen: Option<SocketAddr>,
     /// Where metrics and health checks are served.
     pub metrics: Option<SocketAddr>,
-    /// Whether it is a further gateway, which never orders.
+    /// Whether the controller is a further gateway, which never orders.
     pub serve_only: bool,
-    /// Whether it runs in a lease. The provider's router then has the certificate, and would restart a process that ends.
+    /// Whether the controller runs in a lease. The provider's router then has the certificate, and would restart a
+    /// process that ends.
     pub behind_proxy: bool,
 }
 
@@ -57,12 +59,12 @@ struct Runner {
     is_hosted: bool,
     /// Whether another controller is meant to hold the claim.
     serves_only: bool,
-    /// `None` for a controller that cannot move to another market.
+    /// The service's move to another market; `None` for a controller that cannot move.
     relocation: Option<Relocation>,
     monitoring: Monitoring,
     /// The gateway's settings in the description from which it was started.
     described_listener: ListenerSettings,
-    /// Those with which it runs.
+    /// The settings with which the gateway runs.
     listener: ListenerSettings,
     /// The content of the description's file when it was last read.
     description_bytes: Vec<u8>,
@@ -134,7 +136,8 @@ pub async fn run(folder: Folder, options: RunOptions) -> Result<()> {
     process.shutdown.outcome().or_fail(ErrorKind::Failed, "the controller has failed")
 }
 
-/// With the usual 1,024, visitors without an API key could leave no descriptor for a connection to a replica.
+/// Raises the process's limit of open files. With the usual 1,024, visitors without an API key could leave no
+/// descriptor for a connection to a replica.
 fn raise_limit_of_open_files() {
     if let Err(error) = rlimit::increase_nofile_limit(u64::MAX) {
         tracing::warn!(%error, "cannot raise the limit of open files");

@@ -75,7 +75,8 @@ impl Saved {
         )
     }
 
-    /// Another signer may have changed the replicas' manifests, so they are all looked up again.
+    /// The saved state as a run with this signer may use it. Another signer may have changed the replicas' manifests,
+    /// so they are all looked up again.
     fn for_signer(self, signer: Address) -> Self {
         if self.signer == signer {
             return self;
@@ -83,7 +84,7 @@ impl Saved {
         Self { signer, orders_read: 0, replicas: BTreeMap::new(), ..self }
     }
 
-    /// Whether they differ in more than the rules' memory and the outages, which change each second.
+    /// Whether two saved states differ in more than the rules' memory and the outages, which change each second.
     pub(super) fn differs_in_facts(&self, other: &Self) -> bool {
         self.releases != other.releases
             || self.orders_read != other.orders_read

@@ -18,10 +18,11 @@ use crate::workload::{Workload, version_name};
 
 /// The pause between two reads of the chain while an order is on its way.
 const BUSY_READ_PAUSE: Duration = Duration::from_millis(500);
-/// The same while a replica does not serve, the chain does not answer, or the controller does not hold the claim.
+/// The pause between two reads of the chain while a replica does not serve, the chain does not answer, or the
+/// controller does not hold the claim.
 const WATCHFUL_READ_PAUSE: Duration = Duration::from_secs(3);
-/// The same while all is well. A notice or a revoked key is seen within this time. A read costs about 190 of
-/// Alchemy's units, so an idle controller needs less than half of the free plan.
+/// The pause between two reads of the chain while all is well. A notice or a revoked key is seen within this time. A
+/// read costs about 190 of Alchemy's units, so an idle controller needs less than half of the free plan.
 const IDLE_READ_PAUSE: Duration = Duration::from_secs(40);
 /// Short leases are read at least this many times in their duration.
 const MIN_READS_PER_LEASE: u32 = 8;
@@ -29,31 +30,34 @@ const MIN_READS_PER_LEASE: u32 = 8;
 pub(super) const RETRY_PAUSE: Duration = Duration::from_secs(5);
 /// The pause between two questions to a provider about a replica.
 const QUESTION_PAUSE: Duration = Duration::from_secs(1);
-/// The same during an update in place, for whose end requests wait.
+/// The pause between two questions to a provider during an update in place, for whose end requests wait.
 const UPDATE_QUESTION_PAUSE: Duration = Duration::from_millis(250);
-/// The same for a replica that serves, although one of its other containers has not started.
+/// The pause between two questions to a provider about a replica that serves, although one of its other containers has
+/// not started.
 const SERVING_QUESTION_PAUSE: Duration = Duration::from_secs(10);
 const LOOKUP_PAUSE: Duration = Duration::from_secs(2);
-/// A provider announces its next pin ahead, so the route of a replica that serves is seldom read.
+/// The pause between two reads of a serving replica's route. It can be long, since a provider announces its next pin
+/// ahead.
 const SERVING_ROUTE_PAUSE: Duration = Duration::from_secs(HOUR);
 const SILENT_ROUTE_PAUSE: Duration = Duration::from_secs(MINUTE / 2);
-/// A quote reads all providers, and the market's fees seldom change.
+/// The pause between two quotes for an order. A quote reads all providers, and the market's fees seldom change.
 const QUOTE_PAUSE: Duration = Duration::from_secs(6 * HOUR);
 const GARBAGE_COLLECTION_PAUSE: Duration = Duration::from_secs(HOUR);
-/// The last time of a host's renewal is weeks ahead, so many attempts may fail.
+/// The pause between two attempts to prolong a host's renewal. The last time of a host's renewal is weeks ahead, so
+/// many attempts may fail.
 const PROLONG_PAUSE: Duration = Duration::from_secs(6 * HOUR);
 /// A replica that is extended is expected to run this much longer, which decides whether a lower rate is worth its gas.
 const EXPECTED_LIFE_SECS: u64 = 3 * DAY;
 /// How long a provider's answer shows that the controller's link works.
 pub(super) const MARKET_ANSWER_LIFE: Duration = Duration::from_secs(30);
 
-/// A slow step. The number is that of a replica.
+/// A slow step that runs beside the controller's loop. Except in `Quote`, the number is that of a replica's lease.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) enum Job {
     Connect,
     Read,
     Claim,
-    /// The number is the version's.
+    /// Reads what an order costs for the version with this number.
     Quote(u64),
     Order,
     AskMarket,
@@ -74,7 +78,8 @@ pub(super) enum Job {
 }
 
 impl Job {
-    /// Whether it may go on. `live` are the replicas that have not ended, and `watched` also those that have just ended.
+    /// Whether the job may go on. `live` are the replicas that have not ended, and `watched` also those that have just
+    /// ended.
     fn is_wanted(self, holds_claim: bool, live: &[u64], watched: &[u64]) -> bool {
         match self {
             Self::Deliver(id) | Self::Update(id) | Self::SendManifest(id) => {

@@ -20,7 +20,7 @@ use crate::orders::{self, Order, Stage};
 const READ_TIMEOUT: Duration = Duration::from_secs(30);
 /// A reorganisation of the chain may have replaced the last orders of a group, so this many are listed again.
 const RELISTED_ORDERS: u64 = 8;
-/// An extension or a close through a spending key, with the sender's margin.
+/// The gas of an extension or a close through a spending key, with the sender's margin.
 const TRANSACTION_GAS: GasUse = GasUse { transactions: 1, gas: 180_000, new_slots: 1 };
 
 /// What a read has to look for.
@@ -48,9 +48,9 @@ pub(super) struct View {
     pub(super) order_count: u64,
     /// The orders that were searched for.
     pub(super) searched: Vec<u64>,
-    /// Those of them that exist, and the group's new ones.
+    /// The searched orders that exist, and the group's new ones.
     pub(super) orders: Vec<Order>,
-    /// Those of their providers that have announced maintenance.
+    /// The providers of these orders that have announced maintenance.
     pub(super) draining_providers: BTreeSet<u32>,
 }
 

@@ -8,9 +8,9 @@ use serde::{Deserialize, Serialize};
 #[serde(default)]
 pub(super) struct WorkloadFailure {
     attempt: Option<(Version, u64)>,
-    /// Why the last replica that did not serve did not.
+    /// Why the latest failed replica did not serve.
     pub(super) reason: Option<String>,
-    /// The last lines of that replica's container.
+    /// The last lines of the log of the latest failed replica.
     pub(super) last_lines: Option<String>,
 }
 

@@ -17,16 +17,16 @@ use crate::folder::{DESCRIPTION_FILE, Folder, SIGNER_FILE, STATE_FILE, STATUS_FI
 use crate::signers::SignerSecret;
 use crate::status::State;
 
-/// A larger log is started anew with its controller.
+/// Largest log that is kept when a controller starts. A larger one is started anew.
 const MAX_LOG_BYTES: u64 = 16 << 20;
 const START_RETRY: Backoff = Backoff::constant(Duration::from_millis(100)).attempts(1_200);
 
 /// Who starts a controller on this machine.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Start {
-    /// This program does, in the background.
+    /// This program starts the controller in the background.
     InBackground,
-    /// The owner does, or a supervisor such as systemd.
+    /// The owner starts the controller, or a supervisor such as systemd does.
     ByOwner,
 }
 
@@ -60,7 +60,8 @@ pub async fn hand_over(folder: &Folder) -> Result<()> {
     [DESCRIPTION_FILE, SIGNER_FILE, STATE_FILE].into_iter().try_for_each(|name| folder.remove_file(name))
 }
 
-/// A running controller keeps its secret and its sockets, and never claims its service again.
+/// Whether the controller has to be restarted. A running controller keeps its secret and its sockets, and never claims
+/// its service again.
 async fn needs_restart(folder: &Folder, description: &Description, secret: &SignerSecret) -> Result<bool> {
     let Some(previous) = folder.read_description()? else { return Ok(true) };
     let Some(status) = folder.status().await? else { return Ok(true) };

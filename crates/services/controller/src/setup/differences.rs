@@ -43,7 +43,7 @@ impl Differences {
         self.value(what, format_span(before_secs), format_span(after_secs));
     }
 
-    /// For what may have a secret, or is too long for a line.
+    /// Tells of a change without its values, for what may have a secret or is too long for a line.
     fn hidden<T: PartialEq>(&mut self, what: &str, before: T, after: T) {
         if before != after {
             self.0.push(format!("{what}: changed"));

@@ -21,16 +21,17 @@ use crate::workload::Workload;
 
 /// A model server on one machine answers about this many requests at a time.
 const DEFAULT_REQUESTS_PER_REPLICA: u32 = 4;
-/// A lease is extended when half of it is left, and that has to leave time for the transaction.
+/// Shortest duration of a replica's lease. A lease is extended when half of it is left, and that has to leave time for
+/// the transaction.
 const MIN_LEASE_SECS: u64 = MINUTE;
 /// The label of the API key that a service starts with.
 const FIRST_KEY_LABEL: &str = "first";
 
 /// A checked description. Its wallet is 0 while the spending key does not exist.
 pub struct Draft {
-    /// The description.
+    /// The description that the controller will get.
     pub description: Description,
-    /// An API key that was made for it, and is not stored.
+    /// An API key that was made for the service, and is not stored.
     pub api_key: Option<String>,
     /// What the owner should know.
     pub warnings: Vec<String>,
@@ -241,7 +242,8 @@ fn replicas(
     })
 }
 
-/// The highest price is the owner's, or else the file's, or else follows from the replica's size.
+/// What a replica may cost. The highest price is the owner's, or else the file's, or else follows from the replica's
+/// size.
 async fn terms(
     request: &Request,
     payer: &Payer,

@@ -35,7 +35,7 @@ pub struct Funding {
     deposit: U256,
     /// What a new signer gets for gas.
     full_gas: GasMoney,
-    /// What the controller's signer lacks of that.
+    /// What the controller's signer lacks of a new signer's money for gas.
     missing_gas: GasMoney,
     /// The deposit and the signer's gas, in dollars.
     moved_dollars: Dollars,
@@ -48,18 +48,18 @@ pub struct Funding {
 /// What went from the owner's account to a service.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Funded {
-    /// Whole tokens for its escrow account.
+    /// The whole tokens that went into the service's escrow account.
     pub deposit: String,
-    /// Ether for its signer.
+    /// The ether that went to the service's signer for gas.
     pub ether: String,
-    /// Tokens for its signer's gas, beside the deposit.
+    /// The tokens that went to the service's signer for gas, beside the deposit.
     pub gas_tokens: Option<GasTokens>,
     /// The most that this has taken in dollars, with the owner's own gas. A vault's deposit is not in it.
     pub total_dollars: Dollars,
 }
 
 impl Funding {
-    /// Checks that the limit and the money suffice.
+    /// Plans the funding, and checks that the limit and the money suffice.
     pub async fn plan(payer: Payer, draft: &Draft, money: &MoneyOptions, host: HostNeeds) -> Result<Self> {
         let name = draft.description.name.clone();
         let mut funding = Self {
@@ -219,12 +219,12 @@ impl Funding {
         self.warning.as_deref()
     }
 
-    /// Who pays.
+    /// The spending key that pays for the service.
     pub fn payer(&self) -> &Payer {
         &self.payer
     }
 
-    /// The tokens that it moves from the owner's account, in their smallest unit.
+    /// The tokens that the funding moves from the owner's account, in their smallest unit.
     pub fn deposit(&self) -> U256 {
         self.deposit
     }
@@ -234,12 +234,12 @@ impl Funding {
         &self.full_gas
     }
 
-    /// Whether it sets the key's limits.
+    /// Whether the funding sets the key's limits.
     pub fn changes_limits(&self) -> bool {
         self.limits.is_some()
     }
 
-    /// What it moves from the owner's account, if anything.
+    /// What the funding moves from the owner's account, if anything.
     pub fn payments(&self) -> Option<Funded> {
         let is_any = !self.deposit.is_zero() || !self.missing_gas.is_zero();
         is_any.then(|| Funded {
@@ -250,7 +250,7 @@ impl Funding {
         })
     }
 
-    /// One sentence for each thing that it will do.
+    /// One sentence for each thing that the funding will do.
     pub fn announcements(&self) -> Vec<String> {
         let name = &self.name;
         let token = &self.payer.token;

@@ -17,13 +17,13 @@ const REMEDY: &str = "raise --daily-limit, or lower --max-rate or --duration";
 /// What the lease of a hosted controller asks of the service's spending key. By default there is none.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct HostNeeds {
-    /// Its highest rate.
+    /// The highest rate of the host's lease.
     pub max_rate: Rate,
     /// The part of the daily limit that it needs until its own price is known, also when it replaces a lost host.
     pub reserve_when_new: U256,
     /// The transactions that its controller should be able to pay for, with nobody beside it to add money.
     pub unattended_gas: Option<GasUse>,
-    /// Whether it is yet to be rented. It then gets a signer of its own, which has no money for gas.
+    /// Whether the host is yet to be rented. It then gets a signer of its own, which has no money for gas.
     pub is_new: bool,
 }
 
@@ -70,7 +70,7 @@ pub(super) fn check(
     )))
 }
 
-/// Without a listed price, only the fees are known to count.
+/// What one replica is expected to cost. Without a listed price, only the fees are known to count.
 fn costs(order: &Quote, listed: Option<ListedPrice>) -> ReplicaCosts {
     // Providers list dollars, and the quote has the highest price both in dollars and in the token.
     let max_for_lease: u128 = order.max_cost.units.saturating_to();

@@ -9,7 +9,7 @@ use super::request::ListenerOptions;
 use crate::description::{HttpsSettings, ListenerSettings};
 
 const USUAL_ADDRESS: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 8080);
-/// A certificate authority checks a domain at this port.
+/// The default HTTP address of a gateway with a domain. A certificate authority checks a domain at this port.
 const DOMAIN_HTTP_ADDRESS: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::UNSPECIFIED), 80);
 const DOMAIN_HTTPS_ADDRESS: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::UNSPECIFIED), 443);
 

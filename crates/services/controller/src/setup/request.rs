@@ -16,7 +16,7 @@ use crate::workload::TargetOptions;
 pub struct Request {
     /// The service's name.
     pub name: String,
-    /// The market.
+    /// The market in which the service runs.
     pub network: Network,
     /// What each replica runs.
     pub workload: Option<WorkloadOptions>,
@@ -33,9 +33,9 @@ pub struct Request {
 /// The snapshots of a service with persistent volumes.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct SnapshotOptions {
-    /// The time between two.
+    /// The seconds between two snapshots.
     pub every_secs: Option<u32>,
-    /// The number that are kept.
+    /// The number of snapshots that are kept.
     pub keep: Option<NonZeroU32>,
     /// How the files are made consistent.
     pub method: Option<Method>,
@@ -43,11 +43,11 @@ pub struct SnapshotOptions {
 
 /// What each replica runs, and where. These options replace their earlier values, but for a health path that is left out.
 pub struct WorkloadOptions {
-    /// The manifest.
+    /// Where the replica's manifest is from.
     pub source: Source,
     /// The port that gets the requests.
     pub target: TargetOptions,
-    /// The providers that may run it.
+    /// The providers that may run a replica.
     pub providers: ProviderOptions,
 }
 
@@ -55,19 +55,19 @@ pub struct WorkloadOptions {
 pub enum Source {
     /// A manifest or a Compose file.
     Manifest(Box<Manifest>),
-    /// A template.
+    /// A template with its options.
     Template(Box<TemplateOptions>),
 }
 
 /// A template, and what replaces parts of it.
 pub struct TemplateOptions {
-    /// Its name.
+    /// The template's name.
     pub name: String,
-    /// The values of its parameters.
+    /// The values of the template's parameters.
     pub values: BTreeMap<String, String>,
-    /// Another image.
+    /// An image in place of the template's.
     pub image: Option<String>,
-    /// Further variables.
+    /// Environment variables in addition to the template's.
     pub env: BTreeMap<String, String>,
     /// The number of cores.
     pub cpus: Option<String>,
@@ -83,20 +83,20 @@ pub struct TemplateOptions {
 
 /// The providers that may run a replica.
 pub struct ProviderOptions {
-    /// Only these. If it is empty, the manifest decides.
+    /// The only providers that may run a replica. If the list is empty, the manifest decides.
     pub allowed: Vec<u32>,
-    /// Not these.
+    /// The providers that may not run a replica.
     pub denied: Vec<u32>,
-    /// Only those of this region.
+    /// The region in which a provider has to be.
     pub region: Option<Region>,
-    /// Only those whose hardware was checked.
+    /// Whether a provider's hardware has to be verified.
     pub verified: bool,
 }
 
 /// How many replicas run, and the times of [`iono_service_rules::Times`].
 #[derive(Debug, Default)]
 pub struct ReplicaOptions {
-    /// The least and the largest number.
+    /// The minimum and the maximum number of replicas.
     pub range: Option<ReplicaRange>,
     /// The number of requests in flight that one replica should have.
     pub requests_per_replica: Option<u32>,
@@ -126,7 +126,7 @@ pub struct MoneyOptions {
     pub token: Option<String>,
     /// The most that may be locked in 24 hours.
     pub daily_limit: Option<String>,
-    /// Whether the service has had that limit before, so that the owner has not chosen it now.
+    /// Whether the service has had this daily limit before, so that the owner has not chosen it now.
     pub inherits_daily_limit: bool,
     /// The free balance to which the key is filled.
     pub deposit: Option<String>,
@@ -143,9 +143,9 @@ pub enum GasChoice {
     Usual,
     /// The gas of about 25 leases also for a host, whose provider can take it.
     Modest,
-    /// Whole ether.
+    /// An amount of ether that the owner has named, in whole ether.
     Ether(String),
-    /// Whole tokens of the market's paymaster.
+    /// An amount of the paymaster's token that the owner has named, in whole tokens.
     Tokens(String),
 }
 
@@ -161,19 +161,19 @@ impl GasChoice {
 pub struct ListenerOptions {
     /// Whether the gateway is about to run on this machine, so that its addresses have to be free here.
     pub starts_here: bool,
-    /// Where it serves HTTP.
+    /// The address at which the gateway serves HTTP.
     pub listen: Option<SocketAddr>,
     /// Whether visitors need an API key.
     pub needs_api_key: bool,
     /// The owner's domain.
     pub domain: Option<String>,
-    /// Where it serves that domain.
+    /// The address at which the gateway serves the owner's domain over HTTPS.
     pub https: Option<SocketAddr>,
     /// The owner's certificate.
     pub certificate: Option<CertificateFiles>,
     /// The directory of another certificate authority.
     pub acme_directory: Option<String>,
-    /// The address to which the authority writes.
+    /// The owner's contact address for the certificate authority.
     pub acme_contact: Option<String>,
     /// How long a request waits for a replica.
     pub max_wait_secs: Option<u32>,

@@ -10,7 +10,8 @@ use super::request::{Request, SnapshotOptions};
 use crate::description::{Description, Snapshots};
 
 const DEFAULT_KEEP: NonZeroU32 = NonZeroU32::new(7).expect("it is not zero");
-/// Abandoning a replica with volumes loses data, so its provider gets the time for a reboot.
+/// The default abandon time of a service with volumes. Abandoning a replica with volumes loses data, so its provider
+/// gets the time for a reboot.
 pub(super) const DEFAULT_ABANDON_SECS: u64 = 10 * MINUTE;
 
 /// The settings from the owner's options and the description before them.

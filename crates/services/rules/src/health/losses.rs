@@ -7,7 +7,8 @@ use serde::{Deserialize, Serialize};
 use super::{DATA_LOST, about};
 use crate::volume_handover::Roles;
 
-/// Older losses are dropped. The finding stays, since the newer ones are not acknowledged either.
+/// Largest number of losses that are kept. Older ones are dropped. The finding stays, since the newer ones are not
+/// acknowledged either.
 const MAX_KEPT: usize = 3;
 
 /// The losses of a service.
@@ -16,14 +17,14 @@ pub struct Losses {
     /// What is lost if the successor takes over.
     #[serde(rename = "loss")]
     pending: Option<String>,
-    /// Oldest first.
+    /// The losses that have happened, oldest first.
     #[serde(default, rename = "losses", skip_serializing_if = "Vec::is_empty")]
     past: Vec<Loss>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 struct Loss {
-    /// Unix seconds. A later loss has a later time even if the clock was set back.
+    /// When the loss happened, in unix seconds. A later loss has a later time even if the clock was set back.
     at: u64,
     text: String,
 }

@@ -9,20 +9,20 @@ use serde::{Deserialize, Serialize};
 
 use super::{Vitals, nothing_serves};
 
-/// Shorter outages are not kept, since requests wait through most of them.
+/// Shortest outage that is kept, since requests wait through most shorter ones.
 const MIN_KEPT_SECS: u64 = MINUTE;
 /// An outage is kept for this long after its end.
 const KEPT_FOR_SECS: u64 = DAY;
-/// Beyond this number, the shortest outage is dropped.
+/// Largest number of outages that are kept. Beyond it, the shortest one is dropped.
 const MAX_KEPT: usize = 20;
 
 /// A time in which no replica served, by the controller's clock.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "ServiceOutage")]
 pub struct Outage {
-    /// When it began, in unix seconds.
+    /// When the outage began, in unix seconds.
     pub since: u64,
-    /// When it ended, in unix seconds.
+    /// When the outage ended, in unix seconds.
     pub until: u64,
 }
 
@@ -45,7 +45,7 @@ struct Present {
 }
 
 impl Outage {
-    /// How long it has lasted.
+    /// How long the outage has lasted.
     #[must_use]
     pub fn duration(self) -> Duration {
         Duration::from_secs(self.until.saturating_sub(self.since))
@@ -59,7 +59,8 @@ impl Outage {
 }
 
 impl Outages {
-    /// For a service of which no controller has kept anything. As far as is known, nothing has served since it was described.
+    /// The outages of a service of which no controller has kept anything. As far as is known, nothing has served since
+    /// it was described.
     #[must_use]
     pub fn of_new_service(described_at: Option<u64>) -> Self {
         Self { well_at: described_at, ..Self::default() }

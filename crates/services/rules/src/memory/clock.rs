@@ -23,7 +23,7 @@ pub(crate) struct Tick {
 #[serde(default)]
 pub(crate) struct Clock {
     decided_at: Option<u64>,
-    /// False after a restart, however short it was.
+    /// Whether this process has made a decision before. It is false after a restart, however short that was.
     #[serde(skip)]
     is_running: bool,
     #[serde(skip)]

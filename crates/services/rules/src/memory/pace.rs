@@ -8,10 +8,11 @@ use crate::state::State;
 
 /// So many setbacks of one kind are followed by the next order at once, since another provider is likely to do better.
 const SETBACKS_WITHOUT_PAUSE: u32 = 2;
-/// The first pause. Each further one is twice as long.
+/// The first pause before an order after setbacks. Each further one is twice as long.
 const FIRST_PAUSE_SECS: u64 = 15;
 const MAX_PAUSE_SECS: u64 = 30 * MINUTE;
-/// An order that is not placed rarely costs gas, so it is tried more often.
+/// Longest pause after orders that could not be placed. An order that is not placed rarely costs gas, so it is tried
+/// more often.
 const MAX_UNPLACED_PAUSE_SECS: u64 = 2 * MINUTE;
 /// The pause after no provider was found. Looking costs no gas, so it does not grow.
 const SEARCH_PAUSE_SECS: u64 = 15;
@@ -19,8 +20,8 @@ const SEARCH_PAUSE_SECS: u64 = 15;
 const PARTITION_PAUSE_SECS: u64 = HOUR;
 /// The first replica that gets no data may be at a bad provider. After so many, the cause is likely to be elsewhere.
 const FAILED_HANDOVERS_BEFORE_PAUSE: u32 = 2;
-/// A replica that waits for data costs a lease, stops of the primary and copies in the vault, so these pauses are long.
-/// Each is twice as long as the one before.
+/// The first pause after failed handovers. A replica that waits for data costs a lease, stops of the primary and copies
+/// in the vault, so these pauses are long. Each is twice as long as the one before.
 const FIRST_HANDOVER_PAUSE_SECS: u64 = HOUR;
 const MAX_HANDOVER_PAUSE_SECS: u64 = DAY;
 
@@ -107,7 +108,8 @@ impl Pace {
         self.obstacle.take_if(|obstacle| *obstacle != State::StartsFail);
     }
 
-    /// The loss of an established replica is worth one order at once, whatever became of earlier ones.
+    /// Notes that an established replica is lost. The loss of an established replica is worth one order at once,
+    /// whatever became of earlier ones.
     pub(crate) fn note_loss(&mut self) {
         self.pause_secs = 0;
     }

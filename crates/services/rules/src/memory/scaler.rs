@@ -14,13 +14,13 @@ pub(crate) struct Scaler {
     was_busy: bool,
     /// Seconds for which the load has needed fewer replicas.
     quiet_secs: u64,
-    /// Most replicas that it needed in that time.
+    /// Largest number of replicas that the load has needed during `quiet_secs`.
     quiet_need: u32,
 }
 
 impl Scaler {
-    /// Only `serving_secs`, the part of `watched_secs` in which visitors could be served, count towards shrinking.
-    /// Visitors stay away from a service that does not answer.
+    /// Adjusts the number of replicas to the load. Only `serving_secs`, the part of `watched_secs` in which visitors
+    /// could be served, count towards shrinking. Visitors stay away from a service that does not answer.
     pub(crate) fn update(
         &mut self,
         settings: &Settings,

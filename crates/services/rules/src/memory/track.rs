@@ -39,7 +39,7 @@ pub(crate) struct Track {
     has_notice: bool,
     /// Whether it has ever answered. That is assumed of an old lease that the controller does not remember.
     pub(crate) has_served: bool,
-    /// Whether it has served for [`PROOF_SECS`]. That too is assumed of such a lease.
+    /// Whether it has served for [`PROOF_SECS`]. That is assumed of an old lease that the controller does not remember.
     pub(crate) is_established: bool,
     /// Whether it has to be replaced. That stays so for a while if it returns.
     pub(crate) has_failed: bool,
@@ -49,7 +49,7 @@ pub(crate) struct Track {
     ordered_secs: u64,
     /// Seconds in which it was seen starting.
     starting_secs: u64,
-    /// The part of these in which its provider named a problem or did not answer.
+    /// The part of `starting_secs` in which its provider named a problem or did not answer.
     troubled_secs: u64,
     /// Seconds for which it has served without a break.
     serving_secs: u64,

@@ -7,7 +7,8 @@ use crate::settings::Times;
 
 /// Requests get this long to finish before the containers are replaced. All new ones wait meanwhile.
 const DRAIN_SECS: u64 = 10;
-/// The old containers run until the provider has the images, so requests wait for a download only this long.
+/// Longest time for which requests wait while images are fetched. The old containers run until the provider has the
+/// images, so requests wait for a download only this long.
 const HELD_FETCH_SECS: u64 = 10;
 /// A version is given up when its process has kept ending for this long. A provider closes a lease at the tenth
 /// crash, which comes after about 50 seconds.

@@ -25,9 +25,9 @@ const VARIABLES: [(&str, &str); 4] = [
 /// A line for `/bin/sh`. It gets a message on stdin and in variables, so no text of a provider becomes a part of it.
 #[derive(Debug, Clone)]
 pub struct ShellCommand {
-    /// As the user has written it.
+    /// The command line, as the user has written it.
     pub line: String,
-    /// After this time it is killed, with all that it has started.
+    /// After this time the command is killed, with all that it has started.
     pub time_limit: Duration,
 }
 

@@ -16,14 +16,16 @@ use crate::text::shorten;
 /// The variable that can have the webhook's URL.
 pub const WEBHOOK_VARIABLE: &str = "IONO_WEBHOOK_URL";
 
-/// Some editors begin a file with it.
+/// The byte order mark, with which some editors begin a file.
 const BYTE_ORDER_MARK: char = '\u{feff}';
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(15);
-/// Slack takes one message a second, so a burst meets the limit. What fails after these attempts waits for the next look.
+/// The retries of a request to a webhook. Slack takes one message a second, so a burst meets the limit. What fails
+/// after these attempts waits for the next look.
 const RETRIES: Backoff = Backoff::doubling(Duration::from_secs(1), Duration::from_secs(4)).attempts(3);
-/// A longer `Retry-After` is left to the next look.
+/// Longest `Retry-After` that is waited for. A longer one is left to the next look.
 const MAX_RETRY_AFTER: Duration = Duration::from_secs(30);
-/// Discord accepts 2,000 characters, among them those of the code block. A section of Slack accepts 3,000.
+/// Longest text of a message to a chat. Discord accepts 2,000 characters, among them those of the code block. A section
+/// of Slack accepts 3,000.
 const MAX_CHAT_CHARACTERS: usize = 1_900;
 /// The flag of a Discord message that shows no previews of links.
 const SUPPRESS_EMBEDS: u32 = 1 << 2;

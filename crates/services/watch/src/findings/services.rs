@@ -9,7 +9,8 @@ use crate::observation::{Controller, LiveLease, Service};
 use crate::subject::Subject;
 use crate::text::date;
 
-/// The provider of a hosted controller can write any number of findings and outages into its status.
+/// Largest number of findings, and of outages, that are taken from one status. The provider of a hosted controller can
+/// write any number of findings and outages into its status.
 const MAX_ENTRIES: usize = 32;
 const MAX_NAME_BYTES: usize = 100;
 
@@ -50,14 +51,15 @@ pub(crate) fn past_outages(service: &Service) -> Vec<(Finding, u64)> {
     service.outages.iter().take(MAX_ENTRIES).map(describe).collect()
 }
 
-/// A host must not speak for anything but its own service.
+/// Whether a finding is about this service. A host must not speak for anything but its own service.
 fn is_own(finding: &Finding, service: &str) -> bool {
     let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b":_-.".contains(&byte);
     let is_plain_name = finding.name.len() <= MAX_NAME_BYTES && finding.name.bytes().all(is_plain);
     is_plain_name && finding.is_named(&health::about(service).name_of(""))
 }
 
-/// A controller elsewhere cannot be asked, but the providers of its replicas can.
+/// The finding that all replicas of a service are down. A controller elsewhere cannot be asked, but the providers of
+/// its replicas can.
 fn all_replicas_down(service: &str, leases: &[LiveLease]) -> Option<Finding> {
     let is_replica = |lease: &&LiveLease| lease.health.replica_of.as_deref() == Some(service);
     let runs = |lease: &&LiveLease| {

@@ -9,9 +9,9 @@ use crate::observation::Function;
 /// Which findings are read.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Part {
-    /// Those of the leases and the nodes.
+    /// The findings of the leases and the nodes.
     Nodes,
-    /// Those of the budgets, which only the chain's logs list.
+    /// The findings of the budgets, which only the chain's logs list.
     Budgets,
 }
 

@@ -13,7 +13,7 @@ pub(super) async fn read(client: &Client, store: &JobStore) -> Result<Vec<Job>> 
     Ok(try_join_all(readings).await?.into_iter().flatten().collect())
 }
 
-/// `None` for a job without a lease of the account.
+/// Reads one job; `None` for a job without a lease of the account.
 async fn read_one(client: &Client, store: &JobStore, mut status: JobStatus) -> Result<Option<Job>> {
     let leases = store.leases_of(client, &status.summary.job).await?;
     if leases.is_empty() {

@@ -24,9 +24,9 @@ const PROVIDER_TIMEOUT: Duration = Duration::from_secs(10);
 #[derive(Debug, PartialEq, Eq)]
 enum Phase {
     Live,
-    /// With the end of its billed time.
+    /// The lease has ended for this reason, and its billed time has ended at this unix time.
     Ended(CloseReason, u64),
-    /// It waits for its confirmation, or the tenant has closed it.
+    /// The lease waits for its confirmation, or the tenant has closed it.
     Unwatched,
 }
 
@@ -86,7 +86,8 @@ pub(super) async fn read(
     Ok(own_wallets)
 }
 
-/// A lease past its deadline has ended also while nobody has closed it, as when its provider is dead.
+/// What the chain says of a lease. A lease past its deadline has ended also while nobody has closed it, as when its
+/// provider is dead.
 fn phase(words: &LeaseWords, now: u64) -> Phase {
     match (words.lease_state(), words.close_reason()) {
         (Some(LeaseState::Active), _) if now >= words.end => Phase::Ended(CloseReason::Expired, words.end),

@@ -23,7 +23,7 @@ pub(super) async fn read(client: &Client, folder: &Path) -> Result<Vec<Service>>
     Ok(services)
 }
 
-/// Those of some services whose controllers answer on this machine. It needs no chain.
+/// Reads those of the named services whose controllers answer on this machine. It needs no chain.
 pub(super) async fn read_local(names: &BTreeSet<String>, folder: &Path) -> Vec<Service> {
     let mut services = Vec::new();
     for name in names {

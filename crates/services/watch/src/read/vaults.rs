@@ -9,7 +9,7 @@ use iono_usage::UsageBook;
 use super::{Account, within_limit};
 use crate::observation::Vault;
 
-/// Only writes use it, and there are none.
+/// The size of a slice with which vaults are opened. Only writes use it, and the watcher makes none.
 const SLICE_MIB: u8 = 16;
 
 pub(super) async fn read(client: &Client, account: &Account) -> Result<Vec<Vault>> {
