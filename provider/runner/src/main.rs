@@ -26,6 +26,7 @@ use std::sync::Arc;
 
 use anyhow::{Context, ensure};
 use clap::Parser;
+use iono_runner_api::wire::listening_line;
 use iono_runner_api::{Engine, PORT, PROXY_PORT, Setup};
 use tokio::net::TcpListener;
 use tokio::signal::unix::{SignalKind, signal};
@@ -98,7 +99,7 @@ async fn start(arguments: Arguments) -> anyhow::Result<()> {
     ensure!(arguments.format <= LATEST_FORMAT, "this runner lacks format {}; upgrade it", arguments.format);
     ensure!(setup.memory_mib > 0, "set `memory_mib` in --setup to at least 1");
     let listener = bind(arguments.listen, "--listen").await?;
-    log!("listening on {}", listener.local_addr()?);
+    log!("{}", listening_line(listener.local_addr()?));
     let outbound = Arc::new(Outbound::default());
     if let Some(id) = &arguments.function {
         log!("function {id}");

@@ -1,8 +1,20 @@
 //! The rules by which a node refuses an outbound request, and how a caller reads of them (SS-11).
 
-/// The relay sends its verdict as text. The runner knows the rule by these ends of that text.
-pub(crate) const UNDECLARED: &str = "is not among the function's hosts; declare it there";
-pub(crate) const RATE_LIMIT: &str = "requests a minute; send fewer";
+// These two suffixes are a released wire format, so never reword them. A node's relay sends its verdict to the runner
+// as text (`wire::ConnectResult`), and the runner recognizes the broken rule by the end of that text. The node and the
+// runner in its lease can be of different releases. Only this file writes and decodes the suffixes.
+const UNDECLARED: &str = "is not among the function's hosts; declare it there";
+const RATE_LIMIT: &str = "requests a minute; send fewer";
+
+/// The relay's verdict on a host that the function has not declared. `entry` is what its `hosts` would need.
+pub(crate) fn undeclared_verdict(entry: &str) -> String {
+    format!("{entry} {UNDECLARED}")
+}
+
+/// The relay's verdict on a connection beyond the function's rate limit.
+pub(crate) fn rate_limit_verdict(per_minute: u32) -> String {
+    format!("the function is at its limit of {per_minute} {RATE_LIMIT}")
+}
 
 /// The rule that a request has broken. Nodes have to agree on a call's error, so the texts have nothing that differs
 /// between them, such as a provider's limit. If a call breaks several rules, its error names the first in this list.
@@ -33,5 +45,23 @@ impl EgressError {
         } else {
             None
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn verdicts_keep_their_released_text() {
+        let undeclared = "example.com is not among the function's hosts; declare it there";
+        assert_eq!(undeclared_verdict("example.com"), undeclared);
+        assert_eq!(EgressError::of_verdict(undeclared), Some(EgressError::UndeclaredHost));
+
+        let rate_limit = "the function is at its limit of 10 requests a minute; send fewer";
+        assert_eq!(rate_limit_verdict(10), rate_limit);
+        assert_eq!(EgressError::of_verdict(rate_limit), Some(EgressError::RateLimit));
+
+        assert_eq!(EgressError::of_verdict("cannot connect to example.com:443: timed out"), None);
     }
 }

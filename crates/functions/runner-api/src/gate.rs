@@ -11,7 +11,7 @@ use parking_lot::Mutex;
 use tokio::net::{TcpStream, lookup_host};
 use tokio::time::{Instant, timeout};
 
-use crate::egress_error::{RATE_LIMIT, UNDECLARED};
+use crate::egress_error::{rate_limit_verdict, undeclared_verdict};
 
 const MINUTE: Duration = Duration::from_secs(60);
 /// How long each address of a host has to accept a connection.
@@ -75,7 +75,7 @@ impl HostGate {
         while recent.pop_front_if(|opened| now.duration_since(*opened) >= MINUTE).is_some() {}
         if recent.len() >= limit as usize {
             self.refusals.fetch_add(1, Ordering::Relaxed);
-            return Err(format!("the function is at its limit of {limit} {RATE_LIMIT}"));
+            return Err(rate_limit_verdict(limit));
         }
         recent.push_back(now);
         Ok(())
@@ -93,7 +93,7 @@ impl Gate for HostGate {
         let is_declared = self.hosts.contains(&with_port) || (is_web && self.hosts.contains(&host));
         if !is_well_formed || !is_declared {
             let entry = if is_web { &host } else { &with_port };
-            return Err(format!("{entry} {UNDECLARED}"));
+            return Err(undeclared_verdict(entry));
         }
         self.count(Instant::now())?;
         let may_be_private = self.private_hosts.contains(&with_port) || self.private_hosts.contains(&host);

@@ -4,6 +4,7 @@
 //! starts with [`RELAY_GREETING`]; the runner sends a [`Target`], the relay a [`ConnectResult`], and raw bytes follow.
 
 use std::io;
+use std::net::SocketAddr;
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -11,6 +12,9 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
 use crate::{Call, Caller, MAX_BYTES};
 
+/// The start of a runner's first log line. It is a released format, so never reword it: `iono` learns the port of a
+/// local runner from that line, and the two programs can be of different releases.
+const LISTENING_PREFIX: &str = "listening on ";
 /// The first byte of a relay's connection. HTTP/2 starts with `P`.
 pub const RELAY_GREETING: u8 = b'R';
 /// Most bytes in the body of a request or response. Beside the longest output, the list of 1,000 writes fits.
@@ -42,7 +46,8 @@ pub struct Target {
     pub port: u16,
 }
 
-/// Whether the relay has connected, or why not.
+/// Whether the relay has connected, or why not. [`EgressError::of_verdict`](crate::EgressError::of_verdict) decodes the
+/// reason.
 pub type ConnectResult = Result<(), String>;
 
 /// Sends a message after its length.
@@ -64,6 +69,18 @@ pub async fn receive<T: DeserializeOwned>(stream: &mut (impl AsyncRead + Unpin))
     let mut body = vec![0; stream.read_u16().await?.into()];
     stream.read_exact(&mut body).await?;
     postcard::from_bytes(&body).map_err(io::Error::other)
+}
+
+/// The first line of a runner's log, which says where it listens.
+#[must_use]
+pub fn listening_line(address: SocketAddr) -> String {
+    format!("{LISTENING_PREFIX}{address}")
+}
+
+/// Reads the address from what [`listening_line`] has written; `None` for any other line.
+#[must_use]
+pub fn parse_listening_line(line: &str) -> Option<SocketAddr> {
+    line.trim().strip_prefix(LISTENING_PREFIX)?.parse().ok()
 }
 
 /// Whether a text has the form of a file's hash, and so is safe in a path.

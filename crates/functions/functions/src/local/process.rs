@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use alloy::primitives::Address;
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_runner_api::wire::parse_listening_line;
 use iono_runner_api::{CHUNK_BYTES, Call, Engine, HostGate, Outcome, Runner, SECRET_PREFIX, Setup};
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::TcpStream;
@@ -87,7 +88,7 @@ impl LocalRunner {
 async fn read_address(log: &mut BufReader<ChildStdout>) -> Option<SocketAddr> {
     let mut line = String::new();
     log.read_line(&mut line).await.ok()?;
-    line.trim().strip_prefix("listening on ")?.parse().ok()
+    parse_listening_line(&line)
 }
 
 /// The runner that the environment names, or else the one beside this program, or else the one in `PATH`.
