@@ -234,6 +234,7 @@ impl Collector {
             .ledgers
             .change(&ledger.call, state.node_count(), |ledger| ledger.adopt(period, &stated));
 
+        // With fewer than a quorum, the nodes that counted a missed call may be the silent ones, so ask again later.
         let nodes_heard = stated.len() + 1;
         if nodes_heard >= quorum(state.node_count()) {
             progress.compared_before = period;

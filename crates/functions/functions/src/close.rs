@@ -41,6 +41,7 @@ impl Function {
         let mut withdrawn = 0;
         for budget in self.own_budgets().await? {
             let notice_ends_at = budget.record.closesAt;
+            // Nodes collect for calls over HTTP afterwards, so a budget can be withdrawn only after a notice period.
             if notice_ends_at == 0 {
                 let call = IFunctionBook::giveNoticeCall { key: budget.key };
                 steps.push(self.functions.step("give_notice", "give notice", &call));
@@ -59,6 +60,7 @@ impl Function {
         if is_owner {
             self.resume_renewal().await?;
             let rent_key = self.rent_key().await?;
+            // The key is revoked first, so that no provider renews a lease that has to stay open for running calls.
             if let Some(key) = &rent_key {
                 key.revoke().await?;
             }
