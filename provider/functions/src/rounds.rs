@@ -18,6 +18,7 @@ use iono_database::Change;
 use iono_rounds::{Kind, Outcome, Packet};
 use parking_lot::Mutex;
 use tokio::sync::watch;
+use tracing::{Instrument as _, Span};
 
 use self::delivery::Delivery;
 use self::driver::Driver;
@@ -35,6 +36,11 @@ pub(crate) const SIGNED_CALL_LIFE_SECS: u64 = 60;
 
 /// Gets a round's outcome. If the round ends without one, the channel closes while it still has `None`.
 pub(crate) type OutcomeWatch = watch::Receiver<Option<Outcome>>;
+
+/// The span of all work on one call. It has no parent, since a round outlives the request that has started it.
+pub(crate) fn call_span(id: B256) -> Span {
+    tracing::info_span!(parent: None, "call", %id)
+}
 
 pub(crate) struct Rounds {
     version: Arc<Version>,
@@ -106,7 +112,7 @@ impl Rounds {
         let (outcome_sender, outcome) = watch::channel(None);
         table.open.insert(id, OpenRound { inbox, outcome: outcome.clone() });
         let driver = Driver::new(Arc::clone(self), call, setup, packets);
-        self.version.context.spawn(driver.run(job, outcome_sender));
+        self.version.context.spawn(driver.run(job, outcome_sender).instrument(call_span(id)));
         Some(outcome)
     }
 

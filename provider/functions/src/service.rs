@@ -15,7 +15,7 @@ use serde::de::DeserializeOwned;
 
 use crate::member::Member;
 use crate::peers::Peer;
-use crate::rounds::SentBy;
+use crate::rounds::{SentBy, call_span};
 use crate::supervisor::FunctionNodes;
 use crate::workload::Workload;
 
@@ -101,9 +101,12 @@ async fn take_items(member: &Member, from: IpAddr, peer: &Peer, items: Vec<Item>
         match item {
             Item::Packet(call, packet) => take_packet(member, peer, call, packet),
             Item::Call(signed) => {
+                let call = signed.call;
                 if let Err(error) = member.signed_calls.accept(signed, from, SentBy::Peer).await {
                     let why = error.body.message;
-                    tracing::debug!(version = %member.version.id, why, "a call is refused");
+                    call_span(call.id()).in_scope(|| {
+                        tracing::debug!(version = %member.version.id, why, "a call is refused");
+                    });
                 }
             }
         }

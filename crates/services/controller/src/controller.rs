@@ -35,6 +35,7 @@ use iono_service_rules::{
     Version, decide,
 };
 use iono_time::unix_now;
+use tracing::Span;
 
 use self::claim::{Claim, ClaimStatus};
 use self::connection::Connection;
@@ -67,8 +68,8 @@ enum Outcome {
     Claimed(Result<()>),
     Quoted(Result<OrderCost>),
     Ordered(Version, Result<PlacedOrder, OrderFailure>),
-    /// A lease was extended or closed.
-    Changed(Result<()>),
+    /// The lease with this number was extended or closed.
+    Changed(u64, Result<()>),
     /// The chain names this version for this lease.
     Staged(u64, Version, Result<()>),
     /// The manifest of a replica, as of this number of its changes.
@@ -84,6 +85,22 @@ enum Outcome {
     Data(Box<DataOutcome>),
     /// Files were written or deleted.
     Stored(Result<()>),
+}
+
+impl Outcome {
+    /// The number of the lease that the job has worked on, if it was for one replica.
+    fn lease(&self) -> Option<u64> {
+        match self {
+            Self::Changed(id, _)
+            | Self::Staged(id, ..)
+            | Self::LookedUp(id, ..)
+            | Self::Routed(id, _)
+            | Self::Delivered(id, _)
+            | Self::Asked(id, _)
+            | Self::LastLines(id, _) => Some(*id),
+            _ => None,
+        }
+    }
 }
 
 /// How far the last order has come.
@@ -357,6 +374,7 @@ impl Controller {
     }
 
     fn take_in(&mut self, outcome: Outcome) {
+        let _span = outcome.lease().map(|id| lease_span(id).entered());
         match outcome {
             Outcome::Connected(Ok(connection)) => self.connection = Some(connection),
             Outcome::Connected(Err(error)) => self.take_view(self.changes, Err(error)),
@@ -373,7 +391,7 @@ impl Controller {
                 note(&mut self.causes.quote, cost.map(drop));
             }
             Outcome::Ordered(version, placed) => self.take_order(version, placed),
-            Outcome::Changed(changed) => {
+            Outcome::Changed(_, changed) => {
                 note(&mut self.causes.change, changed);
                 self.changes += 1;
             }
@@ -479,6 +497,12 @@ impl Controller {
             &self.causes.workload,
         )
     }
+}
+
+/// The span of the controller's work on one replica. It has no parent, so that a job which is started within one such
+/// span does not name its lease twice.
+fn lease_span(id: u64) -> Span {
+    tracing::info_span!(parent: None, "lease", id)
 }
 
 /// Keeps the latest failure of a kind, and logs it unless it is the same as before.

@@ -12,6 +12,7 @@ use iono_functions::contract;
 use iono_rounds::{Body, Call, Kind, NodeSet, Outcome, Round, Signed, quorum};
 use iono_time::HOUR;
 use parking_lot::Mutex;
+use tracing::Instrument as _;
 
 use super::job::{Job, Origin};
 use crate::accounts::Accounts;
@@ -172,11 +173,12 @@ impl Delivery {
         let post = IFunctionBook::postCall { id: self.version.function, call, messages };
         let key = format!("post:{call}:{}", posted.len());
         let context = Arc::clone(&self.version.context);
-        self.version.context.spawn(async move {
+        let send = async move {
             if let Err(error) = context.send_to_book(&key, post).await {
                 tracing::warn!(%error, "messages of a round cannot be posted");
             }
-        });
+        };
+        self.version.context.spawn(send.in_current_span());
     }
 
     /// Counts a post, unless the last hour has had too many.

@@ -9,6 +9,7 @@ use iono_functions::wire::{Item, SignedCall};
 use iono_rounds::{Action, Body, Call, Kind, Outcome, Packet, Round, Setup, Signed};
 use iono_telemetry::fail_point;
 use tokio::sync::watch;
+use tracing::Instrument as _;
 
 use super::ending::{Ending, ending, linger};
 use super::inbox::Packets;
@@ -180,7 +181,8 @@ impl Driver {
     fn prove(&self, reveal: Signed) {
         let delivery = Arc::clone(&self.rounds.delivery);
         let call = self.call;
-        self.rounds.version.context.spawn(async move { delivery.prove_false_reveal(&call, reveal).await });
+        let proof = async move { delivery.prove_false_reveal(&call, reveal).await };
+        self.rounds.version.context.spawn(proof.in_current_span());
     }
 
     fn record_end(&self, outcome: Option<&Outcome>, took: Duration) {
@@ -202,9 +204,10 @@ impl Driver {
             Ending::OnChain => {
                 let delivery = Arc::clone(&self.rounds.delivery);
                 let outcome = outcome.cloned();
-                self.rounds.version.context.spawn(async move {
+                let end = async move {
                     delivery.end_on_chain(&job, outcome).await;
-                });
+                };
+                self.rounds.version.context.spawn(end.in_current_span());
             }
             Ending::Unpaid => {}
         }

@@ -11,7 +11,9 @@ use iono_service_rules::volume_handover::{LastSnapshot, Roles, Step};
 use iono_snapshots::{Method, Series, Snapshot, TakeError, restore, take};
 use iono_storage::{Alarm, CredentialAccess, Vault, Writer};
 use iono_time::{Backoff, unix_now};
+use tracing::Instrument as _;
 
+use super::lease_span;
 use crate::description::Snapshots;
 use crate::vault::StoredRoles;
 
@@ -63,8 +65,12 @@ impl DataJob {
         };
         let done = match step {
             None => Writer::new(Arc::clone(work.series.vault())).await.map(drop),
-            Some(Step::Snapshot(primary)) => Box::pin(work.snapshot(primary)).await,
-            Some(Step::HandOver(last, successor)) => Box::pin(work.hand_over(last, successor)).await,
+            Some(Step::Snapshot(primary)) => {
+                Box::pin(work.snapshot(primary)).instrument(lease_span(primary)).await
+            }
+            Some(Step::HandOver(last, successor)) => {
+                Box::pin(work.hand_over(last, successor)).instrument(lease_span(successor)).await
+            }
             Some(Step::Record(roles)) => work.record(roles).await,
         };
         work.series.vault().close().await;

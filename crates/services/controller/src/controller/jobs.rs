@@ -5,6 +5,13 @@ use std::hash::Hash;
 use std::time::{Duration, Instant};
 
 use tokio::task::{AbortHandle, JoinSet};
+use tracing::{Instrument as _, Span};
+
+/// Names a job.
+pub(super) trait JobKey: Copy + Eq + Hash + Send + 'static {
+    /// The span in which the job runs.
+    fn span(self) -> Span;
+}
 
 /// The steps that run, and when each has ended last. Dropping it ends them.
 pub(super) struct Jobs<Key, Outcome> {
@@ -19,7 +26,7 @@ impl<Key, Outcome> Default for Jobs<Key, Outcome> {
     }
 }
 
-impl<Key: Copy + Eq + Hash + Send + 'static, Outcome: Send + 'static> Jobs<Key, Outcome> {
+impl<Key: JobKey, Outcome: Send + 'static> Jobs<Key, Outcome> {
     /// Whether a job neither runs, nor has ended within the pause.
     pub(super) fn is_due(&self, key: Key, pause: Duration) -> bool {
         !self.is_running(key) && self.ended.get(&key).is_none_or(|at| at.elapsed() >= pause)
@@ -32,7 +39,7 @@ impl<Key: Copy + Eq + Hash + Send + 'static, Outcome: Send + 'static> Jobs<Key, 
     /// Starts a job that [is due](Self::is_due).
     pub(super) fn start(&mut self, key: Key, work: impl Future<Output = Outcome> + Send + 'static) {
         let work = Box::pin(work);
-        let task = self.tasks.spawn(async move { (key, work.await) });
+        let task = self.tasks.spawn(async move { (key, work.await) }.instrument(key.span()));
         self.running.insert(key, task);
     }
 
@@ -66,6 +73,12 @@ impl<Key: Copy + Eq + Hash + Send + 'static, Outcome: Send + 'static> Jobs<Key, 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    impl JobKey for &'static str {
+        fn span(self) -> Span {
+            Span::none()
+        }
+    }
 
     #[tokio::test]
     async fn a_job_that_hangs_holds_up_no_other() {

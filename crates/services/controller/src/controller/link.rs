@@ -26,6 +26,7 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
 use super::connection::Connection;
+use super::lease_span;
 use crate::description::Description;
 use crate::signers::SignerSecret;
 use crate::workload::Target;
@@ -112,6 +113,7 @@ impl KeptLink {
         if self.made.as_ref().is_some_and(|(used, at)| used == route && at.elapsed() < CERTIFICATE_RENEWAL) {
             return;
         }
+        let _span = lease_span(self.link.lease.0).entered();
         self.made = Some((route.clone(), Instant::now()));
         match route.client(description, secret) {
             Ok(client) => *self.link.client.lock() = Some(client),

@@ -6,14 +6,16 @@ use std::time::Duration;
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_service_rules::{Action, LastOrder, Rollout};
 use iono_time::{DAY, HOUR, MINUTE};
+use tracing::Span;
 
 use super::claim::ClaimStatus;
 use super::connection::Connection;
 use super::data_steps::{DataJob, DataOutcome};
+use super::jobs::JobKey;
 use super::link::Route;
 use super::order::{self, OrderPlan};
 use super::view::{self, Search};
-use super::{Controller, Ordering, Outcome, garbage_collection, replica_steps};
+use super::{Controller, Ordering, Outcome, garbage_collection, lease_span, replica_steps};
 use crate::workload::{Workload, version_name};
 
 /// The pause between two reads of the chain while an order is on its way.
@@ -77,6 +79,23 @@ pub(super) enum Job {
     Close(u64),
 }
 
+impl JobKey for Job {
+    fn span(self) -> Span {
+        match self {
+            Self::LookUp(id)
+            | Self::Route(id)
+            | Self::Deliver(id)
+            | Self::Ask(id)
+            | Self::ReadLog(id)
+            | Self::Extend(id)
+            | Self::Update(id)
+            | Self::SendManifest(id)
+            | Self::Close(id) => lease_span(id),
+            _ => Span::none(),
+        }
+    }
+}
+
 impl Job {
     /// Whether the job may go on. `live` are the replicas that have not ended, and `watched` also those that have just
     /// ended.
@@ -106,6 +125,7 @@ impl Controller {
                     if self.replicas.get(replica).is_none() {
                         continue;
                     }
+                    let _span = lease_span(replica).entered();
                     tracing::info!(lease = replica, "closing a replica, because {}", reason.describe());
                     count("close");
                     let deletes_volumes = self.data.has_dispensable_volumes(replica);
@@ -114,16 +134,17 @@ impl Controller {
                         if deletes_volumes && matches!(ended, Ok(Some(_))) {
                             client.lease(replica).delete_volumes().await;
                         }
-                        Outcome::Changed(ended.map(drop))
+                        Outcome::Changed(replica, ended.map(drop))
                     });
                 }
                 Action::Extend { replica, secs } if self.jobs.is_due(Job::Extend(replica), RETRY_PAUSE) => {
+                    let _span = lease_span(replica).entered();
                     tracing::info!(lease = replica, secs, "extending a replica");
                     count("extend");
                     let secs = u32::try_from(secs).unwrap_or(u32::MAX);
                     let extend = async move {
                         let extended = client.lease(replica).extend_expecting(secs, EXPECTED_LIFE_SECS).await;
-                        Outcome::Changed(extended.map(drop))
+                        Outcome::Changed(replica, extended.map(drop))
                     };
                     self.jobs.start(Job::Extend(replica), extend);
                 }

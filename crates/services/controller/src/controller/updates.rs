@@ -10,7 +10,7 @@ use iono_service_rules::{self as rules, Action, Decision, Phase, ReplicaState, T
 use super::connection::Connection;
 use super::replicas::Replica;
 use super::schedule::{Job, RETRY_PAUSE, count};
-use super::{Controller, Outcome, note};
+use super::{Controller, Outcome, lease_span, note};
 use crate::description::order_price;
 use crate::in_place;
 use crate::workload::{Workload, version_name};
@@ -67,6 +67,7 @@ impl Controller {
         if !is_ready || !self.jobs.is_due(Job::Update(id), RETRY_PAUSE) {
             return;
         }
+        let _span = lease_span(id).entered();
         tracing::info!(lease = id, version = version_name(version), "updating a replica in place");
         count("update");
         if !self.releases.is_way_back(version) {
@@ -99,6 +100,7 @@ impl Controller {
         if !self.jobs.is_due(Job::SendManifest(id), SEND_PAUSE) {
             return;
         }
+        let _span = lease_span(id).entered();
         tracing::info!(lease = id, "replacing the containers that have changed; requests wait");
         let lease = connection.client.lease(id);
         self.jobs.start(Job::SendManifest(id), async move {
