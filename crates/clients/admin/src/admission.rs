@@ -17,11 +17,11 @@ pub struct PendingProposal {
     pub proposal: u64,
     /// Who would own the provider.
     pub owner: Address,
-    /// The key of its daemon.
+    /// The key of the provider's daemon.
     pub hot_key: Address,
-    /// Where its lease API answers.
+    /// Where the provider's lease API answers.
     pub endpoint: String,
-    /// Its region, as people write it.
+    /// The proposal's region, as people write it.
     pub region: String,
 }
 
@@ -32,7 +32,7 @@ pub struct Approved {
     pub proposal: u64,
     /// The number of the new provider.
     pub provider: u32,
-    /// What was sent.
+    /// The transactions that were sent.
     pub transactions: Vec<StepReceipt>,
 }
 

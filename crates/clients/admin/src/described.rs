@@ -11,7 +11,7 @@ use serde::Serialize;
 pub struct Changes {
     /// Each transaction in the words that voters would read.
     pub changes: Vec<String>,
-    /// What was sent.
+    /// The transactions that were sent.
     pub transactions: Vec<StepReceipt>,
 }
 

@@ -38,16 +38,16 @@ pub struct Schedule {
 /// What each era mints, until the next step of the schedule.
 #[derive(Debug, Clone, Serialize)]
 pub struct ScheduledAmount {
-    /// The first era.
+    /// The first era that mints this amount.
     pub from_era: u32,
-    /// The amount.
+    /// The SPON that each of these eras mints.
     pub per_era: Spon,
 }
 
 /// Who gets which part of the emission, until the next step of the schedule.
 #[derive(Debug, Clone, Serialize)]
 pub struct ScheduledSplit {
-    /// The first era.
+    /// The first era with this split.
     pub from_era: u32,
     /// Basis points for liveness, bonus, licenses and the foundation; `None` for the split of the rules.
     pub split: Option<[u16; 4]>,

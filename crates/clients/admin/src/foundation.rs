@@ -23,28 +23,28 @@ use crate::described::{Changes, send_described};
 /// A new delegation of the foundation.
 #[derive(Debug, Clone, Serialize)]
 pub struct Delegated {
-    /// Who got it.
+    /// The provider to which the foundation has delegated.
     pub provider: u32,
-    /// The amount.
+    /// The SPON that were delegated.
     pub delegated: Spon,
-    /// Unix seconds until which it stays, unless the provider is well used before.
+    /// Unix seconds until which the delegation stays, unless the provider is well used before.
     pub committed_until: u64,
-    /// What was sent.
+    /// The transactions that were sent.
     pub transactions: Vec<StepReceipt>,
 }
 
 /// A provider whose stake the foundation has filled up.
 #[derive(Debug, Clone, Serialize)]
 pub struct Invited {
-    /// Its number.
+    /// The provider's number.
     pub provider: u32,
-    /// Who owns it.
+    /// Who owns the provider.
     pub owner: Address,
     /// The address of its lease API.
     pub endpoint: String,
-    /// Its stake from the next era on.
+    /// The provider's stake from the next era on.
     pub stake: Spon,
-    /// `None` if it had enough.
+    /// The foundation's new delegation; `None` if the provider had enough stake.
     pub delegation: Option<Delegated>,
 }
 
@@ -57,9 +57,9 @@ pub struct Delegation {
     pub tokens: Spon,
     /// The leased part of the provider's capacity, in basis points.
     pub utilisation_bp: u64,
-    /// Unix seconds until which it stays, unless the provider is well used before.
+    /// Unix seconds until which the delegation stays, unless the provider is well used before.
     pub committed_until: u64,
-    /// Whether the foundation may take it back now.
+    /// Whether the foundation may take the delegation back now.
     pub reclaimable: bool,
 }
 

@@ -11,7 +11,7 @@ use serde::Serialize;
 /// Who the guardian is, and what it has done.
 #[derive(Debug, Clone, Copy, Serialize)]
 pub struct GuardianState {
-    /// Its account; the zero address if there is none.
+    /// The guardian's account; the zero address if there is none.
     pub guardian: Address,
     /// Whether entry to the market is paused.
     pub paused: bool,

@@ -21,11 +21,11 @@ const FROZEN: U256 = U256::MAX;
 pub struct JudgeStatus {
     /// The account.
     pub judge: Address,
-    /// Unix seconds from which it may act; `None` if it is no judge, or frozen.
+    /// Unix seconds from which the judge may act; `None` if it is no judge, or frozen.
     pub from: Option<u64>,
-    /// Whether the guardian or governance has stopped it.
+    /// Whether the guardian or governance has stopped the judge.
     pub frozen: bool,
-    /// Whether only governance can unfreeze it.
+    /// Whether only governance can unfreeze the judge.
     pub frozen_by_governance: bool,
 }
 

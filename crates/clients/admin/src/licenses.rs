@@ -15,27 +15,27 @@ pub struct SaleSet {
     pub token: Token,
     /// The price of a license, in the token's smallest unit.
     pub price: U256,
-    /// What was sent.
+    /// The transaction that was sent.
     pub receipt: StepReceipt,
 }
 
 /// Licenses that were given away.
 #[derive(Debug, Clone, Serialize)]
 pub struct Granted {
-    /// Their tier.
+    /// The tier of the granted licenses.
     pub tier: u8,
     /// The licenses.
     pub granted: Vec<GrantedLicense>,
-    /// What was sent.
+    /// The transactions that were sent.
     pub transactions: Vec<StepReceipt>,
 }
 
 /// A license that was given away.
 #[derive(Debug, Clone, Serialize)]
 pub struct GrantedLicense {
-    /// Its number.
+    /// The license's number.
     pub license: u32,
-    /// Who got it.
+    /// Who got the license.
     pub owner: Address,
 }
 

@@ -24,22 +24,22 @@ const SUPPLY_DIVISOR: u64 = 50;
 /// New SPON.
 #[derive(Debug, Clone, Serialize)]
 pub struct Minted {
-    /// Who got them.
+    /// The account that has received the new SPON.
     pub to: Address,
-    /// How many.
+    /// The SPON that were minted.
     pub amount: Spon,
-    /// What was sent.
+    /// The transactions that were sent.
     pub transactions: Vec<StepReceipt>,
 }
 
 /// A new mint limit.
 #[derive(Debug, Clone)]
 pub struct MintLimitSet {
-    /// The limit.
+    /// The new mint limit.
     pub next: Spon,
     /// Whether it is above the present one, and so counts only after 30 days.
     pub is_raise: bool,
-    /// What was sent.
+    /// The transaction that was sent.
     pub receipt: StepReceipt,
 }
 

@@ -11,9 +11,9 @@ use iono_primitives::money::parse_decimal;
 /// A new payment token.
 #[derive(Debug, Clone)]
 pub struct Enabled {
-    /// Its number, if the receipt shows it.
+    /// The token's number, if the receipt shows it.
     pub id: Option<u16>,
-    /// What was sent.
+    /// The transaction that was sent.
     pub receipt: StepReceipt,
 }
 

@@ -22,11 +22,11 @@ pub struct Punishment {
     pub provider: u32,
     /// The part of its stake to slash, in basis points.
     pub bp: u16,
-    /// Who reported it, and gets a share.
+    /// The account that has reported the offence, and gets a share of the slashed stake.
     pub reporter: Option<Address>,
     /// The leases that were harmed.
     pub harmed: Vec<Harm>,
-    /// Where everybody can check it.
+    /// Where everybody can check the evidence of the offence.
     pub evidence: String,
 }
 
@@ -40,7 +40,7 @@ pub struct Punished {
     /// Whether the limit on slashes allowed less than was asked for.
     #[serde(skip)]
     pub is_limited: bool,
-    /// What was sent.
+    /// The transactions that were sent.
     pub transactions: Vec<StepReceipt>,
 }
 

@@ -20,11 +20,11 @@ const WEIGHT_BITS: usize = 16;
 /// A version of the weights on the chain.
 #[derive(Debug, Clone, Copy)]
 pub struct PolicyVersion {
-    /// Its number, from 1.
+    /// The version's number, from 1.
     pub version: u64,
-    /// Whether new orders use it.
+    /// Whether new orders use the version.
     pub is_active: bool,
-    /// Its weights.
+    /// The version's weights.
     pub weights: Weights,
 }
 
@@ -52,11 +52,11 @@ impl Policy {
 /// A new version of the weights.
 #[derive(Debug, Clone, Serialize)]
 pub struct PolicyAdded {
-    /// Its number.
+    /// The version's number.
     pub version: u64,
     /// The weights, packed into a word.
     pub weights: U256,
-    /// What was sent.
+    /// The transactions that were sent.
     pub transactions: Vec<StepReceipt>,
 }
 

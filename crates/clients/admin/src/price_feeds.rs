@@ -30,7 +30,7 @@ pub struct Feed {
     pub checkpoint: String,
     /// The unix time from which the checkpoint can move again.
     pub checkpoint_from: u64,
-    /// For how long an answer counts.
+    /// For how many seconds an answer of the aggregator counts.
     pub max_age_seconds: u32,
     /// The contract with Chainlink's interface.
     pub aggregator: Address,

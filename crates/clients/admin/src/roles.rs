@@ -43,7 +43,7 @@ pub struct HandedOver {
     pub timelock: Address,
     /// Whether the account has given up its own roles.
     pub renounced: bool,
-    /// What was sent.
+    /// The transactions that were sent.
     pub transactions: Vec<StepReceipt>,
 }
 

@@ -11,7 +11,7 @@ use iono_client::{Client, Result};
 pub struct TermsSet {
     /// All terms.
     pub terms: TermsWord,
-    /// What was sent.
+    /// The transaction that was sent.
     pub receipt: StepReceipt,
 }
 
@@ -20,7 +20,7 @@ pub struct TermsSet {
 pub struct TermsChanged {
     /// The changes in words.
     pub description: String,
-    /// The result.
+    /// The terms after the change, with the transaction.
     pub set: TermsSet,
 }
 

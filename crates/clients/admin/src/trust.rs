@@ -29,13 +29,13 @@ pub struct TierStake {
 pub struct TrustTierSet {
     /// The provider.
     pub provider: u32,
-    /// Its tier now, which is worse than the one that was set if it has too little stake for that.
+    /// The provider's tier now, which is worse than the one that was set if it has too little stake for that.
     pub trust_tier: u8,
-    /// Its tier before.
+    /// The provider's tier before.
     pub before: u8,
-    /// Its state now, as [`Provider::state`] names it.
+    /// The provider's state now, as [`Provider::state`] names it.
     pub state: &'static str,
-    /// What was sent.
+    /// The transactions that were sent.
     pub transactions: Vec<StepReceipt>,
 }
 

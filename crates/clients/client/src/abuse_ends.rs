@@ -121,7 +121,8 @@ fn is_recent(words: &LeaseWords, now: u64) -> bool {
     words.settled_to != 0 && billed_until(words, now) + MEMORY_SECONDS >= now
 }
 
-/// In the order of `leases`. What a market of an earlier release does not tell counts as nothing.
+/// Reads what the settlements of some leases have paid, in the order of `leases`. What a market of an earlier release
+/// does not tell counts as nothing.
 async fn read_settled(chain: &Chain, leases: &[(u64, LeaseWords)]) -> Result<Vec<Settled>> {
     let ids = || leases.iter().map(|(lease, _)| U256::from(*lease));
     let paid_calls: Vec<_> = ids().map(|lease| paidSecondsCall { lease }).collect();

@@ -15,9 +15,9 @@ use crate::step::Step;
 /// A transaction that may be in a block soon.
 #[derive(Debug, Clone)]
 pub struct SentTransaction {
-    /// Its hash.
+    /// The transaction's hash.
     pub hash: B256,
-    /// The account's nonce that it uses.
+    /// The account's nonce that the transaction uses.
     pub nonce: u64,
     /// The signed form, to send it again if the nodes lose it. `None` if only the account's wallet has it, which may
     /// also replace it by one with higher fees.

@@ -15,7 +15,7 @@ pub const ETHER_DECIMALS: u8 = 18;
 #[derive(Debug, Clone, PartialEq, Eq, JsonSchema)]
 #[schemars(with = "String")]
 pub struct Amount {
-    /// In the token's smallest unit.
+    /// The amount in the token's smallest unit.
     pub units: U256,
     /// Decimals of a whole token.
     pub decimals: u8,
@@ -29,7 +29,7 @@ impl Amount {
         Self { units: wei, decimals: ETHER_DECIMALS, symbol: "ether".to_owned() }
     }
 
-    /// In whole tokens, without the symbol.
+    /// Formats the amount in whole tokens, without the symbol.
     pub fn plain(&self) -> String {
         format_decimal(self.units, self.decimals)
     }
@@ -67,7 +67,7 @@ impl<'a> From<&'a str> for AmountOrAll<'a> {
 #[derive(Debug, Clone, PartialEq, Eq, JsonSchema)]
 #[schemars(with = "String")]
 pub struct HourlyRate {
-    /// As the contracts store it.
+    /// The price as the contracts store it.
     pub rate: Rate,
     /// The token's symbol.
     pub symbol: String,

@@ -54,7 +54,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// A connected chain.
 #[derive(Clone)]
 pub struct Chain {
-    /// The connection.
+    /// The connection to the chain's RPC.
     pub rpc: DynProvider,
     /// The first URL in use. It may contain a key: see [`redacted`].
     pub url: Url,
@@ -378,10 +378,10 @@ impl From<MissingStage> for Error {
 
 /// Turns a view call's error into an [`Error`].
 pub trait CallContext<T> {
-    /// `doing` says what failed.
+    /// Converts the error, with a message that begins with `doing`, which says what failed.
     fn or_call(self, doing: &str) -> Result<T>;
 
-    /// For a function that contracts of earlier releases lack. `feature` follows "has no".
+    /// Converts the error of a function that contracts of earlier releases lack. `feature` follows "has no".
     fn or_lacking(self, feature: &str) -> Result<T>
     where
         Self: Sized,

@@ -149,9 +149,10 @@ impl ClientBuilder {
         self
     }
 
-    /// For services that rent from strangers: placing an order and using a lease then connect to no private, loopback or
-    /// link-local address. Providers are not asked for their capacity, so an order cannot lease addresses, and `wait` does not try
-    /// the workload's URLs. Lists of prices, bids and leases still ask providers at any address.
+    /// Restricts connections to public addresses, for services that rent from strangers: placing an order and using a
+    /// lease then connect to no private, loopback or link-local address. Providers are not asked for their capacity, so
+    /// an order cannot lease addresses, and `wait` does not try the workload's URLs. Lists of prices, bids and leases
+    /// still ask providers at any address.
     pub fn public_only(mut self, public_only: bool) -> Self {
         self.settings.public_only = public_only;
         self

@@ -72,7 +72,7 @@ pub(crate) async fn warn_of_lacks(
     Ok(())
 }
 
-/// Those of the wanted features that one of the providers has all together. `stated` has each provider's features.
+/// The wanted features that one of the providers has all together. `stated` has each provider's features.
 pub(crate) fn obtainable(
     wanted: &BTreeSet<ComposeFeature>,
     mut stated: Vec<&[String]>,

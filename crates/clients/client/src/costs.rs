@@ -32,11 +32,11 @@ use crate::error::{Error, ErrorKind, Result};
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Since {
-    /// At the market's launch.
+    /// The period begins at the market's launch.
     Launch,
-    /// With this day.
+    /// The period begins with this day.
     Day(Day),
-    /// So that it has this number of days.
+    /// The period has this number of days.
     LastDays(u32),
 }
 
@@ -101,7 +101,7 @@ impl Costs {
         self.by_kind = true;
     }
 
-    /// Adds them up in rows.
+    /// Adds the costs up in rows.
     pub fn report(&self, grouping: Grouping) -> Result<CostReport> {
         CostReport::new(&self.ledger, &self.rates, grouping, self.by_kind)
     }

@@ -16,21 +16,21 @@ use crate::error::Result;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
 #[non_exhaustive]
 pub struct CpuSpeed {
-    /// Of one core.
+    /// The tasks that one core computes in a second.
     pub tasks_per_second: u32,
-    /// The same in percent of the reference core.
+    /// The speed of one core in percent of the reference core.
     pub percent: u32,
 }
 
 impl CpuSpeed {
-    /// That of one provider; `None` when it has registered none, or the market has no such contract.
+    /// Reads the speed of one provider; `None` when it has registered none, or the market has no such contract.
     pub async fn of(chain: &Chain, provider: u32) -> Result<Option<Self>> {
         let Some(rules) = chain.book.challenge_rules else { return Ok(None) };
         let speed = IChallengeRules::new(rules, &chain.rpc).speedOf(U256::from(provider)).call().await;
         Ok(Self::new(speed.or_call("cannot read the provider's speed")?))
     }
 
-    /// Those of the providers up to `last` that have one.
+    /// Reads the speeds of the providers up to number `last` that have registered one.
     pub async fn all(chain: &Chain, last: u32) -> Result<BTreeMap<u32, Self>> {
         let Some(rules) = chain.book.challenge_rules else { return Ok(BTreeMap::new()) };
         let speeds = chain.view_each::<speedOfCall, 1>(rules, U256::from(last)).await?;

@@ -26,7 +26,7 @@ pub(crate) const PRICE_TIMEOUT: Duration = Duration::from_secs(10);
 /// What a market's tokens and ether are worth at present.
 #[derive(Debug, Clone)]
 pub struct DollarRates {
-    /// With the prices of their feeds, where they have one.
+    /// The payment tokens, with the prices of their feeds where they have one.
     pub(crate) tokens: Tokens,
     /// The token that the market's paymaster takes.
     pub(crate) gas_token: Option<Token>,
@@ -123,8 +123,8 @@ impl Client {
         }
     }
 
-    /// Some units of the token with this id, and the gas that the account has paid for these transactions. A failure
-    /// gives `None`, since an error after a payment would make the caller pay again.
+    /// The total price of some units of the token with this id, and of the gas that the account has paid for these
+    /// transactions. A failure gives `None`, since an error after a payment would make the caller pay again.
     pub async fn paid_price(
         &self,
         token: u16,
@@ -138,7 +138,7 @@ impl Client {
         price_within(PRICE_TIMEOUT, Box::pin(read)).await
     }
 
-    /// The same for units of a lease's token.
+    /// The total price of some units of a lease's token, and of the gas for these transactions.
     pub async fn paid_price_of_lease(
         &self,
         lease: u64,

@@ -36,12 +36,12 @@ pub struct Price {
 /// Which providers may bid.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub enum ProviderFilter {
-    /// Those that the manifest names; all if it names none.
+    /// The providers that the manifest names may bid; all if it names none.
     #[default]
     Anyone,
-    /// Only these, at most eight.
+    /// Only these providers may bid; at most eight.
     Allowed(Vec<u32>),
-    /// All but these, at most eight.
+    /// All providers but these may bid; at most eight.
     Denied(Vec<u32>),
 }
 
@@ -89,7 +89,7 @@ impl ProviderFilter {
         Ok(if ids.is_empty() { Self::Anyone } else { Self::Allowed(ids) })
     }
 
-    /// Their numbers.
+    /// The numbers of the allowed or denied providers.
     pub(crate) fn ids(&self) -> &[u32] {
         match self {
             Self::Anyone => &[],

@@ -27,7 +27,7 @@ pub enum Payee {
 /// A ledger that was paid out.
 #[derive(Debug, Clone, Serialize)]
 pub struct CashedOut {
-    /// Its owner.
+    /// The owner of the ledger.
     #[serde(flatten)]
     pub payee: Payee,
     /// The light node for which it was paid out.
@@ -37,9 +37,9 @@ pub struct CashedOut {
     pub token: String,
     /// What was paid.
     pub amount: Amount,
-    /// The receiver.
+    /// The account that has received the payout.
     pub to: Address,
-    /// What was sent.
+    /// The transactions that were sent.
     pub transactions: Vec<StepReceipt>,
 }
 
@@ -48,13 +48,13 @@ pub struct CashedOut {
 pub struct FeesCollected {
     /// The token's symbol.
     pub token: String,
-    /// The receiver.
+    /// The foundation's account, which has received the fees.
     pub foundation: Address,
     /// What left the providers' ledgers.
     pub collected: Amount,
     /// What the foundation received.
     pub paid_out: Amount,
-    /// What was sent.
+    /// The transactions that were sent.
     pub transactions: Vec<StepReceipt>,
 }
 

@@ -36,7 +36,7 @@ pub fn deployed(address: Option<Address>) -> Result<Address> {
 
 /// The contracts of rewards.
 pub struct Eras {
-    /// Their chain.
+    /// The chain of the reward contracts.
     pub chain: Chain,
     pub(crate) manager: IEraManagerInstance<DynProvider>,
     /// The contract with the rules and the emission.
@@ -52,12 +52,12 @@ pub(crate) struct Forecast {
     pub(crate) latest: ProviderEraApplied,
     /// The latest record with the present tier, stake and rating.
     pub(crate) record: ProviderEra,
-    /// For the provider and its delegators, if all others earn as in the latest closed era.
+    /// The expected reward of the provider and its delegators, if all others earn as in the latest closed era.
     pub(crate) reward: Spon,
 }
 
 impl Eras {
-    /// Finds them; an error if the market has none.
+    /// Finds the reward contracts; an error if the market has none.
     pub async fn of(chain: Chain) -> Result<Self> {
         chain.book.require(Stage::Slark)?;
         let (book, rpc) = (&chain.book, || chain.rpc.clone());
@@ -94,7 +94,7 @@ impl Eras {
         Ok(pools)
     }
 
-    /// Those of the providers that have a record, by id.
+    /// The forecasts of the providers that have a record, by id.
     pub(crate) async fn forecasts(
         &self,
         rules: &EraRules,

@@ -89,12 +89,12 @@ impl ErrorKind {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "Failure")]
 pub struct Error {
-    /// Its class.
+    /// The class of the failure, which decides the exit code.
     #[serde(rename = "code")]
     pub kind: ErrorKind,
     /// What failed, and why.
     pub message: String,
-    /// What to do about it.
+    /// What the user can do about the failure.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub hint: Option<String>,
     /// Set when nothing failed, but a dry run has ended: what would have been sent.
@@ -126,9 +126,9 @@ impl std::error::Error for Error {}
 
 /// Turns any error into an [`Error`] whose message starts with the failed step.
 pub trait ErrorContext<T> {
-    /// `doing` says what failed; the causes follow it.
+    /// Converts the error, with a message that begins with `doing`, which says what failed; the causes follow it.
     fn or_fail(self, kind: ErrorKind, doing: impl fmt::Display) -> Result<T>;
-    /// The same with a hint.
+    /// Converts the error like [`Self::or_fail`], and adds a hint.
     fn or_hint(self, kind: ErrorKind, doing: impl fmt::Display, hint: impl fmt::Display) -> Result<T>;
 }
 

@@ -233,7 +233,7 @@ pub enum Level {
 }
 
 impl Event {
-    /// How to show it.
+    /// How to show the event.
     pub fn level(&self) -> Level {
         match self {
             Self::AskingPrices

@@ -89,7 +89,7 @@ pub(crate) async fn market_has_marks(chain: &Chain) -> Result<bool> {
     Ok(chain.view_if_present(chain.book.ratings, call, BlockId::latest()).await?.is_some())
 }
 
-/// Those of some providers that have a mark of this owner which has not expired.
+/// The providers among the given ones that have an unexpired mark of this owner.
 pub(crate) async fn marked_by(chain: &Chain, owner: Address, providers: Vec<u32>) -> Result<Vec<u32>> {
     let calls = providers.iter().map(|id| markedUntilCall { owner, provider: U256::from(*id) }).collect();
     let expiries = chain.view_all(chain.book.ratings, calls).await?;

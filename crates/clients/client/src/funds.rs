@@ -33,11 +33,11 @@ pub struct Balances {
     /// The account.
     #[schemars(with = "String")]
     pub address: Address,
-    /// Its ether, which pays for gas.
+    /// The account's ether, which pays for gas.
     pub ether: String,
-    /// The same in wei.
+    /// The account's ether in wei.
     pub wei: String,
-    /// Its payment tokens.
+    /// The account's payment tokens.
     pub tokens: Vec<TokenBalance>,
 }
 
@@ -51,9 +51,9 @@ pub struct TokenBalance {
     /// The token's contract.
     #[schemars(with = "String")]
     pub asset: Address,
-    /// The balance.
+    /// The account's balance in whole tokens.
     pub balance: Amount,
-    /// The same in the smallest unit.
+    /// The account's balance in the token's smallest unit.
     pub units: String,
 }
 
@@ -62,10 +62,10 @@ pub struct TokenBalance {
 pub struct EscrowWallet {
     /// The escrow wallet's number.
     pub wallet: u64,
-    /// Its owner, which may be the contract of a spending key.
+    /// The escrow wallet's owner, which may be the contract of a spending key.
     #[schemars(with = "String")]
     pub owner: Address,
-    /// The tokens in it.
+    /// The tokens in the escrow wallet.
     pub balances: Vec<EscrowBalance>,
 }
 

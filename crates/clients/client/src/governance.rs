@@ -46,9 +46,9 @@ pub struct Governance {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Choice {
-    /// For it.
+    /// For the proposal.
     Yes = 1,
-    /// Against it.
+    /// Against the proposal.
     No = 0,
     /// Counts for the quorum only.
     Abstain = 2,
@@ -59,7 +59,7 @@ pub enum Choice {
 pub struct Title(String);
 
 impl Title {
-    /// Checks its length.
+    /// Makes a title, after checking its length.
     pub fn new(title: String) -> Result<Self> {
         if title.trim().is_empty() || title.chars().count() > MAX_TITLE {
             return Err(Error::new(ErrorKind::Usage, format!("a title has 1 to {MAX_TITLE} characters")));
@@ -71,31 +71,31 @@ impl Title {
 /// A proposal with its votes.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct NetworkProposal {
-    /// Its number, from 1.
+    /// The proposal's number, from 1.
     pub proposal: usize,
-    /// The governor's id.
+    /// The id of the proposal in the governor's contract.
     #[schemars(with = "String")]
     pub id: U256,
-    /// What the proposer says about it.
+    /// What the proposer says about the proposal.
     pub title: String,
-    /// Who made it.
+    /// Who made the proposal.
     #[schemars(with = "String")]
     pub proposer: Address,
-    /// Its calls in words.
+    /// The proposal's calls in words.
     pub changes: Vec<String>,
-    /// Where it is.
+    /// The state of the proposal.
     pub state: State,
     /// Unix seconds at which the state ends by itself.
     pub until: Option<u64>,
     /// The state in words.
     pub status: String,
-    /// Votes for it.
+    /// Votes for the proposal.
     pub yes: Spon,
-    /// Votes against it.
+    /// Votes against the proposal.
     pub no: Spon,
     /// Votes that count for the quorum only.
     pub abstain: Spon,
-    /// `None` before the vote.
+    /// The votes that the quorum needs; `None` before the vote.
     pub quorum: Option<Spon>,
 }
 
@@ -108,7 +108,7 @@ pub struct ProposalChanged {
     /// The weight of the account's vote, if it voted.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub votes: Option<Spon>,
-    /// What was sent.
+    /// The transactions that were sent.
     pub transactions: Vec<StepReceipt>,
 }
 

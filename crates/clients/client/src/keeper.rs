@@ -42,7 +42,7 @@ pub struct Workload {
     /// The most that the lease may cost with its fees, in the token's smallest unit. An order without a bid costs
     /// nothing, so this also bounds all orders together.
     pub max_cost: U256,
-    /// How its provider is found.
+    /// How the lease's provider is found.
     pub selection: Selection,
     /// Whether a provider that has the images ready gets the order directly, if the rent that this saves outweighs its
     /// price. This suits a lease that will not last much longer than it is ordered for.

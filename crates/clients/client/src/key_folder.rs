@@ -24,11 +24,11 @@ const CATCH_UP_PAUSE: Duration = Duration::from_millis(250);
 const LAST_BLOCK_FILE: &str = "last-block";
 /// The file with a line for each transaction that was sent.
 const SENT_FILE: &str = "sent.jsonl";
-/// The same for each user operation that was mined, with the hash of its bundle.
+/// The file with a line for each user operation that was mined, with the hash of its bundle.
 const OPERATIONS_FILE: &str = "operations.jsonl";
 /// The file with the user operations whose outcome is in doubt.
 const JOURNAL_FILE: &str = "journal.json";
-/// This is room for a million transactions.
+/// The most bytes that are read of a file of sent transactions, which is room for a million of them.
 const MAX_SENT_BYTES: u64 = 100 << 20;
 /// The bytes of a call that hold its first argument.
 const FIRST_ARGUMENT: std::ops::Range<usize> = 4..36;
@@ -36,11 +36,11 @@ const FIRST_ARGUMENT: std::ops::Range<usize> = 4..36;
 /// What only one operation of a key may use at a time. An operation takes several only in this order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Shared {
-    /// Its balances, allowances and permits.
+    /// The key's balances, allowances and permits.
     Funds,
     /// What a call changes, such as one lease. Records share 256 locks, so that the files do not pile up.
     Record(u8),
-    /// Its next nonce.
+    /// The key's next nonce.
     Nonce,
 }
 

@@ -102,12 +102,12 @@ impl Client {
 }
 
 impl Lease {
-    /// Its number, which is that of its order.
+    /// The lease's number, which is that of its order.
     pub fn id(&self) -> u64 {
         self.id
     }
 
-    /// Its services, as the provider reports them.
+    /// The lease's services, as the provider reports them.
     pub async fn services(&self) -> Result<Vec<ServiceStatus>> {
         let remote = self.connect(Permission::Read).await?;
         let status = remote.api.status(remote.lease).await;
@@ -119,14 +119,14 @@ impl Lease {
         self.connect(Permission::Read).await?.hosting().await
     }
 
-    /// Who has used its API or has tried to, as the provider has recorded it (SP-54).
+    /// Who has used the lease's API or has tried to, as the provider has recorded it (SP-54).
     pub async fn accesses(&self) -> Result<LeaseAccesses> {
         let remote = self.connect(Permission::Read).await?;
         remote.require(Hosting::ACCESSES, "a record of accesses that tenants can read").await?;
         remote.api.accesses(remote.lease).await.or_remote("the provider does not show the record of accesses")
     }
 
-    /// The name of its service; an error unless it has exactly one.
+    /// The name of the lease's service; an error unless it has exactly one.
     pub async fn only_service(&self) -> Result<String> {
         let services = self.services().await?;
         let names: Vec<&str> = services.iter().map(|service| service.name.as_str()).collect();

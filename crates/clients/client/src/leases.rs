@@ -103,9 +103,9 @@ pub fn seconds_left(lease: &LeaseWords, now: u64) -> Option<u64> {
 
 /// What a lease's time costs its tenant, with the payer's fee. The match fee belongs to its order, and is not in it.
 pub struct Cost {
-    /// Until now.
+    /// The cost of the lease's time until now.
     pub spent: U256,
-    /// Until its end.
+    /// The cost of the lease's time until its end.
     pub whole: U256,
 }
 

@@ -32,7 +32,7 @@ pub struct Licenses {
 /// A tier of licenses.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct LicenseTier {
-    /// 6 is the best.
+    /// The number of the tier; 6 is the best.
     pub tier: u8,
     /// Number of licenses for sale.
     pub for_sale: u32,
@@ -42,42 +42,42 @@ pub struct LicenseTier {
     pub price: Option<Amount>,
     /// Number of licenses that can be promoted into it.
     pub places: u64,
-    /// Number of those that were.
+    /// Number of licenses that were promoted into the tier.
     pub taken: u64,
 }
 
 /// Licenses that were bought.
 #[derive(Debug, Clone, Serialize)]
 pub struct Bought {
-    /// Their numbers.
+    /// The numbers of the bought licenses.
     pub licenses: BTreeSet<u32>,
-    /// Their tier.
+    /// The tier of the bought licenses.
     pub tier: u8,
     /// The symbol of the price's token.
     pub token: String,
-    /// The price of all of them.
+    /// The price of all bought licenses together.
     pub paid: Amount,
-    /// What was sent.
+    /// The transactions that were sent.
     pub transactions: Vec<StepReceipt>,
 }
 
 /// Licenses that were offered to an operator.
 #[derive(Debug, Clone, Serialize)]
 pub struct Offered {
-    /// Their numbers.
+    /// The numbers of the offered licenses.
     pub licenses: BTreeSet<u32>,
-    /// The operator.
+    /// The operator to which the licenses are offered.
     pub operator: u32,
     /// Whether it uses them already, because it has the same owner.
     pub accepted: bool,
-    /// What was sent.
+    /// The transactions that were sent.
     pub transactions: Vec<StepReceipt>,
 }
 
 /// A change of licenses.
 #[derive(Debug, Clone, Serialize)]
 pub struct LicensesChanged {
-    /// Their numbers.
+    /// The numbers of the changed licenses.
     pub licenses: BTreeSet<u32>,
     /// The tier that was set or agreed to.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -85,7 +85,7 @@ pub struct LicensesChanged {
     /// Whether they are banned, if that was changed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub banned: Option<bool>,
-    /// What was sent.
+    /// The transactions that were sent.
     pub transactions: Vec<StepReceipt>,
 }
 

@@ -27,45 +27,45 @@ pub struct LightNodes {
 /// A new light node.
 #[derive(Debug, Clone)]
 pub struct Registration {
-    /// The provider whose subnet it joins.
+    /// The provider whose subnet the light node joins.
     pub provider: u32,
-    /// The pin of its key.
+    /// The pin of the light node's key.
     pub pin: Pin,
     /// Who is paid; the account if `None`.
     pub payout: Option<Address>,
-    /// The part of a lease's net below which it does not work.
+    /// The part of a lease's net below which the light node does not work.
     pub min_share_bp: u16,
-    /// Its capacity and prices.
+    /// The light node's capacity and prices.
     pub offer: FizzOffer,
 }
 
 /// A light node that was registered.
 #[derive(Debug, Clone, Serialize)]
 pub struct Registered {
-    /// Its number.
+    /// The light node's number.
     pub fizz: u32,
-    /// The provider whose subnet it joins.
+    /// The provider whose subnet the light node joins.
     pub provider: u32,
-    /// The pin of its key.
+    /// The pin of the light node's key.
     pub pin: String,
     /// False while the provider has to accept it.
     pub member: bool,
-    /// What was sent.
+    /// The transactions that were sent.
     pub transactions: Vec<StepReceipt>,
 }
 
 /// A change of a light node.
 #[derive(Debug, Clone, Serialize)]
 pub struct LightNodeChanged {
-    /// Its number.
+    /// The light node's number.
     pub fizz: u32,
-    /// The pin of its next key, if that was changed.
+    /// The pin of the light node's next key, if that was changed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub next_pin: Option<String>,
     /// Who is paid, if that was changed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub payout: Option<Address>,
-    /// What was sent.
+    /// The transactions that were sent.
     pub transactions: Vec<StepReceipt>,
 }
 

@@ -133,7 +133,7 @@ impl Manifest {
         Ok(self.load().map_err(|found| invalid_manifest(&self.path, &found))?.builds)
     }
 
-    /// The only processor that it accepts.
+    /// The only processor that the manifest accepts.
     pub(crate) fn architecture(&self) -> Option<&'static str> {
         self.load().ok()?.architecture
     }
@@ -225,12 +225,12 @@ impl Manifest {
         Duration::from_secs(times.max().unwrap_or(0))
     }
 
-    /// Whether it was made from a [`PreparedManifest`], whose images were settled then.
+    /// Whether the manifest was made from a [`PreparedManifest`], whose images were settled then.
     pub(crate) fn is_prepared(&self) -> bool {
         self.placement.is_some()
     }
 
-    /// Whether it may use the files and images of this machine.
+    /// Whether the manifest may use the files and images of this machine.
     pub(crate) fn is_from_file(&self) -> bool {
         self.folder.is_some()
     }
@@ -242,8 +242,8 @@ impl Manifest {
         }
     }
 
-    /// Parses it for an order. Features that no provider supports yet are refused: the tenant would pay for a lease
-    /// whose manifest is rejected.
+    /// Parses the manifest for an order. Features that no provider supports yet are refused: the tenant would pay for a
+    /// lease whose manifest is rejected.
     pub(crate) fn deployable(&self, client: &Client) -> Result<Deployment> {
         let deployment = self.parse()?;
         self.warn(client, &deployment.warnings);

@@ -31,7 +31,7 @@ use crate::providers::{Provider, ProviderSummary};
 /// Number of past blocks whose bids count as recent, unless an option sets it. On a fast chain each stands for two seconds,
 /// so they are at least eight hours everywhere, and 28 hours on Base.
 const RECENT_BLOCKS: u64 = 50_000;
-/// For the speeds of GPUs, which have a log in each hour of a week.
+/// Limit for reading the speeds of GPUs, which have a log in each hour of a week.
 const MEASUREMENTS_LIMIT: Limit = Limit::Newest(6);
 
 /// Which part of the market to read.
@@ -58,9 +58,9 @@ impl Default for MarketQuery {
 pub struct Market {
     /// The providers that match the query.
     pub providers: Vec<Listing>,
-    /// Free capacity of those that may bid.
+    /// Free capacity of the providers that may bid, by region.
     pub regions: Vec<RegionCapacity>,
-    /// Their free GPUs.
+    /// The free GPUs of the providers that may bid.
     pub gpus: Vec<FreeGpus>,
     /// Recent bids for a `unit`, and for each GPU model.
     pub prices: BTreeMap<String, PriceRange>,
@@ -78,13 +78,13 @@ pub struct Listing {
     pub registered: ProviderSummary,
     /// What the provider says.
     pub offer: Option<OfferSummary>,
-    /// Why it gave no answer.
+    /// Why the provider gave no answer.
     pub offer_error: Option<String>,
-    /// Whether Slark operators have checked its hardware, which an order can ask for.
+    /// Whether Slark operators have checked the provider's hardware, which an order can ask for.
     pub verified: bool,
-    /// The speed that it has registered for its processors.
+    /// The speed that the provider has registered for its processors.
     pub cpu_speed: Option<CpuSpeed>,
-    /// The latest check of its GPUs.
+    /// The latest check of the provider's GPUs.
     pub gpu_check: Option<GpuCheck>,
     /// Free and total GPUs by model, such as `2/4 h100-sxm-80gi`.
     #[serde(skip)]
@@ -111,7 +111,7 @@ pub struct FreeGpus {
     pub model: String,
     /// The region.
     pub region: String,
-    /// Their number.
+    /// The number of free GPUs.
     pub free: u32,
 }
 

@@ -20,7 +20,7 @@ use crate::{slark, time};
 /// What Slark operators have published in the last seven eras.
 #[derive(Debug, Clone, Default)]
 pub struct Measurements {
-    /// By the end of their slot in unix seconds.
+    /// The reports, by the end of their slot in unix seconds.
     reports: BTreeMap<u64, Report>,
     references: References,
     now: u64,
@@ -51,9 +51,9 @@ pub struct GpuSpeed {
     pub steps_per_second: u64,
     /// The products in percent of the model's median; `None` until five owners have that model.
     pub products_percent: Option<u32>,
-    /// The same for the steps.
+    /// The steps in percent of the model's median.
     pub steps_percent: Option<u32>,
-    /// Seconds since they were measured.
+    /// Seconds since the speeds were measured.
     pub age_seconds: u64,
 }
 
@@ -68,7 +68,7 @@ pub struct ResponseTime {
 }
 
 impl Measurements {
-    /// Reads them; there are none in a market without the contract.
+    /// Reads the recent measurements; there are none in a market without the contract.
     pub async fn recent(chain: &Chain) -> Result<Self> {
         Ok(Self::read(chain, Limit::None).await?.0)
     }
@@ -162,7 +162,7 @@ impl Measurements {
 }
 
 impl GpuCheck {
-    /// For people: the speeds with their age, and the latest result if it has none.
+    /// Describes the check for people: the speeds with their age, and the latest result if it has none.
     pub fn describe(&self) -> String {
         let ago = |seconds| format!("{} ago", time::format_span(seconds));
         let speed =
@@ -177,7 +177,7 @@ impl GpuCheck {
 }
 
 impl GpuSpeed {
-    /// For people, without the age.
+    /// Describes the speeds for people, without their age.
     pub fn describe(&self) -> String {
         let speed = Speed { products: self.products_per_second, steps: self.steps_per_second };
         let compared = match self.products_percent.zip(self.steps_percent) {

@@ -21,7 +21,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(300);
 pub struct NetworkMember {
     /// The lease's number.
     pub lease: u64,
-    /// What its provider reports.
+    /// What the lease's provider reports.
     #[serde(flatten)]
     pub status: NetworkStatus,
 }
@@ -74,12 +74,12 @@ impl Client {
 }
 
 impl Lease {
-    /// Its addresses in its private network, and the peers that answer.
+    /// The lease's addresses in its private network, and the peers that answer.
     pub async fn network(&self) -> Result<NetworkMember> {
         status(&self.connect(Permission::Read).await?).await
     }
 
-    /// Takes it out of its private network.
+    /// Takes the lease out of its private network.
     pub async fn leave_network(&self) -> Result<()> {
         let remote = self.connect(Permission::Write).await?;
         remote.api.leave_network(remote.lease).await.or_remote("the lease did not leave its network")

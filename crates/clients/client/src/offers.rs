@@ -19,7 +19,7 @@ use crate::remote;
 
 /// Limit for a provider's answer, where no option sets it.
 pub const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
-/// In a larger market a random sample is asked before an order.
+/// Largest number of providers that are asked before an order. In a larger market they are a random sample.
 pub(crate) const MAX_ASKED: usize = 256;
 /// Largest number of GPU models that are read per provider.
 const MAX_MODELS: usize = 64;
@@ -39,20 +39,20 @@ pub struct ProviderOffer {
     pub(crate) hosting: Hosting,
     /// Free and total GPUs by model.
     pub gpus: BTreeMap<GpuModel, (u32, u32)>,
-    /// Its prices, if it publishes them.
+    /// The provider's prices, if it publishes them.
     pub prices: Option<ListPrices>,
 }
 
 /// Published prices in dollars an hour. They are only displayed; payments are calculated in integers.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, JsonSchema)]
 pub struct ListPrices {
-    /// Of one core.
+    /// Dollars an hour for one core.
     pub core: f64,
-    /// Of a GiB of memory.
+    /// Dollars an hour for a GiB of memory.
     pub memory_gib: f64,
-    /// `None` if it has no price for disk.
+    /// Dollars an hour for a GiB of disk; `None` if the provider has no price for disk.
     pub storage_gib: Option<f64>,
-    /// Of one GPU, by model.
+    /// Dollars an hour for one GPU, by model.
     #[schemars(with = "BTreeMap<String, f64>")]
     pub gpus: BTreeMap<GpuModel, f64>,
 }
@@ -60,17 +60,17 @@ pub struct ListPrices {
 /// A provider's answer as a document.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct OfferSummary {
-    /// What it has free.
+    /// What the provider has free.
     pub free: FreeCapacity,
-    /// Its GPUs.
+    /// The provider's GPUs.
     pub gpus: Vec<OfferedGpus>,
-    /// Its prices, if it publishes them.
+    /// The provider's prices, if it publishes them.
     pub dollars_per_hour: Option<ListPrices>,
     /// The runtime that isolates containers from its kernel, by its own statement.
     pub sandbox: Option<String>,
     /// How long persistent volumes stay readable after a lease's end, at most.
     pub keeps_volumes_seconds: u64,
-    /// What it serves beyond the first release.
+    /// What the provider serves beyond the first release.
     pub features: Vec<String>,
 }
 
@@ -93,9 +93,9 @@ pub struct OfferedGpus {
     /// The model.
     #[schemars(with = "String")]
     pub model: GpuModel,
-    /// How many are free.
+    /// Number of free GPUs of this model.
     pub free: u32,
-    /// How many it has.
+    /// Number of all GPUs of this model.
     pub total: u32,
 }
 
@@ -142,7 +142,7 @@ impl ProviderOffer {
         }
     }
 
-    /// What it would offer if all its leases ended.
+    /// What the provider would offer if all its leases ended.
     #[must_use]
     pub fn without_leases(&self) -> Self {
         let mut emptied = Self { free: self.total.clone(), ..self.clone() };
@@ -152,22 +152,22 @@ impl ProviderOffer {
         emptied
     }
 
-    /// Whether it has GPUs of this model, free or not.
+    /// Whether the provider has GPUs of this model, free or not.
     pub fn has_gpu(&self, wanted: &GpuModel) -> bool {
         self.gpus.keys().any(|model| model.serves(wanted))
     }
 
-    /// The processors and drivers of its own machines; empty if it states none.
+    /// The processors and drivers of the provider's own machines; empty if it states none.
     pub fn platforms(&self) -> Vec<Platform> {
         Platform::stated_in(&self.hosting.features)
     }
 
-    /// The images that it has pulled in advance.
+    /// The images that the provider has pulled in advance.
     pub fn ready_images(&self) -> Vec<ReadyImage> {
         self.hosting.ready_images()
     }
 
-    /// The dollars that it adds to the price of a whole lease, for its gas.
+    /// The dollars that the provider adds to the price of a whole lease, for its gas.
     pub fn gas_dollars(&self) -> f64 {
         gas_dollars_of(&self.hosting)
     }

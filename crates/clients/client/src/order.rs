@@ -55,7 +55,7 @@ pub struct Resolved {
     pub order: u64,
     /// The winner; 0 if there is none.
     pub provider: u32,
-    /// Whether it ended without a lease.
+    /// Whether the order ended without a lease.
     pub void: bool,
     /// The transactions that were sent.
     pub transactions: Vec<StepReceipt>,
@@ -78,7 +78,7 @@ impl Client {
 }
 
 impl Order {
-    /// Its number.
+    /// The order's number.
     pub fn id(&self) -> u64 {
         self.id
     }

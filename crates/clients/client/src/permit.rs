@@ -50,14 +50,14 @@ pub struct SignedPermit {
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Terms {
     pub(crate) spender: Address,
-    /// In the token's smallest unit.
+    /// The allowed amount in the token's smallest unit.
     pub(crate) amount: U256,
-    /// In unix seconds.
+    /// The end of the permit's validity in unix seconds.
     pub(crate) deadline: U256,
 }
 
 impl Terms {
-    /// Those of a permit that the next transaction uses.
+    /// The terms of a permit that the next transaction uses.
     pub(crate) async fn for_next_transaction(chain: &Chain, spender: Address, amount: U256) -> Result<Self> {
         let (_, now) = chain.head().await?;
         let deadline = U256::from(now.max(iono_time::unix_now()) + VALIDITY_SECONDS);

@@ -76,11 +76,11 @@ pub(crate) struct BidPrices {
 /// Prices of one unit in a part of the time that was read.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct PricePeriod {
-    /// Its start in unix seconds.
+    /// The period's start in unix seconds.
     pub since: u64,
-    /// Its end.
+    /// The period's end.
     pub until: u64,
-    /// `None` without bids.
+    /// The range of the period's bids in dollars an hour; `None` without bids.
     pub dollars_per_hour: Option<PriceRange>,
 }
 
@@ -136,7 +136,8 @@ impl BidPrices {
         Self::recent_without_gas(client, tokens, blocks, 0.0).await
     }
 
-    /// The same with so many dollars of gas taken out of each, since gas does not grow with an order's size or time.
+    /// Reads the recent bids with so many dollars of gas taken out of each, since gas does not grow with an order's
+    /// size or time.
     pub(crate) async fn recent_without_gas(
         client: &Client,
         tokens: &Tokens,

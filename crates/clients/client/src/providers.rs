@@ -17,15 +17,15 @@ const MAX_PROVIDERS: u32 = 100_000;
 /// One registered provider.
 #[derive(Debug, Clone)]
 pub struct Provider {
-    /// Its number.
+    /// The provider's number.
     pub id: u32,
     /// What bids are scored by.
     pub profile: ProfileWord,
-    /// What it registered.
+    /// What the provider registered.
     pub record: ProviderRecord,
     /// Total capacity; `None` when the stored word is malformed.
     pub capacity: Option<Resources>,
-    /// Zero unless it is changing its key.
+    /// Zero unless the provider is changing its key.
     next_pin: B256,
 }
 
@@ -40,16 +40,16 @@ pub struct ProviderSummary {
     pub region: String,
     /// Address of the provider's lease API.
     pub endpoint: String,
-    /// The key that signs its bids and quotes.
+    /// The key that signs the provider's bids and quotes.
     #[schemars(with = "String")]
     pub hot_key: Address,
     /// Trust tier, 1 (best) to 7.
     pub trust_tier: u8,
     /// Average stars; `None` when unrated.
     pub rating: Option<f64>,
-    /// How often it was slashed.
+    /// How often the provider was slashed.
     pub slashes: u8,
-    /// Its stake in whole SPON.
+    /// The provider's stake in whole SPON.
     pub stake_spon: u32,
     /// Free units of capacity.
     pub free_units: u32,
@@ -59,13 +59,13 @@ pub struct ProviderSummary {
     pub free_gpus: u16,
     /// Number of all GPUs.
     pub gpus: u8,
-    /// Their model, if there is only one.
+    /// The model of the provider's GPUs, if it has only one model.
     #[schemars(with = "String")]
     pub gpu_model: GpuModel,
-    /// Its total capacity.
+    /// The provider's total capacity.
     #[schemars(with = "Option<crate::schemas::Resources>")]
     pub capacity: Option<Resources>,
-    /// The tiers that its owner states.
+    /// The tiers that the provider's owner states.
     #[schemars(with = "crate::schemas::Attributes")]
     pub tiers: Attributes,
 }
@@ -107,17 +107,17 @@ impl Provider {
         Ok(read.collect())
     }
 
-    /// The pins of the keys that its lease API may use: the current and the next one.
+    /// The pins of the keys that the provider's lease API may use: the current and the next one.
     pub fn pins(&self) -> Vec<B256> {
         [self.record.pin, self.next_pin].into_iter().filter(|pin| !pin.is_zero()).collect()
     }
 
-    /// Where its machines are.
+    /// Where the provider's machines are.
     pub fn region(&self) -> Region {
         Region(self.profile.region)
     }
 
-    /// Whether it may bid, as the state that tables and `--json` show.
+    /// Whether the provider may bid, as the state that tables and `--json` show.
     pub fn state(&self) -> &'static str {
         match eligibility::standing(&self.profile, MachineKind::Own) {
             None => "open",
@@ -130,13 +130,14 @@ impl Provider {
         }
     }
 
-    /// The model of its GPUs; [`GpuModel::ANY`] when it has none, has several models, or registered no model.
+    /// The model of the provider's GPUs; [`GpuModel::ANY`] when it has none, has several models, or registered no
+    /// model.
     pub fn gpu_model(&self) -> GpuModel {
         self.capacity.map(|capacity| capacity.gpu_model).unwrap_or_default()
     }
 
-    /// Whether it may have a GPU of this model. A provider with several models registers none of them, so only its
-    /// own API can tell.
+    /// Whether the provider may have a GPU of this model. A provider with several models registers none of them, so
+    /// only its own API can tell.
     pub fn may_have_gpu(&self, wanted: &GpuModel) -> bool {
         let model = self.gpu_model();
         self.gpus() > 0 && (model == GpuModel::ANY || model.serves(wanted))
@@ -168,12 +169,12 @@ impl Provider {
         Ok(Some(Attributes::read(packed.or_call("cannot read the provider's attestation")?.into())))
     }
 
-    /// The tiers that its owner states (SP-5).
+    /// The tiers that the provider's owner states (SP-5).
     pub fn tiers(&self) -> Attributes {
         Attributes::read(self.profile.attributes)
     }
 
-    /// The chain's data about it.
+    /// The chain's data about the provider.
     pub fn summary(&self) -> ProviderSummary {
         let profile = &self.profile;
         ProviderSummary {

@@ -45,7 +45,7 @@ impl RemoteLease {
         Self::open_with(client, lease, words, permission).await
     }
 
-    /// The same for a caller that has just read the lease's words.
+    /// Opens the lease like [`Self::open`], for a caller that has just read the lease's words.
     pub(crate) async fn open_with(
         client: &Client,
         lease: u64,
@@ -59,7 +59,7 @@ impl RemoteLease {
         Self::new(client, lease, words, provider, &identity).await
     }
 
-    /// For a lease, provider and certificate that are known.
+    /// Makes the handle from a lease, a provider and a certificate that are known.
     pub(crate) async fn new(
         client: &Client,
         lease: u64,

@@ -37,24 +37,24 @@ pub struct Rewards {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum AutoClaim {
-    /// Nothing.
+    /// Keepers leave the rewards unclaimed.
     Off = auto_claim::OFF as isize,
-    /// They pay them to the staker.
+    /// Keepers pay the rewards to the staker.
     Pay = auto_claim::PAY as isize,
-    /// They delegate them to the same provider.
+    /// Keepers delegate the rewards to the same provider.
     Restake = auto_claim::RESTAKE as isize,
 }
 
 /// Rewards that were claimed.
 #[derive(Debug, Clone, Serialize)]
 pub struct Claimed {
-    /// Who earned them.
+    /// The account that has earned the rewards.
     pub account: Address,
     /// The part that was paid out.
     pub paid: Spon,
     /// The part that was delegated.
     pub delegated: Spon,
-    /// What was sent.
+    /// The transactions that were sent.
     pub transactions: Vec<StepReceipt>,
 }
 
@@ -63,18 +63,18 @@ pub struct Claimed {
 pub struct AutoClaimSet {
     /// The provider whose rewards it concerns.
     pub provider: u32,
-    /// The choice.
+    /// What keepers do with the rewards from now on.
     pub auto: AutoClaim,
-    /// What was sent.
+    /// The transactions that were sent.
     pub transactions: Vec<StepReceipt>,
 }
 
 /// The choice of a provider for the earnings of licenses.
 #[derive(Debug, Clone, Serialize)]
 pub struct ProviderChosen {
-    /// It gets 80% of them as a delegation.
+    /// The provider that gets 80% of the licenses' earnings as a delegation.
     pub provider: u32,
-    /// What was sent.
+    /// The transactions that were sent.
     pub transactions: Vec<StepReceipt>,
 }
 
@@ -85,9 +85,9 @@ pub struct CommissionSet {
     pub provider: u32,
     /// The owner's part of the rewards.
     pub commission_bp: u16,
-    /// The first era in which it counts.
+    /// The first era in which the new commission counts.
     pub from_era: u32,
-    /// What was sent.
+    /// The transactions that were sent.
     pub transactions: Vec<StepReceipt>,
 }
 
@@ -98,28 +98,28 @@ pub struct ClosedEras {
     pub era: u32,
     /// Number of records that wait for a keeper.
     pub pending: u32,
-    /// The newest first.
+    /// The closed eras, the newest first.
     pub closed: Vec<ClosedEra>,
 }
 
 /// What an era minted, and for whom.
 #[derive(Debug, Clone, Serialize)]
 pub struct ClosedEra {
-    /// Its number.
+    /// The era's number.
     pub era: u32,
-    /// Number of its records.
+    /// Number of the era's records.
     pub records: u32,
-    /// Their Merkle root.
+    /// The Merkle root of the era's records.
     pub root: B256,
-    /// New tokens.
+    /// The SPON that the era has minted.
     pub minted: Spon,
-    /// For providers that were online.
+    /// The SPON for providers that were online.
     pub liveness: Spon,
-    /// For providers with leases.
+    /// The SPON for providers with leases.
     pub bonus: Spon,
-    /// For owners of licenses.
+    /// The SPON for owners of licenses.
     pub licenses: Spon,
-    /// For the foundation.
+    /// The SPON for the foundation.
     pub foundation: Spon,
 }
 

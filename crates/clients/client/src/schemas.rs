@@ -6,11 +6,11 @@ use schemars::JsonSchema;
 /// Totals over all services and replicas.
 #[derive(JsonSchema)]
 pub(crate) struct Resources {
-    /// Millicores.
+    /// Processors in thousandths of a core.
     cpu: u32,
-    /// MiB.
+    /// Memory in MiB.
     memory: u32,
-    /// MiB, ephemeral and persistent together.
+    /// Disk in MiB, ephemeral and persistent together.
     storage: u32,
     /// Number of GPUs.
     gpus: u8,

@@ -31,9 +31,9 @@ enum Objection {
     NotAttested,
     WrongGpu,
     OwnMark,
-    /// Other tenants have marked it, and the draw for this order went against it.
+    /// Other tenants have marked the provider, and the draw for this order went against it.
     OthersMarks,
-    /// It has ended leases for abuse, and the draw for this order went against it.
+    /// The provider has ended leases for abuse, and the draw for this order went against it.
     AbuseEnds,
 }
 
@@ -66,9 +66,9 @@ impl Objection {
 /// The providers that one order should not go to, among those that its filter lets bid.
 #[derive(Debug, Default)]
 pub(crate) struct Screening {
-    /// Those that may not bid.
+    /// The providers that may not bid.
     pub(crate) barred: LeftOut,
-    /// Those that may bid only if nobody else is likely to.
+    /// The providers that may bid only if nobody else is likely to.
     pub(crate) doubted: LeftOut,
     /// Whether the order needs attestations, so that nobody may bid who registers after it.
     pub(crate) needs_allow_list: bool,

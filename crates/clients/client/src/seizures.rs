@@ -19,26 +19,26 @@ use crate::{Client, Error, ErrorKind, Result};
 /// Seized stake that was not released yet.
 #[derive(Debug, Clone, Serialize)]
 pub struct HeldStake {
-    /// Its number.
+    /// The seizure's number.
     pub seizure: u64,
     /// The provider that lost it.
     pub provider: u32,
     /// The judge that took it.
     pub judge: Address,
-    /// What is left of it.
+    /// What is left of the stake.
     pub tokens: Spon,
-    /// Unix seconds from which it can be released.
+    /// Unix seconds from which the stake can be released.
     pub release_at: u64,
-    /// Whether its stakers can claim it back.
+    /// Whether the stakers can claim the seized stake back.
     pub given_back: bool,
 }
 
 /// Refunds that were paid.
 #[derive(Debug, Clone, Serialize)]
 pub struct StakeRefunded {
-    /// Their sum.
+    /// The sum of the refunds.
     pub refunded: Spon,
-    /// What was sent.
+    /// The transactions that were sent.
     pub transactions: Vec<StepReceipt>,
 }
 

@@ -53,32 +53,32 @@ pub struct SpendingKey {
 }
 
 impl SpendingKey {
-    /// The name that its owner has given it.
+    /// The name that the spending key's owner has given it.
     pub fn name(&self) -> &str {
         &self.facts.name
     }
 
-    /// The chain of its contract.
+    /// The chain of the spending key's contract.
     pub fn chain_id(&self) -> u64 {
         self.client.chain().book.chain_id
     }
 
-    /// Its contract, which owns the wallet.
+    /// The spending key's contract, which owns the wallet.
     pub fn contract(&self) -> Address {
         self.facts.contract
     }
 
-    /// The account that sets its limits, and alone can withdraw.
+    /// The account that sets the spending key's limits, and alone can withdraw.
     pub fn owner(&self) -> Address {
         self.facts.owner
     }
 
-    /// The number of its escrow wallet.
+    /// The number of the spending key's escrow wallet.
     pub fn wallet(&self) -> u64 {
         self.facts.wallet
     }
 
-    /// The only token in which its signer pays.
+    /// The only token in which the spending key's signer pays.
     pub fn token(&self) -> &Token {
         &self.facts.token
     }
@@ -88,23 +88,23 @@ impl SpendingKey {
         self.name().starts_with(directory::RENEWAL_PREFIX)
     }
 
-    /// Its signer, limits and funds now.
+    /// The spending key's signer, limits and funds now.
     pub async fn info(&self) -> Result<KeyState> {
         let info = read_info(self.client.chain(), self.contract()).await?;
         Ok(KeyState::from_info(&info))
     }
 
-    /// Replaces its limits. What was spent in the last day still counts.
+    /// Replaces the spending key's limits. What was spent in the last day still counts.
     pub async fn set_limits(&self, limits: Limits) -> Result<StepReceipt> {
         self.client.send(self.limits_step(limits)).await
     }
 
-    /// Replaces its signer. The former one loses all rights, and all renewals of its leases end.
+    /// Replaces the spending key's signer. The former one loses all rights, and all renewals of its leases end.
     pub async fn set_signer(&self, signer: Address) -> Result<StepReceipt> {
         self.client.send(self.signer_step(signer)).await
     }
 
-    /// All accounts that have ever had rights to its leases: its owner, and each signer that it has had.
+    /// All accounts that have ever had rights to the spending key's leases: its owner, and each signer that it has had.
     pub async fn past_delegates(&self) -> Result<Vec<Address>> {
         let chain = self.client.chain();
         let wallet = U256::from(self.wallet());
@@ -118,12 +118,13 @@ impl SpendingKey {
         Ok(named.iter().map(|(event, _)| event.delegate).collect())
     }
 
-    /// Leaves it without a signer. Its leases run until their paid time ends, and its money stays in its wallet.
+    /// Leaves the spending key without a signer. Its leases run until their paid time ends, and its money stays in its
+    /// wallet.
     pub async fn revoke(&self) -> Result<StepReceipt> {
         self.set_signer(Address::ZERO).await
     }
 
-    /// Makes any call in the name of its contract. Only the owner may.
+    /// Makes any call in the name of the spending key's contract. Only the owner may.
     pub async fn execute(&self, step: Step) -> Result<StepReceipt> {
         self.client.send(routing::through_execute(self.contract(), step)).await
     }
@@ -166,7 +167,7 @@ impl SpendingKey {
         if state.signer == Some(account) { Ok(()) } else { Err(self.not_signer(&state, account)) }
     }
 
-    /// Its state; an error unless the client's account is its signer, and it has not expired.
+    /// The spending key's state; an error unless the client's account is its signer, and it has not expired.
     pub(crate) async fn signers_state(&self) -> Result<KeyState> {
         let account = self.client.address().await?;
         let state = self.info().await?;

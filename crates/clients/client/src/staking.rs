@@ -29,9 +29,9 @@ pub struct Stakes {
     /// The staker.
     #[schemars(with = "String")]
     pub account: Address,
-    /// One for each provider.
+    /// The account's stake with each provider.
     pub stakes: Vec<Stake>,
-    /// The oldest first.
+    /// The account's unbonding requests, the oldest first.
     pub unbonding: Vec<UnbondingRequest>,
 }
 
@@ -42,41 +42,41 @@ pub struct Stake {
     pub provider: u32,
     /// What the shares are worth.
     pub tokens: Spon,
-    /// Their number, in decimal digits.
+    /// The number of the account's shares, in decimal digits.
     pub shares: String,
 }
 
 /// Stake that an owner has added.
 #[derive(Debug, Clone, Serialize)]
 pub struct Staked {
-    /// The pool that has it.
+    /// The pool that has the stake.
     #[serde(flatten)]
     pub pool: Pool,
-    /// The amount.
+    /// The SPON that were staked.
     pub staked: Spon,
-    /// What was sent.
+    /// The transactions that were sent.
     pub transactions: Vec<StepReceipt>,
 }
 
 /// A delegation; it counts from the next era.
 #[derive(Debug, Clone, Serialize)]
 pub struct Delegated {
-    /// The provider that has it.
+    /// The provider that has the delegation.
     pub provider: u32,
-    /// The amount.
+    /// The SPON that were delegated.
     pub delegated: Spon,
-    /// What was sent.
+    /// The transactions that were sent.
     pub transactions: Vec<StepReceipt>,
 }
 
 /// A delegation that moves when it has unbonded.
 #[derive(Debug, Clone, Serialize)]
 pub struct Redelegated {
-    /// The provider that it leaves.
+    /// The provider that the delegation leaves.
     pub from: u32,
-    /// The provider that receives it.
+    /// The provider that receives the delegation.
     pub to: u32,
-    /// What was sent.
+    /// The transactions that were sent.
     pub transactions: Vec<StepReceipt>,
 }
 
@@ -85,7 +85,7 @@ pub struct Redelegated {
 pub struct StakeWithdrawn {
     /// The sum of all requests.
     pub withdrawn: Spon,
-    /// What was sent.
+    /// The transactions that were sent.
     pub transactions: Vec<StepReceipt>,
 }
 

@@ -16,7 +16,7 @@ pub struct Step {
     pub name: &'static str,
     /// Description for people that completes "cannot …".
     pub doing: String,
-    /// The contract.
+    /// The contract that the step calls.
     pub to: Address,
     /// The encoded call.
     pub input: Bytes,
@@ -48,11 +48,11 @@ pub struct StepReceipt {
     /// The transaction's hash.
     #[schemars(with = "String")]
     pub hash: B256,
-    /// Its block.
+    /// The transaction's block.
     pub block: u64,
-    /// The gas that it used.
+    /// The gas that the transaction used.
     pub gas: u64,
-    /// Its events.
+    /// The transaction's events.
     #[serde(skip)]
     pub logs: Vec<Log>,
 }
@@ -82,7 +82,7 @@ pub struct PlannedStep {
     pub step: &'static str,
     /// The contract's name in the address book.
     pub contract: String,
-    /// The contract.
+    /// The contract that the step calls.
     pub to: Address,
     /// The function's signature.
     pub function: &'static str,

@@ -37,11 +37,11 @@ pub struct Terms {
 /// What a proposal asks for.
 #[derive(Debug, Clone)]
 pub enum Change {
-    /// Other terms.
+    /// The subnet gets other terms.
     Terms(Terms),
-    /// That no bid names this owner's light nodes.
+    /// No bid may name this owner's light nodes any more.
     Expel(Address),
-    /// That an expelled owner may come back.
+    /// An expelled owner may come back.
     Readmit(Address),
 }
 
@@ -56,30 +56,30 @@ pub struct Subnet {
     pub terms: Terms,
     /// The terms that follow; the same if no change has passed.
     pub next: Terms,
-    /// Their first era.
+    /// The first era of the next terms.
     pub next_from_era: String,
 }
 
 /// A proposal in a subnet. Votes are shares of the provider's pool.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct SubnetProposal {
-    /// Its number.
+    /// The proposal's number.
     pub proposal: u64,
     /// The provider of the subnet.
     pub provider: u32,
-    /// What it asks for, in words.
+    /// What the proposal asks for, in words.
     pub change: String,
-    /// Where it is, in words.
+    /// The state of the proposal, in words.
     pub state: String,
-    /// Votes for it.
+    /// Votes for the proposal.
     #[serde(serialize_with = "decimal")]
     #[schemars(with = "String")]
     pub yes: U256,
-    /// Votes against it.
+    /// Votes against the proposal.
     #[serde(serialize_with = "decimal")]
     #[schemars(with = "String")]
     pub no: U256,
-    /// The votes for it that it needs.
+    /// The votes in favour that the proposal needs.
     #[serde(serialize_with = "decimal")]
     #[schemars(with = "String")]
     pub quorum: U256,
@@ -92,37 +92,37 @@ pub struct SubnetProposal {
 /// A subnet that was founded, opened or closed.
 #[derive(Debug, Clone, Serialize)]
 pub struct SubnetChanged {
-    /// Its provider.
+    /// The subnet's provider.
     pub provider: u32,
     /// Whether whoever registers is accepted, if that was changed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub open: Option<bool>,
-    /// What was sent.
+    /// The transactions that were sent.
     pub transactions: Vec<StepReceipt>,
 }
 
 /// A new proposal.
 #[derive(Debug, Clone, Serialize)]
 pub struct Proposed {
-    /// Its number.
+    /// The proposal's number.
     pub proposal: u64,
     /// The provider of the subnet.
     pub provider: u32,
     /// Unix seconds at which the vote ends.
     pub closes: u64,
-    /// What was sent.
+    /// The transactions that were sent.
     pub transactions: Vec<StepReceipt>,
 }
 
 /// A vote on a proposal, or its execution.
 #[derive(Debug, Clone, Serialize)]
 pub struct ProposalChanged {
-    /// Its number.
+    /// The proposal's number.
     pub proposal: u64,
-    /// The vote.
+    /// Whether the account has voted for the proposal, if it has voted.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub support: Option<bool>,
-    /// What was sent.
+    /// The transactions that were sent.
     pub transactions: Vec<StepReceipt>,
 }
 

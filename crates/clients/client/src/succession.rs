@@ -19,7 +19,7 @@ pub struct MovedFunds {
     pub moved: Vec<MovedBalance>,
     /// The symbols of the tokens that stay, since the next market does not take them.
     pub not_taken: Vec<String>,
-    /// What was sent.
+    /// The transactions that were sent.
     pub transactions: Vec<StepReceipt>,
 }
 
@@ -31,7 +31,7 @@ pub struct MovedBalance {
     pub token: String,
     /// What has moved.
     pub amount: Amount,
-    /// The escrow account that has it now.
+    /// The escrow account in the next market that has the money now.
     pub wallet: u64,
 }
 

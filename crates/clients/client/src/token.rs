@@ -33,13 +33,13 @@ const SPON: u8 = 2;
 pub struct Token {
     /// Number in PaymentTokens.
     pub id: u16,
-    /// Its symbol, or `token-N` if that is not short and plain.
+    /// The token's symbol, or `token-N` if that is not short and plain.
     pub symbol: String,
-    /// Its ERC-20 contract.
+    /// The token's ERC-20 contract.
     pub asset: Address,
     /// Decimals of a whole token.
     pub decimals: u8,
-    /// Whether new orders may use it.
+    /// Whether new orders may use the token.
     pub enabled: bool,
     /// SPON itself: it is exempt from payer's and receiver's fees.
     pub spon: bool,

@@ -34,7 +34,7 @@ pub use crate::step::{Plan, PlannedStep, Step, StepReceipt};
 const GAS_MARGIN: u64 = 130;
 /// The least that is added to that limit; see [`Sender::extra_gas`].
 const GAS_EXTRA: u64 = 50_000;
-/// Of a transaction that does nothing.
+/// The gas of a transaction that does nothing.
 const BASE_GAS: u64 = 21_000;
 /// Each gas limit gets a random addition below this. So two equal transactions have different hashes, and a node
 /// that reports "already known" means this very transaction.

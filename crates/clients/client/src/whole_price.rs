@@ -45,7 +45,7 @@ impl Dollars {
         Self { micros: amount.units.saturating_mul(U256::from(token_price)).div_ceil(divisor) }
     }
 
-    /// With all six decimals, and without the sign.
+    /// Formats the amount with all six decimals, and without the dollar sign.
     pub fn plain(&self) -> String {
         format_decimal(self.micros, DOLLAR_DECIMALS)
     }
@@ -111,7 +111,7 @@ impl AddAssign for Gas {
 pub struct EtherPrice {
     /// The dollars for one ether.
     pub dollars: Dollars,
-    /// Who says so.
+    /// Where the price comes from.
     pub source: EtherPriceSource,
 }
 
@@ -148,7 +148,7 @@ impl fmt::Display for EtherPrice {
 /// All that turns an amount of one token into a [`WholePrice`]. It can be stored, so that a total needs no chain later.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Valuation {
-    /// In 1e-8 dollars for a whole token.
+    /// The price of a whole token, in 1e-8 dollars.
     pub(crate) token_price: u128,
     pub(crate) gas_dollars: Dollars,
     pub(crate) ether_price: EtherPrice,

@@ -11,11 +11,11 @@ use crate::committees::Power;
 /// What happens to a function's bond.
 #[derive(Debug, Clone, Copy)]
 pub enum BondChange<'a> {
-    /// Its owner adds whole SPON.
+    /// The function's owner adds whole SPON to the bond.
     Add(&'a str),
-    /// Its owner gives notice.
+    /// The function's owner gives notice.
     Notice,
-    /// Its owner takes it back after the notice.
+    /// The function's owner takes the bond back after the notice.
     Withdraw,
     /// Anybody gives the bond of a flagged function to insurance.
     Forfeit,

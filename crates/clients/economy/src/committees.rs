@@ -62,7 +62,7 @@ impl Power {
         part(address, "committees")
     }
 
-    /// Whether it has SPON to pay out.
+    /// Whether the power has SPON to pay out.
     #[must_use]
     pub fn has_pool(self) -> bool {
         matches!(self, Self::Support | Self::Insurance | Self::AppMining)
@@ -72,7 +72,7 @@ impl Power {
 /// All committees, with their powers.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Committees {
-    /// In the order of their numbers.
+    /// The committees in the order of their numbers.
     pub committees: Vec<Committee>,
     /// The five powers.
     pub powers: Vec<PowerSummary>,
@@ -83,13 +83,13 @@ pub struct Committees {
 /// One committee.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Committee {
-    /// Its number.
+    /// The committee's number.
     pub committee: u64,
-    /// What its founder has called it.
+    /// What the committee's founder has called it.
     pub name: String,
-    /// All that is delegated to it.
+    /// All that is delegated to the committee.
     pub tokens: Spon,
-    /// Whether that is more than 1% of the supply.
+    /// Whether more than 1% of the supply is delegated to the committee.
     pub is_active: bool,
     /// What the account has delegated.
     pub own: Spon,
@@ -102,15 +102,15 @@ pub struct Committee {
 pub struct PowerSummary {
     /// The power that is described.
     pub power: Power,
-    /// The committee that has it.
+    /// The committee that has the power.
     pub committee: Option<u64>,
     /// Seconds for which a decision waits.
     pub delay: u32,
     /// What filing a case takes.
     pub deposit: Option<Spon>,
-    /// What its pool has.
+    /// What the power's pool has.
     pub pool: Option<Spon>,
-    /// What it can pay of that now.
+    /// What the power's committee can pay out of the pool now.
     pub available: Option<Spon>,
 }
 

@@ -25,39 +25,39 @@ const SEARCHED_ELECTIONS: u64 = 200;
 /// The council with its latest election.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Council {
-    /// Its members, of whom there are up to nine.
+    /// The council's members, of whom there are up to nine.
     #[schemars(with = "Vec<String>")]
     pub members: Vec<Address>,
-    /// Whether a vote has let it use the timelock.
+    /// Whether a vote has let the council use the timelock.
     pub has_power: bool,
     /// What can be done now.
     #[schemars(with = "String", extend("enum" = ["none", "due", "nomination", "vote", "counting"]))]
     pub phase: &'static str,
-    /// The same in words.
+    /// The phase of the election in words.
     pub status: String,
-    /// Those of the latest election.
+    /// The candidates of the latest election.
     pub candidates: Vec<Candidate>,
-    /// Its votes.
+    /// The votes that were cast in the latest election.
     pub turnout: Spon,
-    /// What these have to reach.
+    /// The turnout that the election has to reach.
     pub quorum: Spon,
     /// The account's SPON in all elections.
     pub locked: Spon,
-    /// The latest, the newest first.
+    /// The council's latest motions, the newest first.
     pub motions: Vec<CouncilMotion>,
 }
 
 /// A candidate.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Candidate {
-    /// Its account.
+    /// The candidate's account.
     #[schemars(with = "String")]
     pub candidate: Address,
     /// Otherwise it is among the five with the most support.
     pub is_nominee: bool,
-    /// In the pre-election.
+    /// The candidate's support in the pre-election.
     pub support: Spon,
-    /// In the vote.
+    /// The candidate's votes in the election.
     pub votes: Spon,
 }
 

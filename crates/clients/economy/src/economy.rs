@@ -27,7 +27,7 @@ pub struct Sent<T> {
     /// The result.
     #[serde(flatten)]
     pub result: T,
-    /// What was sent.
+    /// The transactions that were sent.
     pub transactions: Vec<StepReceipt>,
 }
 

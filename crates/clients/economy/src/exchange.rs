@@ -43,9 +43,9 @@ alloy::sol! {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Side {
-    /// Pays dollars.
+    /// The account buys SPON for dollars.
     Buy,
-    /// Gets dollars.
+    /// The account sells SPON for dollars.
     Sell,
 }
 
@@ -57,9 +57,9 @@ pub struct Exchange {
     /// Uniswap's pool, to which anybody can add liquidity.
     #[schemars(with = "String")]
     pub pool: Address,
-    /// Its dollars.
+    /// The pool's dollars.
     pub pool_dollars: Amount,
-    /// Its SPON.
+    /// The pool's SPON.
     pub pool_spon: Spon,
     /// The price of one SPON; `None` if the pool is empty.
     pub price: Option<Amount>,
@@ -67,7 +67,7 @@ pub struct Exchange {
     pub split: Option<String>,
     /// What waits for the reserve's purchases, in each token that it takes.
     pub reserve: Vec<String>,
-    /// Unix seconds from which it can buy.
+    /// Unix seconds from which the reserve can buy.
     pub buys_from: u64,
 }
 
@@ -85,7 +85,7 @@ pub struct Trade {
 pub struct Buyback {
     /// What the reserve has spent; 0 if it has only noted the price.
     pub dollars: Amount,
-    /// What they bought.
+    /// The SPON that the reserve has bought.
     pub spon: Spon,
     /// What was burnt, with fees that were paid in SPON.
     pub burnt: Spon,

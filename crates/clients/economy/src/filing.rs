@@ -33,9 +33,9 @@ pub enum Request<'a> {
     Payment {
         /// Insurance or support.
         fund: Power,
-        /// Who gets it.
+        /// The account that gets the payment.
         payee: Address,
-        /// Whole SPON.
+        /// The payment in whole SPON.
         amount: &'a str,
         /// A name such as `bounty`.
         purpose: &'a str,

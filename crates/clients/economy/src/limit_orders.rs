@@ -61,7 +61,7 @@ pub struct SignedOrder {
 pub struct Offer {
     /// What its maker gives.
     pub sells: Amount,
-    /// What it gets for all of that.
+    /// What the maker gets for all that the order sells.
     pub buys: Amount,
     /// The content of the order's file.
     pub order: SignedOrder,
@@ -80,7 +80,7 @@ mod decimal {
 }
 
 impl SignedOrder {
-    /// Reads a file.
+    /// Reads an order's file.
     pub fn read(path: &Path) -> Result<Self> {
         let text = files::read_text(path, ErrorKind::Usage)?;
         Self::parse(&text).or_hint(

@@ -27,26 +27,26 @@ alloy::sol! {
 /// All SPON, and those that are locked.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Supply {
-    /// All that exist.
+    /// All SPON that exist.
     pub total: Spon,
-    /// None in a market without allocations.
+    /// The locks of the allocations; none in a market without allocations.
     pub locks: Vec<Lock>,
 }
 
 /// One allocation.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Lock {
-    /// Such as `team`.
+    /// The allocation's name, such as `team`.
     pub name: &'static str,
-    /// Its contract.
+    /// The lock's contract.
     #[schemars(with = "String")]
     pub address: Address,
     /// Who gets what is released.
     #[schemars(with = "String")]
     pub owner: Address,
-    /// What it holds.
+    /// What the lock holds.
     pub held: Spon,
-    /// The part of that which can be released now.
+    /// The part of the locked SPON that can be released now.
     pub releasable: Spon,
     /// Unix seconds at which the release begins.
     pub start: u64,

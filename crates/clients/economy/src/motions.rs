@@ -21,33 +21,33 @@ const PAGE_SIZE: u64 = 50;
 /// A case, or a round of app mining.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Motion {
-    /// Its number.
+    /// The motion's number.
     pub motion: u64,
     /// The committee that decides.
     pub committee: u32,
     /// `None` for a power that governance has added, and this release lacks.
     pub power: Option<Power>,
-    /// What a vote for it does.
+    /// What a vote for the motion does.
     pub effect: String,
     /// Who has filed the case.
     #[schemars(with = "Option<String>")]
     pub filer: Option<Address>,
     /// The filer's own text.
     pub evidence: Option<String>,
-    /// Where it is.
+    /// The name of the motion's state.
     #[schemars(with = "String", extend("enum" = ["open", "waiting", "passed", "rejected", "lapsed", "cancelled"]))]
     pub state: &'static str,
-    /// The same in words.
+    /// The motion's state in words.
     pub status: String,
-    /// Whether it takes votes.
+    /// Whether the motion takes votes.
     pub takes_votes: bool,
-    /// Whether its result was carried out.
+    /// Whether the motion's result was carried out.
     pub is_closed: bool,
-    /// Votes for it.
+    /// Votes for the motion.
     pub yes: Spon,
-    /// Votes against it.
+    /// Votes against the motion.
     pub no: Spon,
-    /// A decision needs more than half of this.
+    /// The number of votes of which a decision needs more than half.
     pub total: Spon,
     /// What was slashed or paid.
     pub result: Spon,
@@ -60,12 +60,12 @@ pub struct Motion {
 /// A function in a round of app mining.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct App {
-    /// Its id.
+    /// The function's id.
     #[schemars(with = "String")]
     pub function: B256,
-    /// Its votes.
+    /// The function's votes.
     pub votes: Spon,
-    /// What its owner has not been paid yet.
+    /// What the function's owner has not been paid yet.
     pub due: Spon,
 }
 

@@ -10,7 +10,7 @@ use crate::journal::NO_PROVIDER;
 pub(crate) struct Bill {
     /// [`NO_PROVIDER`] without a match.
     pub(crate) provider: u32,
-    /// With all fees, if the lease runs to its end.
+    /// The cost with all fees, if the lease runs to its end.
     pub(crate) cost: U256,
     /// Whether the order or its lease has ended, so that the cost cannot change.
     pub(crate) is_final: bool,

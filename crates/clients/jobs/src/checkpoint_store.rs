@@ -21,7 +21,8 @@ const KEPT_COPIES: usize = 2;
 pub(crate) struct CheckpointStore {
     folder: PathBuf,
     tenants_folder: PathBuf,
-    /// If so, the tenant's folder also has files that are no part of a copy, such as the outputs of other nodes.
+    /// Whether the checkpoint is a part of the outputs. If so, the tenant's folder also has files that are no part of a
+    /// copy, such as the outputs of other nodes.
     is_in_outputs: bool,
 }
 

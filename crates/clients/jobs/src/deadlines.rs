@@ -13,9 +13,9 @@ use crate::spec::{JobSpec, KEPT_OUTPUT_SECONDS};
 const MAX_PAID_SECONDS: u64 = 180 * DAY;
 /// Providers keep volumes up to this size for all of [`KEPT_OUTPUT_SECONDS`], if their workload runs once.
 const MAX_SMALL_VOLUME_BYTES: u64 = 16 << 30;
-/// They keep larger ones this many times as long as the lease ran.
+/// Providers keep larger volumes this many times as long as the lease ran.
 const LARGE_VOLUME_FACTOR: u64 = 24;
-/// They keep any volume for this long, unless they offer less.
+/// Providers keep any volume for this many seconds, unless they offer less.
 const MIN_KEPT_SECONDS: u64 = HOUR;
 
 /// Refuses a job that cannot keep the promises of its settings.

@@ -14,7 +14,7 @@ pub(crate) struct Description {
     /// The version of the format of the job's files.
     pub(crate) version: u32,
     pub(crate) id: String,
-    /// In Unix seconds.
+    /// When the job was created, in Unix seconds.
     pub(crate) created: u64,
     pub(crate) chain_id: u64,
     pub(crate) order_book: Address,

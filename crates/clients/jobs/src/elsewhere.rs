@@ -18,13 +18,13 @@ use crate::{billing, peek, renewal, takeover};
 
 /// The file in which `runner.sh` names its latest run.
 const CURRENT_RUN: &str = "/job/current";
-/// This counts the archive around the file too.
+/// Largest download of [`CURRENT_RUN`], with the archive around the file.
 const MAX_CURRENT_RUN_BYTES: u64 = 64 << 10;
 
 /// The result of a search for jobs of other computers.
 #[non_exhaustive]
 pub struct FoundJobs {
-    /// Oldest first.
+    /// The jobs that were found, oldest first.
     pub jobs: Vec<FoundJob>,
     /// An error for each lease that may belong to a job, and whose provider did not tell.
     pub failures: Vec<Error>,
@@ -33,7 +33,7 @@ pub struct FoundJobs {
 /// A job that another computer has started, and that has a lease which runs or has kept its outputs.
 pub struct FoundJob {
     description: Description,
-    /// Lowest lease first.
+    /// The job's rentals, lowest lease first.
     rentals: Vec<Rental>,
 }
 

@@ -8,28 +8,28 @@ const MAX_LINE_BYTES: usize = 100;
 /// How far a run is on one node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum RunState {
-    /// It has not started yet.
+    /// The run has not started yet.
     Waiting,
-    /// It starts once the client has sent its checkpoint.
+    /// The run starts once the client has sent its checkpoint.
     LacksCheckpoint,
-    /// It cannot start.
+    /// The run cannot start.
     DiskFull,
-    /// It may not start, since another computer has taken the lease over.
+    /// The run may not start, since another computer has taken the lease over.
     TakenOver,
-    /// It runs, or more of its logs is left than this answer has.
+    /// The run goes on, or more of its logs is left than this answer has.
     Running,
-    /// It has ended, and this answer completes its logs.
+    /// The run has ended, and this answer completes its logs.
     Exited { code: u8, has_outputs: bool },
 }
 
 /// Why a run has ended, where its exit code does not tell. Of several causes, the last variant counts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Cause {
-    /// Its container was restarted. Any other cause tells why.
+    /// The run's container was restarted. Any other cause tells why.
     Restart,
-    /// A client has signalled it, and it has ended in time.
+    /// A client has signalled the run, and it has ended in time.
     Stopped,
-    /// A client has stopped it, and could not wait for it.
+    /// A client has stopped the run, and could not wait for it.
     Killed,
     Setup,
     /// The volume with the working directory is full.

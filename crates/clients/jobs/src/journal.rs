@@ -59,9 +59,9 @@ pub(crate) struct Attempt {
 pub struct TaskResult {
     /// The task's number; without an array 0, or the rank of a spread job's node.
     pub task: u32,
-    /// Who ran it.
+    /// The provider that ran the attempt.
     pub provider: u32,
-    /// Of the command, if it has ended; 124 after its time limit.
+    /// The exit code of the command, if it has ended; 124 after its time limit.
     pub exit_code: Option<u8>,
     /// Why it failed, if its code does not tell.
     pub error: Option<String>,

@@ -26,7 +26,7 @@ const MAX_TASKS_BYTES: usize = 4_096;
 pub(crate) struct Label {
     pub(crate) id: String,
     name: Option<String>,
-    /// In Unix seconds.
+    /// When the job was created, in Unix seconds.
     pub(crate) created: u64,
     pub(crate) account: Address,
     pub(crate) token: u16,
@@ -40,7 +40,7 @@ pub(crate) struct Label {
     named_image: Option<String>,
     /// The output folder, relative to the working directory.
     output: Option<String>,
-    /// The folder of checkpoints, likewise.
+    /// The folder of checkpoints, relative to the working directory.
     checkpoint: Option<String>,
     runs_once: bool,
     paid_seconds: u32,
@@ -146,7 +146,7 @@ impl Label {
         spec
     }
 
-    /// The same for its settings.
+    /// As much of the job's settings as a fetch into `folder` needs.
     pub(crate) fn settings(&self, folder: &Path) -> JobSettings {
         JobSettings {
             name: self.name.clone(),

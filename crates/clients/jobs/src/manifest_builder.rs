@@ -25,7 +25,7 @@ pub(crate) struct ManifestBuilder<'a> {
     on_light_nodes: bool,
     command: Option<Vec<String>>,
     args: Option<&'a [String]>,
-    /// Each as `NAME=value`.
+    /// The environment variables, each as `NAME=value`.
     env: Vec<String>,
     restart: Option<Restart>,
     volume_mount: Option<&'a str>,

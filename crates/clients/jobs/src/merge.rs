@@ -43,7 +43,7 @@ pub(crate) fn keeping_replaced(staging: &Path, folder: &Path) -> io::Result<Opti
     merge(staging, folder, next_place_for_replaced(folder))
 }
 
-/// The same, but what `staging` lacks counts as replaced too.
+/// Moves all of `staging` into `folder` like [`keeping_replaced`], but what `staging` lacks counts as replaced too.
 pub(crate) fn replacing_all(staging: &Path, folder: &Path) -> io::Result<Option<PathBuf>> {
     let kept = next_place_for_replaced(folder);
     put_aside_missing(staging, folder, &kept)?;

@@ -78,7 +78,7 @@ struct Onlooker<'a> {
     job: &'a Description,
     copies: LogCopies,
     output: Output<'a>,
-    /// By run and by rank in the whole job.
+    /// The watched nodes, by run and by rank in the whole job.
     nodes: BTreeMap<(u64, u32), WatchedNode>,
 }
 
@@ -143,7 +143,7 @@ struct WatchedNode {
     lease: Lease,
     node: Node,
     run: u64,
-    /// In the whole job.
+    /// The node's rank in the whole job.
     rank: u32,
     lease_ended_at: Option<Instant>,
     /// Whether its logs have been read to their end.

@@ -30,11 +30,12 @@ pub trait Buckets: Send + Sync {
 /// How far [`Job::run`](crate::Job::run) goes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum RunMode {
-    /// Until each task that has not succeeded has had its attempts.
+    /// The run goes on until each task that has not succeeded has had its attempts.
     Finish,
-    /// Until the command has started; the lease goes on.
+    /// The run ends when the command has started; the lease goes on.
     Detach,
-    /// Until the tasks that run already have ended. Nothing is rented or started, and if it is stopped they go on.
+    /// The run ends when the tasks that run already have ended. Nothing is rented or started, and if it is stopped they
+    /// go on.
     Fetch,
 }
 

@@ -24,7 +24,7 @@ impl Item {
 /// failed, and a check the one whose result it repeats.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct WaitingTasks {
-    /// In ascending order.
+    /// The providers that these tasks avoid, in ascending order.
     pub(crate) avoided: Vec<u32>,
     pub(crate) count: usize,
 }

@@ -25,7 +25,7 @@ const PRINT_IDLE: &str = r#"set -- /job/run-*; [ -d "$1" ] || echo idle"#;
 struct OnChain {
     lease: u64,
     cost: U256,
-    /// `None` unless it runs.
+    /// The end of the lease's paid time; `None` unless the lease runs.
     paid_until: Option<u64>,
     renews_until: Option<u64>,
 }

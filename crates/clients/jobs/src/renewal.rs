@@ -20,7 +20,7 @@ const LOOKS_IN_PERIOD: u32 = 8;
 #[derive(Default)]
 pub(crate) struct Coming {
     pub(crate) max_cost: U256,
-    /// In Unix seconds; `None` if the lease is not going to renew.
+    /// Until when the lease renews, in Unix seconds; `None` if it is not going to renew.
     pub(crate) until: Option<u64>,
 }
 

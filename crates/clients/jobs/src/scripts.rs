@@ -21,7 +21,7 @@ pub(crate) fn follower() -> Vec<String> {
     shell_command(&without_comments(include_str!("follower.sh")))
 }
 
-/// The same session for a client that only reads.
+/// The shell session through which a client follows tasks without starting any.
 pub(crate) fn onlooker() -> Vec<String> {
     let mut words = follower();
     words.extend([SCRIPT_NAME.to_owned(), "onlooker".to_owned()]);

@@ -47,7 +47,7 @@ pub(crate) struct ServiceSection {
     pub(crate) url_path: Option<String>,
     /// The path that answers once the service is ready.
     pub(crate) ready_path: Option<String>,
-    /// Where its persistent volume is.
+    /// Where the service's persistent volume is.
     pub(crate) volume: Option<String>,
     /// Whether the volume holds only what the program can download again.
     pub(crate) volume_is_cache: bool,
@@ -61,13 +61,13 @@ pub struct Service {
     pub image: String,
     /// Environment variables.
     pub env: BTreeMap<String, String>,
-    /// Its resources.
+    /// The service's resources.
     pub size: Size,
     /// Price and providers. The lease ends after their duration.
     pub terms: Terms,
-    /// For how many seconds it waits while all providers are busy.
+    /// For how many seconds the service waits while all providers are busy.
     pub wait_seconds: Option<u32>,
-    /// The name of its lease, which at first is that of the template.
+    /// The name of the service's lease, which at first is that of the template.
     pub lease_name: String,
     idle_seconds: Option<u32>,
     name: String,
@@ -77,7 +77,7 @@ pub struct Service {
 /// What another program needs to order a service.
 #[derive(Serialize, JsonSchema)]
 pub struct ServiceManifest {
-    /// With the secret. Its price is a placeholder.
+    /// The manifest's text, with the secret. Its price is a placeholder.
     pub text: String,
     /// The password or token.
     pub secret: Option<String>,
@@ -92,14 +92,14 @@ pub struct ServiceManifest {
 /// A service that runs.
 #[derive(Serialize)]
 pub struct StartedService {
-    /// Its lease.
+    /// The service's lease.
     #[serde(flatten)]
     pub deployed: Deployed,
     /// The page to open.
     pub url: Option<String>,
     /// The password or token.
     pub secret: Option<String>,
-    /// A command line that reaches it.
+    /// A command line that reaches the service.
     pub connect: Option<String>,
 }
 
@@ -199,7 +199,7 @@ impl Service {
         Some(self.section.url_path.as_ref()?.replace("SECRET", self.secret().unwrap_or_default()))
     }
 
-    /// Its manifest in YAML. Fails if that is not valid.
+    /// The service's manifest in YAML. Fails if that is not valid.
     pub fn text(&self) -> Result<String> {
         let section = &self.section;
         let mut builder = ManifestBuilder::new(&self.name, &self.name, &self.image, &self.size);

@@ -77,13 +77,13 @@ pub struct JobSpec {
 pub struct Size {
     /// Cores, such as `0.5`.
     pub cpus: String,
-    /// Memory.
+    /// The memory of one node, with its unit.
     pub memory: String,
     /// The size of the working directory. The rest of the container may take as much again.
     pub disk: String,
     /// Number of GPUs.
     pub gpus: u32,
-    /// Their model; `None` for any.
+    /// The model of the GPUs; `None` for any.
     pub gpu_model: Option<String>,
 }
 
@@ -150,13 +150,13 @@ pub struct Terms {
     pub duration: u32,
     /// The most that the job spends and reserves, with fees, in whole tokens.
     pub budget: Option<String>,
-    /// Only these providers.
+    /// The only providers that may bid.
     pub allow: Vec<u32>,
-    /// Not these.
+    /// The providers that may not bid.
     pub deny: Vec<u32>,
-    /// Only this region.
+    /// The only region whose providers may bid.
     pub region: Option<Region>,
-    /// Only providers whose hardware is checked.
+    /// Whether only providers with checked hardware may bid.
     pub verified: bool,
     /// Light nodes in place of providers' machines.
     pub light_nodes: bool,

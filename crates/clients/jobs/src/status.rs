@@ -15,29 +15,29 @@ use crate::summary::{JobState, Summary};
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 #[non_exhaustive]
 pub struct JobStatus {
-    /// Its results and cost.
+    /// The job's results and cost.
     #[serde(flatten)]
     pub summary: Summary,
-    /// The name that stands for its id.
+    /// The name that stands for the job's id.
     pub name: Option<String>,
-    /// The image that its leases run: with a digest if a registry has told one, or under the name of its upload.
+    /// The image that the job's leases run: with a digest if a registry has told one, or under the name of its upload.
     pub resolved_image: String,
-    /// Whether another computer has started it.
+    /// Whether another computer has started the job.
     pub is_from_elsewhere: bool,
-    /// When the first of its open leases ends unless it is extended, in Unix seconds.
+    /// When the first of the job's open leases ends unless it is extended, in Unix seconds.
     pub paid_until: Option<u64>,
-    /// Up to when its provider renews its lease, in Unix seconds; `None` if the lease is not going to renew.
+    /// Up to when the job's provider renews its lease, in Unix seconds; `None` if the lease is not going to renew.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub renews_until: Option<u64>,
     /// Set by [`refresh`](Self::refresh) if its command has ended while no process followed it.
     pub ended: Option<UnfetchedEnd>,
-    /// Why its last run has stopped early. A task that fails is no such error.
+    /// Why the job's last run has stopped early. A task that fails is no such error.
     pub error: Option<Error>,
     /// The numbers of an array's tasks, such as `0-99` or `1,5,7-9:2`.
     pub task_numbers: Option<String>,
     /// Whether the chain has not told what a closed lease has cost, so that `cost` is only the most that it can be.
     pub is_cost_estimated: bool,
-    /// The leases for which that holds.
+    /// The closed leases whose cost is only an estimate.
     #[serde(skip)]
     pub(crate) estimated_leases: Vec<u64>,
     /// The cost with the gas of its leases, at the prices of the job's end. `None` while a lease is open, and if the chain

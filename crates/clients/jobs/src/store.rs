@@ -30,7 +30,7 @@ const DESCRIPTION: &str = "job.json";
 const JOURNAL: &str = "journal.jsonl";
 /// How long the process that runs a job may take to close the leases.
 const CANCEL_TIMEOUT: Duration = Duration::from_secs(300);
-/// A listing holds a job's lock for a moment.
+/// How long to wait for a job's lock, which a listing holds for a moment.
 const LOCK_TIMEOUT: Duration = Duration::from_millis(500);
 const LOCK_INTERVAL: Duration = Duration::from_millis(100);
 /// Only the owner may enter a job's folder, since its variables may be secrets.

@@ -16,11 +16,11 @@ use crate::spec::JobSpec;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum JobState {
-    /// A process runs it.
+    /// A process runs the job.
     Running,
-    /// None does, and it has leases that were not closed.
+    /// No process runs the job, and it has leases that were not closed.
     Detached,
-    /// It has no leases, and tasks that have not run.
+    /// The job has no leases, and has tasks that have not run.
     Stopped,
     /// Each task has run, and some have failed or differ; or the first tasks of an array have failed alike; or its
     /// image does not start.
@@ -39,13 +39,13 @@ impl fmt::Display for JobState {
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 #[schemars(rename = "JobLease")]
 pub struct LeaseCost {
-    /// Their number; `None` while it is not known.
+    /// The number of the order and of its lease; `None` while it is not known.
     pub lease: Option<u64>,
-    /// `None` without a match.
+    /// The lease's provider; `None` without a match.
     pub provider: Option<u32>,
-    /// With fees; while it is open, the most that it can cost.
+    /// The cost with fees; while the lease is open, the most that it can cost.
     pub cost: Amount,
-    /// Whether the job has not closed it.
+    /// Whether the job has not closed the lease yet.
     pub is_open: bool,
 }
 
@@ -53,39 +53,39 @@ pub struct LeaseCost {
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 #[schemars(rename = "JobSummary")]
 pub struct Summary {
-    /// Its id.
+    /// The job's id.
     pub job: String,
-    /// How far it is.
+    /// How far the job is.
     pub state: JobState,
-    /// Unix seconds.
+    /// When the job was created, in Unix seconds.
     pub created: u64,
-    /// Its image, as the tenant has named it.
+    /// The job's image, as the tenant has named it.
     pub image: String,
-    /// Its command.
+    /// The job's command.
     pub command: Vec<String>,
-    /// Whether it has an array.
+    /// Whether the job has an array.
     pub is_array: bool,
-    /// The number of its tasks.
+    /// The number of the job's tasks.
     pub tasks: usize,
-    /// Those that have succeeded.
+    /// The number of tasks that have succeeded.
     pub done: usize,
-    /// Those whose last attempt has failed.
+    /// The results of the tasks whose last attempt has failed.
     pub failed: Vec<TaskResult>,
     /// The task that has the output which ends the job.
     pub result_task: Option<u32>,
     /// The number of tasks with the same results at two providers.
     pub verified: usize,
-    /// Tasks with other results at the second one.
+    /// The tasks whose result at a second provider differs from the first.
     pub differing: Vec<u32>,
-    /// Finished tasks that a second one was to repeat, and has not.
+    /// Finished tasks that a second provider was to repeat, and has not.
     pub unverified: Vec<u32>,
-    /// The folder of its outputs.
+    /// The folder of the job's outputs.
     pub output: Option<PathBuf>,
-    /// Where in a vault they go from there, as `iono://BUCKET/KEY`.
+    /// Where in a vault the outputs are stored, as `iono://BUCKET/KEY`.
     pub bucket: Option<String>,
-    /// Its orders and leases.
+    /// The job's orders and leases.
     pub leases: Vec<LeaseCost>,
-    /// The sum of their costs.
+    /// The sum of the costs of the job's orders and leases.
     pub cost: Amount,
     /// Symbol of the payment token.
     pub token: String,

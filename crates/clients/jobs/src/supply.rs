@@ -52,9 +52,9 @@ pub(crate) enum NoOrder {
 /// How far an order came that gave no lease for tasks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Stage {
-    /// It was not placed, or got no match.
+    /// The order was not placed, or got no match.
     Unmatched,
-    /// It got a lease, which did not become ready.
+    /// The order got a lease, which did not become ready.
     Leased { provider: u32 },
 }
 

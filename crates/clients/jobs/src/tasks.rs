@@ -37,7 +37,7 @@ pub(crate) enum AttemptDecision {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Retry {
     Queued,
-    /// It gets one if any task has another result than the failure that all have had so far.
+    /// The task gets another attempt if any task has another result than the failure that all have had so far.
     Held,
     Never,
 }

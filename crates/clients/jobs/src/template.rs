@@ -33,22 +33,22 @@ const FILES: &[&str] = &[
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Template {
-    /// For `--template`.
+    /// The name that `--template` takes.
     pub name: String,
-    /// For people.
+    /// The template's title for people.
     pub title: String,
-    /// What it does, and what to know of it.
+    /// What the template does, and what to know of it.
     pub summary: String,
-    /// Whether it ends by itself.
+    /// Whether the template ends by itself.
     #[serde(skip_deserializing)]
     pub kind: TemplateKind,
-    /// Unless the tenant names another, as with the sizes.
+    /// The image, unless the tenant names another.
     pub image: String,
-    /// Cores.
+    /// The number of cores, unless the tenant names another.
     pub cpus: String,
-    /// Memory.
+    /// The size of the memory, unless the tenant names another.
     pub memory: String,
-    /// Disk.
+    /// The size of the disk, unless the tenant names another.
     pub disk: String,
     /// Number of GPUs, for a program that does not start without one.
     #[serde(default, skip_serializing)]
@@ -57,7 +57,7 @@ pub struct Template {
     /// What the tenant sets.
     #[serde(default)]
     pub parameters: Vec<Parameter>,
-    /// A command line.
+    /// An example of a command line that uses the template.
     pub example: String,
     #[serde(skip_serializing)]
     #[schemars(skip)]
@@ -71,10 +71,10 @@ pub struct Template {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum TemplateKind {
-    /// It runs until its lease ends.
+    /// The service runs until its lease ends.
     #[default]
     Service,
-    /// It has a result.
+    /// The job has a result.
     Job,
 }
 
@@ -83,16 +83,16 @@ pub enum TemplateKind {
 #[serde(deny_unknown_fields)]
 #[schemars(rename = "TemplateParameter")]
 pub struct Parameter {
-    /// For `--set`.
+    /// The name that `--set` takes.
     pub name: String,
-    /// What it means.
+    /// What the parameter means.
     pub help: String,
-    /// What it takes.
+    /// What the parameter takes.
     #[serde(default)]
     pub kind: ParameterKind,
-    /// `None` if it has to be set; empty if it may be left out.
+    /// The default value; `None` if the parameter has to be set, and empty if it may be left out.
     pub default: Option<String>,
-    /// Its variable, if that is not its name in capitals.
+    /// The parameter's variable, if that is not its name in capitals.
     #[serde(skip_serializing)]
     #[schemars(skip)]
     variable: Option<String>,
@@ -102,7 +102,7 @@ pub struct Parameter {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum ParameterKind {
-    /// Anything.
+    /// Any text.
     #[default]
     Text,
     /// A path of this machine, which is uploaded; the variable has its place in the container.
@@ -136,9 +136,9 @@ struct JobSection {
 
 /// A template with its parameters.
 pub enum Workload {
-    /// It runs until its lease ends.
+    /// The service runs until its lease ends.
     Service(Box<Service>),
-    /// It has a result.
+    /// The job has a result.
     Job(Box<JobSpec>),
 }
 

@@ -6,11 +6,11 @@ use iono_client::token::Token;
 use iono_primitives::Rate;
 use iono_primitives::money::{HOUR, format_decimal};
 
-/// It is this many times the median of the price lists, which also leaves room for gas to get dearer.
+/// The usual rate is this many times the median of the price lists, which also leaves room for gas to get dearer.
 const MEDIAN_PRICE_FACTOR: f64 = 2.0;
-/// A budget that is too small for that offers this many times the lowest price on the lists.
+/// A budget that is too small for the usual rate offers this many times the lowest price on the lists.
 const LOWEST_PRICE_FACTOR: f64 = 1.1;
-/// Its rent is at least this, since providers have lowest prices that are not in their lists.
+/// The lowest rent of a usual rate, since providers have lowest prices that are not in their lists.
 const MIN_DOLLARS_PER_HOUR: f64 = 0.02;
 /// A dollar in the unit of tokens' prices.
 const DOLLAR: f64 = 1e8;
@@ -27,7 +27,7 @@ pub(crate) struct UsualRate {
 }
 
 impl UsualRate {
-    /// From the prices for an order of `full_seconds`. `None` if no price is listed.
+    /// Derives the usual rate from the prices for an order of `full_seconds`. `None` if no price is listed.
     pub(crate) fn new(cheapest_first: &[ListedPrice], token: &Token, full_seconds: u32) -> Option<Self> {
         let median = cheapest_first.get(cheapest_first.len() / 2)?;
         Self::above(median, MEDIAN_PRICE_FACTOR, token, full_seconds)
@@ -61,7 +61,8 @@ impl UsualRate {
         Rate(self.rent.0 + self.gas.0 * u128::from(self.full_seconds) / u128::from(seconds.max(1)))
     }
 
-    /// The same in whole tokens an hour, without rounding: an order must not cost more than was reserved for it.
+    /// The highest rate of an order for so many seconds in whole tokens an hour, without rounding: an order must not
+    /// cost more than was reserved for it.
     pub(crate) fn exact_hourly(self, seconds: u32) -> String {
         format_decimal(U256::from(self.for_seconds(seconds).0) * U256::from(HOUR), RATE_DECIMALS)
     }

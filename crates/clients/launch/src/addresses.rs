@@ -27,7 +27,7 @@ const IN_BOOK: &str = "AccessManager Spon PaymentTokens MatchPolicy EraClock Pro
     NetworkGovernor Guardian Faucet TrafficPool UsageBook NominalPrice FunctionBook FunctionJudge \
     ClassRewards CallFees Stb SwapReserve LimitOrders Committees Complaints FunctionFlags InsuranceFund SupportFund \
     AppMining Amendments Council DepositsLock EcosystemLock TeamLock InvestorsLock";
-/// Those of them that a market deploys only if its plan says so. One with a predecessor uses that one's SPON.
+/// Contracts that a market deploys only if its plan says so. One with a predecessor uses that one's SPON.
 const OPTIONAL: &str = "Spon Faucet Stb SwapReserve LimitOrders Committees Complaints FunctionFlags InsuranceFund \
     SupportFund AppMining Amendments Council DepositsLock EcosystemLock TeamLock InvestorsLock";
 /// Contracts that the script deploys, and that an address book does not name.
@@ -120,7 +120,7 @@ pub async fn find_book(rpc: &[Url], text: &str) -> Result<Option<AddressBook>> {
     }
 }
 
-/// Those of the names that have code on the chain.
+/// The named contracts that have code on the chain.
 pub(crate) async fn deployed(
     chain: &Chain,
     deployer: Address,

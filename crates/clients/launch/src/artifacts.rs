@@ -12,7 +12,7 @@ use crate::standard_json::Metadata;
 /// A compiled contract.
 #[derive(Clone, PartialEq, Deserialize)]
 pub(crate) struct Artifact {
-    /// The code that creates it, without the constructor's arguments.
+    /// The code that creates the contract, without the constructor's arguments.
     pub(crate) creation: Bytes,
     /// Where the creation code has the code that stays on the chain.
     runtime: Place,

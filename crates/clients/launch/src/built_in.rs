@@ -28,7 +28,7 @@ pub(crate) struct Code {
     pub(crate) script: Artifact,
     /// The script's functions, and the errors of all contracts.
     pub(crate) abi: Value,
-    /// By their names in Solidity.
+    /// The compiled contracts, by their names in Solidity.
     pub(crate) contracts: BTreeMap<String, Artifact>,
 }
 

@@ -50,9 +50,9 @@ pub struct Finding {
 /// The result of [`check`].
 #[derive(Debug, Serialize)]
 pub struct MarketCheck {
-    /// Whether it lacks nothing.
+    /// Whether the market lacks nothing.
     pub ok: bool,
-    /// By subject.
+    /// The findings, one for each subject.
     pub findings: Vec<Finding>,
     /// Who holds which role.
     pub roles: Vec<Role>,

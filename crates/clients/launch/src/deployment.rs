@@ -49,27 +49,27 @@ alloy::sol! {
 
 /// What to deploy.
 pub struct Options<'a> {
-    /// Without one the parameters come from the environment.
+    /// The launch plan; without one the parameters come from the environment.
     pub plan: Option<&'a Plan>,
     /// Adds a test dollar that anybody mints, and has no delays.
     pub is_devnet: bool,
     /// The code that is deployed.
     pub contracts: &'a Contracts,
-    /// The address book.
+    /// The file to which the address book is written.
     pub out: &'a Path,
 }
 
 /// What the missing transactions will cost, at present prices.
 #[derive(Debug, Clone, Copy, Serialize)]
 pub struct Cost {
-    /// Their number.
+    /// The number of missing transactions.
     pub transactions: usize,
-    /// Their estimated gas.
+    /// The estimated gas of the missing transactions.
     pub gas: u64,
-    /// Their price, with a rollup's fees for data.
+    /// The price of the missing transactions in wei, with a rollup's fees for data.
     #[serde(serialize_with = "decimal")]
     pub wei: U256,
-    /// The deployer's wei.
+    /// The deployer's balance in wei.
     #[serde(serialize_with = "decimal")]
     pub balance: U256,
 }
@@ -81,7 +81,7 @@ pub struct Deployment<'a> {
     out: PathBuf,
     simulation: Simulation,
     has_plan: bool,
-    /// What it costs.
+    /// What the deployment costs.
     pub cost: Cost,
     /// What was decided from the chain's state.
     pub notes: Vec<String>,

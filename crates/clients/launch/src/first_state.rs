@@ -71,7 +71,7 @@ alloy::sol! {
 pub(crate) struct FirstState {
     /// The value of `LAUNCH`.
     pub(crate) encoded: Bytes,
-    /// The same for people.
+    /// The values of the first state, described for people.
     pub(crate) values: Vec<PlannedValue>,
     /// What is allowed, but probably not meant.
     pub(crate) warnings: Vec<String>,

@@ -12,7 +12,8 @@ use url::{Host, Url};
 
 use crate::download::{MAX_DOCUMENT_BYTES, without_byte_order_mark};
 
-/// It rises only with a change that earlier releases must not ignore. They skip keys that they do not know.
+/// The version of the network file's format. It rises only with a change that earlier releases must not ignore. They
+/// skip keys that they do not know.
 const VERSION: u32 = 1;
 /// Largest number of RPC endpoints, and of bundlers. A command may wait for each of them in turn.
 const MAX_ENDPOINTS: usize = 8;

@@ -19,18 +19,18 @@ pub(crate) const PAUSER: usize = 4;
 /// A role with all who have it.
 #[derive(Debug, Serialize)]
 pub struct Role {
-    /// Such as `minter`.
+    /// The role's name, such as `minter`.
     pub role: &'static str,
-    /// In the order of their addresses.
+    /// The role's holders, in the order of their addresses.
     pub holders: Vec<Holder>,
 }
 
 /// An account or a contract.
 #[derive(Debug, Serialize)]
 pub struct Holder {
-    /// Its address.
+    /// The holder's address.
     pub address: Address,
-    /// Its key in the address book, if it has one.
+    /// The holder's key in the address book, if it has one.
     pub name: Option<String>,
 }
 

@@ -29,7 +29,7 @@ pub(crate) struct Simulation {
 pub(crate) struct Transaction {
     pub(crate) to: Address,
     pub(crate) input: Bytes,
-    /// At the prices of forge's own EVM.
+    /// The transaction's gas at the prices of forge's own EVM.
     pub(crate) gas: U64,
 }
 

@@ -36,11 +36,11 @@ pub struct MarketStages {
 /// One of the stages after the first.
 #[derive(Debug, Serialize)]
 pub struct StageStatus {
-    /// Its name.
+    /// The stage's name.
     pub stage: &'static str,
-    /// What users can do only with it.
+    /// What users can do only with the stage.
     pub purpose: &'static str,
-    /// Whether the market has it.
+    /// Whether the market has the stage.
     pub present: bool,
 }
 

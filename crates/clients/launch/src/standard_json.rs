@@ -9,7 +9,7 @@ use serde_json::{Map, Value, json};
 
 /// The name of a source that `tools/solc` compiles first, and says why. The code would differ without it.
 const PAD_PATH: &str = "!";
-/// That source up to the first parameter of its only error.
+/// The text of the source at [`PAD_PATH`], up to the first parameter of its only error.
 const PAD_START: &str = "// SPDX-License-Identifier: Apache-2.0\npragma solidity *;\nerror Pad(uint";
 /// The number of further parameters.
 const PAD_PARAMETERS: usize = 50_000;

@@ -5,15 +5,15 @@ use serde::Serialize;
 /// A value that a deployment gives the market.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct PlannedValue {
-    /// Its key in the plan, such as `delays.holdback`. Without a plan it is the name of its variable.
+    /// The value's key in the plan, such as `delays.holdback`. Without a plan it is the name of its variable.
     pub key: String,
     /// The value in `unit`, such as `10800`.
     pub value: String,
-    /// Such as `seconds`.
+    /// The value's unit, such as `seconds`.
     pub unit: String,
     /// The value for people, such as `3 hours`.
     pub text: String,
-    /// Who has chosen it.
+    /// Where the value comes from.
     pub from: Origin,
 }
 
@@ -21,12 +21,12 @@ pub struct PlannedValue {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Origin {
-    /// The plan has it.
+    /// The value is in the plan.
     Plan,
-    /// A variable of the environment has it.
+    /// The value is in a variable of the environment.
     Environment,
-    /// It follows from the time of the chain's blocks.
+    /// The value follows from the time of the chain's blocks.
     BlockTime,
-    /// It is the script's default.
+    /// The value is the script's default.
     Default,
 }

@@ -21,7 +21,7 @@ use crate::script::simulate;
 pub struct Source {
     /// The contract's key, as in the address book.
     pub name: String,
-    /// Its address on the chain.
+    /// The contract's address on the chain.
     pub address: Address,
     /// `None` if the chain has other code than these sources give, as after a deployment by another release.
     #[serde(flatten)]
@@ -31,7 +31,7 @@ pub struct Source {
 /// What a verifier asks for.
 #[derive(Debug, Serialize)]
 pub struct Compiled {
-    /// `path:Name`.
+    /// The contract as `path:Name`.
     pub contract: String,
     /// The version of solc.
     pub compiler: String,
@@ -92,7 +92,7 @@ pub async fn write_sources(
     Ok(sources)
 }
 
-/// Those of the market's contracts that are wanted, or all if none is named. Fails for a name that the market lacks.
+/// The market's contracts that are wanted, or all if none is named. Fails for a name that the market lacks.
 fn choose(mut present: Vec<&'static str>, wanted: &[String]) -> Result<Vec<&'static str>> {
     for one in wanted {
         if !present.iter().any(|name| name.eq_ignore_ascii_case(one)) {

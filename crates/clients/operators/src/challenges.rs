@@ -17,7 +17,7 @@ const LISTED_RESULTS: usize = 5;
 /// What challenges have shown about a provider.
 #[derive(Debug, Clone, Serialize)]
 pub struct ProviderChallenges {
-    /// Whether it has passed a challenge.
+    /// Whether the provider has passed a challenge.
     pub verified: bool,
     /// Whether it is suspended until it passes one.
     pub suspended: bool,
@@ -25,7 +25,7 @@ pub struct ProviderChallenges {
     pub failures: u8,
     /// The contract's count of the challenges that it did not answer.
     pub silent: u8,
-    /// Its latest results, newest first.
+    /// The provider's latest results, newest first.
     pub latest: Vec<Challenge>,
     /// The chain's time of the reading, in unix seconds.
     #[serde(skip)]
@@ -35,9 +35,9 @@ pub struct ProviderChallenges {
 /// The result of one challenge.
 #[derive(Debug, Clone, Serialize)]
 pub struct Challenge {
-    /// The start of its slot, in unix seconds.
+    /// The start of the challenge's slot, in unix seconds.
     pub time: u64,
-    /// How it ended.
+    /// How the challenge ended.
     pub outcome: Outcome,
     /// The resources that the provider lacked.
     pub missing: Vec<&'static str>,
@@ -47,7 +47,7 @@ pub struct Challenge {
     pub download_mbps: u16,
     /// How fast the provider receives.
     pub upload_mbps: u16,
-    /// The seats of the operators that checked it.
+    /// The seats of the operators that checked the challenge.
     pub seats: u8,
     /// The seats that agreed with the result.
     pub agreeing: u8,

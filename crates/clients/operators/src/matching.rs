@@ -30,42 +30,42 @@ pub struct Members {
 /// An operator that is in the set of the present era or of the next.
 #[derive(Debug, Clone, Serialize)]
 pub struct Member {
-    /// Its number.
+    /// The operator's number.
     pub operator: u32,
-    /// Where its daemon answers; empty for nowhere.
+    /// Where the operator's daemon answers; empty for nowhere.
     pub endpoint: String,
-    /// Whether it was slashed and ejected.
+    /// Whether the operator was slashed and ejected.
     pub ejected: bool,
-    /// Its weight in this era.
+    /// The operator's weight in this era.
     pub weight: Spon,
-    /// Its weight in the next era.
+    /// The operator's weight in the next era.
     pub weight_next: Spon,
 }
 
 /// All about one operator.
 #[derive(Debug, Clone)]
 pub struct Status {
-    /// Its number.
+    /// The operator's number.
     pub operator: u32,
-    /// Who owns it.
+    /// Who owns the operator.
     pub owner: Address,
-    /// The hash of its BLS key.
+    /// The hash of the operator's BLS key.
     pub key_hash: B256,
-    /// Where its daemon answers; empty for nowhere.
+    /// Where the operator's daemon answers; empty for nowhere.
     pub endpoint: String,
-    /// Whether it is in the set, in words.
+    /// Whether the operator is in the set, in words.
     pub state: String,
-    /// Whether it was slashed and ejected.
+    /// Whether the operator was slashed and ejected.
     pub ejected: bool,
     /// The present era.
     pub era: u32,
-    /// Its stake, without what unbonds.
+    /// The operator's stake, without what unbonds.
     pub stake: Spon,
-    /// Its weights, in wei of SPON.
+    /// The operator's weights, in wei of SPON.
     pub weights: Weights,
-    /// What its owner has begun to take back.
+    /// What the operator's owner has begun to take back.
     pub unbonding: Vec<UnbondingRequest>,
-    /// What it did in the recent eras.
+    /// What the operator did in the recent eras.
     pub eras: Vec<Performance>,
     /// The chain's time of the reading, in unix seconds.
     pub now: u64,

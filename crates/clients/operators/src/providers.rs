@@ -14,17 +14,17 @@ use serde::Serialize;
 /// Who owns a provider, and where its money is.
 #[derive(Debug, Clone)]
 pub struct Holdings {
-    /// Who owns it.
+    /// Who owns the provider.
     pub owner: Address,
-    /// Its own contract.
+    /// The provider's own contract.
     pub account: Address,
-    /// Who gets its earnings.
+    /// Who gets the provider's earnings.
     pub payout: Address,
-    /// Its owner's stake, in wei of SPON.
+    /// The provider's owner's stake, in wei of SPON.
     pub own_stake_wei: U256,
     /// The stake that counts for it, in wei of SPON.
     pub counted_stake_wei: U256,
-    /// What it has earned and not cashed out, by the token's symbol.
+    /// What the provider has earned and not cashed out, by the token's symbol.
     pub to_cash_out: BTreeMap<String, Amount>,
 }
 
@@ -33,15 +33,15 @@ pub struct Holdings {
 pub struct Swept {
     /// The provider.
     pub provider: u32,
-    /// Its contract.
+    /// The provider's contract.
     pub account: Address,
     /// The token's symbol.
     pub token: String,
     /// What was taken out.
     pub amount: Amount,
-    /// Who got it.
+    /// The account that has received the tokens.
     pub to: Address,
-    /// What was sent.
+    /// The transactions that were sent.
     pub transactions: Vec<StepReceipt>,
 }
 

@@ -65,13 +65,13 @@ fn problem_of(endpoint: &str) -> Option<String> {
 pub struct Registration {
     /// The number of its operator.
     pub operator: u32,
-    /// The account that has registered it.
+    /// The account that has registered the operator.
     pub owner: Address,
-    /// Where its daemon answers; empty for nowhere.
+    /// Where the operator's daemon answers; empty for nowhere.
     pub endpoint: String,
-    /// Whether it was slashed and ejected.
+    /// Whether the operator was slashed and ejected.
     pub is_ejected: bool,
-    /// Whether it is in the set of the next era.
+    /// Whether the operator is in the set of the next era.
     pub has_seat: bool,
 }
 
@@ -100,11 +100,11 @@ pub async fn find(sets: &OperatorSets<'_>, key: &PublicKey) -> Result<Option<Reg
 /// A new operator.
 #[derive(Debug, Clone)]
 pub struct Registered {
-    /// Its number.
+    /// The operator's number.
     pub operator: u32,
-    /// The account that has registered it.
+    /// The account that has registered the operator.
     pub owner: Address,
-    /// What was sent.
+    /// The transaction that was sent.
     pub receipt: StepReceipt,
 }
 

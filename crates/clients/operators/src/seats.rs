@@ -14,11 +14,11 @@ use crate::sets::{OperatorKind, OperatorSets};
 pub struct Entered {
     /// The operator.
     pub operator: u32,
-    /// The first era in which it is a member.
+    /// The first era in which the operator is a member.
     pub from_era: u32,
     /// The member whose seat it took.
     pub evicted: Option<u32>,
-    /// What was sent.
+    /// The transactions that were sent.
     pub transactions: Vec<StepReceipt>,
 }
 
@@ -27,9 +27,9 @@ pub struct Entered {
 pub struct Left {
     /// The operator.
     pub operator: u32,
-    /// The first era in which it is no member.
+    /// The first era in which the operator is no member.
     pub from_era: u32,
-    /// What was sent.
+    /// The transactions that were sent.
     pub transactions: Vec<StepReceipt>,
 }
 

@@ -51,9 +51,9 @@ impl OperatorKind {
 /// A weight in the set of the present era and in that of the next. It is 0 for an operator that is no member.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Weights {
-    /// In the present era.
+    /// The weight in the present era.
     pub now: u128,
-    /// In the next era.
+    /// The weight in the next era.
     pub next: u128,
 }
 

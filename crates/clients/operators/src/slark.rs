@@ -31,56 +31,56 @@ pub struct Operators {
 /// An operator in the list of all.
 #[derive(Debug, Clone, Serialize)]
 pub struct OperatorSummary {
-    /// Its number.
+    /// The operator's number.
     pub operator: u32,
-    /// How many licenses it uses.
+    /// How many licenses the operator uses.
     pub licenses: usize,
-    /// Its weight in this era.
+    /// The operator's weight in this era.
     pub weight: u128,
-    /// Its weight in the next era.
+    /// The operator's weight in the next era.
     pub weight_next: u128,
-    /// Its seats in the challenges of the recent eras.
+    /// The operator's seats in the challenges of the recent eras.
     pub seats: u64,
-    /// Those of its seats that voted with the majority.
+    /// The operator's seats that voted with the majority.
     pub agreeing: u64,
-    /// How fast it responds to other operators.
+    /// How fast the operator responds to other operators.
     pub response: Option<ResponseTime>,
-    /// Where its node answers; empty for nowhere.
+    /// Where the operator's node answers; empty for nowhere.
     pub endpoint: String,
-    /// Whether it was slashed and ejected.
+    /// Whether the operator was slashed and ejected.
     pub ejected: bool,
 }
 
 /// All about one operator.
 #[derive(Debug, Clone, Serialize)]
 pub struct Status {
-    /// Its number.
+    /// The operator's number.
     pub operator: u32,
-    /// Who owns it.
+    /// Who owns the operator.
     pub owner: Address,
-    /// The hash of its BLS key.
+    /// The hash of the operator's BLS key.
     pub key_hash: B256,
-    /// Where its node answers; empty for nowhere.
+    /// Where the operator's node answers; empty for nowhere.
     pub endpoint: String,
-    /// Whether it is in the set, in words.
+    /// Whether the operator is in the set, in words.
     pub state: String,
-    /// Whether it was slashed and ejected.
+    /// Whether the operator was slashed and ejected.
     pub ejected: bool,
     /// The present era.
     pub era: u32,
-    /// Its weight in this era.
+    /// The operator's weight in this era.
     pub weight: u128,
-    /// Its weight in the next era.
+    /// The operator's weight in the next era.
     pub weight_next: u128,
-    /// The licenses that it uses.
+    /// The licenses that the operator uses.
     pub licenses: BTreeSet<u32>,
-    /// The licenses that are offered to it.
+    /// The licenses that are offered to the operator.
     pub offered: BTreeSet<u32>,
-    /// The first era of the secrets to which it has committed.
+    /// The first era of the secrets to which the operator has committed.
     pub secrets_from_era: Option<u32>,
-    /// How fast it responds to other operators.
+    /// How fast the operator responds to other operators.
     pub response: Option<ResponseTime>,
-    /// Its seats in each recent era that has reports.
+    /// The operator's seats in each recent era that has reports.
     pub eras: Vec<EraSeats>,
 }
 
@@ -89,11 +89,11 @@ pub struct Status {
 pub struct EraSeats {
     /// The era.
     pub era: u32,
-    /// The slots in which it had seats.
+    /// The slots in which the operator had seats.
     pub slots: u64,
-    /// Its seats.
+    /// The operator's seats.
     pub seats: u64,
-    /// Those of its seats that voted with the majority.
+    /// The operator's seats that voted with the majority.
     pub agreeing: u64,
 }
 
@@ -104,9 +104,9 @@ pub struct AnchorSet {
     pub operator: u32,
     /// The last hash of the chain of secrets.
     pub tip: B256,
-    /// The first era in which it reveals them.
+    /// The first era in which the operator reveals its secrets.
     pub from_era: u32,
-    /// What was sent.
+    /// The transactions that were sent.
     pub transactions: Vec<StepReceipt>,
 }
 

@@ -19,7 +19,7 @@ const KEY_ALIAS: &str = "iono";
 /// A replica as a host of OpenSSH.
 #[derive(Debug, Clone)]
 pub struct Host {
-    /// Its name, such as `iono-12`.
+    /// The host's name, such as `iono-12`.
     pub name: String,
     /// Who commands run as; the image's user if `None`.
     pub user: Option<String>,
@@ -32,7 +32,7 @@ pub struct Host {
 pub struct SshFolder(PathBuf);
 
 impl SshFolder {
-    /// At an absolute path. It is created at its first use.
+    /// The folder at an absolute path. It is created at its first use.
     #[must_use]
     pub fn new(path: PathBuf) -> Self {
         Self(path)

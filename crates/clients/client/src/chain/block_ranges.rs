@@ -43,7 +43,7 @@ impl From<RangeInclusive<u64>> for BlockRanges {
 }
 
 impl BlockRanges {
-    /// From the first block to the last; `None` without blocks.
+    /// The range from the first block to the last; `None` without blocks.
     pub(crate) fn span(&self) -> Option<RangeInclusive<u64>> {
         Some(self.0.first()?.0..=self.0.last()?.1)
     }
@@ -62,13 +62,13 @@ impl BlockRanges {
         *self = std::mem::take(&mut self.0).into();
     }
 
-    /// Those that are within a range.
+    /// The blocks that are within `range`.
     pub(crate) fn within(&self, range: &RangeInclusive<u64>) -> Self {
         let cut = |&(first, last): &(u64, u64)| first.max(*range.start())..=last.min(*range.end());
         self.0.iter().map(cut).collect()
     }
 
-    /// Those that are not in `other`.
+    /// The blocks that are not in `other`.
     pub(crate) fn without(&self, other: &Self) -> Self {
         let mut left = Vec::new();
         for &(first, last) in &self.0 {

@@ -42,7 +42,7 @@ struct Entry<T> {
     data: T,
 }
 
-/// No failure of the cache fails a command.
+/// The on-disk cache of long reads from the chain. No failure of the cache fails a command.
 pub(super) struct Cache {
     folder: PathBuf,
     rpc: DynProvider,
@@ -62,7 +62,7 @@ impl Cache {
         self.folder.join(format!("{:x}.json", keccak256(key)))
     }
 
-    /// `None` if the file is missing, damaged, or of other blocks.
+    /// Reads a cached result; `None` if the file is missing, damaged, or of other blocks.
     pub(super) async fn load<T: DeserializeOwned>(&self, file: &Path) -> Option<T> {
         let reader = BufReader::new(File::open(file).ok()?.take(MAX_FILE));
         let Entry { anchor, data } = serde_json::from_reader(reader).ok()?;

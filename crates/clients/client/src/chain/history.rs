@@ -26,9 +26,9 @@ const RETRIES: (u32, Duration) = (4, Duration::from_millis(500));
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Limit {
     None,
-    /// It ends after this many.
+    /// The read ends after this many of the newest ranges.
     Newest(u64),
-    /// It ends as soon as it is known to need more.
+    /// The read ends as soon as it is known to need more than this many ranges.
     IfWithin(u64),
 }
 

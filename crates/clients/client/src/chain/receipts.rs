@@ -38,7 +38,7 @@ pub(crate) struct PaidTransaction {
     #[serde(default)]
     pub(crate) gas_token_units: U256,
     pub(crate) mentions: Vec<Mention>,
-    /// Who has got ether or tokens from the account by it.
+    /// Who has got ether or tokens from the account by the transaction.
     #[serde(default)]
     pub(crate) recipient: Option<Address>,
     /// The nonces of the account that its authorisations of EIP-7702 have used. They have no transaction of their own.
@@ -52,7 +52,8 @@ impl PaidTransaction {
     }
 }
 
-/// Only these fields are read, since rollups have types of transactions that Ethereum's decoder refuses.
+/// The fields of a receipt that the client needs. Only these are read, since rollups have types of transactions that
+/// Ethereum's decoder refuses.
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct AnyReceipt {

@@ -45,7 +45,7 @@ pub(crate) struct Transactions {
     pub(crate) found: Vec<PaidTransaction>,
     /// The number of others that may be in these blocks, and that the RPC could not find.
     pub(crate) missing: u64,
-    /// The number of those that may have cost something, which the operations of a sponsor have not.
+    /// The number of missing transactions that may have cost gas, which sponsored operations have not.
     pub(crate) missing_with_gas: u64,
 }
 
@@ -104,7 +104,7 @@ impl Unknown {
         (first < last).then(|| first.midpoint(last))
     }
 
-    /// Its parts up to a block and after it. The account had used `count` nonces by then.
+    /// Splits the run of nonces into the parts up to a block and after it. The account had used `count` nonces by then.
     fn split(&self, block: u64, count: u64) -> Vec<Self> {
         let count = count.clamp(self.nonces.start, self.nonces.end);
         let earlier = Self { nonces: self.nonces.start..count, blocks: *self.blocks.start()..=block };

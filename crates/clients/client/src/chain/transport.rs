@@ -13,7 +13,7 @@ use tower::ServiceExt as _;
 
 use super::rpc_cost;
 
-/// The same connection, whose requests count for [`RpcCost`](super::RpcCost).
+/// Wraps a connection so that its requests count for [`RpcCost`](super::RpcCost).
 pub(super) fn with_counted_requests(provider: &DynProvider) -> DynProvider {
     let transport = provider.client().transport().clone();
     provider_over(move |packet| {
@@ -22,7 +22,8 @@ pub(super) fn with_counted_requests(provider: &DynProvider) -> DynProvider {
     })
 }
 
-/// The same connection, which sends equal calls only once. It has to be pinned to a block, so that no result changes.
+/// Wraps a connection so that it sends equal calls only once. It has to be pinned to a block, so that no result
+/// changes.
 pub(super) fn with_cached_calls(pinned: &DynProvider) -> DynProvider {
     let transport = pinned.client().transport().clone();
     let cache = Arc::new(CallCache { transport, results: Mutex::default() });
@@ -38,7 +39,8 @@ fn provider_over(
 
 struct CallCache {
     transport: BoxTransport,
-    /// By the parameters of the call. A cell is empty while its call is under way, and after a failure.
+    /// The results of calls, by the parameters of the call. A cell is empty while its call is under way, and after a
+    /// failure.
     results: Mutex<HashMap<String, Arc<OnceCell<ResponsePayload>>>>,
 }
 

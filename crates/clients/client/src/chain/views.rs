@@ -71,7 +71,7 @@ impl Chain {
         })
     }
 
-    /// The same with `None` where the function reverts or is missing.
+    /// Makes many calls like [`Chain::view_all`], with `None` where the function reverts or is missing.
     pub(crate) async fn try_view_all<C: SolCall>(
         &self,
         contract: Address,

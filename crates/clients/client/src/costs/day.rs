@@ -27,7 +27,7 @@ impl Day {
         Self(unix_seconds / DAY)
     }
 
-    /// Its beginning in unix seconds.
+    /// The day's beginning in unix seconds.
     pub(super) fn start(self) -> u64 {
         self.0 * DAY
     }

@@ -13,7 +13,7 @@ use crate::error::{ErrorContext as _, ErrorKind, Result};
 pub(super) struct Forfeit {
     pub(super) order: u64,
     pub(super) words: OrderWords,
-    /// In the smallest unit of the order's token.
+    /// The forfeited amount in the smallest unit of the order's token.
     pub(super) units: U256,
 }
 

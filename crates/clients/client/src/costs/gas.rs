@@ -168,8 +168,8 @@ impl Client {
         price_within(PRICE_TIMEOUT, Box::pin(self.read_price_of_leases(costs))).await
     }
 
-    /// The same for a status, which has to be quick. It is also `None` for a lease that has cost the account no gas, as
-    /// somebody else's has.
+    /// The total of one lease with its gas, for a status, which has to be quick. It is also `None` for a lease that has
+    /// cost the account no gas, as somebody else's has.
     pub async fn quick_price_of_lease(&self, lease: u64, cost: &Amount) -> Option<WholePrice> {
         let notes = Payer::new(self, self.address().await.ok()?).notes;
         // On a computer that has sent nothing, each transaction would take a search of old state.

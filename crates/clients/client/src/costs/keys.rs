@@ -17,14 +17,14 @@ use crate::spending_keys::{HOST_GROUP_PREFIX, REPLICAS_GROUP_PREFIX, SpendingKey
 pub(super) struct Signer {
     /// The contract of the first key that has named it.
     pub(super) key: Address,
-    /// It was no signer before this block.
+    /// The block before which the account was no signer.
     pub(super) first_block: u64,
 }
 
 /// The signers of some keys.
 pub(super) struct Signers {
     pub(super) by_account: BTreeMap<Address, Signer>,
-    /// False if former ones may be missing.
+    /// Whether all signers are known; false if former ones may be missing.
     pub(super) is_complete: bool,
 }
 

@@ -66,7 +66,7 @@ pub enum Gap {
     Calls,
     /// The gas of some transactions is missing.
     Gas {
-        /// Their number at most.
+        /// The largest possible number of transactions whose gas is missing.
         transactions: u64,
     },
     /// The gas of former signers of spending keys is missing.

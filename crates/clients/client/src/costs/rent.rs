@@ -32,11 +32,11 @@ const ROUNDING_PER_SETTLEMENT: usize = 2;
 #[derive(Debug, Clone, Default, Serialize)]
 #[non_exhaustive]
 pub struct LeaseBill {
-    /// When its provider confirmed it, in unix seconds. A lease that never ran starts when it ends.
+    /// When the lease's provider confirmed it, in unix seconds. A lease that never ran starts when it ends.
     pub started_at: Option<u64>,
     /// When the bill of a closed lease ended, in unix seconds.
     pub ended_at: Option<u64>,
-    /// Its time until now and its match fee, as in [`LeaseDetails::cost`](crate::lease::LeaseDetails::cost).
+    /// The lease's time until now and its match fee, as in [`LeaseDetails::cost`](crate::lease::LeaseDetails::cost).
     pub cost: Option<Amount>,
 }
 

@@ -31,7 +31,7 @@ pub struct Grouping {
 pub struct CostReport {
     /// The first day; `None` from the market's launch on.
     pub since: Option<Day>,
-    /// The last day.
+    /// The last day of the period.
     pub until: Day,
     /// Ordered by day, service and name.
     pub rows: Vec<CostRow>,
@@ -75,8 +75,8 @@ pub struct CostRow {
     pub day: Option<Day>,
     /// What was paid for. A service's leases count as `lease`, and the gas for a spending key counts as `account`.
     pub service: Option<Service>,
-    /// The same, with `service` and `spending_key` told apart. It is `None` if the row has several kinds, or if the rows
-    /// are grouped neither by service nor by kind.
+    /// What was paid for, with `service` and `spending_key` told apart. It is `None` if the row has several kinds, or
+    /// if the rows are grouped neither by service nor by kind.
     pub kind: Option<Service>,
     /// The name of the lease, job, vault or function.
     pub name: Option<String>,
@@ -86,7 +86,7 @@ pub struct CostRow {
     pub usage: Option<Amount>,
     /// Match fees, the payer's fee, and the fees of nodes that join a function.
     pub fees: Option<Amount>,
-    /// Usage and fees.
+    /// The sum of the row's usage and fees.
     pub total: Option<Amount>,
     /// The gas that was paid in ether.
     pub gas: Amount,
@@ -108,7 +108,7 @@ pub struct CostTotal {
     pub usage: Amount,
     /// The fees of all rows.
     pub fees: Amount,
-    /// Usage and fees.
+    /// The sum of usage and fees in this token.
     pub total: Amount,
     /// The part of the total that leases still lock, since their providers have not collected it.
     pub unsettled: Amount,

@@ -26,7 +26,7 @@ pub(super) struct Window<'a> {
     pub(super) last_block: u64,
     /// The block at which the state is read.
     pub(super) head: u64,
-    /// Its time in unix seconds.
+    /// The time of the head block in unix seconds.
     pub(super) now: u64,
     /// Logs that take more ranges than this are not read.
     pub(super) max_ranges: u64,

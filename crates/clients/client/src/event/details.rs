@@ -28,16 +28,16 @@ pub struct OrderCost {
 /// What remains of an interrupted deployment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Unfinished {
-    /// Its order is in no block, but may still be mined.
+    /// The deployment's order is in no block, but may still be mined.
     Unmined,
-    /// Its order is open.
+    /// The deployment's order is open.
     Open {
         /// The order's number.
         order: u64,
-        /// The last block in which it can be cancelled.
+        /// The last block in which the order can be cancelled.
         close_block: u64,
     },
-    /// It has a lease.
+    /// The deployment has a lease.
     Leased {
         /// The lease's number.
         lease: u64,

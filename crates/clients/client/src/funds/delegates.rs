@@ -31,11 +31,11 @@ pub enum Access {
 pub struct Grant {
     /// The escrow wallet's number.
     pub wallet: u64,
-    /// The account that has it.
+    /// The account that has the grant.
     pub delegate: Address,
-    /// Its end in unix seconds; 0 if it was removed.
+    /// The grant's end in unix seconds; 0 if it was removed.
     pub until: u64,
-    /// Whether it includes shell, copy, manifest and restart.
+    /// Whether the grant includes shell, copy, manifest and restart.
     pub write: bool,
 }
 

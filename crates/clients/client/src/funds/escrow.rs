@@ -52,7 +52,7 @@ pub struct Withdrawn {
     pub token: String,
     /// What was paid out.
     pub withdrawn: Amount,
-    /// Who got it.
+    /// The account that has received the tokens.
     pub to: Address,
     /// The wallet's free balance now.
     pub free: Amount,
@@ -134,6 +134,7 @@ impl Client {
         let tokens = self.tokens().await?;
         let token = self.pick_token(&tokens, token)?;
         let sender = self.sender().await?;
+        // Without the lock, another operation of the account could spend the balance between its read and the payout.
         let _funds = self.lock_funds().await;
         let wallet = self.choose_wallet(wallet).await?;
         let free = free_balance(chain, wallet, token).await?;

@@ -33,15 +33,15 @@ const MAX_FEE_WEI: u128 = 1_000_000_000_000;
 /// A gift of the faucet.
 #[derive(Debug, Clone, Serialize)]
 pub struct Funded {
-    /// The account that got it.
+    /// The account that has received the gift.
     pub address: Address,
     /// Symbol of the payment token.
     pub token: String,
-    /// The gift.
+    /// The tokens that the faucet has given.
     pub given: Amount,
     /// What the account holds now.
     pub balance: Amount,
-    /// Wei that it got for gas.
+    /// The wei that the account got for gas.
     pub ether_given: String,
     /// The transactions that were sent.
     pub transactions: Vec<StepReceipt>,

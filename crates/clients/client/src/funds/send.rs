@@ -14,9 +14,9 @@ use crate::tx::{Step, StepReceipt};
 #[derive(Debug, Clone, Serialize)]
 #[non_exhaustive]
 pub struct TokensSent {
-    /// Who sent them.
+    /// The account that has sent the tokens.
     pub from: Address,
-    /// Who got them.
+    /// The account that has received the tokens.
     pub to: Address,
     /// The token's symbol.
     pub token: String,

@@ -30,11 +30,11 @@ const FIELDS: [(&str, &str); 19] = [
 
 /// A number or a table.
 pub struct Rule {
-    /// Its name in commands, such as `bonus-bp`.
+    /// The rule's name in commands, such as `bonus-bp`.
     pub name: String,
     /// A number or an array of numbers.
     pub value: Value,
-    /// What it governs.
+    /// What the rule governs.
     pub meaning: &'static str,
 }
 

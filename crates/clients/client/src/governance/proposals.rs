@@ -22,34 +22,34 @@ pub(super) fn governor(chain: &Chain) -> Result<Address> {
 pub struct Call {
     /// The contract.
     pub to: Address,
-    /// Wei that are sent with it.
+    /// The wei that are sent with the call.
     pub ether: U256,
     /// The encoded function and arguments.
     pub data: Bytes,
 }
 
-/// Where a proposal is.
+/// The state of a proposal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 #[schemars(rename = "ProposalState")]
 pub enum State {
     /// The vote has not begun.
     Pending,
-    /// It takes votes.
+    /// The proposal takes votes.
     Open,
-    /// It was withdrawn.
+    /// The proposal was withdrawn.
     Cancelled,
-    /// It missed the majority or the quorum.
+    /// The proposal missed the majority or the quorum.
     Defeated,
-    /// Anyone can queue it.
+    /// Anyone can queue the proposal.
     Passed,
-    /// It waits for the timelock's delay.
+    /// The proposal waits for the timelock's delay.
     Queued,
-    /// Its delay is over.
+    /// The proposal's delay is over.
     Ready,
-    /// Its calls were made.
+    /// The proposal's calls were made.
     Executed,
-    /// It passed, but was not queued or executed in time.
+    /// The proposal passed, but was not queued or executed in time.
     Expired,
 }
 
@@ -68,7 +68,7 @@ pub(super) struct Proposal {
 }
 
 impl Proposal {
-    /// The oldest first.
+    /// Reads all proposals, the oldest first.
     pub(super) async fn all(chain: &Chain) -> Result<Vec<Self>> {
         let events = chain.listed_events::<ProposalCreated>(governor(chain)?, [0]).await?;
         Ok((1..)
@@ -101,12 +101,12 @@ pub(super) struct ProposalStatus {
     /// The unix time at which the state ends by itself.
     pub(super) until: Option<u64>,
     pub(super) votes: proposalVotesReturn,
-    /// `None` before the vote.
+    /// The votes that the quorum needs; `None` before the vote.
     pub(super) quorum: Option<U256>,
 }
 
 impl ProposalStatus {
-    /// One for each proposal.
+    /// Reads the status of each proposal.
     pub(super) async fn of(chain: &Chain, proposals: &[Proposal], now: u64) -> Result<Vec<Self>> {
         let at = governor(chain)?;
         let ids = || proposals.iter().map(|proposal| proposal.created.id);

@@ -7,11 +7,11 @@ use crate::{Error, ErrorKind, Result};
 
 /// One of the market's terms.
 pub struct Term {
-    /// Its name in commands.
+    /// The term's name in commands.
     pub name: &'static str,
-    /// The unit of its value.
+    /// The unit of the term's value.
     pub unit: &'static str,
-    /// What it governs.
+    /// What the term governs.
     pub what: &'static str,
     /// Reads the value.
     pub get: fn(&TermsWord) -> u32,

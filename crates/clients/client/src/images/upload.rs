@@ -86,7 +86,7 @@ struct Upload<'a> {
     image: BlobDigest,
     /// The room that all images of the manifest need.
     needed_bytes: u64,
-    /// Before compression, in all attempts.
+    /// The bytes that were sent in all attempts, before compression.
     sent_bytes: Arc<AtomicU64>,
 }
 

@@ -33,7 +33,7 @@ use crate::remote;
 const MAX_ASKED: usize = 32;
 /// Number of providers that are read from the registry at once, in the search for those that fit.
 const REGISTRY_BATCH: usize = 512;
-/// After this time the search reads no further batch.
+/// Time after which the search reads no further batch of providers.
 const SEARCH_TIME: Duration = Duration::from_secs(2);
 /// Once a provider has stated a race, the others have only this long. Their answers would only change the message.
 const FURTHER_ANSWERS_TIMEOUT: Duration = Duration::from_millis(300);
@@ -56,9 +56,9 @@ pub(super) struct VoidOrder {
 enum NoBid {
     Busy,
     LeftToOthers,
-    /// It lacked room or time, which other orders may explain.
+    /// The provider lacked room or time, which other orders may explain.
     PerhapsBusy,
-    /// It has another reason, or gives none.
+    /// The provider has another reason, or gives none.
     Other,
 }
 

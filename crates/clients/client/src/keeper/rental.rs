@@ -31,12 +31,12 @@ pub struct Rental {
     /// When the first order was in a block.
     first_placed_at: Option<Instant>,
     latest: Option<PlacedOrder>,
-    /// Its earlier orders, which were void when it last saw them.
+    /// The rental's earlier orders, which were void when it last saw them.
     replaced: Vec<DeploymentRecord>,
     lost_races: u32,
-    /// The transactions of all its orders so far.
+    /// The transactions of all the rental's orders so far.
     receipts: Vec<StepReceipt>,
-    /// What those have moved into escrow, in the token's smallest unit.
+    /// What the rental's orders have moved into escrow, in the token's smallest unit.
     deposited: U256,
 }
 
@@ -63,8 +63,8 @@ impl Rental {
         }
     }
 
-    /// The record of its order, unless it has placed none since the last one that was void. The client's store drops the
-    /// record of an order that has ended, but this one stays.
+    /// The record of the rental's order, unless it has placed none since the last one that was void. The client's store
+    /// drops the record of an order that has ended, but this one stays.
     pub fn record(&self) -> Option<&DeploymentRecord> {
         self.latest.as_ref().map(|order| &order.record)
     }
@@ -128,7 +128,7 @@ impl Rental {
         outcome.map(Some)
     }
 
-    /// Ends its order or that order's lease, for a caller that will not resume it after a failure.
+    /// Ends the rental's order or that order's lease, for a caller that will not resume it after a failure.
     pub async fn give_up(mut self) -> Result<()> {
         self.end_revived_orders().await;
         let Some(order) = &self.latest else { return Ok(()) };

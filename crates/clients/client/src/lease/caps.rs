@@ -39,7 +39,7 @@ impl PayingKey {
         !matches!(self.record, RateRecord::Missing)
     }
 
-    /// Its state, if the account is its owner and somebody else is or was its signer.
+    /// The spending key's state, if the account is its owner and somebody else is or was its signer.
     async fn state_if_lent(&self) -> Result<Option<KeyState>> {
         if !self.key.is_used_by_owner().await? {
             return Ok(None);

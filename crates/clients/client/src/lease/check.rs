@@ -39,7 +39,7 @@ const MAX_PERCENT: u8 = 95;
 pub struct CheckOptions {
     /// The service; may be left out when there is one.
     pub service: Option<String>,
-    /// Which replica.
+    /// The number of the replica to check.
     pub replica: u32,
     /// Share of the memory and disk that the test may use, from 1 to 95; 50 by default.
     pub percent: u8,
@@ -57,25 +57,25 @@ impl Default for CheckOptions {
 pub struct Checked {
     /// The lease's number.
     pub lease: u64,
-    /// The service.
+    /// The name of the checked service.
     pub service: String,
-    /// Its replica.
+    /// The number of the checked replica.
     pub replica: u32,
     /// The provider's number.
     pub provider: u32,
     /// What was asked for.
     pub size: Size,
-    /// Resources that it has, such as `cpu`.
+    /// Resources that the replica has, such as `cpu`.
     pub proven: Vec<&'static str>,
-    /// Resources that it lacks.
+    /// Resources that the replica lacks.
     pub missing: Vec<&'static str>,
     /// Time of the answer.
     pub answered_ms: u128,
     /// What the answer proves.
     pub findings: Findings,
-    /// The speeds of its GPUs, if it has some.
+    /// The speeds of the replica's GPUs, if it has some.
     pub gpus: Option<CheckedGpus>,
-    /// Why its GPUs were not measured.
+    /// Why the replica's GPUs were not measured.
     pub gpu_error: Option<String>,
 }
 

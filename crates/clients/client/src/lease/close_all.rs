@@ -14,11 +14,11 @@ use crate::spending_keys::SpendingKey;
 pub struct Ending {
     /// The number of the order, and of its lease.
     pub order: u64,
-    /// Its name.
+    /// The lease's name.
     pub name: Option<String>,
     /// `None` after an error, in a dry run, and for an order that ended without a lease.
     pub closed: Option<Closed>,
-    /// Why it may still be open.
+    /// Why the lease may still be open.
     pub error: Option<Error>,
 }
 

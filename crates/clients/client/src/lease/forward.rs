@@ -19,7 +19,7 @@ use crate::event::Event;
 const PIECE_BYTES: usize = 60 << 10;
 /// How often the chain is asked whether the lease has ended.
 const LEASE_INTERVAL: Duration = Duration::from_secs(15);
-/// After a failure to accept, such as for too many open files.
+/// Pause after a failure to accept a connection, such as for too many open files.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(200);
 
 /// A port on the loopback addresses that is ready for connections.

@@ -15,33 +15,33 @@ use crate::time::{format_span, format_timestamp};
 #[derive(Debug, Clone, Default)]
 #[non_exhaustive]
 pub struct LeaseHealth {
-    /// Its number.
+    /// The lease's number.
     pub id: u64,
-    /// The tenant's name for it.
+    /// The tenant's name for the lease.
     pub name: Option<String>,
-    /// The service whose controller extends and replaces it.
+    /// The service whose controller extends and replaces the lease.
     pub replica_of: Option<String>,
-    /// Its provider's number.
+    /// The number of the lease's provider.
     pub provider: u32,
-    /// Whether it is paused.
+    /// Whether the lease is paused.
     pub is_paused: bool,
-    /// The end of its paid time, in unix seconds.
+    /// The end of the lease's paid time, in unix seconds.
     pub ends_at: u64,
-    /// The time until then by the chain's clock.
+    /// The seconds until the end of the paid time, by the chain's clock.
     pub seconds_left: u64,
-    /// Whether that end is near enough for a finding, and no renewal will move it.
+    /// Whether the end of the paid time is near enough for a finding, and no renewal will move it.
     pub ends_soon: bool,
-    /// Why it will not be renewed although it is marked, and what to do.
+    /// Why the lease will not be renewed although it is marked, and what to do.
     pub renewal_problem: Option<&'static str>,
-    /// The notice of its provider, if that drains.
+    /// The notice of the lease's provider, if that drains.
     pub notice: Option<Notice>,
-    /// Its services. There are none unless its provider has answered.
+    /// The lease's services. There are none unless its provider has answered.
     pub services: Vec<ServiceSummary>,
-    /// Why its provider has not answered.
+    /// Why the lease's provider has not answered.
     pub provider_error: Option<String>,
-    /// Whether it is billed, and its provider has no manifest.
+    /// Whether the lease is billed, and its provider has no manifest.
     pub lacks_manifest: bool,
-    /// The limits that its replicas have reached.
+    /// The limits that the lease's replicas have reached.
     pub limits_hit: Vec<LimitHit>,
     /// When its present series of crashes was first seen, in unix seconds. Only a reader with a memory knows that.
     pub crashing_since: Option<u64>,
@@ -145,7 +145,7 @@ impl LeaseHealth {
 }
 
 impl LeaseSummary {
-    /// What decides about its findings; `None` unless it is active or paused.
+    /// What decides about the lease's findings; `None` unless it is active or paused.
     pub fn health(&self) -> Option<LeaseHealth> {
         Some(LeaseHealth {
             id: self.order,
@@ -168,7 +168,7 @@ impl LeaseSummary {
 }
 
 impl LeaseDetails {
-    /// What decides about its findings; `None` unless it is active or paused.
+    /// What decides about the lease's findings; `None` unless it is active or paused.
     pub fn health(&self) -> Option<LeaseHealth> {
         let seconds_left = self.seconds_left?;
         let is_billed = self.state == "active" && seconds_left > 0;

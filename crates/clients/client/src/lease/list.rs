@@ -60,18 +60,18 @@ pub struct LeaseOverview {
 pub struct OrderRecord {
     /// The order's number.
     pub order: u64,
-    /// Its terms and state.
+    /// The order's terms and state.
     pub words: OrderWords,
-    /// Those of its lease, once it is matched.
+    /// The terms and state of the order's lease, once it is matched.
     pub lease: Option<LeaseWords>,
 }
 
 /// Orders and leases of an account.
 #[derive(Debug, Clone)]
 pub struct LeaseList {
-    /// Lowest number first.
+    /// The orders and leases, lowest number first.
     pub leases: Vec<LeaseSummary>,
-    /// Number of ended ones that are left out.
+    /// Number of ended orders and leases that are left out.
     pub omitted: usize,
 }
 
@@ -80,11 +80,11 @@ pub struct LeaseList {
 pub struct LeaseSummary {
     /// The order's number.
     pub order: u64,
-    /// The same number, once it is matched.
+    /// The lease's number, which is that of the order; set once the order is matched.
     pub lease: Option<u64>,
     /// The escrow wallet's number.
     pub wallet: u64,
-    /// The account's right to it.
+    /// The account's right to the order.
     pub access: Access,
     /// `bidding`, `void`, `cancelled`, `pending`, `active`, `paused` or `closed`.
     pub state: &'static str,
@@ -111,7 +111,7 @@ pub struct LeaseSummary {
     pub desired: Option<u32>,
     /// Public URLs.
     pub urls: Vec<String>,
-    /// Its services, if the provider was asked and answered.
+    /// The lease's services, if the provider was asked and answered.
     pub services: Option<Vec<ServiceSummary>>,
     /// Why the provider of a live lease gave no answer.
     pub provider_error: Option<String>,
@@ -120,7 +120,7 @@ pub struct LeaseSummary {
 /// A service in a list.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct ServiceSummary {
-    /// Its name.
+    /// The service's name.
     pub name: String,
     /// Replicas that are ready.
     pub ready: u32,
@@ -130,7 +130,7 @@ pub struct ServiceSummary {
     pub restarts: u32,
     /// How a replica ended last.
     pub last_exit: Option<LastExit>,
-    /// Why it does not run.
+    /// Why the service does not run.
     pub problem: Option<Problem>,
     /// Set when more crashes would end the lease.
     pub crash_warning: Option<CrashWarning>,

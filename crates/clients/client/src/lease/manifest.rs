@@ -24,7 +24,7 @@ const RETRY_DELAY: Duration = Duration::from_millis(300);
 pub struct AgreedManifest {
     /// The manifest with its secrets and salt.
     pub manifest: SaltedManifest,
-    /// Where it was found.
+    /// Where the manifest was found.
     pub source: ManifestSource,
 }
 
@@ -32,9 +32,9 @@ pub struct AgreedManifest {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ManifestSource {
-    /// In the client's store.
+    /// The manifest was in the client's store.
     Kept,
-    /// At the provider. It is in the store again now.
+    /// The manifest came from the provider. It is in the store again now.
     Provider,
 }
 
@@ -45,7 +45,7 @@ pub struct ManifestSent {
     pub lease: u64,
     /// Salted hash of the manifest.
     pub manifest_hash: B256,
-    /// Whether the provider lacked it.
+    /// Whether the provider lacked the manifest.
     pub changed: bool,
 }
 

@@ -31,7 +31,7 @@ pub struct Marked {
     pub provider: u32,
     /// What the mark weighs for other tenants.
     pub weight_cents: u64,
-    /// When it expires, in unix seconds.
+    /// When the mark expires, in unix seconds.
     pub expires_at: u64,
     /// The transactions that were sent.
     pub transactions: Vec<StepReceipt>,

@@ -17,8 +17,8 @@ use crate::providers::{Provider, is_draining};
 use crate::remote::{CONCURRENT_REQUESTS, query_provider};
 
 impl Lease {
-    /// The notice of its provider, if that drains. The lease can then be neither extended nor renewed. The notice has
-    /// no time if the provider names none or does not answer.
+    /// The notice of the lease's provider, if that drains. The lease can then be neither extended nor renewed. The
+    /// notice has no time if the provider names none or does not answer.
     pub async fn notice(&self) -> Result<Option<Notice>> {
         let chain = self.client.chain();
         let provider = existing_lease(chain, self.id).await?.provider;

@@ -51,13 +51,13 @@ pub struct Closed {
     pub lease: u64,
     /// The escrow wallet's number.
     pub wallet: u64,
-    /// Whether it had ended before, and the provider has deleted the volumes that it kept.
+    /// Whether the lease had ended before, and the provider has deleted the volumes that it kept.
     pub deleted_kept_volumes: bool,
     /// What is free in the escrow account again.
     pub refund: Amount,
-    /// What its order paid to be matched.
+    /// What the lease's order paid to be matched.
     pub match_fee: Amount,
-    /// All that it has cost: its time, and the match fee. `None` if the chain did not tell.
+    /// All that the lease has cost: its time, and the match fee. `None` if the chain did not tell.
     pub cost: Option<Amount>,
     /// Symbol of the payment token.
     pub token: String,
@@ -72,9 +72,9 @@ pub struct Rated {
     pub lease: u64,
     /// The provider's number.
     pub provider: u32,
-    /// This rating.
+    /// The stars of this rating.
     pub stars: u8,
-    /// The provider's average with it.
+    /// The provider's average stars, with this rating.
     pub average: f64,
     /// The transactions that were sent.
     pub transactions: Vec<StepReceipt>,

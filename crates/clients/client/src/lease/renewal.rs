@@ -20,13 +20,13 @@ use crate::time::format_span;
 use crate::tx::{Step, StepReceipt};
 
 impl Lease {
-    /// Its renewal; `None` unless it is marked as renewing.
+    /// The lease's renewal; `None` unless it is marked as renewing.
     pub async fn renewal(&self) -> Result<Option<RenewalStatus>> {
         Ok(self.client.renewals(&[self.id]).await?.remove(&self.id))
     }
 
-    /// Marks it as renewing in place of an earlier mark, or ends its renewal with `None`. This works for an open order
-    /// too. It neither asks the provider nor deposits anything.
+    /// Marks the lease as renewing in place of an earlier mark, or ends its renewal with `None`. This works for an open
+    /// order too. It neither asks the provider nor deposits anything.
     pub async fn set_renewal(&self, terms: Option<RenewalTerms>) -> Result<StepReceipt> {
         let key = self.paying_key().await?;
         let renewal = terms.map_or_else(Renewal::default, |terms| Renewal {
@@ -74,7 +74,7 @@ impl Lease {
         self.renewal().await?.ok_or_else(unread)
     }
 
-    /// Extends it by one period, if that is due. Anybody may, and the provider does it by itself.
+    /// Extends the lease by one period, if that is due. Anybody may, and the provider does it by itself.
     pub async fn renew(&self) -> Result<StepReceipt> {
         let call = ISpendingKeys::renewCall { lease: U256::from(self.id) };
         let factory = self.client.factory().await?;

@@ -11,7 +11,7 @@ use super::Lease;
 use crate::error::{Error, Result};
 use crate::remote::{Permission, RemoteContext, RemoteLease};
 
-/// After this time, address and certificate are read again.
+/// Time after which the provider's address and the certificate are read again.
 const REFRESH_INTERVAL: Duration = Duration::from_secs(120);
 
 /// A handle of one replica of a service. Clones share everything.
@@ -43,7 +43,7 @@ impl Lease {
 }
 
 impl Replica {
-    /// The name of its service.
+    /// The name of the replica's service.
     pub fn service(&self) -> &str {
         &self.service
     }

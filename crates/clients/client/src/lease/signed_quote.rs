@@ -45,7 +45,7 @@ impl CheckedQuote {
         Rate(self.quote.rate.to::<u128>())
     }
 
-    /// The call that accepts it.
+    /// The call that accepts the quote.
     pub(super) fn into_call(self, spec: Spec) -> ILeaseBook::updateCall {
         ILeaseBook::updateCall { quote: self.quote, spec, signature: self.signature }
     }

@@ -22,9 +22,9 @@ use crate::remote::{self, Permission, RemoteLease};
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 #[serde(untagged)]
 pub enum Status {
-    /// It has no lease.
+    /// The order has no lease.
     Order(OrderDetails),
-    /// It was matched.
+    /// The order was matched.
     Lease(Box<LeaseDetails>),
 }
 
@@ -40,7 +40,7 @@ pub struct OrderDetails {
     /// Open, void or cancelled.
     #[schemars(with = "String")]
     pub state: OrderState,
-    /// Number of its bids.
+    /// Number of the order's bids.
     pub bids: u32,
     /// The last block that takes bids.
     pub close_block: u64,
@@ -60,7 +60,7 @@ pub struct LeaseDetails {
     /// Why the lease was closed.
     #[schemars(with = "Option<String>")]
     pub close_reason: Option<CloseReason>,
-    /// Why it is paused.
+    /// Why the lease is paused.
     #[schemars(with = "Option<String>")]
     pub paused_reason: Option<PausedReason>,
     /// The provider's number.
@@ -74,16 +74,17 @@ pub struct LeaseDetails {
     pub token: String,
     /// The price, before fees.
     pub rate_per_hour: HourlyRate,
-    /// What it holds for the time that is not settled.
+    /// What the lease holds for the time that is not settled.
     pub locked: Amount,
-    /// What its order paid to be matched.
+    /// What the lease's order paid to be matched.
     pub match_fee: Amount,
-    /// All that it has cost until now: its time, and the match fee. `None` when `spent` is.
+    /// All that the lease has cost until now: its time, and the match fee. `None` when `spent` is.
     pub cost: Option<Amount>,
-    /// The cost of its time until now, with the payer's fee; exact if its logs take few requests, else but for some of
-    /// the token's smallest units. `None` for a changed lease on a market of an earlier release, without its logs.
+    /// The cost of the lease's time until now, with the payer's fee; exact if its logs take few requests, else but for
+    /// some of the token's smallest units. `None` for a changed lease on a market of an earlier release, without its
+    /// logs.
     pub spent: Option<Amount>,
-    /// The same until its end.
+    /// The cost of the lease's time until its end, with the payer's fee.
     pub spent_at_end: Option<Amount>,
     /// End of the paid time in unix seconds.
     pub ends_at: Option<u64>,
@@ -92,7 +93,7 @@ pub struct LeaseDetails {
     /// Hash of the manifest that the provider has.
     #[schemars(with = "Option<String>")]
     pub manifest_hash: Option<B256>,
-    /// Its services, if the provider answers.
+    /// The lease's services, if the provider answers.
     pub services: Option<Vec<ServiceStatus>>,
     /// Public URLs.
     pub urls: Vec<String>,
@@ -114,7 +115,7 @@ fn has_persistent_volume(manifest: &LeaseManifest) -> bool {
 }
 
 impl Lease {
-    /// Its state, also while the provider does not answer. A provider that has lost the manifest gets it again,
+    /// The lease's state, also while the provider does not answer. A provider that has lost the manifest gets it again,
     /// unless the lease has a persistent volume: that takes [`Lease::send_manifest`].
     pub async fn status(&self) -> Result<Status> {
         let chain = &self.client.chain().snapshot().await?;

@@ -54,7 +54,7 @@ pub struct Updated {
 /// The effects of a new manifest.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Change {
-    /// Whether it needs other resources.
+    /// Whether the new manifest needs other resources.
     pub resources_changed: bool,
     /// Symbol of the payment token.
     pub token: String,
@@ -64,7 +64,7 @@ pub struct Change {
     pub rate_per_hour: HourlyRate,
     /// Whether the workload runs as the new manifest says.
     pub ready: bool,
-    /// Why it does not. The lease has the new manifest all the same.
+    /// Why the workload does not run as the new manifest says. The lease has the new manifest all the same.
     pub problem: Option<Error>,
 }
 

@@ -14,8 +14,9 @@ use crate::error::Result;
 use crate::event::Event;
 use crate::remote::{self, Permission, RemoteContext, RemoteLease};
 
-/// Between the first two measurements, and between later ones.
+/// Pause between the first two measurements.
 const FIRST_INTERVAL: Duration = Duration::from_secs(1);
+/// Pause between later measurements.
 const INTERVAL: Duration = Duration::from_secs(2);
 /// A status does not wait longer for the limits.
 const LIMITS_TIMEOUT: Duration = Duration::from_secs(3);
@@ -26,7 +27,7 @@ const NO_STATS: &str = "the provider does not say what the lease uses";
 pub struct LeaseUsage {
     /// The lease's number.
     pub lease: u64,
-    /// Its running replicas.
+    /// The lease's running replicas.
     pub replicas: Vec<ReplicaUsage>,
 }
 
@@ -38,9 +39,9 @@ pub struct ReplicaUsage {
     pub stats: ReplicaStats,
     /// Processors in use, in thousandths.
     pub cpu_millicores: Option<u64>,
-    /// Network traffic.
+    /// The bytes that the replica receives from the network in a second.
     pub received_bytes_per_second: Option<u64>,
-    /// Network traffic.
+    /// The bytes that the replica sends to the network in a second.
     pub sent_bytes_per_second: Option<u64>,
 }
 

@@ -30,16 +30,16 @@ impl Client {
 }
 
 impl Lease {
-    /// Its persistent volumes. It is an error if its provider's release has no snapshots.
+    /// The lease's persistent volumes. It is an error if its provider's release has no snapshots.
     pub async fn volumes(&self) -> Result<Volumes> {
         let remote = self.connect(Permission::Write).await?;
         remote.require(Hosting::SNAPSHOTS, "snapshots of volumes").await?;
         Ok(Volumes { remote })
     }
 
-    /// The manifest that names its volumes, which is the agreed one if that can be had. A machine that is lost in the middle
-    /// of an update takes the only copy of that with it, and the data must not be lost too. The provider's manifest then
-    /// stands in, if it has as much persistent disk as the chain says.
+    /// The manifest that names the lease's volumes, which is the agreed one if that can be had. A machine that is lost
+    /// in the middle of an update takes the only copy of that with it, and the data must not be lost too. The
+    /// provider's manifest then stands in, if it has as much persistent disk as the chain says.
     pub async fn manifest_of_volumes(&self) -> Result<SaltedManifest> {
         let failure = match self.manifest().await {
             Err(failure) if failure.kind == ErrorKind::Provider => failure,
@@ -61,15 +61,15 @@ fn persistent_mib(groups: &[Group]) -> u64 {
 }
 
 impl Volumes {
-    /// All of them as one archive, which nothing has checked or limited. With `stop`, the workload stands still until
-    /// the archive has ended or is dropped.
+    /// Reads all volumes as one archive, which nothing has checked or limited. With `stop`, the workload stands still
+    /// until the archive has ended or is dropped.
     pub async fn read(&self, stop: bool) -> Result<BoxStream<'static, Result<Bytes>>> {
         let archive = self.remote.api.snapshot(self.remote.lease, stop).await;
         let archive = archive.or_remote("the provider does not give the volumes")?;
         Ok(archive.map(|piece| piece.or_remote("the copy of the volumes broke off")).boxed())
     }
 
-    /// Replaces the content of one with its part of such an archive, while the lease waits for that.
+    /// Replaces the content of one volume with its part of an archive of all volumes, while the lease waits for that.
     pub async fn write(&self, volume: &ReplicaVolume, part: BoxStream<'static, Result<Bytes>>) -> Result<()> {
         let part = part.map_err(std::io::Error::other);
         let written = self.remote.api.restore_volume(self.remote.lease, volume, part).await;

@@ -38,20 +38,20 @@ pub fn format_ranges(ids: &BTreeSet<u32>) -> String {
 /// A license of a Slark node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct License {
-    /// Its number.
+    /// The license's number.
     pub license: u32,
-    /// Who earns with it.
+    /// Who earns with the license.
     #[schemars(with = "String")]
     pub owner: Address,
-    /// 6 is the best.
+    /// The license's tier; 6 is the best.
     pub tier: u8,
-    /// The operator that uses it.
+    /// The operator that uses the license.
     pub operator: Option<u32>,
-    /// The operator to which it is offered.
+    /// The operator to which the license is offered.
     pub offered_to: Option<u32>,
-    /// Unix seconds until which it cannot be transferred.
+    /// Unix seconds until which the license cannot be transferred.
     pub locked_until: u64,
-    /// Whether governance forbids its use.
+    /// Whether governance forbids the license's use.
     pub banned: bool,
 }
 

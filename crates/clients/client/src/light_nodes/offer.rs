@@ -11,13 +11,13 @@ use serde::Deserialize;
 #[derive(Debug, Clone, Copy, Deserialize)]
 #[serde(try_from = "WrittenOffer")]
 pub struct LightNodeOffer {
-    /// The thousandths of a core that it lends at most.
+    /// The thousandths of a core that the light node lends at most.
     pub millicores: u32,
-    /// The memory that it lends at most.
+    /// The memory that the light node lends at most.
     pub memory_mib: u32,
-    /// The disk that it lends at most.
+    /// The disk that the light node lends at most.
     pub storage_mib: u32,
-    /// The number of its GPUs.
+    /// The number of the light node's GPUs.
     pub gpus: u8,
     /// The price of a core.
     pub core_price: u64,

@@ -23,45 +23,45 @@ const STATES: [&str; 4] = ["none", "proposed", "member", "left"];
 /// A registered light node.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct LightNode {
-    /// Its number.
+    /// The light node's number.
     pub fizz: u32,
-    /// The provider of its subnet.
+    /// The provider of the light node's subnet.
     pub provider: u32,
-    /// Who may change it.
+    /// Who may change the light node.
     #[schemars(with = "String")]
     pub owner: Address,
-    /// Who is paid.
+    /// The account that is paid for the light node's leases.
     #[schemars(with = "String")]
     pub payout: Address,
     /// `proposed`, `member` or `left`; `None` for a state that this version does not know.
     pub state: Option<&'static str>,
-    /// Whether bids may name it.
+    /// Whether bids may name the light node.
     pub active: bool,
-    /// Why they may not.
+    /// Why bids may not name the light node.
     pub why_not: Option<String>,
-    /// The part of a lease's net below which it does not work.
+    /// The part of a lease's net below which the light node does not work.
     pub min_share_bp: u16,
-    /// The pin of its key.
+    /// The pin of the light node's key.
     pub pin: String,
-    /// The pin of its next key.
+    /// The pin of the light node's next key.
     pub next_pin: Option<String>,
 }
 
 /// A light node with its terms and earnings.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct LightNodeStatus {
-    /// Its registration.
+    /// The light node's registration.
     #[serde(flatten)]
     pub node: LightNode,
-    /// Its part of a lease's net.
+    /// The light node's part of a lease's net.
     pub share_bp: u16,
-    /// Its owner's delegation to the provider.
+    /// The light node's owner's delegation to the provider.
     pub delegation: LightNodeDelegation,
     /// Symbols and whole tokens that wait in escrow.
     #[serde(serialize_with = "as_map", skip_serializing_if = "Vec::is_empty")]
     #[schemars(with = "std::collections::BTreeMap<String, String>")]
     pub to_withdraw: Vec<(String, String)>,
-    /// What its owner announced last.
+    /// What the light node's owner announced last.
     pub offer: Option<AnnouncedOffer>,
 }
 
@@ -77,28 +77,28 @@ pub struct LightNodeDelegation {
 /// The announced capacity and prices of a light node.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct AnnouncedOffer {
-    /// Processors.
+    /// The offered processors, in thousandths of a core.
     pub cpu_millicores: u32,
-    /// Memory.
+    /// The offered memory in MiB.
     pub memory_mib: u32,
-    /// Disk.
+    /// The offered disk in MiB.
     pub storage_mib: u32,
     /// Number of GPUs.
     pub gpus: u8,
-    /// Prices.
+    /// The announced prices in dollars an hour.
     pub dollars_per_hour: AnnouncedPrices,
 }
 
-/// Dollars an hour.
+/// The announced prices of a light node, in dollars an hour.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct AnnouncedPrices {
-    /// For a core.
+    /// Dollars an hour for a core.
     pub core: String,
-    /// For a GiB of memory.
+    /// Dollars an hour for a GiB of memory.
     pub memory_gib: String,
-    /// For a GiB of disk.
+    /// Dollars an hour for a GiB of disk.
     pub storage_gib: String,
-    /// For a GPU.
+    /// Dollars an hour for a GPU.
     pub gpu: String,
 }
 

@@ -15,7 +15,7 @@ const ARCHITECTURES: [&str; 2] = ["amd64", "arm64"];
 pub struct PreparedManifest {
     /// What the provider gets, with the secrets.
     pub lease: LeaseManifest,
-    /// Where it may run.
+    /// Where the manifest may run.
     pub placement: Placement,
 }
 
@@ -23,7 +23,7 @@ pub struct PreparedManifest {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Placement {
-    /// Whether it runs on light nodes.
+    /// Whether the manifest runs on light nodes.
     pub light_nodes: bool,
     /// The preferred region.
     pub region: Region,
@@ -31,7 +31,7 @@ pub struct Placement {
     pub strict_region: bool,
     /// Whether only providers with checked hardware may bid.
     pub verified: bool,
-    /// Whether it has to be ordered with [`Client::attested_only`](crate::Client::attested_only).
+    /// Whether the manifest has to be ordered with [`Client::attested_only`](crate::Client::attested_only).
     pub attested: bool,
     /// The lowest trust tier that is accepted; 0 for any.
     pub trust_tier: u8,
@@ -39,7 +39,7 @@ pub struct Placement {
     pub attributes: Attributes,
     /// The providers that may bid, by number or address; empty for all.
     pub providers: Vec<String>,
-    /// The only processor that it accepts.
+    /// The only processor that the manifest accepts.
     pub architecture: Option<String>,
 }
 

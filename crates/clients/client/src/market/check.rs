@@ -20,20 +20,20 @@ const AMOUNT_DECIMALS: u8 = 6;
 /// The findings about a manifest.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct ManifestCheck {
-    /// Its file.
+    /// The manifest's file.
     pub file: PathBuf,
-    /// Whether it can be deployed.
+    /// Whether the manifest can be deployed.
     pub ok: bool,
-    /// Its language, if that can be told.
+    /// The manifest's language, if that can be told.
     #[schemars(with = "Option<String>")]
     pub dialect: Option<Format>,
-    /// Its mistakes.
+    /// The manifest's mistakes.
     pub errors: Vec<Diagnostic>,
     /// Features that no provider supports yet.
     pub unavailable: Vec<Diagnostic>,
     /// Fields that are ignored or look like mistakes.
     pub warnings: Vec<Diagnostic>,
-    /// What it asks for; `None` if it has mistakes.
+    /// What the manifest asks for; `None` if it has mistakes.
     #[serde(flatten)]
     pub summary: Option<ManifestSummary>,
 }
@@ -41,21 +41,21 @@ pub struct ManifestCheck {
 /// What a valid manifest asks for.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct ManifestSummary {
-    /// Its name.
+    /// The manifest's name.
     pub name: Option<String>,
-    /// Whether it is for providers or for light nodes.
+    /// Whether the manifest is for providers or for light nodes.
     #[schemars(with = "String")]
     pub mode: Mode,
-    /// Its services.
+    /// The manifest's services.
     pub services: Vec<ServiceImage>,
     /// The resources of all services together.
     #[schemars(with = "crate::schemas::Resources")]
     pub resources: Resources,
-    /// The time that it names.
+    /// The time that the manifest names.
     pub duration_seconds: Option<u32>,
-    /// Its highest cost.
+    /// The manifest's highest cost.
     pub cost: ManifestCost,
-    /// Its cost on the market.
+    /// The manifest's cost on the market.
     pub market: Option<Quote>,
     /// Why the market gave no cost.
     pub market_unknown: Option<String>,
@@ -66,11 +66,11 @@ pub struct ManifestSummary {
 /// A service of a manifest.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct ServiceImage {
-    /// Its name.
+    /// The service's name.
     pub name: String,
-    /// Its container image.
+    /// The service's container image.
     pub image: String,
-    /// Its number of replicas.
+    /// The service's number of replicas.
     pub count: u16,
 }
 

@@ -14,13 +14,13 @@ use crate::providers::Provider;
 /// Counts of providers that could take an order.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Eligibility {
-    /// All providers.
+    /// Number of all registered providers.
     pub registered: usize,
-    /// Those that could bid.
+    /// Number of providers that could bid.
     pub eligible: usize,
-    /// The same by trust tier.
+    /// The numbers of registered and eligible providers in each trust tier.
     pub by_tier: Vec<TierEligibility>,
-    /// Number of the others, by the first requirement that they miss.
+    /// Number of providers that could not bid, by the first requirement that they miss.
     pub lacking: BTreeMap<&'static str, u32>,
 }
 
@@ -45,9 +45,9 @@ impl Eligibility {
 pub struct TierEligibility {
     /// The trust tier.
     pub tier: u8,
-    /// Its providers that could bid.
+    /// Number of the tier's providers that could bid.
     pub eligible: u32,
-    /// All of its providers.
+    /// Number of all providers in the tier.
     pub registered: u32,
 }
 

@@ -57,7 +57,7 @@ pub struct Quote {
     pub price_lists: Option<PriceLists>,
     /// The highest price that the tenant accepts.
     pub max_rate_per_hour: HourlyRate,
-    /// The same in dollars, for display.
+    /// The highest price that the tenant accepts in dollars an hour, for display.
     pub max_dollars_per_hour: f64,
     /// Highest possible bill, without fees.
     pub max_cost: Amount,
@@ -98,9 +98,9 @@ pub struct QuoteWithGas {
 /// Prices by recent bids.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct RecentBids {
-    /// For an hour.
+    /// The range of the bids in dollars an hour.
     pub dollars_per_hour: PriceRange,
-    /// For the whole time.
+    /// The range of the bids in dollars for the whole time.
     pub dollars_in_all: PriceRange,
 }
 
@@ -109,11 +109,11 @@ pub struct RecentBids {
 pub struct PriceLists {
     /// Number of providers that were asked.
     pub asked: usize,
-    /// Those that did not answer.
+    /// Number of providers that did not answer.
     pub silent: usize,
-    /// Those with free capacity and prices.
+    /// Number of providers with free capacity and prices.
     pub with_room: usize,
-    /// Their prices.
+    /// The range of the published prices, in dollars an hour.
     pub dollars_per_hour: Option<ListedRange>,
 }
 

@@ -11,7 +11,7 @@ use crate::offers::{self, Offers};
 use crate::providers::Provider;
 use crate::screening::Screening;
 
-/// For providers that did not answer in the usual time.
+/// Timeout of the second request to providers that did not answer in the usual time.
 const SLOW_ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Limits the order to providers with as many free addresses as the manifest asks for.

@@ -27,9 +27,9 @@ const USUAL_MATCH_BLOCKS: u64 = 2;
 enum Availability {
     Available,
     Unavailable(String),
-    /// It lacks room, although its record on the chain has enough beside its leases.
+    /// The provider lacks room, although its record on the chain has enough beside its leases.
     PerhapsHeldByBids(String),
-    /// It does not answer, so its free capacity is not known.
+    /// The provider does not answer, so its free capacity is not known.
     Unknown,
 }
 

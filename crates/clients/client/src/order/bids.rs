@@ -51,7 +51,7 @@ pub struct Bids {
 pub struct ScoredBid {
     /// The provider's number.
     pub provider: u32,
-    /// Its price in whole tokens.
+    /// The bid's price in whole tokens.
     pub rate_per_hour: String,
     /// The score without its random part.
     pub static_score: u64,
@@ -61,9 +61,9 @@ pub struct ScoredBid {
     pub rating: Option<f64>,
     /// Trust tier, 1 (best) to 7.
     pub trust_tier: u64,
-    /// Whether it won.
+    /// Whether the bid won.
     pub won: bool,
-    /// Why it did not win.
+    /// Why the bid did not win.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
 }
@@ -73,7 +73,7 @@ pub struct ScoredBid {
 pub struct DecliningProvider {
     /// The provider's number.
     pub provider: u32,
-    /// Why it has none.
+    /// Why the provider has no bid.
     pub reason: String,
     /// The missing resources or unmet requirements, as the provider names them.
     pub dimensions: Vec<String>,
@@ -83,7 +83,7 @@ pub struct DecliningProvider {
 const TOO_LATE: &str = "time";
 
 impl DecliningProvider {
-    /// Whether it saw the order too late, or its bid has not arrived.
+    /// Whether the provider saw the order too late, or its bid has not arrived.
     #[must_use]
     pub fn was_late(&self) -> bool {
         self.dimensions.iter().any(|dimension| dimension == TOO_LATE)

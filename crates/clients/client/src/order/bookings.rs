@@ -18,7 +18,7 @@ const MAX_RECENT_DECLINES: usize = 3;
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Candidate {
     pub(crate) provider: u32,
-    /// Number of such leases for which it has room.
+    /// Number of such leases for which the provider has room.
     pub(crate) room: u64,
 }
 

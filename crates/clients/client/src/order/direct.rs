@@ -24,7 +24,8 @@ use crate::screening::Screening;
 
 /// The order pays at most this multiple of the listed rent, since a token's price may move.
 const RENT_MARGIN: f64 = 1.1;
-/// The same for the listed gas. Accepting takes a quarter more than a bid does, and the fee may rise.
+/// The order pays at most this multiple of the listed gas. Accepting takes a quarter more than a bid does, and the fee
+/// may rise.
 const GAS_MARGIN: f64 = 2.0;
 /// Added for ports and for a provider's lowest price, which are not in its list.
 const UNLISTED_DOLLARS_PER_HOUR: f64 = 0.02;

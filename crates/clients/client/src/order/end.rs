@@ -68,7 +68,7 @@ impl Client {
         }
     }
 
-    /// It is false also if the RPC does not tell.
+    /// Whether a record's order or lease has ended; false if the RPC does not tell.
     pub(super) async fn has_ended(&self, record: &DeploymentRecord) -> bool {
         self.state_of(record).await == Ok(None)
     }

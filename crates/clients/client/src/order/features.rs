@@ -25,7 +25,7 @@ use crate::remote::{self, RemoteLease};
 use crate::screening::Screening;
 use crate::time::format_span;
 
-/// If none of those that answered in the usual time serves the manifest.
+/// Timeout of a second search, if no provider that answered in the usual time serves the manifest.
 const SLOW_ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long further samples of a large market are asked, while none has a provider that is likely to bid.
 const SEARCH_TIME: Duration = Duration::from_secs(20);
@@ -33,9 +33,9 @@ const SEARCH_TIME: Duration = Duration::from_secs(20);
 /// What a provider has to state of itself, beside the keys of the manifest.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Needs {
-    /// That leases can join private networks.
+    /// Whether the provider has to let leases join private networks.
     pub private_network: bool,
-    /// That it keeps volumes for so many seconds after a lease's end.
+    /// For how many seconds after a lease's end the provider has to keep its volumes.
     pub kept_volumes_seconds: u64,
 }
 
@@ -70,7 +70,7 @@ pub(super) fn is_restored(deployment: &Deployment) -> bool {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Prospect {
     Likely,
-    /// Its published price is above the order's.
+    /// The provider's published price is above the order's.
     Dear,
     Full,
     Silent,
@@ -91,7 +91,7 @@ pub(super) struct Wanted<'a> {
 /// The result of asking providers.
 #[derive(Default)]
 struct Found {
-    /// Those that may bid, the best prospects first.
+    /// The providers that may bid, the best prospects first.
     serving: Vec<u32>,
     has_likely_bidder: bool,
     left_out: LeftOut,

@@ -24,8 +24,8 @@ use crate::tx::Step;
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// What a single matchmaker gets to decide an order.
 const MATCHMAKER_GRACE: GracePeriod = GracePeriod { blocks: 4, time: Duration::from_secs(4) };
-/// The same where a set of operators may match the order. Matchmakers leave it to them for eight blocks, or for 16 seconds
-/// on a fast chain.
+/// What a set of operators gets to decide an order that it may match. Matchmakers leave it to them for eight blocks, or
+/// for 16 seconds on a fast chain.
 const QUORUM_GRACE: GracePeriod = GracePeriod { blocks: 12, time: Duration::from_secs(20) };
 /// Time after the confirmation deadline before the client expires the lease.
 const EXPIRE_GRACE: Duration = Duration::from_secs(5);

@@ -24,7 +24,7 @@ pub(super) enum Payer {
 pub(super) struct Funds {
     /// The escrow wallet; 0 if the order has to create one.
     pub(super) wallet: u64,
-    /// Its free balance.
+    /// The escrow wallet's free balance.
     free: U256,
     /// The account's balance outside of escrow.
     held: U256,

@@ -33,17 +33,17 @@ const LOG_TIMEOUT: Duration = Duration::from_secs(5);
 #[derive(Debug, Clone, Copy, Default, Serialize, JsonSchema)]
 #[schemars(rename = "DeploymentSeconds")]
 pub struct Seconds {
-    /// Until the order was in a block.
+    /// Seconds until the order was in a block.
     pub order: f64,
-    /// Until the lease existed.
+    /// Seconds until the lease existed.
     pub lease: f64,
-    /// Until the provider had confirmed.
+    /// Seconds until the provider had confirmed.
     pub confirm: f64,
-    /// Until the provider had the manifest.
+    /// Seconds until the provider had the manifest.
     pub manifest: f64,
-    /// Until every replica served and every URL answered.
+    /// Seconds until every replica served and every URL answered.
     pub ready: f64,
-    /// From sending the manifest to the first answer of the first URL; absent without URLs.
+    /// Seconds from sending the manifest to the first answer of the first URL; absent without URLs.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub manifest_to_http: Option<f64>,
 }
@@ -52,11 +52,11 @@ pub struct Seconds {
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 #[schemars(rename = "DeploymentBlocks")]
 pub struct Blocks {
-    /// Of the order.
+    /// The block in which the order was placed.
     pub order: u64,
-    /// Of the match.
+    /// The block in which the order was matched.
     pub lease: Option<u64>,
-    /// Of the provider's confirmation.
+    /// The block in which the provider confirmed the lease.
     pub confirm: Option<u64>,
 }
 
@@ -121,9 +121,9 @@ pub(super) struct Placement {
 #[must_use = "the provider gets the manifest only in `wait`"]
 pub struct PendingOrder {
     pub(super) client: Client,
-    /// 0 until the order is placed.
+    /// The order's number; 0 until the order is placed.
     pub(super) id: u64,
-    /// It is unknown after a re-org, and when resuming.
+    /// What the order's receipt says; unknown after a re-org, and when resuming.
     pub(super) placed_in: Option<Placement>,
     /// The block in which it was first seen; 0 when resuming.
     pub(crate) placed_block: u64,
@@ -336,7 +336,7 @@ impl PendingOrder {
     }
 }
 
-/// It is false also if the RPC does not tell.
+/// Whether the chain still has the block of a placement; false if the RPC does not tell.
 async fn has_block(chain: &Chain, Placement { block, hash, .. }: Placement) -> bool {
     checkpoint::block(chain, block.into()).await == Ok(Some((block, hash)))
 }

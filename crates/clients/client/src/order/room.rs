@@ -22,11 +22,11 @@ use crate::screening::Screening;
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub struct SuitableProvider {
-    /// Its number.
+    /// The provider's number.
     pub id: u32,
-    /// What it publishes.
+    /// What the provider publishes.
     pub offer: ProviderOffer,
-    /// Whether its other leases leave room for the order now.
+    /// Whether the provider's other leases leave room for the order now.
     pub has_room: bool,
     /// Whether the order pays its listed price and its gas; `None` if it lists no price.
     pub is_within_max_rate: Option<bool>,

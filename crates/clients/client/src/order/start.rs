@@ -24,7 +24,8 @@ use crate::remote::{self, RemoteLease, is_behind};
 const STATUS_INTERVAL: Duration = Duration::from_millis(50);
 /// First interval at which a URL is tried.
 const PROBE_INTERVAL: Duration = Duration::from_millis(10);
-/// Both grow to this with the wait, since pulling an image can take minutes.
+/// The longest interval of status requests and of probes. Both grow to this with the wait, since pulling an image can
+/// take minutes.
 const MAX_INTERVAL: Duration = Duration::from_secs(1);
 
 impl PendingOrder {

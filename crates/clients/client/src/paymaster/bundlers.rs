@@ -20,9 +20,9 @@ use crate::chain::redacted;
 use crate::error::{Error, ErrorContext as _, ErrorKind, Result};
 
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
-/// Answers have a few numbers, or an error with the data of a revert.
+/// Largest answer of a bundler. Answers have a few numbers, or an error with the data of a revert.
 const MAX_RESPONSE_BYTES: usize = 64 << 10;
-/// Of a bundler's reason, people see at most this many characters.
+/// Largest number of characters of a bundler's reason that people see.
 const MAX_REASON_CHARS: usize = 300;
 /// With these words bundlers refuse an operation while they hold another one with its nonce, or with its delegation.
 const CONFLICT_MARKS: [&str; 4] = ["AA25", "AA10", "replacement", "already"];
@@ -50,7 +50,7 @@ pub(super) enum Cause {
     /// The request may have arrived all the same.
     NoAnswer(String),
     Refused(String),
-    /// It asks for more than the key signs for.
+    /// The bundler asks for more than the key signs for.
     TooDear(String),
 }
 
@@ -71,7 +71,7 @@ struct SuggestedFees {
 }
 
 impl Bundlers {
-    /// Those of a paymaster. `preferred` is the [name](Bundler::name) of the one that comes first.
+    /// The bundlers of a paymaster. `preferred` is the [name](Bundler::name) of the one that comes first.
     pub(super) fn of(paymaster: &Paymaster, preferred: Option<&str>) -> Result<Self> {
         let urls: Result<Vec<Url>, _> = paymaster.bundlers.iter().map(|url| url.parse()).collect();
         let urls = urls.or_fail(ErrorKind::Setup, "a bundler of the address book has no valid URL")?;
@@ -117,13 +117,13 @@ impl Bundlers {
 }
 
 impl Bundler {
-    /// Its URL without a key that it may contain.
+    /// The bundler's URL without a key that it may contain.
     pub(super) fn name(&self) -> String {
         redacted(&self.url)
     }
 
-    /// The fees that it asks for, or else the chain's. The standard has no request for them, and Pimlico and Alchemy each
-    /// refuse less than their own method names.
+    /// The fees that the bundler asks for, or else the chain's. The standard has no request for them, and Pimlico and
+    /// Alchemy each refuse less than their own method names.
     pub(super) async fn fees(&self, chain_price: GasPrice) -> Fees {
         let (suggested, asked_tip) = tokio::join!(
             self.ask::<SuggestedFees>("pimlico_getUserOperationGasPrice", json!([])),

@@ -13,9 +13,9 @@ use crate::error::{ErrorContext as _, ErrorKind, Result};
 /// The code that runs when somebody calls a key's account.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Delegation {
-    /// There is none.
+    /// The account has no code.
     None,
-    /// It is the code that this client pins, with which a paymaster can pay the account's gas.
+    /// The account has the code that this client pins, with which a paymaster can pay its gas.
     Pinned,
     /// Another program has delegated the account to this contract.
     Other(Address),

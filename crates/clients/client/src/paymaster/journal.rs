@@ -27,13 +27,13 @@ pub(crate) struct Journal {
 pub(super) struct SignedOperation {
     pub(super) hash: B256,
     pub(super) nonce: u64,
-    /// What it is for. A repeated command has other data, such as a new salt, but the same purpose. `None` if a
-    /// repetition does no harm.
+    /// What the operation is for. A repeated command has other data, such as a new salt, but the same purpose. `None`
+    /// if a repetition does no harm.
     pub(super) purpose: Option<String>,
     pub(super) fees: Fees,
-    /// The newest block when it was signed.
+    /// The newest block when the operation was signed.
     pub(super) block: u64,
-    /// When its nonce was first seen to be used, in unix seconds.
+    /// When the operation's nonce was first seen to be used, in unix seconds.
     pub(super) decided_at: Option<u64>,
 }
 

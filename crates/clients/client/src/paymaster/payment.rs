@@ -14,7 +14,8 @@ const BASIS_POINTS: u32 = 10_000;
 /// What an operation uses beyond a transaction with the same call: the EntryPoint, the checks of the account and the
 /// paymaster, and the refund.
 const OPERATION_GAS: u64 = 150_000;
-/// The same for the sum of its limits, which the paymaster takes in advance.
+/// What an operation's gas limits add up to beyond those of a transaction with the same call. The paymaster takes that
+/// sum in advance.
 const OPERATION_GAS_LIMITS: u64 = 500_000;
 /// A bundle of one operation has this many times the bytes of a transaction, and a rollup charges for them.
 const OPERATION_SIZE_MULTIPLE: u64 = 4;
@@ -32,24 +33,24 @@ pub(crate) const FIRST_PAYMENT_TRANSACTIONS: u64 = 3;
 /// How an account pays for gas.
 #[derive(Debug, Clone)]
 pub enum GasPayment {
-    /// With its own ether.
+    /// The account pays gas with its own ether.
     Ether,
-    /// With a token, which the market's paymaster takes.
+    /// The account pays gas with a token, which the market's paymaster takes.
     Token(Box<TokenTariff>),
-    /// Not at all, since a testnet's paymaster does.
+    /// The account pays no gas, since a testnet's paymaster does.
     Sponsored,
 }
 
 /// The present terms of a paymaster that takes a token.
 #[derive(Debug, Clone)]
 pub struct TokenTariff {
-    /// The token that it takes.
+    /// The token that the paymaster takes.
     pub token: Token,
     /// The price of one ether in the token's smallest unit.
     units_per_ether: U256,
-    /// What it adds to that price, in basis points.
+    /// What the paymaster adds to the price of ether, in basis points.
     surcharge: u32,
-    /// The gas that it charges for its refund. It refuses a lower limit for that phase.
+    /// The gas that the paymaster charges for its refund. It refuses a lower limit for that phase.
     pub(super) refund_gas: u64,
 }
 
@@ -91,7 +92,7 @@ impl GasPayment {
         }
     }
 
-    /// What an account holds of what it pays with. For a sponsored account that is its ether.
+    /// An account's balance of what it pays gas with. For a sponsored account that is its ether.
     pub async fn balance(&self, chain: &Chain, account: Address) -> Result<Amount> {
         match self {
             Self::Token(tariff) => Ok(tariff.token.amount(tariff.token.balance(chain, account).await?)),
@@ -141,7 +142,7 @@ impl TokenTariff {
         self.spendable_in(costs, held, FIRST_PAYMENT_TRANSACTIONS)
     }
 
-    /// The same for a payment of which this many transactions are left.
+    /// The most that an account can pay to a contract, in a payment of which this many transactions are left.
     pub(crate) fn spendable_in(&self, costs: GasCosts, held: U256, transactions: u64) -> U256 {
         let wei_per_transaction = required_wei_as_operations(costs, PAYMENT_GAS_LIMIT);
         let gas = self.units_for(wei_per_transaction.saturating_mul(U256::from(transactions)));

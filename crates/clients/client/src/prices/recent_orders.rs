@@ -28,7 +28,7 @@ const STANDARD_BLOCK_TIME: Duration = Duration::from_secs(2);
 const MIN_MEASURED_SPAN: Duration = Duration::from_secs(60);
 
 pub(super) struct RecentOrders {
-    /// Those with bids.
+    /// The recent orders that have bids.
     pub(super) orders: Vec<RecentOrder>,
     /// The first and the last block that they are from.
     pub(super) blocks: (u64, u64),

@@ -22,9 +22,9 @@ pub struct Classes {
     pub free: Spon,
     /// The era that the provider has entered, and that is not paid yet.
     pub era: Option<u32>,
-    /// Those of that era.
+    /// The classes of the era that the provider has entered.
     pub classes: Vec<Class>,
-    /// What was sent.
+    /// The transactions that were sent.
     pub transactions: Vec<StepReceipt>,
 }
 

@@ -27,9 +27,9 @@ const FIRST_CHECKPOINTS: u32 = 8;
 pub struct Earned {
     /// The era.
     pub era: u32,
-    /// `None` for licenses.
+    /// The provider whose pool has earned the reward; `None` for licenses.
     pub provider: Option<u32>,
-    /// The amount.
+    /// The SPON that were earned.
     pub spon: Spon,
 }
 

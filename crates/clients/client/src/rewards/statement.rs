@@ -34,7 +34,7 @@ pub struct RewardStatement {
     pub pools: Vec<RewardPool>,
     /// What its licenses have earned.
     pub licenses: LicenseEarnings,
-    /// The newest era first.
+    /// What the account has earned in each era, the newest first.
     pub earned: Vec<Earned>,
 }
 
@@ -43,17 +43,17 @@ pub struct RewardStatement {
 pub struct RewardPool {
     /// The provider.
     pub provider: u32,
-    /// Its trust tier.
+    /// The provider's trust tier.
     pub tier: u8,
     /// What the account's shares are worth.
     pub staked: Spon,
     /// What a claim would bring.
     pub claimable: Spon,
-    /// An estimate; `None` before the provider's first record.
+    /// An estimate of the next era's reward; `None` before the provider's first record.
     pub next_era: Option<Spon>,
-    /// Of the next era.
+    /// The provider's commission in the next era, in basis points.
     pub commission_bp: u16,
-    /// Those after the next era.
+    /// The commissions that begin after the next era.
     pub commission_changes: Vec<CommissionChange>,
     /// What keepers do with the rewards.
     pub auto: AutoClaim,
@@ -62,7 +62,7 @@ pub struct RewardPool {
 /// An announced commission.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct CommissionChange {
-    /// The first era in which it counts.
+    /// The first era in which the commission counts.
     pub from_era: u32,
     /// The owner's part of the rewards.
     pub bp: u16,

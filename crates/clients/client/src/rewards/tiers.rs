@@ -22,7 +22,7 @@ use crate::staking::StakingPools;
 /// What a trust tier asks for, and what it brings.
 #[derive(Debug, Clone, Serialize)]
 pub struct TrustTier {
-    /// 1 is the best.
+    /// The number of the tier; 1 is the best.
     pub tier: u8,
     /// The uptime to exceed.
     pub uptime_bp: u16,
@@ -36,7 +36,7 @@ pub struct TrustTier {
     pub stake: Spon,
     /// Whether governance has to attest an audit.
     pub audit: bool,
-    /// Its multiplier of rewards.
+    /// The tier's multiplier of rewards.
     pub multiplier: String,
 }
 
@@ -45,15 +45,15 @@ pub struct TrustTier {
 pub struct TierStanding {
     /// The provider.
     pub provider: u32,
-    /// Its trust tier.
+    /// The provider's trust tier.
     pub tier: u8,
-    /// `None` before its first record.
+    /// The provider's latest record; `None` before its first one.
     pub latest: Option<LatestEra>,
-    /// `None` before its first record.
+    /// The forecast of the provider's next era; `None` before its first record.
     pub next_era: Option<NextEra>,
-    /// `None` in the best tier.
+    /// The progress towards the next better tier; `None` in the best tier.
     pub promotion: Option<TierMove>,
-    /// `None` while it meets the requirements of its tier.
+    /// The progress towards a worse tier; `None` while the provider meets the requirements of its tier.
     pub demotion: Option<TierMove>,
 }
 
@@ -64,32 +64,32 @@ pub struct LatestEra {
     pub era: u32,
     /// Hours that count as online.
     pub rewarded_hours: u8,
-    /// The reward for them.
+    /// The reward for the hours online.
     pub liveness: Spon,
     /// The reward for leases.
     pub bonus: Spon,
     /// What downtime cost.
     pub penalty: Spon,
-    /// Its uptime.
+    /// The provider's uptime.
     pub uptime_bp: u16,
-    /// The part of its leases that it completed.
+    /// The part of the provider's leases that it completed.
     pub completion_bp: u16,
-    /// `None` without a passed challenge.
+    /// The provider's response time in milliseconds; `None` without a passed challenge.
     pub response_ms: Option<u16>,
 }
 
 /// A provider's next era, if it is online throughout.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct NextEra {
-    /// For the provider and its delegators.
+    /// The expected reward of the provider and its delegators.
     pub reward: Spon,
     /// Capacity that challenges have shown.
     pub proven_units: String,
-    /// The part of it that the stake covers.
+    /// The part of the proven capacity that the stake covers.
     pub rewarded_units: String,
-    /// For its trust tier.
+    /// The multiplier of rewards for the provider's trust tier.
     pub trust_multiplier: String,
-    /// For its attributes.
+    /// The multiplier of rewards for the provider's attributes.
     pub attribute_multiplier: String,
     /// The attributes that count.
     #[schemars(with = "crate::schemas::Attributes")]
@@ -99,13 +99,13 @@ pub struct NextEra {
 /// Progress towards another tier.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct TierMove {
-    /// That tier.
+    /// The tier towards which the provider moves.
     pub tier: u8,
     /// Eras in a row so far.
     pub eras: u16,
     /// Eras in a row after which it moves.
     pub eras_needed: u16,
-    /// The requirements that it misses, in words.
+    /// The requirements that the provider misses, in words.
     pub missing: Vec<String>,
 }
 

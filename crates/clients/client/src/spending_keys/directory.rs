@@ -174,7 +174,7 @@ impl Client {
         Ok(SpendingKey { client: self.clone(), facts })
     }
 
-    /// Those of some keys that still own their wallets.
+    /// Reads the spending keys with these contracts that still own their wallets.
     async fn load_keys(&self, contracts: Vec<Address>) -> Result<Vec<SpendingKey>> {
         if contracts.is_empty() {
             return Ok(Vec::new());
@@ -262,7 +262,8 @@ async fn ask<C: SolCall>(chain: &Chain, call: C) -> Result<Option<C::Return>> {
     Ok(ask_all(chain, vec![call]).await?.pop().flatten())
 }
 
-/// The same for many calls at once. On a market without the contract, the list may be empty.
+/// Makes many calls of a view function of `SpendingKeys` at once. On a market without the contract, the list may be
+/// empty.
 pub(super) async fn ask_all<C: SolCall>(chain: &Chain, calls: Vec<C>) -> Result<Vec<Option<C::Return>>> {
     match chain.book.spending_keys() {
         Some(factory) => chain.try_view_all(factory, calls).await,

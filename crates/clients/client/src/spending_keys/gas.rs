@@ -31,7 +31,8 @@ impl Client {
         Ok(allowance(wei_per_lease))
     }
 
-    /// That, or at most a quarter of the account's ether. [`Client::gas_funder`] also serves an account without ether.
+    /// The [gas allowance](Client::gas_allowance), or at most a quarter of the account's ether. [`Client::gas_funder`]
+    /// also serves an account without ether.
     pub async fn default_gas_allowance(&self) -> Result<U256> {
         let held = ether(self.chain(), self.address().await?).await?;
         Ok(affordable(self.gas_allowance().await?, held))
@@ -67,7 +68,7 @@ impl Client {
         Ok(self.highest_fee_per_gas().await? * U256::from(gas) + l1_fee)
     }
 
-    /// In wei.
+    /// The highest fee for a unit of gas, in wei.
     async fn highest_fee_per_gas(&self) -> Result<U256> {
         let fees = self.chain().rpc.estimate_eip1559_fees().await;
         Ok(U256::from(fees.or_fail(ErrorKind::Rpc, "cannot read the chain's fees")?.max_fee_per_gas))

@@ -15,7 +15,7 @@ pub const LOW_GAS_LEASES: u64 = 5;
 /// What an account has for gas. It spends its ether first, and then pays through the market's paymaster.
 #[derive(Debug, Clone)]
 pub struct GasBalance {
-    /// Its ether, and its tokens if the paymaster takes any.
+    /// The account's ether, and its tokens if the paymaster takes any.
     pub money: GasMoney,
     without_ether: GasPayment,
 }
@@ -43,12 +43,13 @@ impl GasBalance {
         Ok(Self { money, without_ether })
     }
 
-    /// Whether it has no ether, and a sponsor pays in its place.
+    /// Whether the account has no ether, and a sponsor pays in its place.
     pub fn is_sponsored(&self) -> bool {
         self.money.wei.is_zero() && matches!(self.without_ether, GasPayment::Sponsored)
     }
 
-    /// How many times it can pay for these transactions at the present price. It is `u64::MAX` where they are free.
+    /// How many times the account can pay for these transactions at the present price. It is `u64::MAX` where they are
+    /// free.
     pub fn pays_for(&self, costs: GasCosts, transactions: GasUse) -> u64 {
         let times = |payment: &GasPayment, held: U256| {
             let required = payment.required(costs, transactions).units;
@@ -73,7 +74,7 @@ impl GasBalance {
         }
     }
 
-    /// The number of leases that it can order, extend and close.
+    /// The number of leases that the account can order, extend and close.
     pub fn leases_left(&self, costs: GasCosts) -> u64 {
         self.pays_for(costs, LEASE_GAS)
     }

@@ -99,7 +99,8 @@ impl GasFunder {
         self.money(affordable(self.allowance_units(), self.held_units()))
     }
 
-    /// The same for a signer that is to pay for these transactions, if they cost more than the allowance.
+    /// The usual sum for a signer that is to pay for these transactions, which is higher if they cost more than the
+    /// allowance.
     pub fn usual_for(&self, transactions: GasUse) -> GasMoney {
         let wanted = self.payment.expected(self.costs, transactions).units.max(self.allowance_units());
         self.money(affordable(wanted, self.held_units()))

@@ -32,7 +32,7 @@ pub struct GasMoney {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct GasTokens {
-    /// In whole tokens.
+    /// The amount in whole tokens.
     pub amount: String,
     /// The token's symbol.
     pub token: String,

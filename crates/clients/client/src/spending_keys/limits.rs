@@ -25,7 +25,7 @@ pub struct Limits {
     pub daily: U256,
     /// The highest price of one lease.
     pub max_rate: Option<Rate>,
-    /// When its rights end, in unix seconds.
+    /// When the spending key's rights end, in unix seconds.
     pub expires_at: Option<u64>,
 }
 
@@ -39,7 +39,7 @@ pub struct KeyState {
     pub limits: Limits,
     /// What counts against the daily limit.
     pub used: U256,
-    /// The free balance of its wallet.
+    /// The free balance of the spending key's wallet.
     pub free: U256,
 }
 

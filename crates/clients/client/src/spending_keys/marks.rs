@@ -15,7 +15,8 @@ use crate::error::Result;
 use crate::false_ends::marked_by;
 
 impl Client {
-    /// Those of some providers that the account has marked, or the owner of the spending key with which it pays.
+    /// The providers among the given ones that the account has marked, or the owner of the spending key with which it
+    /// pays.
     pub(crate) async fn marked_providers(&self, providers: &[u32]) -> Result<BTreeSet<u32>> {
         let chain = self.chain();
         let mut markers = BTreeSet::from([self.address().await?]);

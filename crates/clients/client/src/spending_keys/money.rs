@@ -33,9 +33,9 @@ pub struct WithdrawnAll {
 pub struct KeptFunds {
     /// The key's name.
     pub spending_key: String,
-    /// The number of its escrow wallet.
+    /// The number of the spending key's escrow wallet.
     pub wallet: u64,
-    /// The money.
+    /// The free money that stays in the key's wallet.
     pub free: Amount,
 }
 
@@ -69,7 +69,8 @@ impl SpendingKey {
         spon.balanceOf(self.contract()).call().await.or_call("cannot read a spending key's compensation")
     }
 
-    /// Pays that to the owner, and returns the amount. Nothing is sent if there is none.
+    /// Pays the key's [compensation](Self::compensation) to the owner, and returns the amount. Nothing is sent if there
+    /// is none.
     pub async fn collect_compensation(&self) -> Result<U256> {
         let amount = self.compensation().await?;
         if !amount.is_zero() {
@@ -85,12 +86,12 @@ impl SpendingKey {
         Step::new("collect", doing, self.client.chain().book.spon, &call)
     }
 
-    /// The numbers of its open orders, and of its leases that are not closed, lowest first.
+    /// The numbers of the spending key's open orders, and of its leases that are not closed, lowest first.
     pub async fn open_orders(&self) -> Result<Vec<u64>> {
         Ok(self.open_entries().await?.into_iter().map(|(order, _)| order).collect())
     }
 
-    /// Its open orders, and its leases that are not closed with their words.
+    /// The spending key's open orders, and its leases that are not closed with their words.
     pub(crate) async fn open_entries(&self) -> Result<Vec<(u64, Option<LeaseWords>)>> {
         let chain = self.client.chain();
         let mut entries = Vec::new();
@@ -119,7 +120,7 @@ impl SpendingKey {
             .await
     }
 
-    /// Its free balance, and the part of that which it still needs.
+    /// The spending key's free balance, and the part of that which it still needs.
     async fn free_and_needed(&self) -> Result<(U256, U256)> {
         let state = self.info().await?;
         let needed = match state.signer {

@@ -45,11 +45,11 @@ pub struct RenewalTerms {
 pub enum RenewalState {
     /// Half a period or more is left.
     Waiting,
-    /// Anybody can renew it now.
+    /// Anybody can renew the lease now.
     Due,
-    /// It has been due for a quarter of a period, so its provider does not seem to renew it.
+    /// The lease has been due for a quarter of a period, so its provider does not seem to renew it.
     Overdue,
-    /// Its provider drains, and the market then refuses every extension.
+    /// The lease's provider drains, and the market then refuses every extension.
     ProviderDrains,
     /// The lease is pending, paused, closed or past its end.
     NotActive,
@@ -61,7 +61,7 @@ pub enum RenewalState {
     OverLimit,
     /// The wallet's free balance does not pay for the next period.
     NoFunds,
-    /// Its provider is suspended, as after proven downtime, or lacks its stake.
+    /// The lease's provider is suspended, as after proven downtime, or lacks its stake.
     ProviderUnfit,
 }
 
@@ -86,7 +86,7 @@ pub struct RenewalStatus {
     pub budget: Amount,
     /// From when the next renewal is possible, in unix seconds.
     pub due_at: u64,
-    /// The most that it costs.
+    /// The most that the next renewal costs.
     pub next_cost: Amount,
 }
 
@@ -152,7 +152,7 @@ impl RenewalState {
 }
 
 impl RenewalStatus {
-    /// Its period and last time, and what is left of its budget.
+    /// The renewal's period and last time, and what is left of its budget.
     pub fn terms(&self) -> RenewalTerms {
         RenewalTerms { period_seconds: self.period_seconds, until: self.until, budget: self.budget.units }
     }
@@ -274,7 +274,7 @@ impl SpendingKey {
         Ok(())
     }
 
-    /// The most that the renewals of its leases may still lock.
+    /// The most that the renewals of the spending key's leases may still lock.
     pub(super) async fn needed_for_renewals(&self) -> Result<U256> {
         let entries = self.open_entries().await?;
         let leases: BTreeMap<u64, LeaseWords> =

@@ -22,7 +22,7 @@ const MIN_SHARES_PERMILLE: u64 = 990;
 /// The staking pools of providers or of operators; each kind has its own contract.
 #[derive(Clone)]
 pub struct StakingPools {
-    /// Their contract.
+    /// The staking contract of these pools.
     pub staking: IStakingManager::IStakingManagerInstance<DynProvider>,
     /// Names a pool by its number.
     pub(super) pool: fn(u32) -> Pool,
@@ -34,9 +34,9 @@ pub struct StakingPools {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Pool {
-    /// Of this provider.
+    /// The pool of this provider.
     Provider(u32),
-    /// Of this operator.
+    /// The pool of this operator.
     Operator(u32),
 }
 
@@ -52,31 +52,31 @@ impl fmt::Display for Pool {
 /// An unbonding request that was not withdrawn yet.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct UnbondingRequest {
-    /// Its number.
+    /// The request's number.
     pub request: u64,
-    /// The pool that it leaves.
+    /// The pool that the request leaves.
     pub provider: u32,
-    /// The provider that receives it; 0 when the staker does.
+    /// The provider that receives the request; 0 when the staker does.
     pub target: u32,
-    /// What it is worth.
+    /// What the request is worth.
     pub tokens: Spon,
-    /// Unix seconds from which it can be withdrawn.
+    /// Unix seconds from which the request can be withdrawn.
     pub until: u64,
 }
 
 /// Stake that has begun to unbond.
 #[derive(Debug, Clone, Serialize)]
 pub struct Unstaked {
-    /// The pool that it leaves.
+    /// The pool that the stake leaves.
     #[serde(flatten)]
     pub pool: Pool,
     /// The number of the request.
     pub request: u64,
-    /// What it is worth.
+    /// What the stake is worth.
     pub tokens: Spon,
     /// Unix seconds from which it can be withdrawn.
     pub until: u64,
-    /// What was sent.
+    /// The transactions that were sent.
     pub transactions: Vec<StepReceipt>,
 }
 

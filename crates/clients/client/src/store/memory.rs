@@ -18,7 +18,7 @@ use crate::renewal_plan::RenewalPlan;
 pub struct MemoryStore {
     deployments: Mutex<BTreeMap<B256, DeploymentRecord>>,
     renewal_plans: Mutex<BTreeMap<B256, RenewalPlan>>,
-    /// As PEM.
+    /// The client certificates as PEM, by name.
     certificates: Mutex<BTreeMap<String, Zeroizing<String>>>,
 }
 

@@ -27,20 +27,20 @@ const PROPOSAL_LIFE: u64 = 3 * WEEK;
 /// A motion of the council.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct CouncilMotion {
-    /// Its number.
+    /// The motion's number.
     pub motion: u64,
-    /// What its proposer says about it.
+    /// What the motion's proposer says about it.
     pub title: String,
-    /// Its calls in words.
+    /// The motion's calls in words.
     pub changes: Vec<String>,
-    /// Where it is.
+    /// The name of the motion's state.
     #[schemars(with = "String", extend("enum" = ["open", "waiting", "ready", "executed", "cancelled", "expired"]))]
     pub state: &'static str,
-    /// The same in words.
+    /// The motion's state in words.
     pub status: String,
-    /// Members that have approved it.
+    /// Members that have approved the motion.
     pub approvals: u8,
-    /// 5, or 7 for an upgrade.
+    /// The approvals that the motion needs: 5, or 7 for an upgrade.
     pub needed: u8,
 }
 

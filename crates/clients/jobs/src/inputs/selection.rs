@@ -21,9 +21,9 @@ pub(super) enum Reason {
     Excluded,
     Repository,
     Output,
-    /// It is a socket, a pipe or a device.
+    /// The entry is a socket, a pipe or a device.
     Special,
-    /// It is the target of a link. Only the link is sent.
+    /// The entry is the target of a link. Only the link is sent.
     BehindLink,
 }
 
@@ -31,7 +31,7 @@ pub(super) enum Reason {
 #[derive(Clone)]
 pub(super) struct Item {
     pub(super) local: PathBuf,
-    /// Its path in the job's working directory.
+    /// The entry's path in the job's working directory.
     pub(super) name: PathBuf,
     pub(super) kind: FileType,
 }

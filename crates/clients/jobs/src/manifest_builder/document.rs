@@ -14,11 +14,11 @@ const PLACEMENT: &str = "anywhere";
 const VOLUME: &str = "work";
 /// A global port that is exposed as this one gets a URL.
 const URL_PORT: u16 = 80;
-/// Notebooks save large files.
+/// Largest body of a request, which is generous because notebooks save large files.
 const MAX_BODY_BYTES: u32 = 100 << 20;
-/// Models answer slowly.
+/// How long a request may wait for its answer, which is generous because models answer slowly.
 const READ_TIMEOUT_MILLIS: u32 = 600_000;
-/// Models are downloaded when their service starts.
+/// How long a service may take to become ready, which is generous because models are downloaded at its start.
 const READY_WITHIN: &str = "30m";
 
 /// A section whose keys are names. Here it always has one entry.

@@ -157,12 +157,12 @@ impl Table {
 }
 
 impl Parameter {
-    /// Its key in a plan, with the table.
+    /// The parameter's key in a plan, with the table.
     pub(super) fn key(&self) -> String {
         format!("{}.{}", self.table.name(), self.name)
     }
 
-    /// The variable from which the script reads it.
+    /// The variable from which the script reads the parameter.
     pub(super) fn variable(&self) -> String {
         self.name.to_uppercase()
     }

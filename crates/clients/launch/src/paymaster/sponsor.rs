@@ -17,20 +17,20 @@ use crate::units::show_decimal;
 /// A sponsor that pays.
 #[derive(Debug, Serialize)]
 pub struct OpenSponsor {
-    /// Its entry for the address book.
+    /// The sponsor's entry for the address book.
     pub paymaster: Paymaster,
-    /// What was sent.
+    /// The transactions that were sent.
     pub transactions: Vec<StepReceipt>,
 }
 
 /// A sponsor that pays no more.
 #[derive(Debug, Serialize)]
 pub struct ClosedSponsor {
-    /// Its contract.
+    /// The sponsor's contract.
     pub address: Address,
     /// The Unix time from which closing it again returns its stake. `None` once that has been returned.
     pub stake_free_at: Option<u64>,
-    /// What was sent.
+    /// The transactions that were sent.
     pub transactions: Vec<StepReceipt>,
 }
 

@@ -36,13 +36,13 @@ pub struct Performance {
 /// Fees that were paid out.
 #[derive(Debug, Clone, Serialize)]
 pub struct Claimed {
-    /// The operator that has earned them.
+    /// The operator that has earned the fees.
     pub operator: u32,
-    /// Who got them.
+    /// The operator's owner, who has received the fees.
     pub owner: Address,
     /// The amounts, by era and token.
     pub paid: Vec<Payment>,
-    /// What was sent.
+    /// The transactions that were sent.
     pub transactions: Vec<StepReceipt>,
 }
 

@@ -25,9 +25,9 @@ const MEMORY_OF_CARD: u32 = 512;
 #[derive(Debug, Clone, Serialize)]
 #[non_exhaustive]
 pub struct CheckedGpus {
-    /// Those of the slowest, compared with the model's median.
+    /// The speeds of the slowest card, compared with the model's median.
     pub speed: GpuSpeed,
-    /// Each card.
+    /// The measurements of each card.
     pub cards: Vec<MeasuredCard>,
 }
 

@@ -38,9 +38,9 @@ pub(super) enum ProgramSource<'a> {
 pub(super) struct LocalProgram {
     pub(super) name: &'static str,
     pub(super) path: PathBuf,
-    /// With their loader, since the image may have none or another one.
+    /// The program's libraries with their loader, since the image may have none or another one.
     pub(super) libraries: Vec<PathBuf>,
-    /// Its processor as images name it, such as `amd64`.
+    /// The program's processor as images name it, such as `amd64`.
     architecture: &'static str,
 }
 

@@ -17,9 +17,9 @@ use crate::remote::Permission;
 
 /// MiB that the program and its libraries need at most.
 pub(super) const MAX_PROGRAM_MIB: u32 = 64;
-/// Where it gets a folder of its own, in which it tests the disk as well.
+/// Where the program gets a folder of its own, in which it tests the disk as well.
 const FOLDER: &str = "/tmp";
-/// For removing its files at the end.
+/// How long the program may take to remove its files at the end.
 const END_TIMEOUT: Duration = Duration::from_secs(20);
 const PIPE_SIZE: usize = 64 << 10;
 /// Bytes of input in one message.
@@ -29,16 +29,16 @@ const MAX_ERRORS: usize = 1_000;
 
 /// The running program.
 pub(super) struct Runner {
-    /// Its standard input and output.
+    /// The program's standard input and output.
     pub(super) stream: BufReader<DuplexStream>,
     errors: JoinHandle<String>,
 }
 
 /// A program that is in a service.
 pub(super) struct CopiedProgram {
-    /// Its folder there.
+    /// The program's folder in the service.
     pub(super) folder: String,
-    /// What starts it.
+    /// What starts the program.
     request: ShellRequest,
 }
 
@@ -61,7 +61,7 @@ impl CopiedProgram {
         Ok(Self { folder: to.path, request })
     }
 
-    /// Starts it with further arguments.
+    /// Starts the program with further arguments.
     pub(super) async fn start(&self, lease: &Lease, arguments: &[&str]) -> Result<Runner> {
         let mut request = self.request.clone();
         request.command.extend(arguments.iter().map(|argument| (*argument).to_owned()));

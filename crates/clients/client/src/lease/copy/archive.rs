@@ -21,7 +21,7 @@ const ENTRY_BYTES: u64 = 256;
 /// The local destination: a folder, and a new name for the copied file or folder if one is given.
 #[derive(Clone)]
 pub(super) struct Destination {
-    /// Its real path, without links.
+    /// The destination's real path, without links.
     folder: PathBuf,
     rename: Option<OsString>,
 }

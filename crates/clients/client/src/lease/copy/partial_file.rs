@@ -139,7 +139,8 @@ fn is_at(file: &File, path: &Path) -> bool {
     file.metadata().is_ok_and(|open| path.symlink_metadata().is_ok_and(|now| now.ino() == open.ino()))
 }
 
-/// The same for each copy to a path, so that the next one finds what a killed one has left.
+/// The path of the partial file. It is the same for each copy to a path, so that the next one finds what a killed one
+/// has left.
 fn partial_path(path: &Path) -> PathBuf {
     let hash = keccak256(path.file_name().unwrap_or_default().as_bytes());
     path.with_file_name(format!(".iono-{}.part", hex::encode(&hash[..8])))

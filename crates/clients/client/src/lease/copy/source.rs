@@ -17,14 +17,14 @@ use super::transfer::{PIECE_BYTES, Position, content_id};
 #[derive(Debug, Clone)]
 pub(super) struct Entry {
     pub(super) local: PathBuf,
-    /// Its path below the remote folder.
+    /// The entry's path below the remote folder.
     pub(super) name: PathBuf,
     /// The size of a regular file.
     pub(super) size: Option<u64>,
 }
 
 impl Entry {
-    /// The folders of the copy that it is in, the outermost first.
+    /// The folders of the copy that the entry is in, the outermost first.
     fn folders(&self) -> Vec<Self> {
         let pairs = self.local.ancestors().zip(self.name.ancestors()).skip(1);
         let pairs = pairs.take_while(|(_, name)| !name.as_os_str().is_empty());
