@@ -93,7 +93,7 @@ enum Command {
     AcceptLoss,
     /// Prints the completions for a shell.
     Completions {
-        /// Which shell.
+        /// The shell for which completions are printed.
         shell: clap_complete::Shell,
     },
 }

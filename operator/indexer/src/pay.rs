@@ -93,7 +93,8 @@ impl Payments {
         self.count_traffic_and_pay(&mut view, states, &senders, Counted::default()).await
     }
 
-    /// Does all that it can, and returns the first failure.
+    /// Counts the senders' traffic, and pays the holders and the fee. It goes on after a failure, and returns the first
+    /// one.
     async fn count_traffic_and_pay(
         &self,
         view: &mut FundView,

@@ -88,7 +88,8 @@ async fn is_lock_followed(vault: &Vault) -> Result<bool, ServiceError> {
     Ok(time.is_locked && vault.index.pins.has_followed(time.revision).await?)
 }
 
-/// Only the commit that has added a slice says which pieces belong to it.
+/// Searches the journal for the freed slices that a lock pins. Only the commit that has added a slice says which pieces
+/// belong to it.
 async fn search_journal(vault: &Vault) -> Result<(), ServiceError> {
     let index = &vault.index;
     let key = vault.descriptor().key;

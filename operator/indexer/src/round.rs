@@ -68,7 +68,7 @@ impl Rounds {
         }
     }
 
-    /// Does all that it can, and returns the first failure.
+    /// Runs one round. It goes on after a failure where it can, and returns the first one.
     async fn round(&mut self, are_audits_due: bool) -> Result<(), ServiceError> {
         let managed = Arc::clone(&self.managed);
         let vault = &managed.vault;

@@ -36,9 +36,9 @@ type HandlerResult<T> = Result<Record<T>, ServiceError>;
 #[derive(Debug, clap::Args)]
 #[group(required = true, multiple = false)]
 pub(crate) struct Reported {
-    /// Of a link, or of any page of a site. A link's key is not needed.
+    /// The URL of a link, or of any page of a site. A link's key is not needed.
     url: Option<Url>,
-    /// Every link. Use it after restoring a backup, before `run`, so that no link regains downloads.
+    /// Takes every link down. Use it after restoring a backup, before `run`, so that no link regains downloads.
     #[arg(long)]
     all_links: bool,
 }

@@ -102,7 +102,7 @@ async fn refuse_freed(vault: &Vault, commit: &Commit) -> Result<(), ServiceError
     Ok(())
 }
 
-/// A holder of 0.3.0 knows no undo times, and answers `None`.
+/// Asks a holder for its undo time. One of 0.3.0 knows no undo times, and answers `None`.
 async fn ask(vault: &Vault, provider: u32) -> Result<Option<KnownUndoTime>, ServiceError> {
     vault.members.holder(provider)?.undo_time().await
 }

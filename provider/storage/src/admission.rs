@@ -12,13 +12,14 @@ use iono_vault::{Endpoint, Grant, MAX_CLOCK_SKEW, PROOF_BLOCK_BYTES, Piece, Pric
 
 use crate::unreceipted::Allowance;
 
-/// Pieces that no commit names are not billed, so a vault may have only this many.
+/// Largest number of a vault's pieces that no commit names. They are limited because they are not billed.
 const MAX_UNCOMMITTED_PIECES: u64 = 10_000;
-/// Largest size of those pieces together.
+/// Largest size of a vault's uncommitted pieces together.
 const MAX_UNCOMMITTED_BYTES: u64 = 16 << 30;
 /// With less room on the disk no commit is taken, since the database also has to record deletions.
 const MIN_DISK_BYTES_FOR_COMMITS: u64 = 16 << 20;
-/// No session reads this much. The limit keeps the sum of a vault's receipts from overflowing.
+/// Limit on the bytes in one receipt. No session reads this much, and the limit keeps the sum of a vault's receipts from
+/// overflowing.
 const MAX_RECEIPT_BYTES: u64 = 1 << 44;
 
 /// A vault that asks to be taken.
@@ -56,7 +57,7 @@ pub(crate) fn require_room(free_bytes: u64, piece_bytes: u32) -> Result<(), Serv
     Ok(())
 }
 
-/// Pieces and commits are taken only while the vault is paid.
+/// Fails unless the vault is paid. Pieces and commits are taken only then.
 pub(crate) fn require_paid(account: &Account) -> Result<(), ServiceError> {
     if account.is_unpaid() {
         return Err(Code::Unpaid.because("the vault owes rent, or its channel is closed"));

@@ -212,7 +212,7 @@ async fn roots(
     node.downloads.roots(id, page.after, page.unused).await.map(Record)
 }
 
-/// The grant authorises it, since the caller may be the holder before this one.
+/// Takes a piece. The grant authorises the upload, since the caller may be the holder before this one.
 async fn upload(
     State(node): Shared,
     Path(id): Path<B256>,

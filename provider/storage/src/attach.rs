@@ -15,7 +15,8 @@ use crate::parts::Parts;
 use crate::rent::Ledger;
 use crate::vault::Vault;
 
-/// A new vault gets today's prices for good. A known one gets the descriptor if that has a higher revision.
+/// Takes a vault. A new vault gets today's prices for good. A known one gets the descriptor if that has a higher
+/// revision.
 pub(crate) async fn attach(
     parts: &Parts,
     ledger: &Ledger,

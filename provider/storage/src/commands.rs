@@ -41,7 +41,7 @@ pub(crate) struct Status {
     vaults: Vec<VaultStatus>,
 }
 
-/// Amounts are whole tokens of the vault's fund.
+/// One vault in the status. Amounts are whole tokens of the vault's fund.
 #[derive(Serialize)]
 struct VaultStatus {
     vault: B256,

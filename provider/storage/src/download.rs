@@ -21,7 +21,7 @@ use crate::undo;
 use crate::unreceipted::Unreceipted;
 use crate::vault::Vault;
 
-/// Reads from the disk at the same time.
+/// Largest number of reads from the disk at the same time.
 const MAX_PARALLEL_READS: usize = 8;
 
 pub(crate) struct Downloads {

@@ -25,7 +25,7 @@ pub(crate) struct Progress {
     is_draining: bool,
     /// The holder drains, and no vault needs it.
     is_finished: bool,
-    /// It is empty unless the holder drains.
+    /// The progress of each vault. The list is empty unless the holder drains.
     vaults: Vec<VaultProgress>,
 }
 

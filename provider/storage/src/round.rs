@@ -31,7 +31,7 @@ pub(crate) async fn run(node: Arc<Node>, health: Check) {
     }
 }
 
-/// A failure of one vault does not stop the others. The first is returned.
+/// Settles all vaults and collects prizes. A failure of one vault does not stop the others, and the first is returned.
 async fn round(node: &Node) -> Result<()> {
     let parts = &node.parts;
     metrics::gauge!("iono_storage_free_bytes").set(parts.unreserved_bytes()? as f64);

@@ -65,7 +65,8 @@ async fn scrub_vault(parts: &Arc<Parts>, vault: B256, roots: &Range<B256>) -> Re
     }
 }
 
-/// A piece that cannot be read must not keep the others from being verified.
+/// Verifies one piece, and only logs a failure. A piece that cannot be read must not keep the others from being
+/// verified.
 async fn scrub_piece(parts: &Arc<Parts>, vault: B256, piece: Piece) {
     match prove_or_mark_damaged(Arc::clone(parts), vault, piece, 0..piece.size).await {
         Ok(_) => metrics::counter!("iono_storage_scrubbed_bytes_total").increment(piece.size.into()),

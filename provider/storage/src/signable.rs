@@ -7,7 +7,8 @@ use std::collections::HashMap;
 use alloy::primitives::B256;
 use parking_lot::Mutex;
 
-/// Readers also sign for requests that they have cancelled, and for what they got before this round or a restart.
+/// Bytes by which a vault's receipts may exceed what the holder has sent. Readers also sign for requests that they have
+/// cancelled, and for what they got before this round or a restart.
 const TOLERATED_BYTES: u64 = 1 << 30;
 
 /// The bytes for which each vault's readers may still sign in this round.

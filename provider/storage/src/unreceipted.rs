@@ -10,7 +10,8 @@ use parking_lot::Mutex;
 /// Bytes that an indexer may read for the audits of one vault in a round. They are free.
 const AUDIT_BYTES: u64 = 1 << 30;
 
-/// Each vault has these three, so that no reader can use up what another needs.
+/// A budget of bytes that are sent without a receipt. Each vault has all three, so that no reader can use up what
+/// another needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) enum Allowance {
     VaultReads,

@@ -20,7 +20,7 @@ use crate::parts::Parts;
 use crate::vault::Vault;
 use crate::{admission, expiry, pins};
 
-/// Uploads at the same time. Each takes a thread and some memory.
+/// Largest number of uploads at the same time. Each takes a thread and some memory.
 const MAX_UPLOADS: usize = 128;
 const MAX_UPLOADS_OF_VAULT: usize = 32;
 /// Longest wait for the sender's next bytes. It is longer than the sender, if that is a holder, waits for this one.

@@ -39,7 +39,7 @@ pub(crate) struct Vault {
     pub(crate) billed_bytes: u64,
     /// The number of undamaged pieces that are in use.
     pub(crate) live_pieces: u64,
-    /// The sum of all receipts.
+    /// The sum of the bytes in all of the vault's receipts.
     pub(crate) sent_bytes: u64,
     pub(crate) account: Account,
     pub(crate) signed_undo_time: Option<SignedUndoTime>,

@@ -8,7 +8,7 @@ use alloy::primitives::B256;
 use iono_storage_api::PiecesByProvider;
 use iono_vault::{Custody, Piece, PublicKey, Signed, Slice};
 
-/// No more signatures than these are checked, however many an indexer sends.
+/// Largest number of signatures that are checked for one commit, however many an indexer sends.
 const MAX_ACKNOWLEDGEMENTS: usize = 64;
 
 /// What holders have confirmed of one commit.

@@ -5,35 +5,35 @@ use iono_vault::{GRACE, RETENTION};
 /// What a holder has noted about a piece that is not in use.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Marks {
-    /// A commit has freed its slice.
+    /// A commit has freed the piece's slice.
     pub is_freed: bool,
-    /// The indexer has released it.
+    /// The indexer has released the piece.
     pub is_released: bool,
-    /// Its slice is temporary.
+    /// The piece's slice is temporary.
     pub is_temporary: bool,
-    /// It is promised for a commit whose number the holder's journal has not reached.
+    /// The piece is promised for a commit whose number the holder's journal has not reached.
     pub is_promised: bool,
 }
 
 /// Why a piece is not in use.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Disuse {
-    /// It was uploaded, and no commit has named it.
+    /// The piece was uploaded, and no commit has named it.
     Uncommitted,
-    /// A commit that names it may exist, and may have freed what the piece replaces.
+    /// A commit that names the piece may exist, and may have freed what the piece replaces.
     Promised,
-    /// A commit of the vault has freed its slice.
+    /// A commit of the vault has freed the piece's slice.
     Freed,
-    /// A commit has freed its slice, which was temporary.
+    /// A commit has freed the piece's slice, which was temporary.
     FreedTemporary,
-    /// The indexer has said that enough other holders have it.
+    /// The indexer has said that enough other holders have the piece.
     Released,
 }
 
 /// A piece that may be due for deletion.
 #[derive(Debug, Clone, Copy)]
 pub struct UnusedPiece {
-    /// Why it is not in use.
+    /// Why the piece is not in use.
     pub disuse: Disuse,
     /// The chain's time at which the holder found it unused, or `None` if it has not looked yet. The time begins anew
     /// when the piece is freed, and when its promise ends.
@@ -41,7 +41,7 @@ pub struct UnusedPiece {
 }
 
 impl Disuse {
-    /// The vault's word outweighs the indexer's.
+    /// Says why a piece is not in use, by its marks. The vault's word outweighs the indexer's.
     #[must_use]
     pub fn of(marks: Marks) -> Self {
         if marks.is_freed && marks.is_temporary {
@@ -61,11 +61,11 @@ impl Disuse {
 /// What a round does with an unused piece.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Fate {
-    /// It stays as it is.
+    /// The piece stays as it is.
     Keep,
-    /// It is marked as expired. From then on it is not billed, and only audits can read it.
+    /// The piece is marked as expired. From then on it is not billed, and only audits can read it.
     Expire,
-    /// Its file is removed.
+    /// The piece's file is removed.
     Delete,
 }
 

@@ -10,14 +10,14 @@ const OVERHEAD_BYTES: usize = 1_024;
 /// What the journal says of a slice before the commit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum SliceState {
-    /// No commit has added it.
+    /// No commit has added the slice.
     Unknown,
-    /// Holders keep it.
+    /// Holders keep the slice.
     Kept {
-        /// The bytes that the extents of objects cover.
+        /// The bytes of the slice that the extents of objects cover.
         used_bytes: i64,
     },
-    /// Holders delete it, so it can never be used again.
+    /// Holders delete the slice, so it can never be used again.
     Freed,
 }
 

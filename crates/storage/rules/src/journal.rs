@@ -5,15 +5,16 @@ use std::cmp::Reverse;
 use iono_storage_api::{Code, ServiceError};
 use iono_vault::{Descriptor, Head};
 
-/// So many holders can have acknowledged a write, so a journal that they share must not be passed over.
+/// The smallest write quorum of any vault. So many holders can have acknowledged a write, so a journal that they share
+/// must not be passed over.
 const SMALLEST_WRITE_QUORUM: usize = *Descriptor::REPLICAS.start() as usize;
 
 /// Where a commit lies, seen from one copy of the journal. No copy ever replaces a commit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Place {
-    /// It continues the copy.
+    /// The commit continues the copy.
     Next,
-    /// Commits before it are missing, which proves nothing.
+    /// Commits before the commit are missing, which proves nothing.
     Gap,
     /// The copy has this very commit, or else the two journals have forked.
     Taken,
@@ -64,7 +65,7 @@ pub fn witnesses(announced: &[Head], holders: usize) -> usize {
 pub struct CatchUp {
     /// The number of the vault's holders.
     pub members: usize,
-    /// How many of them have been silent for long.
+    /// The number of the vault's holders that have been silent for long.
     pub silent: usize,
     /// The index has caught up before and has managed the vault ever since, or the owner has accepted a loss.
     pub may_skip_silent: bool,

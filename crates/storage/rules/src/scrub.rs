@@ -14,7 +14,7 @@ const MAX_STEP_SECONDS: u64 = 10 * MINUTE;
 /// The pieces that are read next.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Step {
-    /// Their roots.
+    /// The range in which the roots of the pieces lie.
     pub roots: Range<B256>,
     /// The `scrubbed_until` of the next step.
     pub until: u64,

@@ -7,15 +7,15 @@ use iono_vault::{Head, PublicKey, Rollback, Signed, Snapshot};
 
 /// Checking a commit counts as much as replaying this many records.
 const RECORDS_PER_COMMIT: u64 = 2;
-/// To spare a reader fewer records is not worth a snapshot.
+/// Fewest records that a snapshot has to spare a reader to be worth writing.
 const MIN_SPARED_RECORDS: u64 = 2_000;
-/// A holder keeps so many rollbacks, and no more of its list are read.
+/// Largest number of rollbacks that a holder keeps, and that are read from its list.
 const MAX_ROLLBACKS: usize = 16;
 
 /// What a new machine has to read: the latest snapshot and all that follows it.
 #[derive(Debug, Clone, Copy)]
 pub struct Replay {
-    /// The number of commits.
+    /// The number of commits that the new machine reads.
     pub commits: u64,
     /// How often those commits put, move or remove an object, or add or free a slice.
     pub records: u64,
@@ -76,7 +76,7 @@ pub fn is_abandoned(snapshot: Snapshot, head: Head, rollbacks: &[Rollback]) -> b
 pub struct Follower {
     /// The holder has taken the snapshots in this round. One of 0.3.0 does not know them.
     pub has_taken_snapshots: bool,
-    /// The number of its last commit.
+    /// The number of the holder's last commit.
     pub last_commit: u64,
 }
 
@@ -93,16 +93,17 @@ pub fn may_trim(snapshot: Snapshot, followers: &[Follower], write_quorum: usize)
 /// What a holder or an indexer does when it learns that the journal begins at a later snapshot than its own copy.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Adoption {
-    /// It has the whole snapshot, and can delete the commits before it.
+    /// The copy has the whole snapshot, so the commits before that can be deleted.
     Trim,
-    /// The commits that it lacks are gone, so it drops its copy and begins again at the snapshot's base.
+    /// The commits that the copy lacks are gone, so it is dropped and begins again at the snapshot's base.
     Skip,
-    /// It keeps its copy as it is.
+    /// The copy stays as it is.
     Keep,
 }
 
 impl Adoption {
-    /// `head` is the end of the copy, and `has_end` says whether that has the snapshot's last commit.
+    /// Decides what becomes of a copy of the journal. `head` is the end of the copy, and `has_end` says whether that
+    /// has the snapshot's last commit.
     #[must_use]
     pub fn of(origin: Snapshot, head: Head, has_end: bool) -> Self {
         if !origin.may_trim {

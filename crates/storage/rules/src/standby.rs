@@ -4,7 +4,7 @@ use alloy::primitives::{Address, U256};
 use iono_storage_api::{FundView, TokenUnits};
 use iono_time::{DAY, HOUR};
 
-/// A manager acts when a takeover is this near.
+/// Seconds before a possible takeover at which a manager shows that it is at work.
 const TAKEOVER_MARGIN_SECONDS: u64 = 2 * DAY;
 /// A holder misses its rent when no voucher has settled its account for this time.
 const MAX_RENT_DELAY_SECONDS: u64 = 2 * DAY;
@@ -16,11 +16,11 @@ const NEW_STANDBY_WAIT_SECONDS: u64 = 3 * HOUR;
 /// What an indexer is to a fund.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Role {
-    /// It works for the vault.
+    /// The indexer works for the vault.
     Manager,
-    /// It watches the manager.
+    /// The indexer watches the manager, and can take over from it.
     Standby,
-    /// The fund does not name it.
+    /// The fund does not name the indexer.
     Outsider,
 }
 

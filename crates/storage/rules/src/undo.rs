@@ -67,11 +67,11 @@ pub fn newest(
 /// What a client does about the indexer's notices. Each list has roots of slices.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Upkeep {
-    /// They are unused, and have no notice yet.
+    /// The slices that are unused, and have no notice yet.
     pub give: Vec<B256>,
-    /// They have a notice, although they are in use or have been freed meanwhile.
+    /// The slices that have a notice, although they are in use or have been freed meanwhile.
     pub withdraw: Vec<B256>,
-    /// They are unused, and their notice is due.
+    /// The slices that are unused, and whose notice is due.
     pub free: Vec<B256>,
 }
 

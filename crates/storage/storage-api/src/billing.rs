@@ -27,7 +27,7 @@ pub struct Bill {
 /// An indexer's account of a holder.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Statement {
-    /// It pays as much of `earned` as its channel has money for.
+    /// The voucher, which pays as much of `earned` as its channel has money for.
     pub voucher: SignedVoucher,
     /// All that the holder has earned in the voucher's channel.
     pub earned: PreciseAmount,
@@ -42,20 +42,20 @@ pub struct Statement {
 /// A statement with the signature of its channel's signer.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct SignedStatement {
-    /// What is signed.
+    /// The statement that is signed.
     pub statement: Statement,
     /// An ECDSA signature of 65 bytes.
     pub signature: Bytes,
 }
 
 impl Statement {
-    /// Signs it with the key that signs the channel's vouchers.
+    /// Signs the statement with the key that signs the channel's vouchers.
     pub fn sign(self, key: &PrivateKeySigner) -> Result<SignedStatement, FormatError> {
         let signature = key.sign_hash_sync(&self.hash()).map_err(|_| FormatError::Signature)?;
         Ok(SignedStatement { statement: self, signature: signature.as_bytes().into() })
     }
 
-    /// The voucher's own signature binds the statement to one chain and contract.
+    /// The hash that is signed. The voucher's own signature binds the statement to one chain and contract.
     fn hash(&self) -> B256 {
         let mut message = b"ionosphere statement".to_vec();
         message.extend_from_slice(&encode(self));

@@ -33,7 +33,8 @@ const UPLOAD_IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 const UPLOAD_CHUNK_BYTES: usize = 256 << 10;
 /// Largest answer to an upload, which has a statement of each holder.
 const MAX_STATEMENTS_BYTES: usize = 8 << 10;
-/// A holder verifies a shorter range before it sends it, since that costs little beside the request.
+/// Shortest range that is read unchecked. A holder verifies a shorter one before it sends it, since that costs little
+/// beside the request.
 const MIN_UNCHECKED_BYTES: usize = 256 << 10;
 
 /// Reads the value of [`GRANT_HEADER`].
@@ -51,12 +52,13 @@ pub struct Holder {
     peer: Peer,
     key: Arc<SigningKey>,
     pub(crate) meter: Arc<Meter>,
-    /// Wrong bytes get no receipt, and so use up what the holder sends without one. After the first, it checks each range.
+    /// Whether the holder has sent wrong bytes. They get no receipt, and so use up what the holder sends without one.
+    /// After the first, it checks each range.
     has_sent_damage: Arc<AtomicBool>,
 }
 
 impl Holder {
-    /// Connects at the first request.
+    /// Prepares requests to a holder. It connects at the first request.
     pub fn new(dialer: &Dialer, endpoint: Endpoint, vault: B256) -> Result<Self, ServiceError> {
         let peer = dialer.peer(&endpoint)?;
         let key = Arc::clone(&dialer.secret);
@@ -84,17 +86,17 @@ impl Holder {
         self.peer.get(&self.path("")).await
     }
 
-    /// A page of the commits after a number; they are not checked.
+    /// Fetches a page of the commits after a number, without verifying them.
     pub async fn commits(&self, after: u64) -> Result<Vec<Signed<Commit>>, ServiceError> {
         self.peer.get(&self.path(&format!("/commits?after={after}"))).await
     }
 
-    /// One commit; it is not checked.
+    /// Fetches one commit, without verifying it.
     pub async fn commit(&self, number: u64) -> Result<Signed<Commit>, ServiceError> {
         self.peer.get(&self.path(&format!("/commits/{number}"))).await
     }
 
-    /// Gives it commits that follow each other, and returns its checked statement about the last.
+    /// Gives the holder commits that follow each other, and returns its checked statement about the last.
     pub async fn append(&self, commits: &[Signed<Commit>]) -> Result<Signed<Custody>, ServiceError> {
         let signed: Signed<Custody> = self.peer.post(&self.path("/commits"), &commits, PEER_TIMEOUT).await?;
         let custody = signed.verify(&self.endpoint.key)?;
@@ -112,34 +114,35 @@ impl Holder {
         optional::send(request, PEER_TIMEOUT).await
     }
 
-    /// The snapshots that it knows, or `None` if it is a holder of 0.3.0. They are not checked.
+    /// The snapshots that the holder knows, or `None` if it is a holder of 0.3.0. They are not checked.
     pub async fn snapshots(&self) -> Result<Option<Snapshots>, ServiceError> {
         optional::send(self.peer.request(Method::GET, &self.path("/snapshots")), PEER_TIMEOUT).await
     }
 
-    /// Gives it the indexer's snapshots. Returns false if it is a holder of 0.3.0.
+    /// Gives the holder the indexer's snapshots. Returns false if it is a holder of 0.3.0.
     pub async fn give_snapshots(&self, snapshots: &Snapshots) -> Result<bool, ServiceError> {
         let request = self.peer.request(Method::POST, &self.path("/snapshots")).body(encode(snapshots));
         Ok(optional::send::<()>(request, PEER_TIMEOUT).await?.is_some())
     }
 
-    /// The undo time that it knows, or `None` if it is a holder of 0.3.0. The record is not checked.
+    /// The undo time that the holder knows, or `None` if it is a holder of 0.3.0. The record is not checked.
     pub async fn undo_time(&self) -> Result<Option<KnownUndoTime>, ServiceError> {
         optional::send(self.peer.request(Method::GET, &self.path("/undo-time")), PEER_TIMEOUT).await
     }
 
-    /// Gives it an undo time, which it keeps unless it has a later one.
+    /// Gives the holder an undo time, which it keeps unless it has a later one.
     pub async fn give_undo_time(&self, signed: &SignedUndoTime) -> Result<(), ServiceError> {
         self.peer.post(&self.path("/undo-time"), signed, PEER_TIMEOUT).await
     }
 
-    /// Whether it pins freed pieces, or `None` if it is a holder of 0.4.0, which deletes them in spite of a lock.
+    /// Whether the holder pins freed pieces, or `None` if it is a holder of 0.4.0, which deletes them in spite of a
+    /// lock.
     pub async fn pinning(&self) -> Result<Option<Pinning>, ServiceError> {
         optional::send(self.peer.request(Method::GET, &self.path("/pinning")), PEER_TIMEOUT).await
     }
 
-    /// A page of the roots of its pieces that are not known to be damaged, in their order: those in use, or those that
-    /// are freed or released.
+    /// A page of the roots of the holder's pieces that are not known to be damaged, in their order: those in use, or
+    /// those that are freed or released.
     pub async fn roots(&self, after: B256, is_unused: bool) -> Result<Vec<B256>, ServiceError> {
         self.peer.get(&self.path(&format!("/pieces?after={after}&unused={is_unused}"))).await
     }
@@ -175,7 +178,7 @@ impl Holder {
         self.peer.get(&self.path(&format!("/receipts?after={}", after.0))).await
     }
 
-    /// Tells it that at most a page of pieces is no longer needed there.
+    /// Tells the holder that at most a page of pieces is no longer needed there.
     pub async fn release(&self, roots: &[B256]) -> Result<(), ServiceError> {
         self.peer.post(&self.path("/releases"), &roots, PEER_TIMEOUT).await
     }
@@ -255,8 +258,9 @@ impl Holder {
         }
     }
 
-    /// The reader verifies every range, so the holder is spared doing the same for a long one. It checks a range that has
-    /// proved wrong, and so learns that its copy has to be repaired.
+    /// Reads a long range unchecked, and checked only if it proves wrong. The reader verifies every range, so the
+    /// holder is spared doing the same for a long one. It checks a range that has proved wrong, and so learns that its
+    /// copy has to be repaired.
     async fn fetch_unchecked_first(&self, piece: Piece, range: Range<u32>) -> Result<Bytes, ServiceError> {
         if range.len() >= MIN_UNCHECKED_BYTES && !self.has_sent_damage.load(Ordering::Relaxed) {
             let answer = self.fetch(piece, range.clone(), "&unchecked=true").await;

@@ -29,7 +29,7 @@ pub struct Indexer {
 }
 
 impl Indexer {
-    /// Connects at the first request.
+    /// Prepares requests to an indexer. It connects at the first request.
     pub fn new(dialer: &Dialer, endpoint: &Endpoint, vault: B256) -> Result<Self, Refusal> {
         Ok(Self { peer: dialer.peer(endpoint)?, endpoint: endpoint.clone(), vault })
     }
@@ -50,7 +50,7 @@ impl Indexer {
         Ok(VaultState { problem: state.problem.as_deref().map(printable), ..state })
     }
 
-    /// Counts all slices, which takes longer.
+    /// Counts the vault's slices, which takes longer than [`Indexer::state`].
     pub async fn slices(&self) -> Result<SliceCount, Refusal> {
         self.get("/slices").await
     }
@@ -65,33 +65,34 @@ impl Indexer {
         self.post("/promises", commit).await
     }
 
-    /// The snapshots that it knows, or `None` if it is an indexer of 0.3.0. They are not checked.
+    /// The snapshots that the indexer knows, or `None` if it is an indexer of 0.3.0. They are not checked.
     pub async fn snapshots(&self) -> Result<Option<Snapshots>, Refusal> {
         self.get_if_served("/snapshots").await
     }
 
-    /// Tells it of a finished snapshot, which it passes on to the holders. It can be repeated.
+    /// Tells the indexer of a finished snapshot, which it passes on to the holders. It can be repeated.
     pub async fn add_snapshot(&self, snapshot: &Signed<Snapshot>) -> Result<(), Refusal> {
         self.post("/snapshots", snapshot).await
     }
 
-    /// The undo time that it knows, or `None` if it is an indexer of 0.3.0. The record is not checked.
+    /// The undo time that the indexer knows, or `None` if it is an indexer of 0.3.0. The record is not checked.
     pub async fn undo_time(&self) -> Result<Option<KnownUndoTime>, Refusal> {
         let path = format!("vaults/{}/undo-time", self.vault);
         optional::send(self.peer.request(Method::GET, &path), PEER_TIMEOUT).await
     }
 
-    /// Gives it an undo time, which it keeps and passes on to the holders unless it has a later one.
+    /// Gives the indexer an undo time, which it keeps and passes on to the holders unless it has a later one.
     pub async fn give_undo_time(&self, signed: &SignedUndoTime) -> Result<(), Refusal> {
         self.post("/undo-time", signed).await
     }
 
-    /// Whether it pins freed slices, or `None` if it is an indexer of 0.4.0, which neither repairs nor pays for them.
+    /// Whether the indexer pins freed slices, or `None` if it is an indexer of 0.4.0, which neither repairs nor pays
+    /// for them.
     pub async fn pinning(&self) -> Result<Option<Pinning>, Refusal> {
         self.get_if_served("/pinning").await
     }
 
-    /// A page of its notices, in the order of their slices.
+    /// A page of the indexer's notices, in the order of their slices.
     pub async fn notices(&self, after: B256) -> Result<Vec<Notice>, Refusal> {
         self.get(&format!("/notices?after={after}")).await
     }
@@ -101,7 +102,7 @@ impl Indexer {
         self.post("/notices", change).await
     }
 
-    /// Lets it go on without the holders that are silent, even if only they have the last commits.
+    /// Lets the indexer go on without the holders that are silent, even if only they have the last commits.
     pub async fn skip_silent(&self) -> Result<(), Refusal> {
         self.post("/skip-silent", &()).await
     }
@@ -111,7 +112,7 @@ impl Indexer {
         self.peer.get(&format!("vaults/{}{path}", self.vault)).await
     }
 
-    /// As [`Indexer::get`], or `None` if the indexer has no such route.
+    /// Reads a record like [`Indexer::get`], and returns `None` if the indexer has no such route.
     pub async fn get_if_served<T: DeserializeOwned>(&self, path: &str) -> Result<Option<T>, Refusal> {
         let path = format!("vaults/{}{path}", self.vault);
         optional::send(self.peer.request(Method::GET, &path), PEER_TIMEOUT).await

@@ -23,7 +23,7 @@ pub struct Offer {
     pub provider: u32,
     /// The prices, which stay the same for a vault that it has taken.
     pub prices: Prices,
-    /// Bytes that it can take.
+    /// Bytes that the holder can still take.
     pub free: u64,
 }
 
@@ -41,25 +41,25 @@ pub struct Attach {
 pub struct HolderState {
     /// The newest descriptor that the holder knows.
     pub descriptor: SignedDescriptor,
-    /// The last commit of its journal.
+    /// The last commit of the holder's journal.
     pub head: Head,
     /// What this vault pays.
     pub prices: Prices,
-    /// Bytes that it can take.
+    /// Bytes that the holder can still take.
     pub free: u64,
-    /// Number of its pieces that are in use and not known to be damaged.
+    /// Number of the holder's pieces that are in use and not known to be damaged.
     pub pieces: u64,
-    /// What it bills: pieces, also unused ones that it still keeps, and the journal.
+    /// What the holder bills: pieces, also unused ones that it still keeps, and the journal.
     pub bytes: u64,
-    /// All bytes for which it says it has receipts.
+    /// All bytes for which the holder says it has receipts.
     pub sent: u64,
-    /// The voucher that it got last.
+    /// The voucher that the holder got last.
     pub voucher: Option<SignedVoucher>,
-    /// The chain's time at which a voucher last settled its account, or at which it took the vault.
+    /// The chain's time at which a voucher last settled the holder's account, or at which it took the vault.
     pub paid_at: u64,
-    /// What it is owed and has no voucher for, in 1e-18 whole tokens.
+    /// What the holder is owed and has no voucher for, in 1e-18 whole tokens.
     pub debt: PreciseAmount,
-    /// The chain's time up to which it has counted its debt.
+    /// The chain's time up to which the holder has counted its debt.
     pub counted_at: u64,
     /// The debt is above its credit, or it has no open channel. It then takes no pieces and no commits.
     pub is_unpaid: bool,
@@ -69,11 +69,11 @@ pub struct HolderState {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Fee {
-    /// Cents that a vault pays once.
+    /// Cents that a vault pays once, for its setup.
     pub setup_cents: u32,
     /// Cents that a vault pays for 30 days.
     pub monthly_cents: u32,
-    /// The indexer's pay as a percentage of what the holders earn, on top of that.
+    /// The indexer's further pay, as a percentage of what the holders earn.
     pub percent: u8,
 }
 
@@ -92,24 +92,24 @@ impl std::fmt::Display for Fee {
 pub struct IndexerInfo {
     /// The account that has to manage the funds of its vaults.
     pub manager: Address,
-    /// Whether it takes the vaults of the owner that was asked about.
+    /// Whether the indexer takes the vaults of the owner that was asked about.
     pub accepts_owner: bool,
-    /// What it charges.
+    /// What the indexer charges.
     pub fee: Fee,
 }
 
 /// What an indexer knows of a vault.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct VaultState {
-    /// The last commit of its journal.
+    /// The last commit of the indexer's journal.
     pub head: Head,
     /// All holders that are not released.
     pub holders: Vec<HolderInfo>,
     /// What the indexer charges.
     pub fee: Fee,
-    /// The total of its own highest voucher.
+    /// The total of the indexer's own highest voucher, in the smallest unit of the fund's token.
     pub signed_fee: TokenUnits,
-    /// Whether it has finished a round since the vault was last registered.
+    /// Whether the indexer has finished a round since the vault was last registered.
     pub is_settled: bool,
     /// What the indexer could not do in its last round.
     pub problem: Option<String>,
@@ -122,15 +122,15 @@ pub struct HolderInfo {
     pub provider: u32,
     /// Whether the holder is used.
     pub health: HolderHealth,
-    /// What the vault pays it; `None` until it has taken the vault.
+    /// What the vault pays the holder; `None` until it has taken the vault.
     pub prices: Option<Prices>,
-    /// What it is paid for: slices, those that were freed lately, and the journal.
+    /// What the holder is paid for: slices, those that were freed lately, and the journal.
     pub bytes: u64,
-    /// Bytes that it can take.
+    /// Bytes that the holder can still take.
     pub free: u64,
-    /// The total of its highest voucher, in the smallest unit of the fund's token.
+    /// The total of the holder's highest voucher, in the smallest unit of the fund's token.
     pub signed: TokenUnits,
-    /// What it has earned by traffic, in 1e-18 whole tokens.
+    /// What the holder has earned by traffic, in 1e-18 whole tokens.
     pub traffic: PreciseAmount,
 }
 
@@ -138,20 +138,21 @@ pub struct HolderInfo {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum HolderHealth {
-    /// It gets new slices.
+    /// The holder gets new slices.
     Healthy,
-    /// It did not answer lately. Its replicas still count.
+    /// The holder did not answer lately. Its replicas still count.
     Unreachable,
-    /// It has not answered for long. Its slices are copied, and it gets no rent until it is back.
+    /// The holder has not answered for long. Its slices are copied, and it gets no rent until it is back.
     Silent,
-    /// It failed audits, overstated traffic or ended its channel. Its slices are copied, and then it is released.
+    /// The holder failed audits, overstated traffic or ended its channel. Its slices are copied, and then it is
+    /// released.
     Failed,
-    /// It is too expensive, full, draining, or one too many. Its slices are copied, and then it is released.
+    /// The holder is too expensive, full, draining, or one too many. Its slices are copied, and then it is released.
     Leaving,
 }
 
 impl HolderHealth {
-    /// Whether its pieces count, and it may get new ones.
+    /// Whether the holder's pieces count, and it may get new ones.
     #[must_use]
     pub fn counts(self) -> bool {
         matches!(self, Self::Healthy | Self::Unreachable)
@@ -173,9 +174,9 @@ pub type PiecesByProvider = BTreeMap<u32, HashSet<Piece>>;
 /// The snapshots that a holder or an indexer knows.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Snapshots {
-    /// The one from which a new machine reads.
+    /// The snapshot from which a new machine reads.
     pub latest: Option<Signed<Snapshot>>,
-    /// The one at which the journal begins, or `None` if no commit has been deleted.
+    /// The snapshot at which the journal begins, or `None` if no commit has been deleted.
     pub origin: Option<Signed<Snapshot>>,
     /// The rollbacks that the owner has accepted. Only holders keep them.
     pub rollbacks: Vec<Signed<Rollback>>,
@@ -191,7 +192,7 @@ pub struct KnownUndoTime {
 /// The answer of a holder or an indexer that can pin: it keeps a locked vault's freed slices in use.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 pub struct Pinning {
-    /// Whether it does that now, because it knows the vault to be locked.
+    /// Whether freed slices are pinned now, because the vault is known to be locked.
     pub is_active: bool,
 }
 
@@ -207,9 +208,9 @@ pub struct Notice {
 /// Up to a page of slices that get a [`Notice`], or that lose theirs.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub enum NoticeChange {
-    /// A slice that has a notice already keeps it.
+    /// Gives these slices a notice. A slice that has one already keeps it.
     Give(Vec<B256>),
-    /// The slices are in use after all.
+    /// Withdraws the notices of these slices, which are in use after all.
     Withdraw(Vec<B256>),
 }
 
@@ -223,8 +224,8 @@ pub struct SliceCount {
     pub slices: u64,
     /// The size of all slices, each counted once.
     pub bytes: u64,
-    /// The fewest replicas that a replicated one has at holders that count.
+    /// The fewest replicas that any replicated slice has at holders that count.
     pub min_replicas: Option<u32>,
-    /// The fewest different shards that a coded one has there.
+    /// The fewest different shards that any coded slice has at holders that count.
     pub min_shards: Option<u32>,
 }

@@ -29,7 +29,7 @@ pub struct Access {
     pub name: String,
     /// The folder that has the caches of vaults.
     pub folder: PathBuf,
-    /// The size of the slices that large objects are cut into, from 2 to 16.
+    /// The size of the slices that large objects are cut into, from 2 to 16 MiB.
     pub slice_mib: u8,
 }
 
@@ -38,11 +38,11 @@ pub struct Access {
 pub struct CredentialAccess {
     /// The market. It needs no account.
     pub client: Client,
-    /// It comes from [`Access::credential`].
+    /// The vault's credential, which comes from [`Access::credential`].
     pub credential: Credential,
     /// The folder that has the caches of vaults.
     pub folder: PathBuf,
-    /// The size of the slices that large objects are cut into, from 2 to 16.
+    /// The size of the slices that large objects are cut into, from 2 to 16 MiB.
     pub slice_mib: u8,
 }
 
@@ -60,8 +60,8 @@ pub(crate) fn dialer(identity: &SigningKey) -> Result<Dialer> {
     Ok(Dialer::new(identity, true)?)
 }
 
-/// The chain does not say what a fund is for. A vault's fund has a manager until it is closed, and channels to several
-/// holders. That of a VPN pass has no manager, and one channel.
+/// Whether a fund looks like that of a vault. The chain does not say what a fund is for. A vault's fund has a manager
+/// until it is closed, and channels to several holders. That of a VPN pass has no manager, and one channel.
 pub(crate) fn may_be_vault(view: &FundView) -> bool {
     !view.fund.settings.manager.is_zero() || view.all_providers().len() > 1
 }

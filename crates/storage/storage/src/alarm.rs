@@ -19,7 +19,7 @@ use crate::access::{Access, Found};
 use crate::holders::HolderResponse;
 use crate::journal::{Journal, Synced};
 
-/// A holder that takes longer to name its date must not hold up the command.
+/// Longest wait for a holder's bill, which has the date of deletion. A slow holder must not hold up the command.
 const BILL_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Says that holders will delete a vault unless its owner acts.

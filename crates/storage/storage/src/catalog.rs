@@ -15,7 +15,7 @@ use crate::stage::now;
 use crate::terms::Terms;
 use crate::vault::Vault;
 
-/// This name is recognised by its hash, and needs no record.
+/// The name of the default vault. It is recognised by its hash, and needs no record.
 const DEFAULT_NAME: &str = "default";
 /// The key of the internal object with a vault's name, and of the header in which that stands.
 const NAME_KEY: &str = "name";
@@ -26,11 +26,11 @@ const NAME_KEY: &str = "name";
 pub struct VaultSummary {
     /// The vault's name; `None` if its journal has none, or cannot be read.
     pub name: Option<String>,
-    /// The id of its fund, which can stand for the name in an [`Access`].
+    /// The id of the vault's fund, which can stand for the name in an [`Access`].
     pub fund: B256,
-    /// The number of its objects; `None` if no holder answers.
+    /// The number of the vault's objects; `None` if no holder answers.
     pub objects: Option<u64>,
-    /// The size of these objects together.
+    /// The size of the vault's objects together, in bytes.
     pub bytes: Option<u64>,
     /// The symbol of the fund's token.
     pub token: String,

@@ -28,7 +28,7 @@ pub struct Checkup {
     /// The vault's holders and costs.
     #[serde(flatten)]
     pub status: Status,
-    /// How far back it can be read.
+    /// How far back the vault can be read.
     pub undo: UndoStatus,
     /// The copies of the slice that is closest to being lost, by the holders' own lists.
     pub confirmed_copies: Option<Copies>,
@@ -36,7 +36,7 @@ pub struct Checkup {
     pub read_obstacle: Option<Obstacle>,
     /// Why nothing can be stored now.
     pub write_obstacle: Option<Obstacle>,
-    /// What the holders ask for that call the vault unpaid. `None` if there are none.
+    /// What the holders that call the vault unpaid ask for together. `None` if there are none.
     pub debt: Option<Amount>,
     /// The money that the fund lacks for all debts, the collateral and a month's rent. `None` unless the vault is in
     /// want of money.

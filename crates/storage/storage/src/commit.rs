@@ -38,7 +38,8 @@ const COMMIT_TIMEOUT: Duration = Duration::from_secs(45);
 /// The longest pause after the first failed attempt. It doubles with each further one.
 const FIRST_PAUSE: Duration = Duration::from_millis(20);
 const LONGEST_PAUSE: Duration = Duration::from_secs(2);
-/// Holders keep slices for a week without a commit, and a laptop can sleep for longer.
+/// Longest time between an upload and its commit. Holders keep slices for a week without a commit, and a laptop can
+/// sleep for longer.
 const MAX_UPLOAD_AGE: Duration = Duration::from_secs(3 * DAY);
 /// How often copies are made for one commit at the word of the holders, and of the indexer. They cost traffic.
 const MAX_COPY_ROUNDS: usize = 2;

@@ -22,9 +22,10 @@ use crate::vault::Vault;
 use crate::write::Write;
 use crate::{checkpoints, continuations, snapshot, undo};
 
-/// A short step writes so many pages of a snapshot, which are about 4 MiB. The next one continues it.
+/// Pages of a snapshot that one short step writes, which are about 4 MiB. The next step continues the snapshot.
 const SHORT_STEP_PAGES: usize = 16;
-/// A compaction makes so many such steps. The removal of one file must not wait for the snapshot of a huge vault.
+/// Short steps of a snapshot that one compaction makes. The removal of one file must not wait for the snapshot of a
+/// huge vault.
 const COMPACTION_SNAPSHOT_STEPS: usize = 8;
 
 /// Compacts until no slice is sparse, and returns the number of those that were.

@@ -23,7 +23,8 @@ use crate::index::Index;
 use crate::listing;
 use crate::reader::Reader;
 
-/// The record of an object with so many slices takes 2.5 MB. That leaves room in its commit for the slices that it adds.
+/// Largest number of slices in an object's record, which then takes 2.5 MB. That leaves room in its commit for the
+/// slices that it adds.
 pub(crate) const MAX_RECORD_SLICES: usize = 1 << 16;
 /// A continuation's key is `FOLDER/HASH/ANCHOR/NUMBER`, with the hash of its object, which a copy has too.
 const FOLDER: &str = "continuations";

@@ -14,16 +14,17 @@ use crate::naming::{abbreviates, salt_of};
 
 /// The beginning of the line, by which scanners for leaked secrets can find it.
 const PREFIX: &str = "iono-vault-credential:";
-/// Editors on Windows begin a file with it, and it stays when the file's content becomes a variable.
+/// The mark with which editors on Windows begin a file. It stays when the file's content becomes a variable.
 const BYTE_ORDER_MARK: char = '\u{feff}';
-/// A machine with a mistyped secret would write commits that nobody else can decrypt.
+/// The length of a credential's checksum. A machine with a mistyped secret would write commits that nobody else can
+/// decrypt.
 const CHECKSUM_BYTES: usize = 8;
 
 /// Reads and writes one vault. It has no say over the vault's fund, settings or undo time, and cannot be revoked.
 #[derive(Clone)]
 pub struct Credential {
     pub(crate) record: Record,
-    /// It reads a locked vault. Only the machine with the wallet's key has it, and it is no part of the text.
+    /// The key that reads a locked vault. Only the machine with the wallet's key has it, and it is no part of the text.
     pub(crate) owners_reader: Option<Arc<SigningKey>>,
 }
 
@@ -50,7 +51,7 @@ impl Credential {
         salt_of(name) == self.record.salt || abbreviates(name, self.record.fund)
     }
 
-    /// The line, which contains the secrets.
+    /// Returns the credential as one line, which contains the secrets.
     #[must_use]
     pub fn to_text(&self) -> Zeroizing<String> {
         let record = Zeroizing::new(encode(&self.record));
@@ -78,7 +79,7 @@ fn checksum(record: &[u8]) -> [u8; CHECKSUM_BYTES] {
 impl FromStr for Credential {
     type Err = Error;
 
-    /// The error quotes nothing of the text.
+    /// Parses a credential. The error quotes nothing of the text, since that is secret.
     fn from_str(line: &str) -> Result<Self> {
         Self::parse(line).ok_or_else(|| {
             let fault = if line.trim().is_empty() { "empty" } else { "incomplete or damaged" };

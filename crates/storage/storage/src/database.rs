@@ -17,7 +17,7 @@ use self::file::LockedPath;
 
 /// The name of the index in a vault's cache.
 pub(crate) const FILE_NAME: &str = "index.db";
-/// The index is a cache, so a commit need not reach the disk at once.
+/// How the index is opened. The index is a cache, so a commit need not reach the disk at once.
 pub(crate) const OPTIONS: Options = Options {
     durability: Durability::SyncAtCheckpoints,
     busy_timeout: Duration::from_secs(30),
@@ -38,7 +38,7 @@ impl Cell {
     }
 }
 
-/// The pool stays with this file, also if it is deleted.
+/// Opens the index. The pool stays with this file, also if it is deleted.
 pub(crate) async fn open(path: &Path) -> Result<SqlitePool, ServiceError> {
     let locked = LockedPath::wait_for(path).await.map_err(|error| Code::Unavailable.because(error))?;
     locked.delete_orphaned_log().map_err(|error| Code::Unavailable.because(error))?;

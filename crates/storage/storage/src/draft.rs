@@ -33,7 +33,7 @@ pub(crate) struct Draft {
 
 struct ClosedCommit {
     head: Head,
-    /// How often it puts, moves or removes an object, or adds or frees a slice.
+    /// How often the commit puts, moves or removes an object, or adds or frees a slice.
     records: usize,
 }
 

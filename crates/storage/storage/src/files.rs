@@ -42,9 +42,9 @@ use crate::writer::Writer;
 /// What a copy or a removal did.
 #[derive(Debug, Clone, Default, Serialize)]
 pub struct Transferred {
-    /// The number of objects.
+    /// The number of objects that were copied or removed.
     pub objects: usize,
-    /// The size of all objects together.
+    /// The size of those objects together, in bytes.
     pub bytes: u64,
     /// What was left out, each with its reason.
     pub skipped: Vec<String>,

@@ -12,7 +12,7 @@ use crate::runs::Overdue;
 use crate::status::Status;
 use crate::vault::Vault;
 
-/// So many digits of its fund's id stand for a vault in commands.
+/// The number of digits of a fund's id that stand for its vault in commands.
 const FUND_DIGITS: usize = 8;
 
 /// What decides about the findings of a vault.
@@ -21,9 +21,9 @@ const FUND_DIGITS: usize = 8;
 pub struct VaultHealth {
     short_id: String,
     name: Option<String>,
-    /// Why and when holders will delete it.
+    /// Why and when holders will delete the vault.
     pub alarm: Option<Alarm>,
-    /// What else is wrong with it.
+    /// What else is wrong with the vault.
     pub problem: Option<String>,
     is_locked: bool,
     damages: Vec<Damage>,
@@ -54,7 +54,7 @@ impl VaultHealth {
         Self { alarm: vault.alarm().cloned(), problem, ..Self::new(vault.id, name) }
     }
 
-    /// Adds what its status tells.
+    /// Adds what the vault's status tells.
     #[must_use]
     pub fn with_status(self, status: &Status) -> Self {
         if !status.needs_attention() {
@@ -64,7 +64,7 @@ impl VaultHealth {
         Self { problem: Some(problem.to_owned()), ..self }
     }
 
-    /// Adds what its status tells, and whether its backups are damaged or late.
+    /// Adds what the vault's status tells, and whether its backups are damaged or late.
     #[must_use]
     pub fn with_checkup(self, checkup: &Checkup) -> Self {
         let is_locked = checkup.undo.is_locked;
@@ -80,7 +80,7 @@ impl VaultHealth {
         damaged.chain(self.overdue.iter().map(|overdue| self.late(overdue))).collect()
     }
 
-    /// What needs its owner. `now` is in unix seconds.
+    /// The findings that need the owner's attention. `now` is in unix seconds.
     #[must_use]
     pub fn findings(&self, now: u64) -> Vec<Finding> {
         let unpaid = self.alarm.as_ref().map(|alarm| self.unpaid(alarm, now));
@@ -88,7 +88,7 @@ impl VaultHealth {
         unpaid.into_iter().chain(self.backup_findings(now)).chain(problem).collect()
     }
 
-    /// The finding that it cannot be opened, for this reason.
+    /// The finding that the vault cannot be opened, for this reason.
     #[must_use]
     pub fn unreadable(&self, reason: &str) -> Finding {
         self.needs_check("unreadable", reason).with_severity(Severity::Critical)

@@ -18,7 +18,7 @@ use self::ranking::RankingStatus;
 use crate::index::Index;
 use crate::silence::{Hang, Silence};
 
-/// So many holders may be slow or gone without delaying a command.
+/// The number of holders that may be slow or gone without delaying a command.
 const SPARE_HOLDERS: usize = 2;
 /// How long the present holders are waited for at most.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(120);
@@ -40,7 +40,7 @@ pub(crate) struct Holders {
 
 #[derive(Default)]
 struct Known {
-    /// `None` until the provider's holder has been found.
+    /// The connection to the provider's holder, or `None` until that has been found.
     holder: Option<Holder>,
     standing: RankingStatus,
     /// Counts the requests for its state.

@@ -28,17 +28,17 @@ const FIRST_BUCKET: &str = "0";
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 #[schemars(rename = "StoredFile")]
 pub struct Entry {
-    /// Its bucket and key.
+    /// The object's bucket and key.
     #[schemars(with = "String")]
     pub name: ObjectName,
-    /// In bytes.
+    /// The object's size in bytes.
     pub size: u64,
-    /// Unix seconds of its upload.
+    /// The time of the object's upload, in Unix seconds.
     pub modified: u64,
-    /// The BLAKE3 root of its ciphertext.
+    /// The BLAKE3 root of the object's ciphertext.
     #[schemars(with = "String")]
     pub hash: B256,
-    /// As S3 shows it, without quotes.
+    /// The object's ETag as S3 shows it, without quotes.
     pub etag: String,
 }
 

@@ -2,7 +2,8 @@
 
 use alloy::primitives::{B256, keccak256};
 
-/// So many digits of a fund's id stand for its vault. Fewer could be meant as the name of a new one, such as `2027`.
+/// Fewest digits of a fund's id that stand for its vault. Fewer could be meant as the name of a new one, such as
+/// `2027`.
 const MIN_ID_DIGITS: usize = 8;
 
 /// The salt of the fund of a vault with this name, by which the fund is found again.

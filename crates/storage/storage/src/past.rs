@@ -60,7 +60,7 @@ pub struct PastVault {
     skipped_run: Option<Run>,
     /// Says which objects may be gone, if the vault cannot vouch for that time.
     gaps: Option<String>,
-    /// It has the index of that time.
+    /// The temporary folder that has the index of that moment.
     _folder: TempDir,
 }
 
@@ -161,12 +161,12 @@ impl PastVault {
         Err(no_journal(&failure).hint("try again later; `iono storage status` shows the holders"))
     }
 
-    /// As [`Vault::entries`].
+    /// Lists the objects of that moment, as [`Vault::entries`] does.
     pub fn entries(&self, prefix: &str) -> BoxStream<'_, Result<Entry>> {
         self.vault.entries(prefix)
     }
 
-    /// As [`Vault::get_path`].
+    /// Downloads objects of that moment, as [`Vault::get_path`] does.
     pub async fn get_path(
         &self,
         from: &ObjectName,
@@ -176,12 +176,12 @@ impl PastVault {
         self.vault.get_path(from, to, progress).await
     }
 
-    /// As [`Vault::restore`].
+    /// Restores an archive of that moment, as [`Vault::restore`] does.
     pub async fn restore(&self, from: &ObjectName, to: &Path, progress: Progress<'_>) -> Result<Transferred> {
         self.vault.restore(from, to, progress).await
     }
 
-    /// As [`Vault::get_into`].
+    /// Writes an object of that moment to a stream, as [`Vault::get_into`] does.
     pub async fn get_into(
         &self,
         name: &ObjectName,
@@ -191,7 +191,7 @@ impl PastVault {
         self.vault.get_into(name, to, progress).await
     }
 
-    /// As [`Vault::warning`].
+    /// Says why what the vault shows may be out of date, as [`Vault::warning`] does.
     #[must_use]
     pub fn warning(&self) -> Option<&str> {
         self.vault.warning()
@@ -204,7 +204,7 @@ impl PastVault {
         self.gaps.as_deref()
     }
 
-    /// As [`Vault::close`].
+    /// Signs the last receipts, as [`Vault::close`] does.
     pub async fn close(&self) {
         self.vault.close().await;
     }

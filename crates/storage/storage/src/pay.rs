@@ -25,7 +25,7 @@ pub struct Debt {
     pub is_paid: bool,
 }
 
-/// `budget` is in whole tokens. Without one, the debts are only listed.
+/// Pays the holders' debts within a budget. `budget` is in whole tokens. Without one, the debts are only listed.
 pub(crate) async fn pay_debts(journal: &Journal, access: &Access, budget: Option<&str>) -> Result<Vec<Debt>> {
     let fund = journal.holders.market.fund(journal.holders.vault).await?;
     let budget = match budget {

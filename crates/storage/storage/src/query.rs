@@ -26,16 +26,16 @@ pub struct Matches {
     pub is_truncated: bool,
     /// The number of objects that are no JSON, or too large.
     pub skipped: usize,
-    /// Why the first ten of them were skipped.
+    /// Why the first ten skipped objects were skipped.
     pub reasons: Vec<String>,
 }
 
 /// An object that matches.
 #[derive(Debug, Serialize)]
 pub struct Document {
-    /// Its bucket and key.
+    /// The object's bucket and key.
     pub name: ObjectName,
-    /// Its content.
+    /// The object's content.
     pub value: Value,
 }
 

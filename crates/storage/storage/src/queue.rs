@@ -18,7 +18,7 @@ use crate::write::{Outcome, Write, WriteSize};
 pub(crate) struct WriteQueue {
     waiting: Mutex<VecDeque<Waiting>>,
     has_new_write: Notify,
-    /// It is `None` before the first commit.
+    /// What the next commit waits for, or `None` before the first commit.
     gathering: Mutex<Option<Gathering>>,
     /// The lock is held while a commit is made.
     committer: tokio::sync::Mutex<Committer>,

@@ -37,7 +37,7 @@ pub(crate) struct Reader {
     past: Option<Index>,
     slices: Arc<SliceStore>,
     surplus: Surplus,
-    /// Each permit is a byte.
+    /// The memory for reading, with one permit for each byte.
     memory: Arc<Semaphore>,
 }
 

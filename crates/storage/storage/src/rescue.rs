@@ -29,14 +29,14 @@ const COMMIT_HEADER: &str = "commit";
 pub struct RescueOptions {
     /// The name of the new vault.
     pub name: String,
-    /// Whole tokens for its fund. A rescue that is repeated needs none.
+    /// Whole tokens for the new vault's fund. A rescue that is repeated needs none.
     pub deposit: Option<String>,
     /// The state to copy. By default it is that before the first large removal or overwrite, or else the latest.
     pub moment: Option<Moment>,
 }
 
 impl RescueOptions {
-    /// For a new vault of this name.
+    /// The default options for a rescue into a new vault of this name.
     #[must_use]
     pub fn new(name: String) -> Self {
         Self { name, deposit: None, moment: None }
@@ -51,7 +51,7 @@ pub struct Rescued {
     pub commit: u64,
     /// The number of objects that the new vault has of it, without the marks of folders.
     pub objects: usize,
-    /// The size of those objects.
+    /// The size of the copied objects, in bytes.
     pub bytes: u64,
     /// The objects that could not be read, each with its reason.
     pub failed: Vec<String>,

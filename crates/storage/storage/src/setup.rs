@@ -196,7 +196,8 @@ impl Setup<'_> {
         Ok(())
     }
 
-    /// Deposits nothing, so that a command that is repeated after a failure does not pay twice.
+    /// Updates the settings of an existing fund. It deposits nothing, so that a command that is repeated after a
+    /// failure does not pay twice.
     async fn update_fund(
         &self,
         view: &FundView,

@@ -43,7 +43,7 @@ impl Upload {
 /// A slice that is ready to be sent.
 struct Encoded {
     whole: Upload,
-    /// Empty if the slice is replicated.
+    /// The slice's shards, or none if the slice is replicated.
     shards: Vec<Upload>,
 }
 
@@ -252,9 +252,10 @@ fn upload_failure(error: ServiceError) -> Error {
 
 /// How many holders a piece could go to.
 struct HolderCounts {
-    /// The indexer wants new pieces at so many. It also names those whose channel the fund has no money for.
+    /// The number of holders at which the indexer wants new pieces. It also names those whose channel the fund has no
+    /// money for.
     chosen: usize,
-    /// So many of them have a channel, and an address that this machine knows.
+    /// The number of chosen holders that have a channel, and an address that this machine knows.
     found: usize,
 }
 

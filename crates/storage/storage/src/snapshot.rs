@@ -27,7 +27,7 @@ const PAGE_RECORDS: u32 = 1_000;
 pub struct SnapshotInfo {
     /// The number of commits that a new machine no longer reads.
     pub replaced_commits: u64,
-    /// Whether holders may delete those commits.
+    /// Whether holders may delete the replaced commits.
     pub may_trim: bool,
 }
 

@@ -119,7 +119,7 @@ impl Write {
 /// Cuts objects into slices, and bounds the memory that all of them take together.
 pub(crate) struct Stager {
     slices: Arc<SliceStore>,
-    /// Each permit is a byte.
+    /// The memory for slices, with one permit for each byte.
     memory: Arc<Semaphore>,
     blocks_per_slice: u64,
 }

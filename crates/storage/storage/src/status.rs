@@ -19,45 +19,46 @@ use crate::verification::{self, Copies, Effort};
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 #[schemars(rename = "VaultStatus")]
 pub struct Status {
-    /// The id of its fund.
+    /// The id of the vault's fund.
     #[schemars(with = "String")]
     pub fund: B256,
-    /// Where its indexer is.
+    /// The endpoint of the indexer that works for the vault.
     #[schemars(with = "String")]
     pub indexer: Endpoint,
-    /// Where its standby is.
+    /// The endpoint of the standby indexer, if the vault has one.
     #[schemars(with = "Option<String>")]
     pub standby: Option<Endpoint>,
-    /// In its journal.
+    /// The number of commits in the vault's journal.
     pub commits: u64,
-    /// Their number.
+    /// The number of objects in the vault.
     pub objects: u64,
-    /// Of all objects.
+    /// The size of all objects together, in bytes.
     pub bytes: u64,
-    /// What each slice should have.
+    /// The number of replicas that each replicated slice should have.
     pub replicas: u8,
-    /// The fewest that one has; `None` without slices, or if the indexer does not answer.
+    /// The fewest replicas that any replicated slice has; `None` without such slices, or if the indexer does not
+    /// answer.
     pub min_replicas: Option<u32>,
     /// Whether large slices are ten shards, of which six restore them.
     pub is_coded: bool,
-    /// The fewest shards that such a slice has.
+    /// The fewest shards that any coded slice has.
     pub min_shards: Option<u32>,
-    /// Empty if the indexer does not answer, or the fund is closed.
+    /// The vault's holders. The list is empty if the indexer does not answer, or the fund is closed.
     pub holders: Vec<HolderStatus>,
     /// The symbol of the fund's token.
     pub token: String,
-    /// Of all holders, for 30 days.
+    /// The rent of all holders for 30 days.
     pub monthly_rent: Amount,
     /// What the indexer charges.
     #[schemars(skip)]
     pub fee: Fee,
-    /// That, for 30 days.
+    /// The indexer's fee for 30 days.
     pub monthly_fee: Amount,
     /// The fund's money that no voucher has promised.
     pub money_left: Amount,
-    /// How long that pays rent and fee; `None` without them.
+    /// The whole days for which `money_left` pays the rent and the fee; `None` if both are zero.
     pub days_left: Option<u64>,
-    /// What the indexer cannot do, or why it does not answer.
+    /// What the indexer cannot do or why it does not answer, and what else is wrong, such as missing copies.
     pub problem: Option<String>,
 }
 
@@ -79,22 +80,22 @@ impl Status {
 /// One holder of a vault.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct HolderStatus {
-    /// Its provider.
+    /// The id of the holder's provider.
     pub provider: u32,
-    /// By the indexer's heartbeats and audits.
+    /// The holder's health, by the indexer's heartbeats and audits.
     #[schemars(with = "String")]
     pub health: HolderHealth,
-    /// What it was paid for at the last audit.
+    /// The bytes for which the holder was paid at the last audit.
     pub bytes: u64,
-    /// Dollars for a terabyte and 30 days.
+    /// The holder's price for keeping a terabyte for 30 days, in dollars.
     pub price: Option<f64>,
-    /// Dollars for a terabyte that it sends.
+    /// The holder's price for sending a terabyte, in dollars.
     pub traffic_price: Option<f64>,
-    /// For 30 days.
+    /// The holder's rent for 30 days.
     pub monthly_rent: Amount,
-    /// What its vouchers promise in total.
+    /// The total that the holder's vouchers promise.
     pub earned: Amount,
-    /// The part of that for traffic.
+    /// The part of `earned` that is for traffic.
     pub earned_by_traffic: Amount,
 }
 

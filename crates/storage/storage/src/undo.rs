@@ -30,13 +30,13 @@ pub struct UndoStatus {
     pub days: u16,
     /// The earliest Unix time whose state can be read.
     pub earliest: u64,
-    /// The size of the slices that no object uses, and that are not freed yet.
+    /// The bytes of the slices that no object uses, and that are not freed yet.
     pub kept_bytes: u64,
-    /// The size of the earlier versions that buckets keep, whatever the undo time is.
+    /// The bytes of the earlier versions that buckets keep, whatever the undo time is.
     pub version_bytes: u64,
     /// Whether the owner has [locked](Vault::set_locked) the vault.
     pub is_locked: bool,
-    /// How long before this status `earliest` lies.
+    /// The seconds from `earliest` to the time of this status.
     #[serde(skip)]
     reach_seconds: u64,
 }

@@ -157,7 +157,7 @@ impl Vault {
         blake3::derive_key(purpose, self.index().keys.signing.seed())
     }
 
-    /// Whether it shows an earlier state, as [`PastVault::read_only`](crate::PastVault::read_only) does.
+    /// Whether the vault shows an earlier state, as [`PastVault::read_only`](crate::PastVault::read_only) does.
     #[must_use]
     pub fn is_read_only(&self) -> bool {
         self.reader.is_past()

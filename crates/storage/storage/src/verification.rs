@@ -16,7 +16,7 @@ use tokio::time::{Instant, timeout_at};
 
 use crate::vault::Vault;
 
-/// A vault with more slices gets no quick verification. So many take ten pages of a holder's list.
+/// Most slices of a vault that gets a quick verification. So many take ten pages of a holder's list.
 const MAX_QUICK_SLICES: u64 = 20_000;
 /// Pages that a list may have beyond the vault's size, for what other machines write meanwhile.
 const SPARE_PAGES: u64 = 20;
@@ -47,11 +47,11 @@ struct Finding {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct Copies {
-    /// The number that holders have listed to this machine.
+    /// The number of copies that holders have listed to this machine.
     pub confirmed: usize,
-    /// The number that the slice should have.
+    /// The number of copies that the slice should have.
     pub wanted: usize,
-    /// The number without which it cannot be read.
+    /// The fewest copies with which the slice can be read.
     pub needed: usize,
 }
 

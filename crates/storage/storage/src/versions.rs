@@ -50,9 +50,9 @@ pub(crate) async fn earlier_bytes(index: &Index) -> Result<u64, ServiceError> {
 /// What becomes of the objects of a bucket that are replaced or removed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Versioning {
-    /// They are gone. A bucket begins so, and never returns to it.
+    /// Replaced and removed objects are gone. A bucket begins so, and never returns to it.
     Off,
-    /// They are kept as earlier versions.
+    /// Replaced and removed objects are kept as earlier versions.
     Enabled,
     /// Each write makes the version `null` of its name, and replaces the one before. All other versions are kept.
     Suspended,
@@ -80,7 +80,7 @@ pub struct Version {
     pub name: ObjectName,
     /// The version's record.
     pub object: Object,
-    /// Whether it is the current object, or the marker that stands in its place.
+    /// Whether the version is the current object, or the marker that stands in its place.
     pub is_latest: bool,
     label: Label,
 }
@@ -92,13 +92,13 @@ impl Version {
         ObjectName::internal(&format!("{}{bucket}/", &label::FOLDER[1..]))
     }
 
-    /// The id by which it is read and removed.
+    /// The id by which the version is read and removed.
     #[must_use]
     pub fn id(&self) -> VersionId {
         self.label.id()
     }
 
-    /// Whether it is a delete marker.
+    /// Whether the version is a delete marker.
     #[must_use]
     pub fn is_marker(&self) -> bool {
         self.object.headers.contains_key(MARKER_HEADER)
@@ -108,12 +108,12 @@ impl Version {
         Self { name, label: Label::of(&object), object, is_latest: true }
     }
 
-    /// Whether it was written without versioning, and has not been replaced since.
+    /// Whether the version was written without versioning, and has not been replaced since.
     fn is_unranked(&self) -> bool {
         self.label.rank == Rank::NEWEST
     }
 
-    /// The name that its record has in the journal.
+    /// The name that the version's record has in the journal.
     fn record_name(&self) -> ObjectName {
         if self.is_latest && !self.is_marker() {
             self.name.clone()

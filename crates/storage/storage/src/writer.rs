@@ -48,7 +48,7 @@ pub struct Writer {
 pub(crate) struct NewObject {
     pub(crate) name: ObjectName,
     pub(crate) headers: BTreeMap<String, String>,
-    /// The bytes that come before them.
+    /// The object's bytes that an earlier upload has stored.
     pub(crate) resumed: Resumed,
 }
 
@@ -67,7 +67,7 @@ struct Batch {
     slices: usize,
     tail_bytes: usize,
     header_bytes: usize,
-    /// When it got its first change.
+    /// When the batch got its first change.
     began_at: Option<Instant>,
 }
 

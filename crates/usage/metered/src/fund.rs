@@ -110,7 +110,7 @@ pub fn is_lasting(channel: &Channel) -> bool {
     !channel.closed && channel.closesAt.is_zero()
 }
 
-/// A channel can also pay a plain address, which is no provider.
+/// The provider that a channel pays, or `None` if it pays a plain address.
 fn provider_of(channel: &Channel) -> Option<u32> {
     if let Payee::Provider(id) = channel.key.payee.into() { Some(id) } else { None }
 }

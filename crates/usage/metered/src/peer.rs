@@ -227,7 +227,7 @@ pub fn too_slow() -> ServiceError {
     Code::Unavailable.because("it does not answer in time")
 }
 
-/// Only the innermost cause tells a user something, such as "Connection refused".
+/// The error for a failed connection. Only the innermost cause tells a user something, such as "Connection refused".
 fn no_connection(error: reqwest::Error) -> ServiceError {
     let error = anyhow::Error::new(error.without_url());
     Code::Unavailable.because(error.root_cause())

@@ -23,7 +23,7 @@ pub use self::caller::Caller;
 pub use self::vault_span::with_vault_spans;
 use crate::peer::Dialer;
 
-/// This stays within the usual limit of 1,024 open files.
+/// Largest number of connections of a server. It stays within the usual limit of 1,024 open files.
 const MAX_CONNECTIONS: usize = 900;
 /// The largest number of connections of one IPv4 address or IPv6 network.
 const MAX_CONNECTIONS_PER_CLIENT: usize = 128;
@@ -50,7 +50,7 @@ pub async fn serve(
     start(Traffic::Bulk, MAX_CONNECTIONS, listen, dialer, routes, shutdown).await
 }
 
-/// Does the same as [`serve`] for many connections with short requests, in a process that may open more files.
+/// Starts a server like [`serve`], for many connections with short requests in a process that may open more files.
 pub async fn serve_up_to(
     connections: usize,
     listen: SocketAddr,
@@ -89,8 +89,8 @@ async fn start(
     Ok(())
 }
 
-/// Does the same with the caller's own socket and limits. The server and its connections last for as long as the
-/// returned future does.
+/// Runs a server like [`serve`], with the caller's own socket and limits. The server and its connections last for as
+/// long as the returned future does.
 pub fn serve_on(
     mut server: Server,
     dialer: &Dialer,

@@ -39,7 +39,7 @@ pub enum Code {
     Conflict,
     /// The vault owes rent, or a fund or channel has no money.
     Unpaid,
-    /// There is no room.
+    /// The server has no room, or one of its limits on a number of items is reached.
     Full,
     /// The request may work later. A code of a later release is read as this one.
     #[serde(other)]

@@ -14,7 +14,8 @@ use super::Subject;
 /// Millions of copies take longer than an audit may, so all are believed if so many random pages pass.
 const SAMPLED_PAGES: usize = 16;
 
-/// A holder may delete an unused copy. So a missing one loses its rent, but fails no audit.
+/// Checks the unused copies that a holder is paid for. A holder may delete an unused copy. So a missing one loses its
+/// rent, but fails no audit.
 pub(super) async fn check(subject: Subject<'_>) -> Result<AuditResult, ServiceError> {
     let Subject { vault, provider, .. } = subject;
     if !vault.members.get(provider).is_some_and(|member| rent::must_show_unused(&member)) {

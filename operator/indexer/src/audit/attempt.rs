@@ -16,10 +16,11 @@ use super::{MAX_AUDIT_TIME, Subject, absence, unused};
 use crate::index::copies::LAST_ROOT;
 use crate::{pins, undo};
 
-/// Each piece that fails adds a sample to the audit, up to this number.
+/// Largest number of samples in an audit. Each piece that fails adds one.
 const MAX_SAMPLES: u64 = 512;
 
-/// In all its methods, what the holder does wrong is a [`AuditResult`], and an error is a fault of the indexer itself.
+/// One attempt to audit a holder. In all its methods, what the holder does wrong is an [`AuditResult`], and an error is
+/// a fault of the indexer itself.
 pub(super) struct Attempt<'a> {
     subject: Subject<'a>,
     /// The end of the journal that the holder should have.

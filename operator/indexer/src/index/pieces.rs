@@ -136,7 +136,8 @@ impl Pieces {
         Ok(lacking.is_none())
     }
 
-    /// A pinned piece has no surplus. A later index would take a released copy for a freed one, and end its rent early.
+    /// Finds pieces with more copies than they need. A pinned piece has no surplus. A later index would take a released
+    /// copy for a freed one, and end its rent early.
     pub(crate) async fn with_surplus(&self) -> Result<Vec<SurplusPiece>, ServiceError> {
         let rows: Vec<(Vec<u8>, i64, i64, i64)> = sqlx::query_as(
             "SELECT root, size, wanted, is_temporary FROM index_health

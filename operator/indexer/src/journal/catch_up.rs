@@ -20,7 +20,7 @@ struct Source {
     head: Head,
     snapshots: Snapshots,
     undo_time: Option<SignedUndoTime>,
-    /// The number of commits that it has deleted.
+    /// The number of commits that the holder has deleted.
     trimmed_commits: u64,
 }
 

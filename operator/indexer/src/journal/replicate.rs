@@ -56,7 +56,8 @@ pub(super) async fn replicate(
     Err(last_refusal.code.because(message))
 }
 
-/// The owner can do something about money and room. Any other code of a holder would be taken for the indexer's own.
+/// The code that the client gets for a holder's error. The owner can do something about money and room. Any other code
+/// of a holder would be taken for the indexer's own.
 fn code_for_client(holders_code: Code) -> Code {
     match holders_code {
         Code::Unpaid | Code::Full => holders_code,

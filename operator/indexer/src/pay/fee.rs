@@ -13,7 +13,7 @@ use parking_lot::Mutex;
 use crate::channels::{Channels, Payee};
 use crate::vault::Vault;
 
-/// A smaller amount is not worth the gas of redeeming it, unless its channel is ending.
+/// Fewest cents that are worth the gas of redeeming them, unless their channel is ending.
 const MIN_REDEEM_CENTS: u64 = 100;
 
 /// What the indexer earns in `seconds` during which the holders have earned `earned_by_holders`.
@@ -28,7 +28,7 @@ fn is_worth_redeeming(signed: TokenUnits, channel: &Channel, view: &FundView) ->
     !channel.closed && signed >= channel.paid + minimum
 }
 
-/// Unlike [`FundView::cents`], this gives nothing for no cents.
+/// Converts cents to the fund's token. Unlike [`FundView::cents`], it gives zero for zero cents.
 fn amount_of_cents(cents: u32, view: &FundView) -> PreciseAmount {
     if cents == 0 { PreciseAmount::ZERO } else { view.precise(view.cents(cents.into())) }
 }

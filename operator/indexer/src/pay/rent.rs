@@ -56,7 +56,7 @@ pub(super) async fn count_failures(
     Ok(())
 }
 
-/// Returns `None` if the holder does not answer.
+/// Asks a holder for its bill. Returns `None` if the holder does not answer.
 async fn ask_for_bill(vault: &Vault, provider: u32, state: &HolderState) -> Option<Claim> {
     let holder = vault.members.holder(provider).ok()?;
     let bill = holder.bill().await.ok()?;

@@ -29,9 +29,9 @@ struct Evidence {
     read_until: Option<u64>,
     /// The total bytes that the holder reported in the round's heartbeat.
     reported_bytes: u64,
-    /// The total bytes that it reported after the receipts were read. It is asked only in its first cycle.
+    /// The total bytes that the holder reported after the receipts were read. It is asked only in its first cycle.
     first_report_bytes: u64,
-    /// The debt that it stated in the round's heartbeat.
+    /// The debt that the holder stated in the round's heartbeat.
     claimed_debt: PreciseAmount,
 }
 
@@ -157,7 +157,7 @@ pub(super) async fn count(
 /// A holder's valid receipts.
 struct Receipts {
     bytes_by_session: BTreeMap<Session, u64>,
-    /// See [`Evidence::read_until`].
+    /// The beginning of the last session that was read, if more receipts follow.
     read_until: Option<u64>,
 }
 
@@ -173,6 +173,7 @@ async fn read_receipts(vault: &Vault, holder: &Holder, since: u64) -> Result<Rec
         let page = holder.receipts(page_start).await?;
         for signed in page.iter().take(PAGE_ITEMS) {
             let Some(receipt) = readers.iter().find_map(|key| signed.verify(key).ok()) else { continue };
+            // A holder must not be paid for a receipt of another vault or holder, or for one that it lists twice.
             if receipt.vault == vault.id && receipt.holder == holder.endpoint.key && receipt.session > after {
                 bytes_by_session.insert(receipt.session, receipt.bytes);
                 after = receipt.session;

@@ -27,7 +27,7 @@ pub(super) async fn count_vacancies(vault: &Vault, view: &FundView) -> Result<us
     vault.members.update_all(|members| review(members, size)).await
 }
 
-/// Without an answer, the holder's last one stands.
+/// Asks a holder whether it is draining. Without an answer, the holder's last one stands.
 async fn ask_whether_it_drains(vault: &Vault, provider: u32) -> Result<(), ServiceError> {
     let Ok(holder) = vault.members.holder(provider) else { return Ok(()) };
     let Ok(is_draining) = holder.is_draining().await else { return Ok(()) };

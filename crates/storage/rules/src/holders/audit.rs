@@ -42,13 +42,15 @@ pub fn commit_to_show(chosen: u64, last_dispensable: u64, last: u64) -> Option<u
 pub enum Push {
     /// The holder has the whole journal, or lacked nothing.
     Taken,
-    /// It did not take the commits, and says that the vault is unpaid. Whether it is right shows when it is paid.
+    /// The holder did not take the commits, and says that the vault is unpaid. Whether it is right shows when it is
+    /// paid.
     Excused,
-    /// It has a commit that an earlier indexer gave it and that was never acknowledged, so it can take no others.
+    /// The holder has a commit that an earlier indexer gave it and that was never acknowledged, so it can take no
+    /// others.
     Forked,
-    /// It gave no answer.
+    /// The holder gave no answer.
     Unanswered,
-    /// It did not take the commits, and has no excuse.
+    /// The holder did not take the commits, and has no excuse.
     Refused,
 }
 
@@ -88,12 +90,12 @@ impl Push {
 pub struct Visit {
     /// The holder's provider.
     pub provider: u32,
-    /// The result of its audit, or `None` if none was due.
+    /// The result of the holder's audit, or `None` if none was due.
     pub verdict: Option<AuditResult>,
-    /// It has proven its data on questions that it did not know before. Rent is counted only in audit rounds, so in
-    /// other rounds this has no effect.
+    /// The holder has proven its data on questions that it did not know before. Rent is counted only in audit rounds,
+    /// so in other rounds this has no effect.
     pub earns_rent: bool,
-    /// It has all commits of the indexer's journal.
+    /// The holder has all commits of the indexer's journal.
     pub has_journal: bool,
 }
 
@@ -103,7 +105,8 @@ impl Visit {
         Self { provider, verdict: None, earns_rent: false, has_journal: push == Push::Taken }
     }
 
-    /// `repeated` is the open audit whose questions were asked again, if there was one.
+    /// The visit of a holder that was audited. `repeated` is the open audit whose questions were asked again, if there
+    /// was one.
     pub fn after_audit(provider: u32, push: Push, proofs: AuditResult, repeated: Option<&OpenAudit>) -> Self {
         let worse_verdict = proofs.max(push.verdict());
         Self {

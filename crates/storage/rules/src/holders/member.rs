@@ -12,23 +12,25 @@ use super::audit_result::AuditResult;
 use super::questions::OpenAudit;
 use crate::money::earnings::Account;
 
-/// A holder keeps its place through any absence that is shorter.
+/// Shortest absence after which a holder is replaced, in seconds.
 pub const REPLACE_AFTER_SECONDS: u64 = 3 * DAY;
 /// A holder is steady when it has not been silent for this time.
 const STEADY_AFTER_SECONDS: u64 = WEEK;
-/// Repairs wait for an inventory, so a holder must not be able to draw it out. Each audit lists for five minutes.
+/// Largest number of audits that one inventory takes. Repairs wait for an inventory, so a holder must not be able to
+/// draw it out. Each audit lists for five minutes.
 const MAX_INVENTORY_AUDITS: u8 = 12;
-/// No holder gains by stating more free bytes than this.
+/// Most free bytes that count for a holder. It gains nothing by stating more.
 pub(super) const MAX_COUNTED_FREE_BYTES: u64 = 10 << 40;
 /// Penalty points for a failed audit. An audit that passes takes one point away.
 const PENALTY: u8 = 24;
-/// A holder with more points has failed. With hourly audits, three failures within a day exceed this.
+/// Most penalty points of a holder that has not failed. With hourly audits, three failures within a day exceed this.
 const TOLERATED_PENALTY: u8 = 2 * PENALTY;
-/// Points stop here, so a failed holder that nobody could replace counts again after two days of passed audits.
+/// Most penalty points that a holder can have. So a failed holder that nobody could replace counts again after two days
+/// of passed audits.
 const MAX_PENALTY: u8 = 4 * PENALTY;
 /// Cycles in a row in which a holder may overstate its traffic before it has failed.
 const TOLERATED_MISMATCHES: u8 = 2;
-/// A holder with less room counts as full.
+/// Least free bytes of a holder that does not count as full.
 const MIN_FREE_BYTES: u64 = 64 << 20;
 /// Free space is rounded down to a multiple of this, so that few heartbeats write to the database.
 const FREE_BYTES_STEP: u64 = 16 << 20;
@@ -41,7 +43,7 @@ pub type MemberMap = BTreeMap<u32, Member>;
 pub struct Member {
     /// Where the holder is, or `None` until its provider has said so.
     pub endpoint: Option<Endpoint>,
-    /// What it has earned, and what of that is signed.
+    /// What the holder has earned, and what of that is signed.
     pub account: Account,
     /// The prices that the holder asked for at first.
     pub asked: Option<Prices>,
@@ -49,21 +51,21 @@ pub struct Member {
     pub prices: Option<Prices>,
     /// The bytes for which rent was last counted.
     pub bytes: u64,
-    /// The room that it stated last.
+    /// The room that the holder stated last.
     pub free_bytes: u64,
-    /// What it has sent to readers.
+    /// What the holder has sent to readers.
     pub traffic: Traffic,
-    /// Since when it has left heartbeats or an audit unanswered, in unix seconds by the indexer's clock.
+    /// Since when the holder has left heartbeats or an audit unanswered, in unix seconds by the indexer's clock.
     pub unreachable_since: Option<u64>,
-    /// It has been unreachable for the setting `silence_seconds`.
+    /// The holder has been unreachable for the setting `silence_seconds`.
     pub is_silent: bool,
     /// An audit is due, and has not been answered yet.
     pub owes_audit: bool,
-    /// Its channel was closed without a notice.
+    /// The holder's channel was closed without a notice.
     pub has_closed_channel: bool,
-    /// It asked for more than the owner's ceiling.
+    /// The holder asked for more than the owner's ceiling.
     pub is_too_expensive: bool,
-    /// The vault has enough holders without it, or it has asked to leave.
+    /// The vault has enough holders without the holder, or it has asked to leave.
     pub is_surplus: bool,
     /// Points for failed audits. Passed ones take them away.
     pub penalty: u8,
@@ -75,45 +77,46 @@ pub struct Member {
 /// lacks these fields. The database has them in this order.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Notes {
-    /// How this indexer chose it, or `None` if the indexer only found it among the fund's channels.
+    /// How this indexer chose the holder, or `None` if the indexer only found it among the fund's channels.
     pub choice: Option<Choice>,
-    /// The place among the fund's channels of the one with which it came, or `None` until it has one.
+    /// The place among the fund's channels of the one with which the holder came, or `None` until it has one.
     pub seniority: Option<usize>,
-    /// The part of its present absence in which the indexer ran and heard other holders.
+    /// The part of the holder's present absence in which the indexer ran and heard other holders.
     pub absent_seconds: u64,
     /// The unix time up to which `absent_seconds` is counted.
     pub missed_at: Option<u64>,
-    /// The last unix time at which it was silent.
+    /// The last unix time at which the holder was silent.
     pub last_silent_at: Option<u64>,
-    /// The audit that it has left unanswered.
+    /// The audit that the holder has left unanswered.
     pub open_audit: Option<OpenAudit>,
     /// The root after which the next audit goes on comparing its list of pieces.
     pub listed_until: B256,
-    /// See [`Member::begin_inventory`].
+    /// The number of audits that the holder's inventory may still take; see [`Member::begin_inventory`].
     #[serde(rename = "stocktaking_audits_left")]
     pub inventory_audits_left: u8,
-    /// It has said that it wants to leave.
+    /// The holder has said that it wants to leave.
     pub is_draining: bool,
-    /// It has proven a commit of the vault that the journal lacks.
+    /// The holder has proven a commit of the vault that the journal lacks.
     pub is_forked: bool,
-    /// It called the vault unpaid, has been paid in full, and has answered no audit since.
+    /// The holder called the vault unpaid, has been paid in full, and has answered no audit since.
     pub is_excuse_ended: bool,
-    /// The chain's time since which it has called the vault unpaid, and has not taken the voucher that pays it in full.
+    /// The chain's time since which the holder has called the vault unpaid, and has not taken the voucher that pays it
+    /// in full.
     pub voucher_missed_since: Option<u64>,
-    /// The last commit whose freed copies have been compared with what it keeps.
+    /// The last commit whose freed copies have been compared with what the holder keeps.
     pub freed_checked_commit: u64,
     /// The chain's time at which [`Member::bytes`] was noted.
     pub measured_at: Option<u64>,
-    /// Size times time, of the rent that was waiting then.
+    /// The bytes times seconds for which rent was still waiting at `measured_at`.
     pub waiting_byte_seconds: u128,
-    /// The total of its bills that is dealt with.
+    /// The total of the holder's bills that is dealt with.
     pub billed_rent: Option<PreciseAmount>,
 }
 
 /// Why a provider was chosen.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 pub struct Choice {
-    /// The prices of its offer.
+    /// The prices that the provider offered when it was chosen.
     pub offered: Prices,
 }
 
@@ -161,32 +164,32 @@ impl Member {
             || self.traffic.mismatches > TOLERATED_MISMATCHES
     }
 
-    /// Whether it has stated its terms to this indexer.
+    /// Whether the holder has stated its terms to this indexer.
     pub fn has_taken_vault(&self) -> bool {
         self.prices.is_some()
     }
 
-    /// Whether it still has penalty points.
+    /// Whether the holder still has penalty points.
     pub fn has_failed_an_audit_lately(&self) -> bool {
         self.penalty > 0
     }
 
-    /// Whether it has next to no room, as it also states while it drains.
+    /// Whether the holder has next to no room, as it also states while it drains.
     pub fn is_full(&self) -> bool {
         self.has_taken_vault() && self.free_bytes < MIN_FREE_BYTES
     }
 
-    /// Whether it was chosen and has never answered since, so that nothing depends on it.
+    /// Whether the holder was chosen and has never answered since, so that nothing depends on it.
     pub(super) fn is_newcomer(&self) -> bool {
         self.asked.is_none() && self.notes.choice.is_some()
     }
 
-    /// Whether it held the vault before this indexer came, and has not answered since.
+    /// Whether the holder held the vault before this indexer came, and has not answered since.
     pub(super) fn is_unheard(&self) -> bool {
         self.asked.is_none() && self.notes.choice.is_none()
     }
 
-    /// Whether it is silent, and its place is kept for its return.
+    /// Whether the holder is silent, and its place is kept for its return.
     pub(super) fn is_awaited(&self) -> bool {
         self.health() == HolderHealth::Silent
             && !self.is_newcomer()
@@ -197,7 +200,7 @@ impl Member {
         self.notes.last_silent_at.is_none_or(|silent_at| unix_now >= silent_at + STEADY_AFTER_SECONDS)
     }
 
-    /// Whether it wants to leave, or has won its place with lower prices than it then asked for.
+    /// Whether the holder wants to leave, or has won its place with lower prices than it then asked for.
     pub(crate) fn needs_replacement(&self) -> bool {
         let has_broken_offer = match (self.asked, self.notes.choice) {
             (Some(asked), Some(choice)) => !asked.is_within(choice.offered),
@@ -231,18 +234,18 @@ impl Member {
         self.notes.inventory_audits_left = MAX_INVENTORY_AUDITS;
     }
 
-    /// Whether this index has never counted its bytes. Only then may it take inventory: a holder whose copies the index
-    /// knows could otherwise drop them while the indexer is away, and get their rent.
+    /// Whether this index has never counted the holder's bytes. Only then may it take inventory: a holder whose copies
+    /// the index knows could otherwise drop them while the indexer is away, and get their rent.
     pub fn is_unmeasured(&self) -> bool {
         self.bytes == 0 && self.notes.measured_at.is_none()
     }
 
-    /// Whether the index may be wrong about its copies.
+    /// Whether the index may be wrong about the holder's copies.
     pub fn is_taking_inventory(&self) -> bool {
         self.notes.inventory_audits_left > 0
     }
 
-    /// Whether repairs and releases wait for its inventory, since they would go by copies that have moved.
+    /// Whether repairs and releases wait for the holder's inventory, since they would go by copies that have moved.
     pub fn holds_up_repairs(&self) -> bool {
         self.is_taking_inventory() && self.health().counts()
     }

@@ -15,7 +15,7 @@ use super::questions::Questions;
 pub struct Page {
     /// The pieces of the copies.
     pub pieces: Vec<Piece>,
-    /// They choose the sample.
+    /// The random choices that select the sample.
     pub questions: Questions,
 }
 

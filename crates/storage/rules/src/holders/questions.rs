@@ -12,7 +12,8 @@ const LARGE_PIECE_BYTES: u32 = 1 << 20;
 /// A holder is asked for one sample for each this many bytes that it has.
 const BYTES_PER_SAMPLE: u64 = 50_000_000_000;
 const MIN_SAMPLES: u64 = 2;
-/// So many take 16 MiB. An audit that is repeated every minute then stays within the GiB that is free in an hour.
+/// Largest number of samples in an audit without failures. They take 16 MiB. An audit that is repeated every minute
+/// then stays within the GiB that is free in an hour.
 const MAX_SAMPLES: u64 = 128;
 /// A slow attempt holds up the whole round. So a holder that no longer counts is left alone for this many times as long
 /// as its last attempt took.

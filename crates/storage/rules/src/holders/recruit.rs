@@ -8,7 +8,7 @@ use rand::Rng;
 use super::member::MAX_COUNTED_FREE_BYTES;
 
 const WORST_TIER: u8 = 7;
-/// An offer with less room is ignored.
+/// Least room of an offer that is considered, in bytes.
 const MIN_OFFERED_BYTES: u64 = 8 * MAX_PIECE_BYTES as u64;
 /// A former holder is not chosen again for this time. By then it has deleted the vault, and asks for no arrears.
 const RETURN_AFTER_SECONDS: u64 = 2 * GRACE;
@@ -22,11 +22,11 @@ const MIN_PART_OF_MEDIAN_COST: f64 = 0.5;
 /// A provider whose holder has made a usable offer.
 #[derive(Debug, Clone)]
 pub struct Candidate {
-    /// Its prices and its room.
+    /// The holder's prices and its room.
     pub offer: Offer,
-    /// The region in its record.
+    /// The region in the holder's record.
     pub region: u16,
-    /// From 1, the best, to 7. Providers earn a better tier by their uptime.
+    /// The provider's trust tier, from 1, the best, to 7. Providers earn a better tier by their uptime.
     pub trust_tier: u8,
 }
 

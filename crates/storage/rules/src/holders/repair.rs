@@ -47,9 +47,9 @@ pub fn targets(
 /// The holders of a piece that has too many copies.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Surplus {
-    /// These have to prove the piece first.
+    /// The holders that keep their copies. They have to prove the piece first.
     pub kept: Vec<u32>,
-    /// These are then told that their copies are not needed.
+    /// The holders that are then told that their copies are not needed.
     pub released: Vec<u32>,
 }
 

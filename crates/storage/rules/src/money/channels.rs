@@ -5,30 +5,31 @@ use alloy::primitives::{Address, U256};
 use iono_storage_api::{FundView, PreciseAmount, TokenUnits, is_lasting};
 use iono_usage::{Channel, SignedVoucher};
 
-/// A new channel reserves this much, and a raise adds at least this much.
+/// Cents that a new channel reserves, and that a raise adds at least.
 pub const MIN_RESERVE_CENTS: u64 = 10;
-/// A holder's channel is raised when it has rent for no more than this time.
+/// Days of rent in a holder's channel at or below which the channel is raised.
 const MIN_RESERVE_DAYS: u64 = 7;
-/// A raise reserves rent for this time.
+/// Days of rent that a raise reserves.
 const TARGET_RESERVE_DAYS: u64 = 21;
-/// A channel with less left may have promised all of it, in a voucher that is not worth its gas yet.
+/// Least unspent cents of a channel that counts as having money. One with less may have promised all of it, in a
+/// voucher that is not worth its gas yet.
 const MIN_UNSPENT_CENTS: u64 = 200;
 
 /// The money that a channel should have beyond what its payee has earned.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Reserve {
-    /// A channel that has no more than this is raised.
+    /// The reserve at or below which the channel is raised.
     pub minimum: PreciseAmount,
-    /// A raise restores this much.
+    /// The reserve that a raise restores.
     pub target: PreciseAmount,
 }
 
 /// Whether a channel has more than the minimum of its [`Reserve`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Coverage {
-    /// It needs no raise.
+    /// The channel needs no raise.
     Sufficient,
-    /// It needs a raise.
+    /// The channel needs a raise.
     Short,
 }
 
@@ -109,7 +110,7 @@ pub enum Ending {
     Keep,
     /// The channel is no longer needed.
     GiveNotice,
-    /// Its notice is over.
+    /// The channel's notice is over.
     Close,
 }
 
@@ -153,7 +154,8 @@ pub fn is_left_over(voucher: &SignedVoucher, channel: &Channel, manager: Address
         && channel.paid < U256::from(voucher.total).min(channel.limit)
 }
 
-/// Without free money no new channel can be opened. So the fullest ends first, while the others name the holders.
+/// Whether an old channel has to end to free money. Without free money no new channel can be opened, so the fullest
+/// ends first, while the others name the holders.
 fn has_to_free_money(channel: &Channel, view: &FundView) -> bool {
     let is_any_ending = view.channels.iter().any(|other| !other.closed && !is_lasting(other));
     let is_fullest = fullest_channel(view).is_some_and(|fullest| fullest.key == channel.key);

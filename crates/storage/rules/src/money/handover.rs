@@ -23,15 +23,15 @@ const MAX_UNPAID_SECONDS_WITHOUT_QUORUM: u64 = 7 * DAY;
 pub struct Arrears {
     /// The holder's provider.
     pub provider: u32,
-    /// Its price for storage.
+    /// The holder's price for storage.
     pub price: Price,
-    /// The bytes that it bills.
+    /// The bytes that the holder bills.
     pub bytes: u64,
-    /// All that it has no voucher for.
+    /// All that the holder has no voucher for.
     pub debt: PreciseAmount,
-    /// The time up to which it has counted its debt.
+    /// The time up to which the holder has counted its debt.
     pub counted_at: u64,
-    /// The time at which a voucher last settled its account.
+    /// The time at which a voucher last settled the holder's account.
     pub paid_at: u64,
 }
 
@@ -67,7 +67,7 @@ pub fn earliest_believed(mut paid_times: Vec<u64>, quorum: usize, now: u64) -> u
 pub enum Beginning {
     /// The holder earns from now on.
     Begun {
-        /// The time at which it is believed to have been paid last.
+        /// The time at which the holder is believed to have been paid last.
         paid_at: u64,
     },
     /// The holder has waited longer than most, but could be hiding a later voucher. That shows when its old channel has

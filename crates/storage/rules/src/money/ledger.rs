@@ -16,13 +16,14 @@ use super::rent::{Holding, seconds_to_earn};
 /// The part of its count that the holder goes without, since the indexer counts the bytes at other moments, and pays
 /// nothing for the time of a failed audit.
 const TOLERATED_PERCENT: u64 = 2;
-/// A vault may owe this much, or a day's rent if that is more.
+/// Cents that a vault may owe before it is in arrears, unless a day's rent is more.
 const CREDIT_CENTS: u64 = 100;
 /// A vault whose fund could pay is kept this many times as long. Its indexer may be lost while its owner is away.
 const FUNDED_GRACE_FACTOR: u64 = 6;
-/// One count adds at most this to the unpaid time, so that one wrong time from an RPC does not delete a vault.
+/// Most seconds that one count adds to the unpaid time, so that one wrong time from an RPC does not delete a vault.
 const MAX_UNPAID_STEP_SECONDS: u64 = DAY;
-/// Expired pieces wait this long for a debt within the credit. A small vault owes no more after weeks of a cut link.
+/// Longest time for which expired pieces wait for a debt within the credit. A small vault owes no more after weeks of a
+/// cut link.
 const SMALL_DEBT_WAIT_SECONDS: u64 = 60 * DAY;
 
 /// A vault's money. The database has its fields in this order.
@@ -58,7 +59,7 @@ struct Agreement {
     open_rent: PreciseAmount,
     /// The part of `open_rent` that the holder can show data for, and so insists on.
     provable_rent: PreciseAmount,
-    /// See [`Bill::total_rent`].
+    /// All rent that the holder has ever counted; see [`Bill::total_rent`].
     total_rent: PreciseAmount,
     /// All that the holder has given up in order to agree.
     waived: PreciseAmount,
@@ -69,7 +70,7 @@ struct Agreement {
 
 /// The open rent, divided at the time of a statement.
 struct DividedRent {
-    /// What stays open.
+    /// The rent for the time after the statement, which stays open.
     later: PreciseAmount,
     /// The part of `later` that the holder can show data for.
     provable_later: PreciseAmount,
@@ -87,7 +88,7 @@ pub enum Payment {
 }
 
 impl Payment {
-    /// The voucher that it brings.
+    /// The voucher that the payment brings.
     pub fn voucher(&self) -> &SignedVoucher {
         match self {
             Self::Voucher(voucher) => voucher,
@@ -101,11 +102,12 @@ impl Payment {
 pub struct Usage {
     /// The prices at which the holder took the vault.
     pub prices: Prices,
-    /// The billed size of its pieces and its journal.
+    /// The billed size of the vault's pieces and journal.
     pub stored_bytes: u64,
     /// The time since the last count for which rent is due.
     pub seconds: u64,
-    /// See [`Presence::has_missed_rounds`](super::rent::Presence::has_missed_rounds).
+    /// Whether the holder has gone without a count for hours; see
+    /// [`Presence::has_missed_rounds`](super::rent::Presence::has_missed_rounds).
     pub has_missed_rounds: bool,
     /// The sum of all receipts since the vault came.
     pub total_sent_bytes: u64,
@@ -121,7 +123,7 @@ impl Usage {
 pub struct Redemption<'a> {
     /// The highest voucher of its channel.
     pub voucher: &'a SignedVoucher,
-    /// What it pays beyond what the channel has paid already.
+    /// What the voucher pays beyond what the channel has paid already.
     pub value: TokenUnits,
 }
 
@@ -165,8 +167,9 @@ impl Account {
         }
     }
 
-    /// Pieces that had expired by this time are not needed to prove the debt, since the `billed_bytes` have earned as much
-    /// since. A small debt may never be paid, so only arrears keep pieces for more than 60 days.
+    /// The time up to which rent is settled. Pieces that had expired by then are not needed to prove the debt, since
+    /// the `billed_bytes` have earned as much since. A small debt may never be paid, so only arrears keep pieces for
+    /// more than 60 days.
     pub fn settled_until(&self, price: Price, billed_bytes: u64, view: &FundView) -> u64 {
         // A voucher is rounded down to the token's smallest unit.
         let debt = self.owed.saturating_sub(self.paid + view.precise(TokenUnits::ONE));
@@ -186,7 +189,7 @@ impl Account {
         self.vouchers.last()
     }
 
-    /// The holder takes no pieces and no commits for a vault that is unpaid.
+    /// Whether the vault is in arrears or has no open channel. The holder then takes no pieces and no commits for it.
     pub fn is_unpaid(&self) -> bool {
         self.is_in_arrears || self.lacks_channel
     }
@@ -277,6 +280,7 @@ impl Account {
     fn agree(&mut self, statement: &Statement, usage: Usage, credit: PreciseAmount, view: &FundView) {
         let until = statement.counted_at.min(self.counted_at);
         let Some(channel) = view.channel(&statement.voucher.key) else { return };
+        // An older statement, whether delayed or replayed, must not undo what a later one has agreed.
         if until < self.agreement.until {
             return;
         }

@@ -11,11 +11,11 @@ use iono_vault::{DATA_SHARDS, MONTH, Price, SHARDS};
 /// choice, and every machine of the owner has to know it.
 const MARK: u64 = 777;
 const MARK_MODULUS: u64 = 1_000;
-/// An automatic limit lets the indexer open the channels of the largest vault on its first day.
+/// The least automatic limit, in cents. It lets the indexer open the channels of the largest vault on its first day.
 pub const MIN_AUTOMATIC_CENTS: u64 = 200;
-/// An automatic limit begins at a tenth of the fund.
+/// Days in which the first automatic limit lets the whole fund be reserved, so that limit is a tenth of the fund.
 const DAYS_TO_RESERVE_ALL: u64 = 10;
-/// A raise adds this much, so that a growing vault needs few transactions.
+/// The percentage that a raise adds to the needed limit, so that a growing vault needs few transactions.
 const HEADROOM_PERCENT: u64 = 25;
 
 /// What a vault stores, by its owner's journal and descriptor.

@@ -7,17 +7,17 @@ use iono_vault::{Descriptor, GRACE};
 
 use super::channels::reservable;
 
-/// The owner is warned when the money lasts for less than this.
+/// The owner is warned when the fund's money lasts for fewer seconds than this.
 const WARNING_SECONDS: u64 = 14 * DAY;
 
 /// What one holder says about the vault's money.
 #[derive(Debug, Clone, Copy)]
 pub struct Creditor {
-    /// Its rent for a day.
+    /// The holder's rent for a day.
     pub daily_rent: PreciseAmount,
-    /// What the fund has yet to pay out to it: its debt, and its voucher as far as that is not redeemed.
+    /// What the fund has yet to pay out to the holder: its debt, and its voucher as far as that is not redeemed.
     pub outstanding: TokenUnits,
-    /// The earliest time at which it deletes the vault, if it calls that unpaid.
+    /// The earliest time at which the holder deletes the vault, if it calls that unpaid.
     pub deletes_at: Option<u64>,
 }
 
@@ -28,7 +28,7 @@ pub enum Cause {
     Closed,
     /// The fund's money ends.
     Money {
-        /// For how long it still pays the rent.
+        /// For how long the fund still pays the rent.
         seconds_left: u64,
     },
     /// The fund has money, but all of it is in channels that do not pay some holder, such as those of a former indexer.
@@ -54,6 +54,7 @@ pub fn danger(creditors: &[Creditor], view: &FundView) -> Option<Danger> {
     let fund = &view.fund;
     let mut money = fund.free + fund.reserved;
     let mut daily_rent = PreciseAmount::ZERO;
+    // These amounts come from the holders' own word, and a false one must not wrap around and hide the danger.
     for creditor in creditors {
         money = money.saturating_sub(creditor.outstanding);
         daily_rent = daily_rent.saturating_add(creditor.daily_rent);

@@ -21,7 +21,7 @@ pub struct Holding {
     pub price: Price,
     /// The billed size of the data.
     pub bytes: u64,
-    /// For how long it is kept.
+    /// The time for which the data is kept.
     pub seconds: u64,
 }
 
@@ -122,12 +122,12 @@ impl Presence {
 /// A holder's data, as the indexer has noted it with the last count.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Measure {
-    /// The billed size.
+    /// The billed size of the holder's data.
     pub bytes: u64,
-    /// When it was noted.
+    /// The chain's time at which the size was noted.
     pub at: Option<u64>,
-    /// Size times time, of the rent that was waiting then. It is added up round by round, so that a holder which lets
-    /// its rent wait cannot bill all that time at the vault's largest size.
+    /// The bytes times seconds for which rent was still waiting at that time. They are added up round by round, so that
+    /// a holder which lets its rent wait cannot bill all that time at the vault's largest size.
     pub waiting_byte_seconds: u128,
     /// The [`Bill::total_rent`] that is dealt with.
     pub billed_rent: Option<PreciseAmount>,
@@ -144,29 +144,29 @@ impl Measure {
 /// What a holder says in an audit round.
 #[derive(Debug, Clone)]
 pub struct Claim {
-    /// The bytes that it bills, from its heartbeat.
+    /// The bytes that the holder bills, from its heartbeat.
     pub bytes: u64,
-    /// All that it has no voucher for, from its heartbeat.
+    /// All that the holder has no voucher for, from its heartbeat.
     pub debt: PreciseAmount,
-    /// The time up to which it has counted that debt.
+    /// The time up to which the holder has counted that debt.
     pub counted_at: u64,
-    /// A holder of 0.3.0 gives none.
+    /// The holder's bill. A holder of 0.3.0 gives none.
     pub bill: Option<Box<Bill>>,
 }
 
 /// What a round has shown of a holder.
 #[derive(Debug, Clone)]
 pub enum Finding {
-    /// It has given correct proofs for fresh questions.
+    /// The holder has given correct proofs for fresh questions.
     Proven(Claim),
-    /// It has failed an audit.
+    /// The holder has failed an audit.
     Failed {
         /// The most time that one failure costs. Older time still waits for an audit that passes.
         max_lost_seconds: u64,
     },
-    /// It has proven nothing in this round, but may still get new pieces.
+    /// The holder has proven nothing in this round, but may still get new pieces.
     Unproven,
-    /// It has not answered for so long that it gets no new pieces.
+    /// The holder has not answered for so long that it gets no new pieces.
     Away,
 }
 
@@ -188,7 +188,7 @@ pub struct Period {
 pub struct Accrual {
     /// What was added to the account.
     pub rent: PreciseAmount,
-    /// The indexer saves it together with the account.
+    /// The holder's new measure, which the indexer saves together with the account.
     pub measure: Measure,
 }
 
@@ -218,7 +218,7 @@ struct Waiting<'a> {
     now: u64,
     /// The larger of the sizes at `measured_at` and `now`, since it may have changed at any moment between them.
     recent_bytes: u64,
-    /// Size times time, of all of it.
+    /// The bytes times seconds of the whole waiting time.
     byte_seconds: u128,
 }
 
@@ -232,7 +232,7 @@ impl<'a> Waiting<'a> {
         Self { period, counted_at, measured_at, now, recent_bytes, byte_seconds }
     }
 
-    /// Today's measure, if so much goes on waiting.
+    /// The measure of the present moment, if `waiting_byte_seconds` stay unpaid.
     fn measure(&self, waiting_byte_seconds: u128) -> Measure {
         Measure {
             bytes: self.period.indexed_bytes,
@@ -275,13 +275,15 @@ impl<'a> Waiting<'a> {
         Accrual { rent, measure }
     }
 
-    /// The most that can fall before `until`. Nothing says how the time before `measured_at` is divided.
+    /// The most bytes times seconds that can fall before `until`. Nothing says how the time before `measured_at` is
+    /// divided.
     fn byte_seconds_until(&self, until: u64) -> u128 {
         let later_seconds = self.now - until.max(self.measured_at);
         self.byte_seconds - byte_seconds(self.recent_bytes, later_seconds)
     }
 
-    /// A bill can be newer than the indexer's view of the chain. That part of it is left for the next round.
+    /// The holding of the billed time after `now`. A bill can be newer than the indexer's view of the chain, and that
+    /// part of it is left for the next round.
     fn holding_after_now(&self, until: u64) -> Holding {
         Holding {
             price: self.period.price,

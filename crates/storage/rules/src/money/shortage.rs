@@ -10,9 +10,9 @@ use super::channels::{Reserve, reservable};
 pub struct Need {
     /// The channel's present limit.
     pub limit: TokenUnits,
-    /// All that the payee has earned in it.
+    /// All that the payee has earned in the channel.
     pub earned: PreciseAmount,
-    /// What it should have beyond that.
+    /// The money that the channel should have beyond what is earned.
     pub reserve: Reserve,
 }
 

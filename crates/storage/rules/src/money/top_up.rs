@@ -9,9 +9,9 @@ pub struct HolderAccount {
     pub debt: TokenUnits,
     /// What has to stay reserved in its channel, or uploads stop.
     pub collateral: TokenUnits,
-    /// Its rent for 30 days.
+    /// The holder's rent for 30 days.
     pub monthly_rent: TokenUnits,
-    /// The money in its channel that no voucher has promised.
+    /// The money in the holder's channel that no voucher has promised.
     pub unpromised: TokenUnits,
 }
 

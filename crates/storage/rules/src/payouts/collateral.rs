@@ -11,7 +11,7 @@ use crate::money::shortage::share;
 
 /// A channel whose limit does not cover its collateral.
 pub struct Gap {
-    /// The channel.
+    /// The channel that lacks collateral.
     pub channel: Channel,
     missing: TokenUnits,
 }

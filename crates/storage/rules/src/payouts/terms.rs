@@ -10,18 +10,18 @@ use crate::money::handover::{Arrears, Beginning, begin_account};
 /// The totals of a holder's last voucher, if that is valid and for the account's channel. Otherwise they are zero.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct ProvenPayment {
-    /// All that it pays.
+    /// All that the voucher pays.
     pub total: TokenUnits,
-    /// The part of that for traffic.
+    /// The part of `total` that is for traffic.
     pub traffic: TokenUnits,
 }
 
 /// What a holder tells an indexer that [needs its history](needs_history).
 #[derive(Debug, Clone)]
 pub struct History {
-    /// What it misses.
+    /// What the holder misses.
     pub arrears: Arrears,
-    /// Its last statement, if the signatures of that are valid.
+    /// The holder's last statement, if the signatures of that are valid.
     pub statement: Option<Statement>,
     /// The round's [`earliest_believed`](crate::money::handover::earliest_believed).
     pub earliest: u64,
@@ -30,11 +30,11 @@ pub struct History {
 /// What a holder has said of its terms in an audit round.
 #[derive(Debug, Clone)]
 pub struct TermsResponse {
-    /// The prices that it asks for.
+    /// The prices that the holder asks for.
     pub prices: Prices,
-    /// What the owner or a lost database may have signed for it.
+    /// What the owner or a lost database may have signed for the holder.
     pub payment: ProvenPayment,
-    /// It is `None` if the holder was not asked, or has not answered.
+    /// The holder's arrears and last statement, or `None` if the holder was not asked or has not answered.
     pub history: Option<History>,
 }
 

@@ -49,9 +49,9 @@ pub(super) struct Facts {
     pub(super) is_indexer_answering: bool,
     pub(super) lacks_collateral: bool,
     pub(super) answering_holders: usize,
-    /// So many of those that answer call the vault unpaid.
+    /// The number of answering holders that call the vault unpaid.
     pub(super) unpaid_holders: usize,
-    /// So many holders have to take part in a write.
+    /// The number of holders that have to take part in a write.
     pub(super) needed_holders: usize,
     pub(super) weakest: Option<Copies>,
 }

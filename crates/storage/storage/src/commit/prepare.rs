@@ -23,7 +23,7 @@ pub(crate) struct Prepared {
     pub(crate) outcomes: Vec<Outcome>,
     /// What the commit does to the index.
     pub(crate) draft: Draft,
-    /// `None` if there is nothing to change or free.
+    /// The prepared commit, or `None` if there is nothing to change or free.
     pub(crate) commit: Option<Signed<Commit>>,
     /// The slices that the commit adds.
     pub(crate) added: Vec<Slice>,

@@ -52,7 +52,7 @@ impl Promises {
         self.refusals.iter().any(|refused| refused.refusal.code == code)
     }
 
-    /// Says why they are not complete.
+    /// Says why the promises are not complete.
     pub(super) fn problem(&self) -> String {
         let mut problem = "too few holders promise to keep the new pieces".to_owned();
         for Refused { provider, refusal } in &self.refusals {

@@ -12,7 +12,7 @@ use crate::commit::undo_marker;
 use crate::database;
 use crate::index::Index;
 
-/// To free fewer bytes than these is not worth a commit, which is billed too.
+/// Fewest unused bytes that are worth a commit to free them, since the commit is billed too.
 const MIN_UNUSED_BYTES: u32 = 16 << 10;
 
 pub(super) async fn next_compaction(index: &Index) -> Result<Option<Step>, ServiceError> {

@@ -9,14 +9,14 @@ use iono_vault::{MAX_PIECE_BYTES, Move};
 /// [`MIN_MERGED_SLICES`] times its start. So a merge lifts its bytes into a higher class, and is not repeated for each
 /// new object. A larger slice is worth a file of its own.
 pub(super) const SIZE_CLASSES: [Range<u32>; 3] = [0..1 << 10, 1 << 10..16 << 10, 16 << 10..256 << 10];
-/// A class is merged when it has so many slices.
+/// The number of slices at which a size class is merged.
 const MIN_MERGED_SLICES: usize = 16;
 /// Largest number of slices that one commit rewrites.
 pub(super) const MAX_SLICES: u32 = 64;
-/// A short step reads and uploads at most so much, because a user's command waits for it.
+/// Most bytes that a short step reads and uploads, because a user's command waits for it.
 pub(super) const SHORT_STEP_BYTES: u32 = 4 << 20;
 const MAX_CONCURRENT_READS: u32 = 8;
-/// Random bytes begin the new slice. Otherwise it could equal one that was freed.
+/// The number of random bytes that begin a new slice. Otherwise it could equal one that was freed.
 const SALT_BYTES: usize = 16;
 
 /// Who sees to it that a new slice is kept until its commit is decided. Programs of 0.3.0 do not.
@@ -108,7 +108,7 @@ fn first_fitting(slices: Vec<Candidate>, room_bytes: u32, bytes_of: fn(&Candidat
 /// A slice with the ranges that objects use of it.
 pub(super) struct OldSlice {
     pub(super) root: B256,
-    /// The ranges are sorted, and do not touch each other.
+    /// The ranges that objects use. They are sorted, and do not touch each other.
     used: Vec<Range<u32>>,
 }
 

@@ -32,7 +32,7 @@ pub(super) enum Progress {
 #[derive(Clone, Copy, PartialEq, Eq)]
 struct Content {
     size: i64,
-    /// It follows from the ETag, so it stays the same if a file is only sent again.
+    /// A digest of the content. It follows from the ETag, so it stays the same if a file is only sent again.
     fingerprint: i64,
 }
 

@@ -14,9 +14,9 @@ use crate::runs::Run;
 
 /// A burst ends after this time without a removal or an overwrite.
 const MAX_PAUSE_SECONDS: u64 = HOUR;
-/// The steady change of a busy vault must not add up for good.
+/// Longest time of one burst. The steady change of a busy vault must not add up for good.
 const MAX_BURST_SECONDS: u64 = DAY;
-/// A few dumps that are replaced each night are no damage.
+/// Fewest lost objects that count as damage. A few dumps that are replaced each night are no damage.
 const MIN_LOST_OBJECTS: u64 = 20;
 /// Ransomware that renames files doubles the objects before it removes the old ones, so a half would be too much.
 const LOST_PART_OF_OBJECTS: u64 = 3;
@@ -41,17 +41,18 @@ impl Totals {
 /// What one commit has done to the objects of buckets.
 #[derive(Debug, Default)]
 pub(super) struct Effect {
-    /// The contents that it has written.
+    /// The contents that the commit has written.
     pub(super) new: Totals,
-    /// The contents that it has removed or overwritten.
+    /// The contents that the commit has removed or overwritten.
     pub(super) gone: Totals,
-    /// The number of the baseline's objects that it has removed.
+    /// The number of the baseline's objects that the commit has removed.
     pub(super) removed: u64,
-    /// The number of the baseline's objects that it has given another content.
+    /// The number of the baseline's objects that the commit has given another content.
     pub(super) overwritten: u64,
-    /// The number of the baseline's objects that it has removed or overwritten in each folder with regular backups.
+    /// The number of the baseline's objects that the commit has removed or overwritten in each folder with regular
+    /// backups.
     pub(super) lost_by_folder: CountsByFolder,
-    /// Whether it has removed all of such a folder at once.
+    /// Whether the commit has removed all of such a folder at once.
     pub(super) has_removed_backup: bool,
 }
 
@@ -62,19 +63,19 @@ pub(super) type CountsByFolder = BTreeMap<String, u64>;
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Damage {
-    /// The last commit before it.
+    /// The last commit before the change.
     pub last_good_commit: u64,
-    /// The Unix time at which it began.
+    /// The Unix time at which the change began.
     pub began_at: u64,
-    /// The Unix time until which it can be undone, unless the vault is locked by then.
+    /// The Unix time until which the change can be undone, unless the vault is locked by then.
     pub undo_until: u64,
-    /// The number of objects that the vault had before it.
+    /// The number of objects that the vault had before the change.
     pub objects_before: u64,
-    /// The number of those objects that it has removed.
+    /// The number of those objects that the change has removed.
     pub removed: u64,
-    /// The number of those objects that it has given another content.
+    /// The number of those objects that the change has given another content.
     pub overwritten: u64,
-    /// It is a commit that cannot be decrypted, after which the vault is of no use.
+    /// Whether the change is a commit that cannot be decrypted, after which the vault is of no use.
     pub is_unreadable: bool,
 }
 
@@ -84,7 +85,7 @@ struct Burst {
     lost_by_folder: CountsByFolder,
     has_removed_backup: bool,
     bytes_before: u64,
-    /// The Unix time of its last removal or overwrite.
+    /// The Unix time of the change's last removal or overwrite.
     continued_at: u64,
 }
 

@@ -29,7 +29,8 @@ struct FileId {
 }
 
 impl FileId {
-    /// It must not open the file, since closing it would release all locks that SQLite has in this process.
+    /// Identifies the file at a path. It must not open the file, since closing it would release all locks that SQLite
+    /// has in this process.
     fn at(path: &Path) -> io::Result<Self> {
         let metadata = path.metadata()?;
         Ok(Self { device: metadata.dev(), inode: metadata.ino() })

@@ -25,7 +25,7 @@ pub(super) struct Archived {
 }
 
 impl Archived {
-    /// It is `None` for an object that was not stored as an archive.
+    /// Reads what an object's file gets, or returns `None` if the object was not stored as an archive.
     pub(super) fn of_object(object: &Object) -> Option<Self> {
         let attributes = Attributes::of_object(object)?;
         Some(Self { attributes, xattrs: xattrs_in(&object.headers).cloned() })

@@ -11,7 +11,7 @@ use nix::sys::stat::{Mode, SFlag, UtimensatFlags, fchmod, fstat, futimens, mode_
 use nix::sys::time::TimeSpec;
 use nix::unistd::{fchown, fchownat};
 
-/// S3 clients see it as a user's metadata, and keep it when they copy the object.
+/// The header with a file's attributes. S3 clients see it as a user's metadata, and keep it when they copy the object.
 pub(super) const HEADER: &str = "x-amz-meta-iono-attributes";
 
 const KIND_BITS: u32 = 0o170_000;
@@ -41,7 +41,7 @@ impl Attributes {
         }
     }
 
-    /// It is `None` for an object that was not stored as an archive.
+    /// Reads an object's attributes, or returns `None` if the object was not stored as an archive.
     pub(super) fn of_object(object: &Object) -> Option<Self> {
         Self::parse(object.headers.get(HEADER)?)
     }
@@ -83,14 +83,14 @@ impl Attributes {
         Ok(futimens(&file, &TimeSpec::UTIME_OMIT, &self.modified())?)
     }
 
-    /// [`Attributes::set_owner`] for a symbolic link. Its target stays as it is.
+    /// Gives a symbolic link its owner and group. Its target stays as it is.
     pub(super) fn set_owner_of_link(self, folder: impl AsFd, name: &str) -> bool {
         let user = Some(self.user_id.into());
         let group = Some(self.group_id.into());
         fchownat(folder, name, user, group, AtFlags::AT_SYMLINK_NOFOLLOW).is_ok()
     }
 
-    /// A symbolic link has no mode of its own. Its target stays as it is.
+    /// Gives a symbolic link its time. It has no mode of its own, and its target stays as it is.
     pub(super) fn set_time_of_link(self, folder: impl AsFd, name: &str) -> io::Result<()> {
         Ok(utimensat(folder, name, &TimeSpec::UTIME_OMIT, &self.modified(), UtimensatFlags::NoFollowSymlink)?)
     }
@@ -99,7 +99,8 @@ impl Attributes {
         TimeSpec::new(self.modified_seconds, self.modified_nanoseconds.into())
     }
 
-    /// Another user's program must not come to run with the rights of the user who restores it.
+    /// The permissions that a restored file gets. Another user's program must not come to run with the rights of the
+    /// user who restores it.
     fn permissions(self, may_set_ids: bool) -> u32 {
         let permissions = self.mode & !KIND_BITS;
         if may_set_ids { permissions } else { permissions & !SET_ID_BITS }

@@ -34,7 +34,7 @@ const MAX_LINK_BYTES: u64 = 4_095;
 pub(super) enum Destination {
     File(PathBuf),
     Folder(PathBuf),
-    /// Its key is no path within the target folder, so it is left out.
+    /// The object's key is no path within the target folder, so it is left out.
     Outside,
 }
 
@@ -70,7 +70,7 @@ struct Output<'a> {
     name: &'a ObjectName,
     object: Object,
     path: &'a Path,
-    /// It is `None` unless the object is that of an archive, and is restored as such.
+    /// The attributes to restore, or `None` unless the object is that of an archive and is restored as such.
     archived: Option<Archived>,
 }
 
@@ -88,7 +88,8 @@ struct Download<'a> {
 }
 
 impl Download<'_> {
-    /// It fails only if the listing does. The failure of one object does not stop the others.
+    /// Fetches all selected objects. It fails only if the listing does. The failure of one object does not stop the
+    /// others.
     async fn fetch_all(&self, entries: BoxStream<'_, Result<Entry>>) -> Result<Tally> {
         let mut outcomes = self.outcomes(entries);
         let mut tally = Tally::default();
@@ -164,8 +165,8 @@ impl Download<'_> {
         self.losses.lock().add(path, losses);
     }
 
-    /// A rename would replace a device or a pipe, so a single object is written into it. Only a link that the user has
-    /// named may lead there.
+    /// Whether an object is written into a device or a pipe. A rename would replace a device or a pipe, so a single
+    /// object is written into it. Only a link that the user has named may lead there.
     fn is_device(&self, path: &Path) -> bool {
         let may_be_followed = self.folder.is_none() && (path == self.to || !path.is_symlink());
         may_be_followed && path.metadata().is_ok_and(|present| !present.is_file())
@@ -233,7 +234,7 @@ impl Download<'_> {
         link.name(path).or_fail(ErrorKind::Failed, &cannot_write)
     }
 
-    /// The file gets its name only when it is complete.
+    /// Writes an object to a file, which gets its name only when it is complete.
     async fn write_file(&self, Output { name, object, path, archived }: Output<'_>) -> Result<Restored> {
         let cannot_write = format!("cannot write {}", path.display());
         let folder = self.folder_of(path).or_fail(ErrorKind::Failed, &cannot_write)?;
@@ -328,7 +329,7 @@ async fn copy(
     to.flush().await.or_fail(ErrorKind::Failed, &cannot_write)
 }
 
-/// For one of the objects whose keys begin with `prefix`. It keeps its path below that.
+/// The destination of one of the objects whose keys begin with `prefix`. It keeps its path below the prefix.
 pub(super) fn destination_in_tree(entry: &Entry, prefix: &str, to: &Path, is_escaped: bool) -> Destination {
     let relative = &entry.name.key()[prefix.len()..];
     if !entry.is_folder_marker() {
@@ -343,13 +344,13 @@ pub(super) fn destination_in_tree(entry: &Entry, prefix: &str, to: &Path, is_esc
     }
 }
 
-/// For a single object, which keeps only the last part of its key.
+/// The destination of a single object, which keeps only the last part of its key.
 fn destination_in_folder(key: &str, to: &Path, is_escaped: bool) -> Destination {
     let file_name = key.rsplit('/').next().unwrap_or_default();
     path_below(to, file_name, is_escaped).map_or(Destination::Outside, Destination::File)
 }
 
-/// It is `None` for a key that would leave the folder, or whose path two keys could share.
+/// The local path for a key. It is `None` for a key that would leave the folder, or whose path two keys could share.
 fn path_below(folder: &Path, key: &str, is_escaped: bool) -> Option<PathBuf> {
     let is_plain_name = |part: &str| {
         matches!(Path::new(part).components().next(), Some(Component::Normal(_))) && !part.contains('\0')

@@ -9,7 +9,8 @@ use std::path::Path;
 use iono_vault::Object;
 use serde::Serialize;
 
-/// S3 clients see it as a user's metadata, and keep it when they copy the object.
+/// The header that marks one of several names of a file. S3 clients see it as a user's metadata, and keep it when they
+/// copy the object.
 pub(super) const HEADER: &str = "x-amz-meta-iono-hard-link";
 
 /// Tells a file from the others of the same upload's folder.

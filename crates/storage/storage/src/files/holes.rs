@@ -14,7 +14,7 @@ use nix::unistd::{Whence, lseek};
 
 use super::losses::Loss;
 
-/// An object with this header is that of a file with holes.
+/// The header that marks the object of a file with holes.
 pub(super) const HEADER: &str = "x-amz-meta-iono-sparse";
 
 /// The usual file systems have holes in steps of this size.
@@ -98,7 +98,7 @@ fn data_ranges(offset: u64, chunk: &[u8]) -> Vec<Range<usize>> {
     ranges
 }
 
-/// Comparing slices is many times faster than looking at each byte.
+/// Whether all bytes are zero. Comparing slices is many times faster than looking at each byte.
 fn is_zeros(block: &[u8]) -> bool {
     static ZEROS: [u8; BLOCK_BYTES] = [0; BLOCK_BYTES];
     block == &ZEROS[..block.len()]

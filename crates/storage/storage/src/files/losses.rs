@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::path::{Path, PathBuf};
 
-/// So many different losses are named. The others are only counted.
+/// Largest number of different losses that are named. The others are only counted.
 const MAX_KINDS: usize = 100;
 
 /// A property that a file has and its copy lacks.

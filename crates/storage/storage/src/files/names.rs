@@ -7,7 +7,7 @@ use std::ffi::OsString;
 use std::os::unix::ffi::{OsStrExt as _, OsStringExt as _};
 use std::path::{Path, PathBuf};
 
-/// An object with this header has a key that stands for other bytes.
+/// The header that marks an object whose key stands for other bytes.
 pub(super) const ESCAPED_HEADER: &str = "x-amz-meta-iono-escaped-key";
 /// The character for a byte is this plus the byte. Only bytes from 0x80 on can be invalid.
 const FIRST_ESCAPE: u32 = 0xf700;
@@ -19,7 +19,8 @@ pub(super) struct KeyText {
     pub(super) is_escaped: bool,
 }
 
-/// It is `None` for a path that has both invalid bytes and the characters that stand for them.
+/// The text of a path in a key. It is `None` for a path that has both invalid bytes and the characters that stand for
+/// them.
 pub(super) fn key_of(path: &Path) -> Option<KeyText> {
     if let Some(text) = path.to_str() {
         return Some(KeyText { text: text.to_owned(), is_escaped: false });

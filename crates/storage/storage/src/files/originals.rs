@@ -17,7 +17,7 @@ use crate::vault::Vault;
 pub(super) struct Rounds<'a> {
     /// One name of each file.
     pub(super) first_names: Vec<&'a Item>,
-    /// These wait until the objects of the first round are committed.
+    /// The other names of files, which wait until the objects of the first round are committed.
     pub(super) further_names: Vec<&'a Item>,
 }
 

@@ -41,7 +41,7 @@ pub(super) struct Item {
     pub(super) has_escaped_key: bool,
     /// Only the item of an archive has this, and only if another item is the same file.
     pub(super) hard_link: Option<HardLink>,
-    /// It is `None` for a folder, and for a file that has no other name on its disk.
+    /// The item's inode, or `None` for a folder and for a file that has no other name on its disk.
     shared_inode: Option<SharedInode>,
 }
 
@@ -56,9 +56,9 @@ struct SharedInode {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Kind {
     File,
-    /// Its object's content is its target.
+    /// A symbolic link, whose object has the link's target as its content.
     Link,
-    /// Its object is empty, and has a key that ends with a slash.
+    /// A folder, whose object is empty and has a key that ends with a slash.
     Folder,
     /// A pipe or a device, which can be read only once.
     Stream,

@@ -18,7 +18,7 @@ use super::plan::{Item, Kind};
 use super::xattrs::{Inode, Xattrs};
 use super::{hard_links, holes};
 
-/// So much of a local file is read at a time, since each read costs a switch of threads.
+/// Bytes of a local file that are read at a time, since each read costs a switch of threads.
 pub(crate) const FILE_BUFFER_BYTES: usize = 256 << 10;
 
 pub(super) trait Content: AsyncBufRead + AsyncSeek + Unpin + Send + Sync {}
@@ -35,7 +35,7 @@ pub(super) struct Source {
 }
 
 impl Source {
-    /// `from` is the file or folder that the user has named.
+    /// Opens the content of an item. `from` is the file or folder that the user has named.
     pub(super) async fn open(from: &Path, item: &Item, is_archive: bool) -> io::Result<Self> {
         let path = &item.path;
         match item.kind {

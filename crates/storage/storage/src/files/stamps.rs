@@ -10,7 +10,7 @@ use sqlx::SqlitePool;
 
 use crate::database::{Cell, end_of, with_rows};
 
-/// So many stamps are written at once.
+/// The number of stamps that are written at once.
 const BATCH_STAMPS: usize = 1_000;
 /// File systems count time in steps of up to two seconds. A file that has changed so lately can change again unnoticed.
 const SETTLED_SECONDS: i64 = 2;

@@ -7,9 +7,9 @@ use iono_client::{Error, Result};
 use super::Transferred;
 use super::archived::Archived;
 
-/// So many objects that are left out are named. The others are only counted.
+/// Largest number of skipped objects that are named. The others are only counted.
 const MAX_REASONS: usize = 1_000;
-/// So many failures are named in the error.
+/// Largest number of failures that are named in the error.
 const MAX_NAMED_FAILURES: usize = 10;
 
 /// What became of an object that did not fail.

@@ -92,7 +92,7 @@ pub(crate) async fn upload(
 struct Upload<'a> {
     vault: &'a Arc<Vault>,
     options: &'a UploadOptions,
-    /// A dry run has none.
+    /// The writer of the objects, or `None` in a dry run.
     writer: Option<Writer>,
     new_headers: NewHeaders,
     originals: Originals,
@@ -340,7 +340,7 @@ fn is_still_there(folder: &Path, before: &Metadata) -> bool {
     folder.metadata().is_ok_and(|now| now.dev() == before.dev() && now.ino() == before.ino())
 }
 
-/// The writer would refuse the file too, but only after it has sent that much.
+/// Refuses a file that is too large. The writer would refuse it too, but only after it has sent that much.
 fn require_size(bytes: u64, max_bytes: u64) -> Result<(), WriteError> {
     if bytes <= max_bytes {
         return Ok(());

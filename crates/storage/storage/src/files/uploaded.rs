@@ -47,7 +47,7 @@ pub struct Uploaded {
     /// The patterns to exclude that have decided about no file and no object.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub unused_patterns: Vec<String>,
-    /// Whether it was stopped before its end.
+    /// Whether the upload was stopped before its end.
     pub is_interrupted: bool,
     /// What a dry run would do.
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -58,9 +58,9 @@ pub struct Uploaded {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct Step {
-    /// What is done.
+    /// What is done to the object.
     pub action: Action,
-    /// The object.
+    /// The object's bucket and key.
     pub name: ObjectName,
 }
 
@@ -68,11 +68,11 @@ pub struct Step {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Action {
-    /// Its content is sent.
+    /// The object's content is sent.
     Send,
     /// No content is sent. It gets other attributes, or the content that the vault has for another name of its file.
     Update,
-    /// It is removed.
+    /// The object is removed.
     Remove,
 }
 

@@ -14,14 +14,18 @@ use xattr::FileExt as _;
 
 use super::losses::Loss;
 
-/// S3 clients see it as a user's metadata, and keep it when they copy the object.
+/// The header with a file's extended attributes. S3 clients see it as a user's metadata, and keep it when they copy the
+/// object.
 pub(super) const HEADER: &str = "x-amz-meta-iono-xattrs";
-/// It takes the place of [`HEADER`] for a long value. S3 does not serve it, since clients refuse long headers.
+/// The header that takes the place of [`HEADER`] for a long value. S3 does not serve it, since clients refuse long
+/// headers.
 pub(super) const LONG_HEADER: &str = "iono-xattrs";
-/// The value for a file without any. An archive that has neither header does not say whether the file had some.
+/// The value for a file without extended attributes. An archive that has neither header does not say whether the file
+/// had some.
 pub(super) const NONE: &str = "none";
 
-/// AWS takes 2 KB of metadata, and the archive's other headers need room too.
+/// Largest length of a header that S3 serves. AWS takes 2 KB of metadata, and the archive's other headers need room
+/// too.
 const MAX_SERVED_BYTES: usize = 1 << 10;
 /// Largest length of a header. It has room for three of Linux's largest values, and fits a commit with any record.
 const MAX_HEADER_BYTES: usize = 320 << 10;
@@ -29,7 +33,7 @@ const MAX_HEADER_BYTES: usize = 320 << 10;
 const MAX_NAME_BYTES: usize = 255;
 const ACL_NAMES: [&str; 2] = ["system.posix_acl_access", "system.posix_acl_default"];
 
-/// The values by their names.
+/// The extended attributes of a file, by their names.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Xattrs(BTreeMap<OsString, Vec<u8>>);
 
@@ -42,7 +46,7 @@ pub(super) enum Inode<'a> {
 }
 
 impl Xattrs {
-    /// Returns those that can be read and fit a header, and a loss for each other one.
+    /// Returns the extended attributes that can be read and fit a header, and a loss for each other one.
     pub(super) fn read(inode: Inode<'_>) -> (Self, Vec<Loss>) {
         let names = match inode.names() {
             Ok(names) => names,
@@ -101,7 +105,7 @@ impl Xattrs {
         header.split(' ').map(parse_field).collect::<Option<_>>().map(Self)
     }
 
-    /// Sets them, and returns a loss for each that the system refuses.
+    /// Sets the extended attributes, and returns a loss for each that the system refuses.
     pub(super) fn apply(&self, inode: Inode<'_>) -> Vec<Loss> {
         let mut losses = Vec::new();
         for name in ACL_NAMES.map(OsStr::new) {

@@ -19,9 +19,9 @@ pub(super) struct RankingStatus {
     pub(super) failures: u32,
     /// How long the holder took to tell its state.
     pub(super) latency: Option<Duration>,
-    /// The room that the holder reported then.
+    /// The room that the holder reported with its state, in bytes.
     pub(super) free_bytes: Option<u64>,
-    /// The number of ranges that it is sending.
+    /// The number of ranges that the holder is sending.
     pub(super) running_reads: usize,
 }
 

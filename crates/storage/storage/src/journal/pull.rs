@@ -12,7 +12,7 @@ use tokio::sync::OnceCell;
 use crate::holders::HolderResponse;
 use crate::index::{Download, Index};
 
-/// Serves for one look at the holders.
+/// Fetches commits from the holders during one sync.
 pub(super) struct Puller<'a> {
     index: &'a Index,
     /// All holders that have answered. Any of them may know a snapshot that the others have, but have not heard of.
@@ -25,7 +25,7 @@ pub(super) struct Puller<'a> {
 /// What the vault has signed about its journal, as far as any of the holders knows it.
 #[derive(Default)]
 struct Records {
-    /// The latest come first.
+    /// The signed snapshots, the latest first.
     snapshots: Vec<Snapshot>,
     rollbacks: Vec<Rollback>,
 }

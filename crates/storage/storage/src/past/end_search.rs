@@ -9,7 +9,7 @@ use iono_vault::{Change, MAX_CLOCK_SKEW};
 
 use crate::commit::clock;
 
-/// Is shown the commits in their order. All times are unix seconds.
+/// Finds the last commit of a wanted time, from the commits in their order. All times are unix seconds.
 pub(super) struct EndSearch {
     wanted_time: u64,
     now: u64,

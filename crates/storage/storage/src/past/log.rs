@@ -19,17 +19,18 @@ use crate::versions::is_hidden_version;
 pub struct LogEntry {
     /// The number of the commit, or of the run's last one, for [`Moment::Commit`](super::Moment::Commit).
     pub commit: u64,
-    /// Its Unix time by its writer's clock, if it tells one.
+    /// The commit's Unix time by its writer's clock, if it tells one.
     pub time: Option<u64>,
-    /// The number of objects that it writes. A snapshot of the journal writes all again, with their old times.
+    /// The number of objects that the commit or run writes. A snapshot of the journal writes all again, with their old
+    /// times.
     pub written: usize,
-    /// The number of objects, earlier versions and whole folders that it removes.
+    /// The number of objects, earlier versions and whole folders that the commit or run removes.
     pub removed: usize,
-    /// The first name that it removes, or else the first that it writes. For a run, it is the folder.
+    /// The first name that the commit or run removes, or else the first that it writes. For a run, it is the folder.
     pub name: Option<ObjectName>,
-    /// It cannot be decrypted or decoded, so no later state can be read.
+    /// Whether the commit cannot be decrypted or decoded, so that no later state can be read.
     pub is_unreadable: bool,
-    /// The run that it stands for, if it is more than a single commit.
+    /// The run that the entry stands for, if it is more than a single commit.
     pub run: Option<Run>,
 }
 
@@ -60,7 +61,7 @@ impl LogEntry {
     }
 }
 
-/// Is shown the commits in their order, and keeps the last entries.
+/// Collects the last entries of the log, from the commits in their order.
 struct Log {
     limit: usize,
     closed: VecDeque<LogEntry>,

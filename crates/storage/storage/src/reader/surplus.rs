@@ -17,7 +17,7 @@ use tokio::sync::OnceCell;
 
 /// A vault that is locked or unpaid has to stop giving bytes, so none are kept for long.
 const MAX_AGE: Duration = Duration::from_secs(1);
-/// Each span has at most two blocks, so all take 2 MiB.
+/// Largest number of spans that are kept. Each span has at most two blocks, so all take 2 MiB.
 const MAX_SPANS: usize = 64;
 
 /// The blocks that short reads have asked for lately. The newest are first.

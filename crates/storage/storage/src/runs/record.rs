@@ -20,9 +20,9 @@ const TOLERATED_PART_OF_INTERVAL: u64 = 8;
 pub struct Run {
     /// The folder in the vault, as `BUCKET/FOLDER/`.
     pub folder: String,
-    /// The Unix time of its start, by its writer's clock.
+    /// The Unix time of the run's start, by its writer's clock.
     pub began_at: u64,
-    /// Whether it has come to its end. A run that has not is still busy, or was interrupted.
+    /// Whether the run has come to its end. A run that has not is still busy, or was interrupted.
     pub is_finished: bool,
     /// The end of the folder's latest finished run: this one, or else an earlier one.
     pub last_end: Option<RunEnd>,
@@ -46,7 +46,7 @@ pub struct RunEnd {
     pub after_commit: u64,
     /// The number of files and links that the folder has in the vault.
     pub objects: u64,
-    /// The size of those files.
+    /// The size of the folder's files together, in bytes.
     pub bytes: u64,
     /// The number of files that could not be stored.
     pub failed: u64,
@@ -60,7 +60,7 @@ pub struct Overdue {
     pub folder: String,
     /// The seconds after which each run is expected.
     pub interval_seconds: u64,
-    /// The Unix time at which its last run finished, if any has.
+    /// The Unix time at which the backup's last run finished, if any has.
     pub finished_at: Option<u64>,
 }
 
@@ -75,7 +75,7 @@ pub(super) fn name_of(folder: &str) -> ObjectName {
 }
 
 impl Run {
-    /// Without an `interval`, the folder keeps that of its `previous` run.
+    /// Begins a run. Without an `interval`, the folder keeps that of its `previous` run.
     pub(super) fn begin(
         folder: String,
         previous: Option<&Self>,

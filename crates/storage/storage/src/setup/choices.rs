@@ -5,7 +5,8 @@ use iono_client::{Error, ErrorKind, Result};
 use iono_storage_rules::money::limit;
 use iono_vault::{Descriptor, Endpoint};
 
-/// A coded vault survives the loss of four holders. With so many replicas, its small slices do too.
+/// The replicas of a coded vault's small slices. Such a vault survives the loss of four holders. With so many replicas,
+/// its small slices do too.
 const CODED_REPLICAS: u8 = 5;
 
 /// How often a vault's data is stored.

@@ -80,7 +80,7 @@ pub(super) async fn restore(vault: &Vault, note: &(dyn Fn(&str) + Sync)) -> Resu
     Ok(())
 }
 
-/// It is `None` if the indexer serves no domains.
+/// Asks the indexer for the vault's domains. The result is `None` if the indexer serves no domains.
 async fn ask_indexer(vault: &Vault) -> Result<Option<DomainOverview>> {
     vault.indexer().get_if_served("/domains").await.map_err(|refusal| vault.terms.indexer_failure(refusal))
 }

@@ -38,32 +38,32 @@ pub enum Source {
 /// When a link ends.
 #[derive(Debug, Clone, Copy)]
 pub struct LinkTerms {
-    /// The link ends after so many downloads.
+    /// The number of downloads after which the link ends.
     pub downloads: u32,
-    /// The link ends after so many seconds.
+    /// The number of seconds after which the link ends.
     pub lifetime: u64,
 }
 
 /// A link, for its owner.
 #[derive(Clone, Serialize, JsonSchema)]
 pub struct LinkInfo {
-    /// Names it.
+    /// The id that names the link in commands.
     #[schemars(with = "String")]
     pub id: Id,
-    /// With its key; `None` once it has ended.
+    /// The link's URL with its key; `None` once the link has ended.
     pub url: Option<String>,
     /// The name of the file, or that of the folder with a slash at its end.
     pub name: String,
     /// The number of bytes of the file, or of the folder's archive.
     pub size: u64,
-    /// Whether it works.
+    /// Whether the link works.
     #[schemars(with = "String")]
     pub state: LinkState,
-    /// How often it can be downloaded.
+    /// How often the link can be downloaded.
     pub downloads: u32,
-    /// How many of those have begun.
+    /// The number of downloads that have begun.
     pub claimed: u32,
-    /// Unix seconds.
+    /// The time at which the link expires, in Unix seconds.
     pub expires: u64,
 }
 

@@ -31,16 +31,16 @@ const MAX_VERSION_STEP: u64 = 1 << 24;
 /// A site, for its owner.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct SiteInfo {
-    /// Within its vault.
+    /// The site's name within its vault.
     #[schemars(with = "String")]
     pub name: SiteName,
-    /// `None` if the indexer serves no sites.
+    /// The URL at which the site is served; `None` if the indexer serves no sites.
     pub url: Option<String>,
-    /// Whether it is served.
+    /// Whether the site is served.
     pub state: SiteState,
-    /// Bytes that it may serve in a day.
+    /// Bytes that the site may serve in a day.
     pub daily_traffic: Option<u64>,
-    /// Bytes since midnight, UTC.
+    /// Bytes that the site has served since midnight, UTC.
     pub traffic_today: u64,
 }
 
@@ -48,11 +48,11 @@ pub struct SiteInfo {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum SiteState {
-    /// It serves it.
+    /// The indexer serves the site.
     Served,
-    /// It does not have it; a recovery gives it back.
+    /// The indexer does not have the site; a recovery gives it back.
     Missing,
-    /// Its operator took it down.
+    /// The indexer's operator has taken the site down.
     Removed,
 }
 
@@ -61,9 +61,9 @@ pub enum SiteState {
 pub struct Published {
     /// Where the site is served.
     pub url: String,
-    /// The number of files.
+    /// The number of published files.
     pub files: usize,
-    /// The size of all files together.
+    /// The size of the published files together, in bytes.
     pub bytes: u64,
     /// What was left out, each with its reason.
     pub skipped: Vec<String>,

@@ -8,9 +8,9 @@ const DAYS_PER_MONTH: u64 = 30;
 /// What a holder or the indexer has been promised, in the token's smallest units.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Promise {
-    /// The total of its highest voucher.
+    /// The total of the payee's highest voucher.
     pub(super) signed: U256,
-    /// What its channel has paid out of that.
+    /// The part of `signed` that the payee's channel has paid out.
     pub(super) redeemed: U256,
 }
 

@@ -29,7 +29,7 @@ pub(crate) async fn update_if_due(vault: &Vault) -> Result<()> {
     if is_recent { Ok(()) } else { update(vault).await }
 }
 
-/// It sends no request for a vault with the default undo time.
+/// Brings the indexer's notices up to date. It sends no request for a vault with the default undo time.
 pub(crate) async fn update(vault: &Vault) -> Result<()> {
     if !undo_marker::is_set(&vault.index().pool).await? {
         return Ok(());

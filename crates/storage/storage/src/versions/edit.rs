@@ -8,7 +8,7 @@ use super::{Version, VersionId};
 
 pub(crate) struct Edit {
     pub(crate) name: ObjectName,
-    /// `None` stands for the current object.
+    /// The id of the version, or `None` for the current object.
     pub(crate) version: Option<VersionId>,
     pub(crate) action: Action,
 }
@@ -22,15 +22,15 @@ pub(crate) enum Action {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Expected {
-    /// Its ETag, without quotes.
+    /// The version's ETag, without quotes.
     pub etag: Option<String>,
-    /// Its size in bytes.
+    /// The version's size in bytes.
     pub size: Option<u64>,
-    /// Unix seconds of its upload.
+    /// The time of the version's upload, in Unix seconds.
     pub modified: Option<u64>,
-    /// Whether it is the latest version of its name.
+    /// Whether the version is the latest version of its name.
     pub is_latest: Option<bool>,
-    /// All its headers, with its tags.
+    /// All the version's headers, with its tags.
     pub headers: Option<BTreeMap<String, String>>,
 }
 
@@ -59,13 +59,13 @@ impl Expected {
 /// What a write has done to one name in a bucket.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Effect {
-    /// It has added, changed or removed this version.
+    /// The write has added, changed or removed this version.
     Version(VersionId),
-    /// It has added or removed this delete marker.
+    /// The write has added or removed this delete marker.
     Marker(VersionId),
-    /// Nothing, since there is no such version.
+    /// The write did nothing, since there is no such version.
     Missing,
-    /// Nothing, since the version is not as [`Expected`].
+    /// The write did nothing, since the version is not as [`Expected`].
     Unexpected,
 }
 

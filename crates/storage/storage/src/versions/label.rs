@@ -23,7 +23,7 @@ pub(super) struct Rank(u128);
 impl Rank {
     /// The rank of an object that has no label. It gets another when it is replaced.
     pub(super) const NEWEST: Self = Self(0);
-    /// It is behind the ranks of all versions.
+    /// A rank behind those of all versions.
     pub(super) const END: Self = Self(u128::MAX);
 
     /// The last 32 bits are those of the record's time.

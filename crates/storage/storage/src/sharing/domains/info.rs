@@ -12,11 +12,11 @@ pub struct DomainInfo {
     pub site: SiteName,
     /// Where the site is to be served.
     pub domain: DomainName,
-    /// Whether it is served there.
+    /// Whether the site is served at the domain, or else the first thing that the domain lacks.
     pub state: DomainState,
     /// When the certificate in use expires, in Unix seconds.
     pub certificate_expires: Option<u64>,
-    /// What is wrong. A served domain has a problem while its renewal fails.
+    /// What is wrong with the domain. A served domain has a problem while its renewal fails.
     pub problem: Option<String>,
     /// The records that the domain needs, for as long as it is to be served.
     pub records: Vec<DnsRecord>,
@@ -27,17 +27,17 @@ pub struct DomainInfo {
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum DomainState {
-    /// The indexer does not have it.
+    /// The indexer does not have the domain.
     Missing,
-    /// DNS gives the indexer no answer about it.
+    /// DNS gives the indexer no answer about the domain.
     Unknown,
-    /// Its TXT record does not give it to the site.
+    /// The domain's TXT record does not give it to the site.
     Unproven,
-    /// It does not point to the indexer.
+    /// The domain does not point to the indexer.
     Elsewhere,
-    /// It has no valid certificate.
+    /// The domain has no valid certificate.
     Uncertified,
-    /// It lacks nothing.
+    /// The domain lacks nothing.
     Served,
 }
 
@@ -47,7 +47,7 @@ pub enum DomainState {
 pub struct DnsRecord {
     /// The record's whole name.
     pub name: String,
-    /// Either `TXT` or `CNAME`.
+    /// The record's type: `TXT` or `CNAME`.
     pub kind: &'static str,
     /// The record's text or target.
     pub value: String,

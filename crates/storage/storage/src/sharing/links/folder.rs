@@ -16,7 +16,7 @@ use super::Opened;
 use crate::files::{FILE_BUFFER_BYTES, Member, Origin, Tree, open_below};
 use crate::vault::Vault;
 
-/// So many members are opened before their turn, since each object takes a round trip to a holder.
+/// The number of members that are opened before their turn, since each object takes a round trip to a holder.
 const MEMBERS_AHEAD: usize = 16;
 /// A member up to this size is also read before its turn.
 const SMALL_MEMBER_BYTES: u64 = 1 << 20;
