@@ -18,8 +18,8 @@ const MAX_UNCOMMITTED_PIECES: u64 = 10_000;
 const MAX_UNCOMMITTED_BYTES: u64 = 16 << 30;
 /// With less room on the disk no commit is taken, since the database also has to record deletions.
 const MIN_DISK_BYTES_FOR_COMMITS: u64 = 16 << 20;
-/// Limit on the bytes in one receipt. No session reads this much, and the limit keeps the sum of a vault's receipts from
-/// overflowing.
+/// Limit on the bytes in one receipt. No session reads this much, and the limit keeps the sum of a vault's receipts
+/// from overflowing.
 const MAX_RECEIPT_BYTES: u64 = 1 << 44;
 
 /// A vault that asks to be taken.
