@@ -22,9 +22,9 @@ use tokio::sync::{mpsc, oneshot, watch};
 use crate::operator::{ReceivedShare, ShareReply};
 use crate::task::TaskStatus;
 
-/// For the operator's reply.
+/// Time for which an HTTP request waits for the operator to handle its share.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(5);
-/// The body is enough for a share with the results of two thousand orders.
+/// Limits on requests. The body's size is enough for a share with the results of two thousand orders.
 const LIMITS: Limits = Limits { body_bytes: 512 * 1024, request_timeout: Duration::from_secs(10) };
 
 #[derive(Clone)]

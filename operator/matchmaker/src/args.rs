@@ -44,7 +44,7 @@ pub(crate) enum Command {
     Check,
     /// Writes a shell's completions to stdout.
     Completions {
-        /// Which shell.
+        /// The shell to write completions for.
         shell: Shell,
     },
 }

@@ -15,13 +15,13 @@ use crate::market::Market;
 /// An order and its bids by slot.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Auction {
-    /// Its words as the contract stores them while it is open.
+    /// The order's packed words, as the contract stores them while the order is open.
     pub(crate) words: [U256; 2],
     bids: BTreeMap<usize, Bid>,
 }
 
 impl Auction {
-    /// Version of its matching policy.
+    /// Version of the order's matching policy.
     pub(crate) fn policy(&self) -> u16 {
         OrderWords::read(self.words).policy
     }
@@ -30,7 +30,7 @@ impl Auction {
         !self.bids.is_empty()
     }
 
-    /// Its bids by slot.
+    /// The order's bids, sorted by slot.
     pub(crate) fn bids(&self) -> Vec<Bid> {
         self.bids.values().copied().collect()
     }

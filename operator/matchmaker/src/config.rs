@@ -32,8 +32,8 @@ pub(crate) struct KeeperConfig {
     /// Longest random wait before a transaction, in milliseconds, so that of several matchmakers one is first and
     /// the others see its transaction.
     pub(crate) jitter_ms: u64,
-    /// Longest wait in blocks, which depends on key and order. Has the same purpose for matchmakers that see
-    /// transactions late.
+    /// Longest wait in blocks before an order is resolved, which depends on key and order. It keeps matchmakers that
+    /// see transactions late from all sending at once.
     pub(crate) stagger_blocks: u64,
     /// Blocks after the seed during which orders that have a set of operators are left to their quorum.
     pub(crate) quorum_blocks: u64,
@@ -55,14 +55,14 @@ impl Default for KeeperConfig {
 pub(crate) struct OperatorConfig {
     /// Keystore of the BLS key; without it this daemon does not participate in the quorum.
     pub(crate) key: Option<PathBuf>,
-    /// File with its passphrase; by default the systemd credential `bls-key-passphrase`.
+    /// File with the BLS key's passphrase; by default the systemd credential `bls-key-passphrase`.
     pub(crate) passphrase_file: Option<PathBuf>,
-    /// Address at which it receives other operators' shares. They use the endpoint that the owner announced, which
-    /// must lead here.
+    /// Address at which this daemon receives other operators' shares. They use the endpoint that the owner announced,
+    /// which must lead here.
     pub(crate) listen: SocketAddr,
     /// Milliseconds that an aggregator waits for slow operators once it has a quorum.
     pub(crate) grace_ms: u64,
-    /// Orders in one transaction at most.
+    /// Largest number of orders in one transaction.
     pub(crate) max_batch: usize,
 }
 

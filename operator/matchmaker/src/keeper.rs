@@ -16,7 +16,7 @@ use iono_telemetry::fail_point;
 
 use crate::pruning_sender::PruningSender;
 
-/// Sends with the daemon's key; cheap to clone.
+/// Resolves orders, ends leases and submits seeds with the daemon's key; cheap to clone.
 #[derive(Clone)]
 pub(crate) struct Keeper {
     pub(crate) sender: PruningSender,

@@ -18,14 +18,14 @@ const NAMESPACE: &str = "lease";
 /// A lease that may have to be ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 struct Lease {
-    /// Block of its creation.
+    /// The block in which the lease was created.
     created: u64,
-    /// When it ends, or until when it must be confirmed, in unix seconds.
+    /// When the lease ends, or until when it must be confirmed, in unix seconds.
     due: u64,
     /// The last block that changed `due` after the creation; 0 for none.
     #[serde(default)]
     due_changed: u64,
-    /// Block in which it ended; the lease is kept until that block is final.
+    /// The block in which the lease ended. The lease is kept until that block is final.
     done: Option<u64>,
 }
 
@@ -45,7 +45,7 @@ pub(crate) struct Leases {
     by_id: BTreeMap<LeaseId, Lease>,
     /// The leases that have not ended, by the time at which they are due.
     running: BTreeSet<(u64, LeaseId)>,
-    /// The other leases, by the block in which they ended.
+    /// The leases that have ended, by the block in which they ended.
     ended: BTreeSet<(u64, LeaseId)>,
 }
 
@@ -54,7 +54,7 @@ pub(crate) struct Leases {
 pub(crate) struct LeaseChanges(BTreeMap<LeaseId, Option<Lease>>);
 
 impl LeaseChanges {
-    /// The same changes for the stored documents.
+    /// Converts these changes to changes of the stored documents.
     pub(crate) fn to_documents(&self) -> Result<Vec<Change>, StoreError> {
         let to_document = |(id, lease): (&LeaseId, &Option<Lease>)| match lease {
             Some(lease) => Change::put(NAMESPACE, id.to_string(), &(id, lease)),
@@ -106,7 +106,7 @@ impl Leases {
         }
     }
 
-    /// Call it once the changes are committed.
+    /// Applies changes to the leases in memory. Call it once they are committed to the store.
     pub(crate) fn apply(&mut self, changes: LeaseChanges) {
         for (id, lease) in changes.0 {
             self.replace(id, lease);

@@ -22,17 +22,17 @@ const PERMANENT_SKIP_REASONS: [u8; 2] = [skip::OVER_LIMIT, skip::REFUSED];
 /// An order that is open, or that ended recently.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Order {
-    /// Block of its creation.
+    /// The block in which the order was created.
     pub(crate) created: u64,
     /// The block in which bidding closes.
     pub(crate) close_block: u64,
-    /// The era whose set of operators may match it.
+    /// The era whose set of operators may match the order.
     pub(crate) era: u32,
-    /// The first block in which its seed is known; `None` while no matchmaker has submitted it.
+    /// The first block in which the order's seed is known; `None` while no matchmaker has submitted the seed.
     pub(crate) seeded: Option<u64>,
-    /// Block in which it ended; the order is kept until that block is final.
+    /// The block in which the order ended. The order is kept until that block is final.
     pub(crate) done: Option<u64>,
-    /// Block in which a quorum's batch had to skip it, so that only `resolve` can match it.
+    /// The block in which a quorum's batch had to skip the order, so that only `resolve` can match it.
     pub(crate) refused: Option<u64>,
 }
 
@@ -42,7 +42,7 @@ impl Order {
         self.close_block + 1
     }
 
-    /// Whether a quorum's batch may still match it.
+    /// Whether a quorum's batch may still match this order.
     pub(crate) fn is_for_quorum(&self) -> bool {
         self.done.is_none() && self.refused.is_none()
     }

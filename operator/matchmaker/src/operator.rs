@@ -74,7 +74,7 @@ pub(crate) struct Operator {
     pub(crate) peers: Peers,
     pub(crate) inbox: mpsc::Receiver<ReceivedShare>,
     pub(crate) statuses: watch::Sender<Arc<Vec<TaskStatus>>>,
-    /// Its number and endpoint, once it has announced one.
+    /// This operator's number and endpoint, once it has announced an endpoint.
     pub(crate) announced: watch::Sender<Option<Announced>>,
     pub(crate) tasks: BTreeMap<TaskId, Task>,
     pub(crate) work: JoinSet<FinishedWork>,

@@ -9,7 +9,7 @@ use tokio::time::Instant;
 
 /// How long sending one share is retried; afterwards the next aggregator gets it.
 const SEND_TIMEOUT: Duration = Duration::from_secs(15);
-/// For one attempt.
+/// Timeout of one attempt to send a share.
 pub(crate) const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// The waits before a share is sent again.
 const RETRY: Backoff = Backoff::doubling(Duration::from_millis(100), Duration::from_secs(1));

@@ -37,7 +37,8 @@ impl PruningSender {
         self.sender.address()
     }
 
-    /// As [`Sender::submit`]. The intent stays in the journal, so this is for rare transactions such as proofs of fraud.
+    /// Sends a call once for its key, like [`Sender::submit`]. The intent stays in the journal, so this is for rare
+    /// transactions such as proofs of fraud.
     pub(crate) async fn submit(
         &self,
         key: &str,
@@ -48,7 +49,7 @@ impl PruningSender {
         self.sender.submit(key, to, call).await
     }
 
-    /// As [`Sender::submit_again`].
+    /// Sends a call, and sends it again if it has failed before, like [`Sender::submit_again`].
     pub(crate) async fn submit_again(
         &self,
         key: &str,

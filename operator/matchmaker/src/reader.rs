@@ -14,7 +14,7 @@ use iono_quorum::Anchor;
 pub(crate) struct Reader {
     provider: DynProvider,
     book: AddressBook,
-    /// Weights by version, which never change.
+    /// The weights of the matching policy by its version. A version's weights never change.
     weights: BTreeMap<u16, Weights>,
 }
 

@@ -30,10 +30,10 @@ use crate::stake_sync::StakeSync;
 use crate::state::MatchmakerState;
 use crate::{FAIL_POINTS, api, roster};
 
-/// Received shares that may wait to be handled.
+/// Largest number of received shares that wait to be handled.
 const INBOX_CAPACITY: usize = 1024;
 
-/// Runs until SIGTERM or SIGINT.
+/// Runs the matchmaker until SIGTERM or SIGINT.
 pub(crate) async fn run(config: Config) -> Result<()> {
     let daemon = Daemon::start(&config, FAIL_POINTS).await?;
     let Daemon { book, store, rpc, shutdown, .. } = &daemon;

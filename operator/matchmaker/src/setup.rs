@@ -25,7 +25,7 @@ const BLS_PASSPHRASE_FILE: &str = "operator-bls.passphrase";
 /// The folder in which systemd looks for additions to the unit.
 const DROP_IN_FOLDER: &str = "/etc/systemd/system/matchmaker.service.d";
 
-/// Does what is missing. `stake` is in whole SPON.
+/// Does the steps of the setup that are missing. `stake` is in whole SPON.
 pub(crate) async fn run(options: &Options<Config>, args: &SetupArgs, stake: Option<&str>) -> Result<Report> {
     let mut setup = Setup::begin(PROGRAM, &options.config, &options.set, args).await?;
     if let Some(mut draft) = setup.take_draft() {
@@ -97,7 +97,8 @@ async fn join_quorum(
     operator.enter(setup, number).await
 }
 
-/// The service's user cannot read the BLS key unless systemd passes it on. A drop-in that is there stays.
+/// Writes the systemd drop-in that passes the BLS key to the service, whose user cannot read it otherwise. An existing
+/// drop-in stays.
 fn write_drop_in(setup: &Setup) -> Result<()> {
     let file = Path::new(DROP_IN_FOLDER).join("operator.conf");
     if file.exists() {
@@ -114,7 +115,8 @@ fn write_drop_in(setup: &Setup) -> Result<()> {
     Ok(())
 }
 
-/// A keeper becomes an operator. Its configuration is the owner's, so the owner adds the two lines.
+/// Asks the owner to add the BLS key's two settings when a keeper becomes an operator. Setup does not edit the owner's
+/// configuration.
 fn ask_for_key_settings(setup: &mut Setup) {
     let folder = setup.folder().to_owned();
     for (key, file) in [("key", BLS_KEY_FILE), ("passphrase_file", BLS_PASSPHRASE_FILE)] {

@@ -15,7 +15,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::pruning_sender::PruningSender;
 
-/// Least time and blocks between two checks.
+/// Minimum time and number of blocks between two checks of the stake.
 const CHECK_INTERVAL: (Duration, u32) = (Duration::from_secs(60), 60);
 /// Namespace and key of the document with the stake of the last `sync`.
 const LAST_SYNCED: (&str, &str) = ("stake", "told");
@@ -30,7 +30,7 @@ pub(crate) struct StakeSync {
 }
 
 impl StakeSync {
-    /// Runs until the token is cancelled.
+    /// Keeps the operator's stake in the registry up to date until the token is cancelled.
     pub(crate) async fn run(self, token: CancellationToken) {
         let mut rounds = Periodic::starting_now(self.rpc.interval(CHECK_INTERVAL)).until(&token);
         while rounds.next().await {

@@ -42,7 +42,7 @@ pub(crate) enum KeeperTask {
 /// When a task is tried again.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Retry {
-    /// The first block at which it may be tried.
+    /// The first block at which the task may be tried again.
     block: u64,
     /// Delay that led to `block`, in standard blocks.
     delay: u64,

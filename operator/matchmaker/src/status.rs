@@ -35,20 +35,20 @@ pub(crate) struct Status {
     gas_wei: U256,
     /// Fees in escrow; anyone may cash them out to the key.
     earned: Vec<EarnedFees>,
-    /// Its role in the quorum, if `operator.key` is set.
+    /// This matchmaker's role in the quorum, if `operator.key` is set.
     operator: Option<OperatorStatus>,
 }
 
 /// An operator's status in the quorum at the last followed block.
 #[derive(Debug, Serialize)]
 struct OperatorStatus {
-    /// Its number; `None` while the key is not registered.
+    /// The operator's number; `None` while the key is not registered.
     number: Option<u32>,
     /// The announced URL.
     endpoint: String,
     ejected: bool,
     era: u32,
-    /// Its weight in this era and the next, in wei of SPON.
+    /// The operator's weight in this era and the next, in wei of SPON.
     weight: [String; 2],
     /// Weight of all members in this era, in wei of SPON.
     total: String,
@@ -113,9 +113,9 @@ impl fmt::Display for OperatorStatus {
 struct EarnedFees {
     token: u16,
     symbol: String,
-    /// In the token's smallest unit.
+    /// The fees in the token's smallest unit.
     amount: U256,
-    /// In whole tokens.
+    /// The fees in whole tokens.
     decimal: String,
 }
 

@@ -14,10 +14,10 @@ const MIN_RETRY_DELAY: u64 = 2;
 /// The longest delay between submissions, in standard blocks.
 const MAX_RETRY_DELAY: u64 = 16;
 
-/// Closing block and era of the set.
+/// Identifies a task by the closing block of its orders and the era of its set of operators.
 pub(crate) type TaskId = (u64, u32);
 
-/// The state of a task.
+/// An operator's work on the orders of one closing block: their results, the shares, and the submission.
 #[derive(Debug)]
 pub(crate) struct Task {
     pub(crate) results: Results,
@@ -32,7 +32,7 @@ pub(crate) struct Task {
     pub(crate) share_sent_in: Option<u64>,
     quorum_since: Option<Instant>,
     submitting: bool,
-    /// The first block at which it may be submitted again, and the next delay in standard blocks.
+    /// The first block at which the batch may be submitted again, and the next delay in standard blocks.
     retry: (u64, u64),
 }
 
@@ -44,11 +44,12 @@ pub(crate) struct TaskStatus {
     set_era: u32,
     root: alloy::primitives::B256,
     orders: usize,
-    /// Orders without a lease.
+    /// Number of the task's orders that have no lease yet.
     open: usize,
     aggregator: u32,
     signers: Vec<u32>,
-    /// Weight in wei of SPON; a decimal string, since it may be too large for a JSON number.
+    /// Weight of the operators that have signed, in wei of SPON; a decimal string, since it may be too large for a JSON
+    /// number.
     signed: String,
     total: String,
     bad_shares: u64,

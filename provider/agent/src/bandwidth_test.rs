@@ -13,7 +13,7 @@ use serde::Deserialize;
 use tokio::sync::Semaphore;
 
 const BLOCK_BYTES: usize = 64 << 10;
-/// Most MiB in one transfer.
+/// Largest size of one transfer, in MiB.
 pub(crate) const MAX_MIB: u32 = 64;
 /// Longer transfers are aborted, so that they cannot block other tests.
 const TRANSFER_TIMEOUT: Duration = Duration::from_secs(30);

@@ -19,11 +19,13 @@ use iono_traffic::{
 use parking_lot::Mutex;
 use serde::Serialize;
 
-/// The provider's last instruction, the recorder's present failure, and the record itself.
+/// The file with the provider's last instruction.
 const STATE_FILE: &str = "state.json";
+/// The file with the recorder's present failure.
 const FAILURE_FILE: &str = "failure";
+/// The folder with the record of connections.
 const RECORD_FOLDER: &str = "connections";
-/// Eleven hex digits of a lease's number fit into the name of a chain.
+/// Largest lease number that fits into the name of a firewall chain, which has room for eleven hex digits.
 const MAX_NAMED_LEASE: u64 = (1 << 44) - 1;
 /// How often the recording process reads the provider's instruction.
 const READ_INTERVAL: Duration = Duration::from_secs(1);
@@ -112,7 +114,7 @@ struct Directory {
 }
 
 impl Directory {
-    /// Before the first instruction there is no file, and nothing to record.
+    /// Reads the provider's last instruction. Before the first instruction there is no file, and nothing to record.
     fn read(&self, folder: &Path) {
         let text = std::fs::read(folder.join(STATE_FILE)).unwrap_or_default();
         let Ok(state) = serde_json::from_slice::<NodeState>(&text) else { return };

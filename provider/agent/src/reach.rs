@@ -7,7 +7,7 @@ use iono_hardware::AddressCheck;
 use tokio::net::TcpStream;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
-/// Each address costs three connections a minute.
+/// Largest number of addresses to probe. Each address costs three connections a minute.
 const MAX_ADDRESSES: usize = 16;
 
 /// # Errors

@@ -16,10 +16,10 @@ use tokio::net::TcpListener;
 use crate::bandwidth_test::{self, TestLock};
 use crate::monitor::MachineMonitor;
 
-/// Its only client is the provider, which needs a few connections.
+/// Limits on open connections. The only client is the provider, which needs a few.
 const CONNECTION_LIMITS: ConnectionLimits =
     ConnectionLimits { total: 256, when_full: WhenFull::Close, per_client: 32, exempts_loopback: false };
-/// The timeout is above the 90 seconds for which the provider keeps an idle connection.
+/// The server's HTTP settings. The timeout is above the 90 seconds for which the provider keeps an idle connection.
 const PROTOCOL: Protocol =
     Protocol::Http1(Http1 { header_timeout: Duration::from_secs(120), max_buffer_bytes: None });
 

@@ -18,14 +18,15 @@ use tokio_util::sync::CancellationToken;
 /// How often changes of this light node's record are looked for.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-/// What was found up to a block.
+/// The announced prices that were found up to a block.
 #[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
 struct Announced {
     block: u64,
     prices: Option<AnnouncedPrices>,
 }
 
-/// Runs until the token is cancelled. While the chain cannot be read, the prices of the last time hold.
+/// Follows the owner's announced prices until the token is cancelled. While the chain cannot be read, the last known
+/// prices hold.
 pub(crate) async fn run(node: Arc<HostNode>, token: CancellationToken) {
     let mut known = stored(&node).await.unwrap_or_else(|error| {
         tracing::warn!(%error, "the announced prices of the last run cannot be read");

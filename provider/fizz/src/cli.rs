@@ -73,7 +73,7 @@ pub enum Command {
     /// Writes what the shell needs to complete commands.
     #[command(after_help = "Example:\n  fizz completions bash > /etc/bash_completion.d/fizz")]
     Completions {
-        /// Which shell.
+        /// The shell to write completions for.
         shell: Shell,
     },
 }

@@ -43,7 +43,7 @@ pub fn fail_points() -> Vec<&'static [&'static str]> {
     vec![iono_host::FAIL_POINTS, iono_chain::FAIL_POINTS, iono_runtime_docker::FAIL_POINTS]
 }
 
-/// Runs until SIGTERM or SIGINT, and then until no bid is open: see [`OrderlyStop`].
+/// Runs the light node until SIGTERM or SIGINT, and then until no bid is open: see [`OrderlyStop`].
 ///
 /// # Errors
 /// When a part cannot start: the message says which and what to do.
@@ -137,7 +137,8 @@ async fn wait_for_addresses(client: &GatewayClient, token: &CancellationToken) -
     }
 }
 
-/// Ids of light nodes are unique, so several light nodes can share one engine.
+/// The owner by which the engine tells this light node's leases from others. Ids of light nodes are unique, so several
+/// light nodes can share one engine.
 pub(crate) fn owner_of_leases(book: &AddressBook, gateway: &Gateway) -> Owner {
     let registry = book.fizz_registry.unwrap_or(book.provider_registry);
     Owner { chain_id: book.chain_id, registry, provider: ProviderId(gateway.light_node.0) }

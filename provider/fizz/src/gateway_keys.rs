@@ -15,11 +15,11 @@ use tokio_util::sync::CancellationToken;
 
 /// Delay between attempts to read the keys at the start.
 const RETRY: Backoff = Backoff::constant(Duration::from_secs(2));
-/// Least time and blocks until the keys are read again.
+/// Minimum time and number of blocks between two reads of the gateway's keys.
 const REFRESH_INTERVAL: (Duration, u32) = (Duration::from_secs(30), 15);
 
-/// The keys, kept up to date. While the chain is out of reach, the keys of the last run are used. `None` when the
-/// daemon shuts down meanwhile.
+/// The gateway's keys, kept up to date. While the chain is out of reach, the keys of the last run are used. `None` when
+/// the daemon shuts down meanwhile.
 pub(crate) async fn follow(
     reader: &ChainReader,
     store: &SharedStore,

@@ -23,7 +23,7 @@ use crate::owner_activity::OwnerActivity;
 
 /// How long the order may take to appear here: the gateway may follow the chain faster.
 const ORDER_SYNC_TIMEOUT: Duration = Duration::from_secs(3);
-/// How often the order is looked up meanwhile.
+/// How often an order is looked up while it has not appeared here.
 const ORDER_POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// Standard blocks after an order became ready in which others may resolve it; after that its winner is read from the
 /// chain.

@@ -16,24 +16,25 @@ const THROTTLED_KBIT: u32 = 128;
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Allowance {
-    /// The limits at its start. Later settings do not change them.
+    /// The lease's limits when it started. Later settings do not change them.
     limits: TrafficLimits,
-    /// When its present month began, in unix seconds.
+    /// When the lease's present month began, in unix seconds.
     month_start: u64,
-    /// What it has sent and received since then. This is counted only if there is a monthly limit.
+    /// Bytes that the lease has sent and received since `month_start`. They are counted only if there is a monthly
+    /// limit.
     used_bytes: u64,
     /// The reading of each machine's counter that `used_bytes` includes.
     readings: BTreeMap<String, u64>,
 }
 
 impl Allowance {
-    /// That of a lease which begins now.
+    /// The allowance of a lease that begins now.
     #[must_use]
     pub fn new(limits: TrafficLimits, now: u64) -> Self {
         Self { limits, month_start: now, ..Self::default() }
     }
 
-    /// That of a lease which an earlier release has stored: it was sold without limits.
+    /// The allowance of a lease that an earlier release has stored. Such a lease was sold without limits.
     #[must_use]
     pub fn of_earlier_release() -> Option<Self> {
         Some(Self::default())

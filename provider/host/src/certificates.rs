@@ -28,9 +28,9 @@ struct CertificateFiles<'a> {
 /// The state of one certificate.
 #[derive(Debug, Clone)]
 pub struct CertificateStatus {
-    /// Name that it is for.
+    /// The host name that the certificate is for.
     pub name: String,
-    /// How long it is valid, or what is wrong and what to do.
+    /// How long the certificate is valid, or what is wrong and what to do.
     pub state: Result<String, String>,
 }
 

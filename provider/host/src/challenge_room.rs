@@ -28,7 +28,7 @@ pub struct ChallengeRoom {
     held: watch::Sender<Option<Held>>,
     /// Shared with each challenge that goes before new leases.
     priority: Arc<()>,
-    /// The start of a slot whose challenge may go first, in unix seconds, and that of the one before.
+    /// The start of a slot whose challenge may go first, in unix seconds, and the start of the slot before.
     possible_starts: Mutex<[u64; 2]>,
 }
 
@@ -39,12 +39,12 @@ type Fits = Arc<dyn Fn(&FreeCapacity) -> Result<(), Reason> + Send + Sync>;
 #[derive(Clone)]
 pub(super) struct Needs {
     fits: Fits,
-    /// On all machines together.
+    /// MiB of memory on all machines together.
     memory_mib: u64,
 }
 
 impl Needs {
-    /// One container of this size.
+    /// The needs of one container of this size.
     pub(super) fn whole(size: &Size) -> Self {
         let spec = spec(size);
         Self { fits: Arc::new(move |free| free.place(&spec).map(drop)), memory_mib: size.memory_mib.into() }
@@ -110,7 +110,7 @@ pub(super) struct TakenRoom {
 }
 
 impl ChallengeRoom {
-    /// No lease is to begin or grow until the result is dropped.
+    /// Gives a challenge priority: no lease is to begin or grow until the result is dropped.
     pub(super) fn go_first(&self) -> impl Send + use<> {
         Arc::clone(&self.priority)
     }

@@ -31,8 +31,8 @@ use crate::start_block;
 
 /// The time between two looks at the folder.
 const INTERVAL: Duration = Duration::from_secs(2);
-/// Says that the files beside it were made while the real ones were missing. Without it, the next start would take
-/// them for those of a release that wrote no mark.
+/// A file which says that the files beside it were made while the real ones were missing. Without it, the next start
+/// would take them for those of a release that wrote no mark.
 const STAND_IN_NOTE: &str = ".ionosphere-stand-in";
 const TLS_KEYS: [&str; 2] = ["tls.pem", "tls-next.pem"];
 const PORTS: &str = "ports.json";
@@ -41,7 +41,7 @@ const ADDRESSES: &str = "addresses.json";
 pub(crate) const DOWNTIME: &str = "downtime.json";
 /// What SQLite and the store append to the name of a database.
 const DATABASE_SUFFIXES: [&str; 4] = ["", "-wal", "-shm", ".lock"];
-/// The other files that a daemon makes.
+/// The files that a daemon makes besides its database.
 const FILES: [&str; 5] = [PORTS, ADDRESSES, DOWNTIME, "control.sock", STAND_IN_NOTE];
 /// Folders with a file for each lease, whose name begins with the lease's number.
 const FOLDERS_BY_LEASE: [&str; 1] = ["ended"];
@@ -108,7 +108,7 @@ impl DataFolder {
         self.file(STAND_IN_NOTE).exists() && self.0.verify().is_err()
     }
 
-    /// Takes the folder as it is.
+    /// Gives up the lost data, and takes the folder as it is.
     ///
     /// # Errors
     /// When the disk refuses.

@@ -18,9 +18,9 @@ use crate::market::lease::ARBITER;
 /// The moment at which a provider's leases stood still.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DetachNote {
-    /// The first block in which all of them were paused.
+    /// The first block in which all leases were paused.
     pub block: u64,
-    /// Unix seconds by the chain's clock. No pause of theirs began later.
+    /// The time of the note in unix seconds by the chain's clock. No pause of the leases began later.
     pub time: u64,
     /// The numbers of the leases that were open, each with its unbilled seconds. The end of a pause adds to those.
     pub leases: BTreeMap<u64, u32>,
@@ -52,7 +52,8 @@ impl DetachNote {
 pub struct DetachNoteFile(PathBuf);
 
 impl DetachNoteFile {
-    /// Providers can share the folder of volumes, so the file's name has the provider's number.
+    /// The file of this provider's note. Providers can share the folder of volumes, so the file's name has the
+    /// provider's number.
     #[must_use]
     pub fn of(config: &Config, provider: ProviderId) -> Self {
         Self(config.engine_dir().join(format!(".ionosphere-detached-{provider}")))

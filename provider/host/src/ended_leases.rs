@@ -27,9 +27,9 @@ const PRUNE_INTERVAL: Duration = Duration::from_secs(3_600);
 /// The record of an ended lease.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EndedLease {
-    /// Last observed state of its services.
+    /// Last observed state of the lease's services.
     pub observed: ObservedLease,
-    /// Its events.
+    /// The lease's events.
     pub events: Vec<Event>,
     /// The last log lines of each replica.
     pub logs: Vec<LogLine>,

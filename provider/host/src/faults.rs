@@ -57,7 +57,7 @@ impl Subject {
         Self::Gpus,
     ];
 
-    /// Its name in `/readyz` and in the metrics.
+    /// The subject's name in `/readyz` and in the metrics.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -83,7 +83,8 @@ impl Subject {
         matches!(self, Self::Engine | Self::Record)
     }
 
-    /// A withdrawn card leaves the offer, and the rest of the machine is still for rent.
+    /// Whether a fault of this subject stops bids. A withdrawn card leaves the offer, and the rest of the machine is
+    /// still for rent.
     fn stops_bids(self) -> bool {
         self != Self::Gpus
     }
@@ -94,18 +95,18 @@ impl Subject {
 pub struct Fault {
     /// What failed, and what the owner has to do.
     pub message: String,
-    /// When it was first reported, unix seconds by this machine's clock.
+    /// When the fault was first reported, in unix seconds by this machine's clock.
     pub since: u64,
-    /// The leases that it stops, if its subject does not stop all.
+    /// The leases that the fault stops, if its subject does not stop all.
     pub leases: Vec<LeaseId>,
 }
 
 /// A trial container that did not start.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FailedTrial {
-    /// The id of the card that it had, if any.
+    /// The id of the card that the container had, if any.
     pub card: Option<String>,
-    /// The lease for which it was started. On a cluster, that tells the machine.
+    /// The lease for which the container was started. On a cluster, that tells the machine.
     pub beside: LeaseId,
     /// What failed.
     pub message: String,
@@ -131,7 +132,7 @@ pub struct Faults(Mutex<State>);
 
 #[derive(Default)]
 struct State {
-    /// A subject that is in order has no entry.
+    /// The present finding of each subject. A subject that is in order has no entry.
     findings: BTreeMap<Subject, Finding>,
     checks: BTreeMap<Subject, Check>,
     repairs: u64,
@@ -172,7 +173,7 @@ impl Faults {
         self.set_for_leases(subject, problem, Vec::new());
     }
 
-    /// As [`Faults::set`], for a problem that stops these leases.
+    /// Reports a problem that stops these leases; otherwise like [`Faults::set`].
     pub fn set_for_leases(&self, subject: Subject, problem: Option<String>, leases: Vec<LeaseId>) {
         let mut state = self.0.lock();
         let failed_since = match state.findings.remove(&subject) {

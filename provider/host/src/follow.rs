@@ -25,13 +25,14 @@ const RETRY: Backoff = Backoff::constant(Duration::from_secs(1));
 const PRUNE_INTERVAL_BLOCKS: u64 = 1_000;
 /// Time without a new block after which the RPC is probed.
 const BLOCK_TIMEOUT: Duration = Duration::from_secs(20);
-/// Nodes that are no archives keep the state of 128 blocks, which are 25 seconds on the fastest chains. After this part of
-/// a rest, state is read at the newest block.
+/// The longest part of a rest after which state is still read at the followed block. Nodes that are no archives keep
+/// the state of 128 blocks, which are 25 seconds on the fastest chains. After this part of a rest, state is read at the
+/// newest block.
 const MAX_STATE_AGE: Duration = Duration::from_secs(15);
 /// Seconds of the chain's time between two reads of the price feeds, whose answers change without a log of the market.
 const FEED_INTERVAL_SECONDS: u64 = 60;
 
-/// Follows until `token` is cancelled.
+/// Follows the chain and keeps the market state current until `token` is cancelled.
 pub async fn run(node: Arc<HostNode>, mut follower: Follower, check: Check, token: CancellationToken) {
     // What has to be read again once the head is reached.
     let mut pending = PendingRefresh::default();

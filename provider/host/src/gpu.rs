@@ -9,22 +9,23 @@ use serde::Serialize;
 pub struct Gpu {
     /// Device id for the engine.
     pub id: String,
-    /// Its model.
+    /// The card's model.
     pub model: GpuModel,
     /// `nvidia` or `amd`.
     pub vendor: String,
-    /// The machine that has it, in a cluster.
+    /// The machine that has the card, in a cluster.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub node: Option<String>,
-    /// The name that releases up to 0.3.0 gave it. Price lines, the registry's record and leases may still have it.
+    /// The name that releases up to 0.3.0 gave the card. Price lines, the registry's record and leases may still have
+    /// it.
     #[serde(skip)]
     pub former_model: Option<GpuModel>,
-    /// What an image can require of its driver.
+    /// What an image can require of the card's driver.
     pub driver: GpuDriver,
 }
 
 impl Gpu {
-    /// Whether it serves `wanted`, or did so under its former name.
+    /// Whether the card serves the model `wanted`, or did so under its former name.
     #[must_use]
     pub fn serves_or_served(&self, wanted: &GpuModel) -> bool {
         self.model.serves(wanted) || self.former_model.is_some_and(|former| former.satisfies(wanted))

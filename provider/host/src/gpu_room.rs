@@ -19,18 +19,18 @@ const MAX_WAIT: Duration = Duration::from_secs(30);
 /// The room of the one check or trial that runs on this host. `free` always gives what leases leave free.
 #[derive(Default)]
 pub struct GpuRoom {
-    /// Locked until the containers are gone.
+    /// Locked from the start of a check until its containers are gone.
     in_use: tokio::sync::Mutex<()>,
     /// The latest cards that were taken, and what ends their check.
     taken: Mutex<(Vec<Gpu>, CancellationToken)>,
-    /// A challenge may still hold most of the free memory.
+    /// The room of challenges, which may still hold most of the free memory.
     challenge_room: Arc<ChallengeRoom>,
 }
 
-/// All free cards. Drop it when their containers are gone.
+/// All free cards, held for a check. Drop this when their containers are gone.
 pub(crate) struct TakenCards<'a> {
     pub(crate) cards: Vec<Gpu>,
-    /// Cancelled when a lease needs them.
+    /// Cancelled when a lease needs the cards.
     pub(crate) needed: CancellationToken,
     _in_use: MutexGuard<'a, ()>,
 }

@@ -20,12 +20,12 @@ use crate::node::HostNode;
 
 /// Interval of the checks.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
-/// Interval until the chain's head is known.
+/// Interval of the checks until the chain's head is known.
 const STARTUP_INTERVAL: Duration = Duration::from_millis(200);
 /// Wait before a cluster without isolation is tested again, since the test starts pods.
 const ISOLATION_RETRY_DELAY: Duration = Duration::from_secs(600);
 
-/// Runs until the token is cancelled.
+/// Repeats the health checks until the token is cancelled.
 pub async fn run(node: Arc<HostNode>, clock: Check, token: CancellationToken) {
     // They run side by side, so that a slow test of a cluster does not delay a pause.
     let all = async {
@@ -79,8 +79,8 @@ fn report_problems(node: &HostNode, problems: &[iono_runtime::Problem]) {
     }
 }
 
-/// If the engine does not answer, the last known disks are checked; the engine has its own check, which stops
-/// bids.
+/// Checks the free space of the disks. If the engine does not answer, the last known disks are checked; the engine has
+/// its own check, which stops bids.
 async fn check_disks(node: &HostNode) {
     let upload_room = node.runtime.upload_room().await;
     node.change_view(|view| view.upload_room = upload_room);

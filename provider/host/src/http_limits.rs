@@ -11,10 +11,11 @@ use tokio_util::sync::CancellationToken;
 
 use crate::node::HostNode;
 
-/// The same refusal is passed on once in this time.
+/// Minimum time before the same refusal is reported again.
 const REPEAT_INTERVAL: Duration = Duration::from_secs(600);
 
-/// Runs until the token is cancelled. `to_light_node` gets each message too, for the leases of a gateway.
+/// Reports the router's refusals to tenants until the token is cancelled. `to_light_node` gets each message too, for
+/// the leases of a gateway.
 pub async fn run(node: Arc<HostNode>, to_light_node: impl Fn(LeaseId, &str), token: CancellationToken) {
     let (mut hits, mut reported) = (node.router.limit_hits(), HashMap::new());
     while let Some(hit) = token.run_until_cancelled(hits.recv()).await {

@@ -53,7 +53,7 @@ pub async fn inspect(config: &Config) -> Result<MachineInspection> {
     Ok(MachineInspection { local: Some(local), ..found })
 }
 
-/// As [`inspect`], but measures nothing: the offer has no compute tier.
+/// Inspects the machine like [`inspect`], but measures nothing: the offer has no compute tier.
 ///
 /// # Errors
 /// When the hardware cannot be read.

@@ -115,7 +115,7 @@ impl ManifestStore {
         Some(self.writes.lock().await)
     }
 
-    /// `None` unless a former key has sealed the manifest.
+    /// Encrypts a manifest again with the newest key; `None` unless a former key has sealed it.
     fn seal_anew(&self, lease: LeaseId, sealed: &[u8]) -> Option<Vec<u8>> {
         let plain = self.vault.former().find_map(|former| former.open(lease, sealed).ok())?;
         Some(self.vault.seal(lease, &plain))

@@ -12,9 +12,9 @@ use crate::reason::Reason;
 /// An order.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Order {
-    /// Its id; the lease will have the same number.
+    /// The order's id. Its lease will have the same number.
     pub id: OrderId,
-    /// Packed words of its storage slots at creation.
+    /// The packed words of the order's storage slots at its creation.
     #[serde(with = "crate::stored::order_words")]
     pub words: OrderWords,
     /// The ordered resources and manifest.
@@ -40,13 +40,13 @@ pub struct LeaseSpec {
 pub enum Decision {
     /// Bid at this rate.
     Bid {
-        /// In 1e-18 whole tokens per second.
+        /// The bid's rate, in 1e-18 whole tokens per second.
         #[serde(with = "crate::stored::rate")]
         rate: Rate,
     },
     /// Do not bid.
     Decline {
-        /// The reason.
+        /// Why no bid is made.
         reason: Reason,
     },
 }
@@ -71,7 +71,7 @@ impl LeaseSpec {
 }
 
 impl Order {
-    /// Who may bid on it.
+    /// Who may bid on the order.
     #[must_use]
     pub fn audience(&self) -> Audience {
         Audience::of(&self.words, self.spec.providers.len())

@@ -19,8 +19,8 @@ use crate::market::tracked_order::{BidStage, Outcome, TrackedOrder};
 use crate::node::HostNode;
 use crate::order::Decision;
 
-/// The longest delay. Ten blocks of twelve seconds cover an auction that no matchmaker resolves. The systemd units and the
-/// Helm chart allow this time and the shutdown's own.
+/// The longest time by which a shutdown is delayed. Ten blocks of twelve seconds cover an auction that no matchmaker
+/// resolves. The systemd units and the Helm chart allow this time and the shutdown's own.
 const MAX_DELAY: Duration = Duration::from_secs(120);
 /// The time between two looks at the market state, which need no request.
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
@@ -127,7 +127,8 @@ impl std::fmt::Display for Commitments {
     }
 }
 
-/// A reservation without a decision waits for its price, and gets no bid from a host that stops.
+/// Whether an order may still become a lease of this host. A reservation without a decision waits for its price, and
+/// gets no bid from a host that stops.
 fn may_win(tracked: &TrackedOrder) -> bool {
     let has_bid = match tracked.bid {
         BidStage::Placed => true,

@@ -13,13 +13,13 @@ use serde::{Deserialize, Serialize};
 pub struct OwnRegistry {
     /// The registry, as images name it: `docker.io`.
     pub host: String,
-    /// A host that has copies of its images, optionally with a path.
+    /// A host that has copies of the registry's images, optionally with a path.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub mirror: Option<String>,
     /// The provider's user at the registry.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub username: Option<String>,
-    /// The file with that user's password or token.
+    /// The file with the password or token of `username`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub password_file: Option<PathBuf>,
 }
@@ -64,7 +64,8 @@ impl OwnRegistry {
     }
 }
 
-/// Without a dot or a port, engines take the first part of a name for a user of Docker Hub.
+/// Whether engines take a name for a registry's host. Without a dot or a port, engines take the first part of a name
+/// for a user of Docker Hub.
 fn can_begin_image_name(text: &str) -> bool {
     let host = text.split('/').next().unwrap_or_default();
     let is_plain = text.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || "._-:/".contains(c));

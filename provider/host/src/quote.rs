@@ -15,9 +15,9 @@ use serde::{Deserialize, Serialize};
 pub struct QuoteTerms {
     /// The lease.
     pub lease: LeaseId,
-    /// Its present manifest version.
+    /// The lease's present manifest version.
     pub version: u16,
-    /// Its present rate.
+    /// The lease's present rate.
     #[serde(with = "crate::stored::rate")]
     pub old_rate: Rate,
     /// keccak256(abi.encode(Spec)) of the new spec.

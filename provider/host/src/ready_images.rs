@@ -42,7 +42,7 @@ pub fn checks(view: &View) -> Vec<CheckResult> {
     view.prefetched.iter().map(check).collect()
 }
 
-/// Runs until the token is cancelled.
+/// Pulls and keeps the owner's ready images until the token is cancelled.
 pub async fn run(node: Arc<HostNode>, token: CancellationToken) {
     token.run_until_cancelled(keep_ready(&node)).await;
 }
@@ -65,8 +65,8 @@ async fn keep_ready(node: &HostNode) {
     }
 }
 
-/// A tenant pays while its own image is pulled, so that pull gets all the bandwidth. Returns `None` if this one has
-/// given way to a lease, or if the owner no longer wants the image.
+/// Pulls an image while no lease is starting. A tenant pays while its own image is pulled, so that pull gets all the
+/// bandwidth. Returns `None` if this one has given way to a lease, or if the owner no longer wants the image.
 async fn prefetch_while_idle(node: &HostNode, image: &String) -> Option<Result<String, RuntimeError>> {
     let until_interrupted = async {
         while is_idle(node) && node.config().runtime.ready_images.contains(image) {

@@ -21,9 +21,9 @@ const EXPIRY_CHECK_INTERVAL: Duration = Duration::from_secs(600);
 /// Where the settings are read from.
 #[derive(Debug, Clone)]
 pub struct ConfigSource {
-    /// The program that they are for.
+    /// The program that the settings are for.
     pub role: Role,
-    /// The file.
+    /// The path of the configuration file.
     pub path: PathBuf,
     /// `--set` overrides.
     pub overrides: Vec<String>,
@@ -31,13 +31,13 @@ pub struct ConfigSource {
 
 /// Health checks of the reloaded files.
 pub struct ReloadChecks {
-    /// The settings.
+    /// The health check of the configuration file.
     pub config: Check,
-    /// The certificates.
+    /// The health check of the certificates.
     pub certificates: Check,
 }
 
-/// Runs until the token is cancelled.
+/// Reloads the settings and the certificates when their files change, until the token is cancelled.
 pub async fn run(node: Arc<HostNode>, source: ConfigSource, checks: ReloadChecks, token: CancellationToken) {
     let mut hangup = match signal(SignalKind::hangup()) {
         Ok(hangup) => hangup,

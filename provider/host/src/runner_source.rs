@@ -9,7 +9,7 @@ use crate::config::{Config, Engine};
 
 /// File name of the program for challenges, and its command in the image.
 pub(crate) const CHALLENGE_RUNNER: &str = "slark-runner";
-/// The same for functions.
+/// File name of the program that runs functions.
 pub(crate) const FUNCTION_RUNNER: &str = "function-runner";
 /// The image that stands for the provider's `function-runner` in a sealed manifest.
 pub const FUNCTION_RUNNER_IMAGE: &str = "ionosphere/function-runner:48";
@@ -24,7 +24,7 @@ pub enum RunnerSource {
 }
 
 impl RunnerSource {
-    /// For challenges: as configured; otherwise the program beside this one.
+    /// Finds the runner for challenges: the configured one, or else the program beside this one.
     ///
     /// # Errors
     /// When there is none: what to set.
@@ -37,7 +37,7 @@ impl RunnerSource {
         )
     }
 
-    /// The same for functions.
+    /// Finds the runner for functions: the configured one, or else the program beside this one.
     ///
     /// # Errors
     /// When there is none: what to set.

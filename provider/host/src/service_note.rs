@@ -16,7 +16,7 @@ use crate::market::lease::Lease;
 /// A moment at which a daemon has run on these volumes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ServiceNote {
-    /// Unix seconds.
+    /// When the note was written, in unix seconds.
     pub time: u64,
 }
 
@@ -43,7 +43,8 @@ impl ServiceNote {
 pub struct ServiceNoteFile(PathBuf);
 
 impl ServiceNoteFile {
-    /// Providers can share the folder of volumes, so the file's name has the provider's number.
+    /// The file of this provider's note. Providers can share the folder of volumes, so the file's name has the
+    /// provider's number.
     #[must_use]
     pub fn of(config: &Config, provider: ProviderId) -> Self {
         Self(config.engine_dir().join(format!(".ionosphere-served-{provider}")))

@@ -29,7 +29,7 @@ pub const CHECKS: &str = "checks";
 pub enum LightNodeMessage {
     /// The first message on each connection.
     Hello {
-        /// [`VERSION`].
+        /// The light node's [`VERSION`] of the protocol.
         version: u16,
         /// Id of the light node; the connection's key must match its record.
         #[serde(rename = "fizz")]
@@ -55,7 +55,7 @@ pub enum LightNodeMessage {
         /// Number of ingresses in this revision.
         #[serde(rename = "of")]
         count: u16,
-        /// Index of this one.
+        /// Index of this ingress in the revision.
         #[serde(rename = "at")]
         index: u16,
         /// The ingress; `None` when the lease has none.
@@ -93,12 +93,12 @@ pub struct LightNodeOffer {
     pub storage: u64,
     /// Number of free GPUs.
     pub gpus: u32,
-    /// Its price table in dollars an hour; `None` when a script or an expression sets the prices.
+    /// The light node's price table in dollars an hour; `None` when a script or an expression sets the prices.
     pub prices: Option<PriceList>,
-    /// Why it takes no new leases at present, if so.
+    /// Why the light node takes no new leases at present, if so.
     #[serde(rename = "away")]
     pub unavailable: Option<String>,
-    /// As [`iono_lease_api::Hosting::features`].
+    /// The light node's features, as in [`iono_lease_api::Hosting::features`].
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub features: Vec<String>,
 }
@@ -155,7 +155,7 @@ pub enum Ingress {
 }
 
 impl Ingress {
-    /// Its name, the same on both ends of the tunnel.
+    /// The name of this ingress, which is the same on both ends of the tunnel.
     #[must_use]
     pub fn name(&self) -> IngressName {
         match self {
@@ -203,7 +203,7 @@ pub enum GatewayMessage {
     },
     /// The light node is refused.
     Refused {
-        /// The reason, for its owner.
+        /// Why the light node is refused, for its owner.
         why: String,
     },
     /// Asks whether the light node takes an order; if so, it reserves capacity.
@@ -225,17 +225,17 @@ pub enum GatewayMessage {
         /// Index of the ingress.
         #[serde(rename = "at")]
         index: u16,
-        /// Its public address, or the reason why it was not opened: another lease has the host name, or no port is
-        /// free.
+        /// The ingress's public address, or the reason why it was not opened: another lease has the host name, or no
+        /// port is free.
         address: Result<PublicAddress, String>,
     },
     /// An event for a lease's tenant about the gateway's router. Light nodes without features do not know it.
     Event {
         /// The lease.
         lease: LeaseId,
-        /// Its kind.
+        /// The kind of the event.
         kind: EventKind,
-        /// Its text.
+        /// The text of the event.
         message: String,
     },
     /// Result of a request.

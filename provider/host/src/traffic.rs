@@ -15,7 +15,7 @@ use crate::allowance::Allowance;
 use crate::market::lease::Lease;
 use crate::node::HostNode;
 
-/// A lease can exceed its monthly traffic by what it sends in this time.
+/// Interval at which traffic is counted. A lease can exceed its monthly traffic by what it sends in this time.
 const COUNT_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The features that state the limits of this host's new leases. An order cannot choose between a gateway and its
@@ -55,7 +55,7 @@ fn policy(node: &HostNode) -> TrafficPolicy {
     policy
 }
 
-/// Runs until the token is cancelled.
+/// Enforces the leases' limits and counts their traffic until the token is cancelled.
 pub async fn run(node: Arc<HostNode>, check: Check, token: CancellationToken) {
     check.ok();
     let mut rounds = Periodic::starting_now(COUNT_INTERVAL).until(&token);

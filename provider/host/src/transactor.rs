@@ -25,14 +25,14 @@ pub enum LeaseAction {
     Resume,
     /// Gives back past downtime, also of a closed lease. Light nodes do not ask for it.
     Refund {
-        /// Its first second, in unix seconds.
+        /// The first second of the downtime, in unix seconds.
         from: u64,
-        /// The second after its last.
+        /// The second after the downtime's last one.
         to: u64,
     },
     /// Closes the lease before its end.
     Close {
-        /// The reason.
+        /// Why the lease is closed.
         reason: CloseReason,
     },
     /// Closes the lease after its end.

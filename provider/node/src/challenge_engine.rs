@@ -20,7 +20,7 @@ pub struct BackendForChallenges {
 }
 
 impl BackendForChallenges {
-    /// For the challenges of `me`.
+    /// The engine for the challenges of the provider `me`.
     #[must_use]
     pub fn new(config: Config, hot_key: &PrivateKeySigner, book: &AddressBook, me: ProviderId) -> Self {
         Self { config, vault: hot_key::challenge_vault(hot_key, book, me) }

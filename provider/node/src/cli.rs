@@ -107,7 +107,7 @@ A new configuration also gets the values of --set. One that is there stays as it
     /// Stakes SPON on this provider.
     #[command(after_help = "Example:\n  provider stake 5000 --owner-key owner.json")]
     Stake {
-        /// Whole SPON.
+        /// The amount to stake, in whole SPON.
         amount: Dollars,
         /// Whose stake it is.
         #[command(flatten)]
@@ -141,7 +141,8 @@ A new configuration also gets the values of --set. One that is there stays as it
         /// Tells tenants when maintenance begins: a time in UTC, or a duration from now such as 6h.
         #[arg(long, value_name = "TIME")]
         at: Option<String>,
-        /// How long it is expected to take. For up to an hour, tenants are told to wait instead of leaving.
+        /// How long the maintenance is expected to take. For up to an hour, tenants are told to wait instead of
+        /// leaving.
         #[arg(long = "for", value_name = "DURATION", requires = "at")]
         duration: Option<Seconds>,
     },
@@ -153,10 +154,10 @@ A new configuration also gets the values of --set. One that is there stays as it
     /// Why orders were bid on or not, and why bids lost.
     #[command(after_help = "Example:\n  provider bids --limit 20\n  provider bids --order 42 --json")]
     Bids {
-        /// Only this order.
+        /// Shows only this order.
         #[arg(long)]
         order: Option<u64>,
-        /// Most lines, the newest first.
+        /// Largest number of orders to show, the newest first.
         #[arg(long, default_value_t = 50)]
         limit: u32,
     },
@@ -171,7 +172,7 @@ A new configuration also gets the values of --set. One that is there stays as it
     /// The leases of this provider.
     #[command(after_help = "Example:\n  provider leases --all --json")]
     Leases {
-        /// Closed ones too.
+        /// Shows closed leases too.
         #[arg(long)]
         all: bool,
     },
@@ -196,7 +197,7 @@ A new configuration also gets the values of --set. One that is there stays as it
     /// Settles all leases and sends the ledgers to the payout address.
     #[command(after_help = "Example:\n  provider cash-out\n  provider cash-out --token SPON")]
     CashOut {
-        /// Only this token: its symbol, number or address.
+        /// Cashes out only this token: its symbol, number or address.
         #[arg(long)]
         token: Option<String>,
     },
@@ -236,7 +237,7 @@ A new configuration also gets the values of --set. One that is there stays as it
     /// Prints a completion script.
     #[command(after_help = "Example:\n  provider completions bash > /etc/bash_completion.d/provider")]
     Completions {
-        /// For which shell.
+        /// The shell to write completions for.
         shell: Shell,
     },
 }
@@ -287,7 +288,7 @@ pub struct MoveArgs {
     /// An empty Postgres database for the next market, if store.url names one for this market.
     #[arg(long, value_name = "URL", env = "IONO_NEXT_STORE_URL", hide_env_values = true)]
     pub store_url: Option<String>,
-    /// Who signs.
+    /// The owner's account, and how it signs.
     #[command(flatten)]
     pub owner: OwnerArgs,
 }
@@ -301,7 +302,7 @@ pub struct ReplaceHotKeyArgs {
     /// Keystore of the old key, if keys.hot_key names the new one already.
     #[arg(long, value_name = "FILE")]
     pub old_key: Option<PathBuf>,
-    /// File with its passphrase; that of the configuration when left out.
+    /// File with the old key's passphrase; that of the configuration when left out.
     #[arg(long, value_name = "FILE", requires = "old_key")]
     pub old_passphrase_file: Option<PathBuf>,
     /// Goes on without the old key. Each lease is paused until its tenant sends the manifest again.
@@ -310,7 +311,7 @@ pub struct ReplaceHotKeyArgs {
     /// The provider, if the registry names a key for it that you do not have.
     #[arg(long, value_name = "NUMBER")]
     pub provider: Option<u32>,
-    /// Who signs.
+    /// The owner's account, and how it signs.
     #[command(flatten)]
     pub owner: OwnerArgs,
 }
@@ -318,10 +319,10 @@ pub struct ReplaceHotKeyArgs {
 /// Options of `provider uninstall`.
 #[derive(Debug, Args)]
 pub struct UninstallArgs {
-    /// Folder below which it was installed.
+    /// Folder below which the provider was installed.
     #[arg(long, default_value = "/")]
     pub root: PathBuf,
-    /// Also while leases run or money waits: tenants lose their data, and stake may be slashed.
+    /// Uninstalls even while leases run or money waits: tenants lose their data, and stake may be slashed.
     #[arg(long)]
     pub force: bool,
 }
@@ -329,19 +330,19 @@ pub struct UninstallArgs {
 /// The order that `provider price` prices.
 #[derive(Debug, Clone, Args)]
 pub struct OrderArgs {
-    /// Cores.
+    /// CPU cores of the order.
     #[arg(long, default_value = "1")]
     pub cpu: Cores,
-    /// Memory.
+    /// Memory of the order.
     #[arg(long, default_value = "1Gi")]
     pub memory: Mebibytes,
-    /// Disk, of this machine's class.
+    /// Disk space of the order, of this machine's class.
     #[arg(long, default_value = "1Gi")]
     pub storage: Mebibytes,
     /// GPUs by model; may be repeated.
     #[arg(long = "gpu", value_name = "MODEL=COUNT", value_parser = gpu)]
     pub gpus: Vec<(GpuModel, u64)>,
-    /// Exposed ports.
+    /// Number of exposed ports.
     #[arg(long, default_value_t = 1)]
     pub endpoints: u8,
     /// Time that is paid for.

@@ -33,12 +33,12 @@ use crate::gateway::Gateway;
 use crate::requests::{self, Request};
 use crate::{check, pins};
 
-/// Challenges in the status.
+/// Number of challenges that the status shows.
 const SHOWN_CHALLENGES: usize = 5;
 
 type HandlerResult<T> = Result<Json<T>, ErrorResponse>;
 
-/// Path of the socket.
+/// Path of the control socket.
 #[must_use]
 pub fn socket_path(data_dir: &Path) -> PathBuf {
     data_dir.join("control.sock")
@@ -65,7 +65,7 @@ pub struct Control {
     pub server: Arc<iono_lease_api::Server>,
 }
 
-/// Serves until the token is cancelled.
+/// Answers commands on the control socket until the token is cancelled.
 ///
 /// # Errors
 /// When the socket cannot be made.
@@ -136,7 +136,7 @@ async fn handle_request(
     done.map(Json).map_err(|error| ErrorResponse::text(StatusCode::BAD_GATEWAY, error.to_string()))
 }
 
-/// In a task of its own, so that a cut is completed even if the command ends early.
+/// Carries out a request against abuse in a task of its own, so that a cut is completed even if the command ends early.
 async fn handle_abuse(
     State(control): State<Control>,
     Json(request): Json<AbuseRequest>,
@@ -151,7 +151,7 @@ async fn run_trial(State(control): State<Control>, Json(percent): Json<u8>) -> H
     shown.map(Json).map_err(|error| ErrorResponse::text(StatusCode::BAD_GATEWAY, format!("{error:#}")))
 }
 
-/// In a task of its own, so that the containers are removed even if the command ends early.
+/// Measures the GPUs in a task of its own, so that the containers are removed even if the command ends early.
 async fn run_gpu_trial(
     State(Control { node, challenge_engine, .. }): State<Control>,
 ) -> HandlerResult<GpuTrial> {

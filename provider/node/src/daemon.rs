@@ -49,14 +49,15 @@ use crate::{
 
 /// Time for open requests and pending transactions when the daemon shuts down.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(15);
-/// Time for open requests to tenants' services after that.
+/// Time for open requests to tenants' services at shutdown, after `DRAIN_TIMEOUT`.
 const VISITORS_TIMEOUT: Duration = Duration::from_secs(5);
-/// Time for connections to the ports of light nodes after that. It is short, since idle streams use all of it.
+/// Time for connections to the ports of light nodes after `VISITORS_TIMEOUT`. It is short, since idle streams use all
+/// of it.
 const TUNNEL_TIMEOUT: Duration = Duration::from_secs(1);
 /// Delay between attempts to read the registered pin.
 const RETRY: Backoff = Backoff::constant(Duration::from_secs(2));
 
-/// Runs until SIGTERM or SIGINT, and then until no bid is open: see [`OrderlyStop`].
+/// Runs the provider until SIGTERM or SIGINT, and then until no bid is open: see [`OrderlyStop`].
 ///
 /// # Errors
 /// When a part cannot start: the message says which and what to do.
@@ -158,7 +159,8 @@ pub async fn run(config: Config, source: reload::ConfigSource) -> Result<()> {
     if new_stage.load(SeqCst) { stages::start_again() } else { Ok(()) }
 }
 
-/// When the market gets a stage that the book lacks, the returned flag is set and the shutdown begins.
+/// Watches for new stages of the market. When the market gets a stage that the book lacks, the returned flag is set and
+/// the shutdown begins.
 fn watch_stages(chain: &DynProvider, book: &AddressBook, shutdown: &Shutdown) -> Arc<AtomicBool> {
     let has_new_stage = Arc::new(AtomicBool::new(false));
     if !book.missing_stages.is_empty() {
@@ -237,10 +239,10 @@ struct Services {
     sender: Sender,
     gateway: Option<Arc<Gateway>>,
     abuse_desk: Arc<AbuseDesk>,
-    /// `None` when the market has no challenges.
+    /// Answers Slark operators; `None` when the market has no challenges.
     challenges: Option<Arc<Challenges>>,
     challenge_engine: Arc<dyn ChallengeEngine>,
-    /// `None` when the market has no functions.
+    /// Runs nodes of trusted functions; `None` when the market has no functions.
     functions: Option<Arc<dyn FunctionService>>,
 }
 

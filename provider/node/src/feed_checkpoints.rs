@@ -12,14 +12,16 @@ use tokio_util::sync::CancellationToken;
 
 use crate::transactor::send_again;
 
-/// One transaction serves the whole market. Providers look seldom, so that few of them send it in the same block.
+/// Interval at which the checkpoints of the price feeds are checked. One transaction serves the whole market. Providers
+/// look seldom, so that few of them send it in the same block.
 const INTERVAL: Duration = Duration::from_secs(HOUR);
 /// The interval until the daemon knows the feeds and can send.
 const STARTUP_INTERVAL: Duration = Duration::from_secs(2);
-/// The checkpoint is also the price during a feed's outage, so it follows long before a step is used up.
+/// The drift of a feed, in percent, from which its checkpoint is renewed. The checkpoint is also the price during a
+/// feed's outage, so it follows long before a step is used up.
 const MIN_DRIFT_PERCENT: u128 = 5;
 
-/// Works until the token is cancelled.
+/// Keeps the checkpoints of the price feeds current until the token is cancelled.
 pub(crate) async fn run(node: Arc<HostNode>, sender: Sender, token: CancellationToken) {
     let contract = node.reader.address_book().payment_tokens;
     let mut rounds = Periodic::starting_now(STARTUP_INTERVAL).until(&token);

@@ -11,7 +11,7 @@ use iono_host::node::HostNode;
 use iono_host::pricing::gas::TransactionCost;
 use tokio_util::sync::CancellationToken;
 
-/// Least time and blocks between two reads of the prices.
+/// Minimum time and number of blocks between two reads of the gas prices.
 const PRICE_INTERVAL: (Duration, u32) = (Duration::from_secs(60), 150);
 /// Interval of the check while the balance is too low.
 const SHORTAGE_INTERVAL: Duration = Duration::from_secs(10);
@@ -60,7 +60,8 @@ pub async fn run(node: Arc<HostNode>, sender: Sender, token: CancellationToken) 
 struct Check {
     node: Arc<HostNode>,
     hot_key: Address,
-    /// With the time when it was read; `None` while the balance is too low, since prices may fall.
+    /// The gas cost of a lease in wei, and when it was read; `None` while the balance is too low, since prices may
+    /// fall.
     lease_cost: Option<(U256, Instant)>,
 }
 

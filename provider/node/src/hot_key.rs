@@ -95,7 +95,7 @@ pub fn vault(hot_key: &PrivateKeySigner, book: &AddressBook, me: ProviderId) -> 
     vault_of(hot_key, owner)
 }
 
-/// For the containers of challenges, which have an owner of their own.
+/// The vault for the containers of challenges, which have an owner of their own.
 #[must_use]
 pub fn challenge_vault(hot_key: &PrivateKeySigner, book: &AddressBook, me: ProviderId) -> Vault {
     vault_of(hot_key, container::owner(book, me))

@@ -21,15 +21,15 @@ const STORE_KEY: (&str, &str) = ("treasury", "paid_out");
 
 /// The sums are stored after so many blocks.
 const BLOCKS_PER_SAVE: u64 = 5_000;
-/// More requests than this take minutes, and a noticeable part of a free plan.
+/// Number of requests above which the owner is warned: more take minutes, and a noticeable part of a free plan.
 const MANY_REQUESTS: u64 = 1_000;
 
-/// Sums up to a block.
+/// The sums of all cash-outs up to a block.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StoredSums {
     /// The first block that was not read.
     next: u64,
-    /// By token, in its smallest unit.
+    /// The sum of the cash-outs by token, in its smallest unit.
     sums: BTreeMap<u16, U256>,
 }
 

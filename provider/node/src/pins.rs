@@ -34,13 +34,13 @@ pub enum PinError {
     },
 }
 
-/// The key in use.
+/// Path of the TLS key that is in use.
 #[must_use]
 pub fn key_path(data_dir: &Path) -> PathBuf {
     data_dir.join("tls.pem")
 }
 
-/// A key that is being announced.
+/// Path of a TLS key that is being announced.
 fn next_path(data_dir: &Path) -> PathBuf {
     data_dir.join("tls-next.pem")
 }

@@ -73,7 +73,8 @@ pub async fn find_provider(
     }
 }
 
-/// The journal knows intents by name. The new key would continue one of the old key under that key's nonce.
+/// Forgets the open intents of a replaced hot key. The journal knows intents by name. The new key would continue one of
+/// the old key under that key's nonce.
 async fn forget_open_intents(store: &SharedStore, replaced: Address) -> Result<()> {
     for intent in store.open_intents(replaced).await? {
         store.forget_intent(&intent.key).await?;

@@ -27,7 +27,8 @@ pub enum Request {
     Drain(bool),
     /// Stop new leases, and announce maintenance at this unix time.
     Maintenance(u64),
-    /// The same with an expected end. A daemon of an earlier release knows only the other.
+    /// Stop new leases, and announce maintenance with an expected end. A daemon of an earlier release knows only
+    /// `Maintenance`.
     MaintenanceWithEnd(Notice),
     /// Settle everything and cash out.
     CashOut(Option<u16>),

@@ -52,21 +52,21 @@ pub enum SettlementError {
 /// A cash-out.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CashedOut {
-    /// The token.
+    /// The token that was cashed out.
     pub token: TokenId,
-    /// Its symbol.
+    /// The token's symbol.
     #[serde(default)]
     pub symbol: String,
-    /// In its smallest unit.
+    /// The amount in the token's smallest unit.
     pub amount: U256,
-    /// In whole tokens.
+    /// The amount in whole tokens.
     #[serde(default)]
     pub whole: String,
     /// The transaction's hash.
     pub transaction: alloy::primitives::B256,
 }
 
-/// Works until the token is cancelled.
+/// Settles and cashes out on schedule until the token is cancelled.
 pub async fn run(node: Arc<HostNode>, sender: Sender, token: CancellationToken) {
     let mut rounds = Periodic::starting_after_pause(CHECK_INTERVAL).until(&token);
     while rounds.next().await {
@@ -109,6 +109,7 @@ async fn run_due(node: &HostNode, sender: &Sender) -> Result<(), SettlementError
 /// Leases whose settlement is worth its gas; the rest of a closed lease always is.
 async fn worth_settling(node: &HostNode, minimum: Dollars) -> Result<Vec<LeaseId>, SettlementError> {
     let (view, holdback) = (node.view(), node.reader.holdback().await?);
+    // The contract keeps a lease's last seconds back for refunds, so they do not count towards the minimum.
     let until = view.head.timestamp.saturating_sub(holdback);
     let leases: Vec<Lease> = node.market().leases().values().cloned().collect();
     let worth = |lease: &Lease| {

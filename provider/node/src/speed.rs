@@ -23,7 +23,7 @@ pub(crate) struct Registration {
 }
 
 impl Registration {
-    /// Works until the token is cancelled.
+    /// Keeps the provider's registered speed current until the token is cancelled.
     pub(crate) async fn run(self, mut measured: watch::Receiver<Option<u32>>, token: CancellationToken) {
         let work = async {
             loop {

@@ -14,7 +14,7 @@ use iono_host::node::HostNode;
 use iono_time::Periodic;
 use tokio_util::sync::CancellationToken;
 
-/// Least time and blocks between two comparisons of profile and stake.
+/// Minimum time and number of blocks between two comparisons of profile and stake.
 const CHECK_INTERVAL: (Duration, u32) = (Duration::from_secs(60), 60);
 /// The pause while the daemon does not know its profile yet.
 const STARTUP_INTERVAL: Duration = Duration::from_secs(1);
@@ -27,7 +27,7 @@ enum SyncError {
     Send(#[from] SendError),
 }
 
-/// Works until the token is cancelled.
+/// Keeps the stake in the provider's profile current until the token is cancelled.
 pub async fn run(node: Arc<HostNode>, sender: Sender, token: CancellationToken) {
     let mut rounds = Periodic::starting_now(STARTUP_INTERVAL).until(&token);
     while rounds.next().await {

@@ -13,9 +13,9 @@ use iono_primitives::ProviderId;
 use iono_time::Periodic;
 use tokio_util::sync::CancellationToken;
 
-/// Grows by one with each release; docs/reference/compatibility.md lists them.
+/// The version of this software. It grows by one with each release; docs/reference/compatibility.md lists them.
 const VERSION: u32 = 6;
-/// A new minimum counts after 14 eras.
+/// Interval at which the market's minimum version is read. A new minimum counts only after 14 eras.
 const CHECK_INTERVAL: Duration = Duration::from_secs(600);
 
 /// Works until the token is cancelled.

@@ -35,13 +35,13 @@ struct Finding {
 #[serde(transparent)]
 pub struct Findings(Vec<Finding>);
 
-/// What later checks need.
+/// The key, address book and RPC connection that the checks after `connect` need.
 pub struct Connected {
     /// The hot key, if it can be opened.
     pub key: Option<PrivateKeySigner>,
     /// Addresses of the contracts.
     pub book: AddressBook,
-    /// An endpoint of it answers.
+    /// The pool of RPC endpoints, of which at least one answers.
     pub rpc: Rpc,
 }
 

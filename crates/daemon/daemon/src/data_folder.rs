@@ -32,9 +32,9 @@ pub struct DataFolder {
     pub path: PathBuf,
     /// The name of the daemon's program.
     pub program: &'static str,
-    /// The name of its SQLite file.
+    /// The name of the daemon's SQLite file in the folder.
     pub database: &'static str,
-    /// The folders without which that database is of no use.
+    /// The subfolders without which the database is of no use.
     pub subfolders: &'static [&'static str],
     /// What the state belongs to.
     pub owner: Owner,
@@ -43,11 +43,11 @@ pub struct DataFolder {
 /// What a daemon's state belongs to. A daemon refuses the folder of another owner.
 #[derive(Debug, Clone, Copy)]
 pub enum Owner {
-    /// The provider with this id, whatever the daemon's key is.
+    /// The state belongs to the provider with this id, whatever the daemon's key is.
     Provider(u32),
-    /// The hot key, without which the state is of no use.
+    /// The state belongs to the hot key, and is of no use without it.
     HotKey,
-    /// Any daemon of this program.
+    /// The state can be used by any daemon of this program.
     Program,
 }
 
@@ -137,7 +137,8 @@ impl DataFolder {
         self.inspect(account, &rpc, &mut History::default()).await
     }
 
-    /// The chain is asked only about a folder that looks new, so a daemon with its data starts while the RPC is down.
+    /// Finds out whether the folder has the daemon's state. The chain is asked only about a folder that looks new, so a
+    /// daemon with its data starts while the RPC is down.
     async fn inspect(&self, account: Address, rpc: &Rpc, history: &mut History) -> Result<FolderState> {
         if self.judge(account, *history)? == FolderState::FirstStart {
             let question = || format!("cannot ask the chain whether {} has had data", self.path.display());

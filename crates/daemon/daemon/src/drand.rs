@@ -21,7 +21,7 @@ use tokio::sync::OnceCell;
 const TIMEOUT: Duration = Duration::from_secs(5);
 const MAX_ANSWER_BYTES: usize = 4096;
 
-/// A relay of the network.
+/// An HTTP relay of the drand network, which publishes the randomness for seeds.
 pub struct Drand {
     url: String,
     client: Client,
@@ -32,7 +32,7 @@ pub struct Drand {
 #[derive(Debug, Deserialize)]
 struct Round {
     round: u64,
-    /// Hexadecimal, without a prefix.
+    /// The round's signature in hexadecimal, without a prefix.
     signature: String,
 }
 

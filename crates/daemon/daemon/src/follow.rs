@@ -13,7 +13,8 @@ const RETRY: Backoff = Backoff::constant(Duration::from_secs(2));
 
 /// What a daemon does with the chain's updates.
 pub trait ChainHandler: Send + 'static {
-    /// Whether its state follows from all logs since the deployment, so that those of added contracts are read too.
+    /// Whether the daemon's state follows from all logs since the deployment, so that those of added contracts are read
+    /// too.
     const KEEPS_ALL_LOGS: bool = false;
 
     /// Calls [`Follower::commit`] and changes the daemon's state accordingly. An error fails the health check
@@ -23,8 +24,8 @@ pub trait ChainHandler: Send + 'static {
     /// Starts what is due, after an update that reached the chain's newest block.
     fn on_head(&mut self, number: u64, timestamp: u64) -> impl Future<Output = ()> + Send;
 
-    /// The time for which nothing but a log can give it work. On a fast chain it gets other blocks only after that time,
-    /// or after [`iono_chain::MAX_REST`] if that is shorter.
+    /// The time for which nothing but a log can give the daemon work. On a fast chain it gets other blocks only after
+    /// that time, or after [`iono_chain::MAX_REST`] if that is shorter.
     fn idle_time(&self) -> Duration {
         Duration::ZERO
     }
@@ -34,11 +35,11 @@ pub trait ChainHandler: Send + 'static {
         std::future::pending()
     }
 
-    /// Cancels its tasks at shutdown. Open transactions remain in the sender's journal.
+    /// Cancels the daemon's tasks at shutdown. Open transactions remain in the sender's journal.
     fn stop(&mut self) -> impl Future<Output = ()> + Send;
 }
 
-/// Runs until shutdown.
+/// Passes the chain's updates to the handler until the shutdown.
 pub(crate) async fn follow(
     mut follower: Follower,
     mut handler: impl ChainHandler,

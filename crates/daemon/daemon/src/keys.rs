@@ -21,7 +21,7 @@ const PASSPHRASE_VARIABLE: &str = "IONO_PASSPHRASE_FILE";
 pub struct KeysConfig {
     /// Keystore file (Web3 secret storage), mode 0600.
     pub hot_key: PathBuf,
-    /// File with its passphrase; by default the file in IONO_PASSPHRASE_FILE, or else a systemd credential.
+    /// File with the hot key's passphrase; by default the file in IONO_PASSPHRASE_FILE, or else a systemd credential.
     #[serde(default)]
     pub passphrase_file: Option<PathBuf>,
 }

@@ -18,7 +18,7 @@ const PAUSE: Duration = Duration::from_secs(30);
 pub struct Announced {
     /// The operator's number.
     pub number: u32,
-    /// Its URL.
+    /// The URL that the operator has announced.
     pub endpoint: String,
 }
 

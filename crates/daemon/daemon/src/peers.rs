@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::server::HEADER_TIMEOUT;
 
-/// Enough for a signature or a refusal.
+/// Largest response that is read from an operator, in bytes. It is enough for a signature or an error.
 pub const MAX_ANSWER_BYTES: usize = 4096;
 
 /// Sends requests to other operators; cheap to clone. It follows no redirects.
@@ -33,9 +33,9 @@ struct PublicOnly {
 /// An operator's answer.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum PeerResponse {
-    /// It took the request; with the answer's body, which is empty when it is too long.
+    /// The operator accepted the request. This is the response's body, which is empty when it is too long.
     Taken(Vec<u8>),
-    /// It refused the request.
+    /// The operator refused the request.
     Refused {
         /// HTTP status.
         status: StatusCode,

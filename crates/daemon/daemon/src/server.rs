@@ -22,12 +22,13 @@ use tower_http::timeout::TimeoutLayer;
 #[cfg(test)]
 mod tests;
 
-/// Strangers must not use up the files that the daemon needs for the chain and its store.
+/// Limits on the server's open connections. Strangers must not use up the files that the daemon needs for the chain and
+/// its store.
 const CONNECTION_LIMITS: ConnectionLimits =
     ConnectionLimits { total: 4_096, when_full: WhenFull::Close, per_client: 64, exempts_loopback: true };
 /// The average rate of requests of one IPv4 address or IPv6 network.
 const MAX_REQUESTS_PER_SECOND: NonZeroU32 = NonZeroU32::new(50).expect("not zero");
-/// The number of requests that such a client may send at once.
+/// The number of requests that one IPv4 address or IPv6 network may send at once.
 const MAX_BURST: NonZeroU32 = NonZeroU32::new(500).expect("not zero");
 /// The time in which the head of a request must arrive. An idle connection is closed after it too.
 pub(crate) const HEADER_TIMEOUT: Duration = Duration::from_secs(5);

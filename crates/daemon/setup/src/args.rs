@@ -14,7 +14,7 @@ pub struct SetupArgs {
     /// The market: the address that deployed it, or the URL or file of its address book. Only the first run needs it.
     #[arg(long, value_name = "ADDRESS|URL|FILE")]
     pub address_book: Option<String>,
-    /// The owner.
+    /// The owner's account, and how it signs.
     #[command(flatten)]
     pub owner: OwnerArgs,
     /// Name or IP address at which others reach this machine; its public address when left out.
@@ -28,13 +28,13 @@ pub struct OwnerArgs {
     /// Keystore of the owner's key, which pays and registers. It is read, and never copied.
     #[arg(long, env = "IONO_OWNER_KEY", value_name = "FILE")]
     pub owner_key: Option<PathBuf>,
-    /// File with its passphrase; by default the systemd credential `owner-passphrase`.
+    /// File with the passphrase of the owner's key; by default the systemd credential `owner-passphrase`.
     #[arg(long, env = "IONO_OWNER_PASSPHRASE_FILE", value_name = "FILE")]
     pub owner_passphrase_file: Option<PathBuf>,
     /// An owner who signs elsewhere, such as a Safe: its transactions are written to a file instead of being sent.
     #[arg(long, value_name = "ADDRESS", value_parser = iono_primitives::parse_address)]
     pub unsigned_for: Option<Address>,
-    /// The file for them.
+    /// File to which the unsigned transactions are written.
     #[arg(long, value_name = "FILE", default_value = "unsigned.json", requires = "unsigned_for")]
     pub unsigned_file: PathBuf,
 }

@@ -23,11 +23,11 @@ const LOCK_RETRY: Duration = Duration::from_millis(200);
 /// The daemon that is set up.
 #[derive(Debug, Clone, Copy)]
 pub struct Program {
-    /// The name of its binary and of its systemd unit.
+    /// The name of the daemon's binary and of its systemd unit.
     pub name: &'static str,
-    /// Its commented configuration.
+    /// The daemon's commented configuration template.
     pub template: &'static str,
-    /// The prefix of the environment variables that override its settings.
+    /// The prefix of the environment variables that override the daemon's settings.
     pub variable_prefix: &'static str,
 }
 
@@ -86,7 +86,7 @@ impl ConfigFile {
         Ok((!is_template).then_some(text))
     }
 
-    /// The template. Away from the system's folder, all that the daemon keeps lies beside the file.
+    /// Makes a draft from the template. Outside the system's folder, all that the daemon keeps lies beside the file.
     pub(crate) fn draft(&self) -> Draft {
         let mut draft = Draft::new(&self.template_in_folder());
         if self.folder != Path::new(SYSTEM_FOLDER) {

@@ -8,7 +8,7 @@ use iono_chain::GasUse;
 use iono_client::Amount;
 use iono_client::token::Token;
 
-/// What is counted for each transaction. The dearest ones, the registrations, take about half of it.
+/// The gas that is budgeted for each transaction. The dearest ones, the registrations, take about half of it.
 pub(crate) const TRANSACTION_GAS: GasUse = GasUse { transactions: 1, gas: 400_000, new_slots: 30 };
 /// A hot key is filled to this multiple of the balance below which its daemon warns.
 const HOT_KEY_MULTIPLE: u64 = 2;
@@ -18,9 +18,9 @@ const ROUNDING_WEI: u64 = 10_u64.pow(15);
 /// What the steps that are still missing cost the owner.
 #[derive(Debug, Clone, Default)]
 pub struct Costs {
-    /// The number of transactions.
+    /// The number of transactions that the owner still has to send.
     pub transactions: u64,
-    /// The tokens that they take.
+    /// The tokens that those steps take from the owner, if any.
     pub payment: Option<Payment>,
 }
 
@@ -29,9 +29,9 @@ pub struct Costs {
 pub struct Payment {
     /// The token.
     pub token: Token,
-    /// The amount in its smallest unit.
+    /// The amount in the token's smallest unit.
     pub units: U256,
-    /// What they are for, such as `the stake`.
+    /// What the tokens are for, such as `the stake`.
     pub purpose: &'static str,
 }
 

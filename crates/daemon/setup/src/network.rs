@@ -37,7 +37,7 @@ pub(crate) fn public_address() -> Option<Ipv4Addr> {
     own_addresses(&routes).into_iter().find(|address| iono_net::is_public((*address).into()))
 }
 
-/// In the table, the line after an address of this machine says `/32 host LOCAL`.
+/// Parses this machine's addresses from the kernel's routing table, where `/32 host LOCAL` follows each of them.
 fn own_addresses(routes: &str) -> Vec<Ipv4Addr> {
     let lines: Vec<&str> = routes.lines().map(str::trim).collect();
     let own = lines.windows(2).filter(|pair| pair[1] == "/32 host LOCAL");

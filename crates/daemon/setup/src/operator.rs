@@ -14,7 +14,7 @@ pub struct Operator {
     kind: OperatorKind,
     secret: SecretKey,
     registration: Option<Registration>,
-    /// The endpoint that it announces or has announced.
+    /// The endpoint that the operator announces or has announced.
     endpoint: Endpoint,
 }
 
@@ -49,7 +49,7 @@ impl Operator {
         Ok(Self { kind, secret, registration, endpoint: Endpoint::new(endpoint)? })
     }
 
-    /// Its number, once it is registered.
+    /// The operator's number, once it is registered.
     #[must_use]
     pub fn number(&self) -> Option<u32> {
         self.registration.as_ref().map(|found| found.operator)

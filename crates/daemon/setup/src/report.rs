@@ -31,7 +31,7 @@ pub struct Report {
 /// An amount that an account lacks.
 #[derive(Debug, Serialize)]
 struct Shortfall {
-    /// `None` for the owner, while its key is not named.
+    /// The account to fund; `None` for the owner, while its key is not named.
     account: Option<Address>,
     amount: String,
     token: String,

@@ -34,7 +34,7 @@ struct CommonSettings {
 pub struct Setup {
     program: Program,
     file: ConfigFile,
-    /// `None` when the owner has a configuration, or when the draft was taken.
+    /// The new configuration; `None` when the owner has one already, or when the draft was taken.
     draft: Option<Draft>,
     pub(crate) owner: Owner,
     named_host: Option<Host>,
@@ -301,8 +301,8 @@ fn choices(assignments: &[String], args: &SetupArgs) -> Result<Vec<(String, Valu
     Ok(choices)
 }
 
-/// The daemon will run with the file, so a setup has to register what the file says. The value is not shown, since it
-/// can be a secret.
+/// Warns that a value of the command line is ignored. The daemon will run with the file, so a setup has to register
+/// what the file says. The value is not shown, since it can be a secret.
 fn warn_of_ignored(key: &str, path: &Path) {
     print_message(&format!("warning: {key} stays as {} has it; edit the file to change it", path.display()));
 }

@@ -22,7 +22,7 @@ use crate::cli::Common;
 use crate::keys;
 use crate::owner_activity::OwnerActivity;
 
-/// A gateway that takes longer to accept a connection counts as not reachable.
+/// Time after which a gateway that has not accepted a connection counts as unreachable.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Runs all checks.

@@ -18,7 +18,7 @@ use crate::node::HostNode;
 
 /// How long a cached answer is used.
 const CACHE_TTL: Duration = Duration::from_secs(3);
-/// Limit of the cache, since anybody can send requests.
+/// Largest number of cached answers. The cache needs a limit, since anybody can send requests.
 const MAX_CACHED_RIGHTS: usize = 4_096;
 
 /// Answers the lease API's access checks from the chain.

@@ -40,7 +40,7 @@ fn namespace(list: List) -> &'static str {
 #[derive(Serialize, Deserialize)]
 struct Expiry {
     lease: LeaseId,
-    /// Unix time in seconds.
+    /// When the record expires, in unix seconds.
     at: u64,
 }
 

@@ -16,9 +16,9 @@ use crate::market::lease::{FailureDetail, FailureKind, WorkloadFailure};
 /// What is known about a lease that does not run as its manifest says.
 #[derive(Debug, Clone, Copy)]
 pub struct LeaseDiagnosis<'a> {
-    /// Hash of its manifest.
+    /// Hash of the lease's manifest.
     pub hash: &'a str,
-    /// Error of the last attempt to start it.
+    /// Error of the last attempt to start the lease.
     pub failure: Option<&'a WorkloadFailure>,
 }
 
@@ -67,7 +67,7 @@ pub fn provider_fault(cause: &str) -> Problem {
     problem(Problem::PROVIDER_FAULT, format!("the provider has to repair this: {cause}"))
 }
 
-/// A failure without a subject concerns all services.
+/// Whether a failure concerns this service. A failure without a subject concerns all services.
 fn is_about(failure: &WorkloadFailure, service: &Service) -> bool {
     failure.subject.as_ref().is_none_or(|subject| *subject == service.name || *subject == service.image)
 }
@@ -92,7 +92,8 @@ fn ports(service: &Service) -> BTreeSet<u16> {
     service.expose.iter().filter(|port| port.protocol != Protocol::Udp).map(|port| port.port).collect()
 }
 
-/// Without a port to probe, a process that crashed recently does not count as serving just because it runs again.
+/// Whether a replica serves. Without a port to probe, a process that crashed recently does not count as serving just
+/// because it runs again.
 fn serves(service: &Service, replica: &Replica) -> bool {
     replica.state == ReplicaState::Ready && (replica.crashes.is_none() || !ports(service).is_empty())
 }

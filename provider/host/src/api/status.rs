@@ -90,7 +90,8 @@ fn volumes_restored_to(node: &HostNode, lease: LeaseId) -> Option<u64> {
     (iono_time::unix_now() < restore.noticed_at + RESTORE_WARNING_SECONDS).then_some(restore.backup_at)
 }
 
-/// What the owner has decided against a lease is the problem of every service, since clients of all releases show those.
+/// Shows the owner's decision against a lease as the problem of every service, since clients of all releases show
+/// those.
 fn name_abuse(abuse: &AbuseRecord, runs: bool, status: &mut LeaseStatus) {
     if let Some(cut) = &abuse.cut {
         status.paused_reason.take_if(|reason| *reason != PausedReason::Arbiter);
@@ -106,7 +107,7 @@ fn name_abuse(abuse: &AbuseRecord, runs: bool, status: &mut LeaseStatus) {
     }
 }
 
-/// Says why services do not run that the tenant itself keeps from it.
+/// Says why services do not run while the tenant's own snapshot or restore holds them back.
 fn name_hold(node: &HostNode, lease: LeaseId, services: &mut [ServiceStatus]) {
     let awaits_restore = holds::awaits_restore(node, lease);
     for service in services {
@@ -121,7 +122,7 @@ fn name_hold(node: &HostNode, lease: LeaseId, services: &mut [ServiceStatus]) {
     }
 }
 
-/// A fault that stops the whole lease is the problem of every service, since clients of all releases show those.
+/// Shows a fault that stops the whole lease as the problem of every service, since clients of all releases show those.
 fn name_outage(node: &HostNode, lease: LeaseId, services: &mut [ServiceStatus]) {
     let Some(fault) = node.faults.outage(lease) else { return };
     for service in services {

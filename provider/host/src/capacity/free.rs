@@ -28,7 +28,7 @@ pub struct FreeCapacity {
     pub storage_class: StorageClass,
     /// GPUs that are not assigned.
     pub gpus: Vec<Gpu>,
-    /// The same for each machine of a cluster.
+    /// The free capacity of each machine of a cluster.
     pub nodes: Vec<NodeCapacity>,
 }
 

@@ -24,7 +24,7 @@ pub struct WithheldGpu {
     /// The GPU.
     #[serde(flatten)]
     pub gpu: Gpu,
-    /// The reason, and what to do about it.
+    /// Why the GPU is withheld, and what to do about it.
     pub why: String,
 }
 
@@ -63,7 +63,7 @@ pub struct Claim<'a> {
     pub lease: LeaseId,
     /// The ordered resources.
     pub spec: &'a LeaseSpec,
-    /// Ids of its GPUs; empty until it runs.
+    /// Ids of the lease's GPUs; empty until the lease runs.
     pub devices: &'a [String],
 }
 
@@ -103,7 +103,8 @@ impl MachineOffer {
         }
     }
 
-    /// With the registered compute tier, unless one was measured. A daemon runs no benchmark beside its leases.
+    /// This offer with the registered compute tier, unless a tier was measured. A daemon runs no benchmark beside its
+    /// leases.
     #[must_use]
     pub fn or_compute_of(self, registered: &Attributes) -> Self {
         Self { compute: self.compute.or(registered.compute), ..self }

@@ -15,15 +15,15 @@ use iono_puzzle::{Puzzle, VERSION};
 /// What a slot asks of this provider.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Assignment {
-    /// The provider.
+    /// The provider that is checked.
     pub provider: ProviderId,
-    /// The slot.
+    /// The number of the slot.
     pub slot: u64,
-    /// Seed of its first block.
+    /// Seed of the slot's first block.
     pub seed: B256,
     /// The version of the era's rules.
     pub rules: u32,
-    /// Its registered millicores.
+    /// The provider's registered CPU, in millicores.
     pub cpu: u32,
     slots: Slots,
     target: Target,
@@ -35,7 +35,8 @@ pub struct Assignment {
 }
 
 impl Assignment {
-    /// `network` is the state before the slot's first block. `None` when nobody checks the provider in this slot.
+    /// The provider's assignment in a slot. `network` is the state before the slot's first block. `None` when nobody
+    /// checks the provider in this slot.
     #[must_use]
     pub fn new(slots: &Slots, network: &Network, mut plan: SlotPlan, provider: ProviderId) -> Option<Self> {
         let target = plan.targets.remove(&provider)?;
@@ -61,7 +62,7 @@ impl Assignment {
         self.target.task
     }
 
-    /// How it is judged, if it has a speed.
+    /// The terms by which the provider's work is judged, if it has a speed.
     #[must_use]
     pub fn terms(&self) -> Option<Terms> {
         self.target.terms

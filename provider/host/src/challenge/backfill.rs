@@ -15,7 +15,7 @@ pub(super) struct BackfillPriority {
     rpc: Rpc,
     registry: Address,
     is_background: bool,
-    /// `None` once the history is read in the foreground for good.
+    /// When the operators are counted next; `None` once the history is read in the foreground for good.
     next_check: Option<Instant>,
 }
 
@@ -35,7 +35,7 @@ impl BackfillPriority {
         self.set_background(follower, has_operators == Some(false));
     }
 
-    /// The history is read. The blocks of a later outage are read in the foreground.
+    /// Notes that the history is read. The blocks of a later outage are read in the foreground.
     pub(super) fn finish(&mut self, follower: &mut Follower) {
         self.next_check = None;
         self.set_background(follower, false);

@@ -20,7 +20,7 @@ use parking_lot::Mutex;
 use crate::runner_source::CHALLENGE_RUNNER as PROGRAM;
 pub use crate::runner_source::RunnerSource;
 
-/// Its only folder for files.
+/// The only folder in which a challenge's container keeps files.
 const SCRATCH: &str = "/tmp";
 /// MiB of disk for what the engine writes itself.
 const OWN_DISK: u32 = 64;
@@ -31,7 +31,7 @@ pub fn owner(book: &AddressBook, provider: ProviderId) -> Owner {
     Owner { chain_id: book.chain_id, registry: book.challenge_manager.unwrap_or_default(), provider }
 }
 
-/// As [`start`], for a whole task.
+/// Starts one container for a whole task; see [`start`].
 pub(super) async fn start_one(
     runtime: &dyn Runtime,
     source: &RunnerSource,
@@ -80,7 +80,8 @@ pub async fn start(
     found.collect::<Option<_>>().ok_or_else(missing)
 }
 
-/// A round is judged by its work, so it may use whole cores while nothing else needs them.
+/// The resource limits of a challenge's container. A round is judged by its work, so it may use whole cores while
+/// nothing else needs them.
 fn limits(puzzle: &Puzzle) -> ServiceLimits {
     let Puzzle { size, .. } = puzzle;
     let cpu_millis = size.cores_tenths.max(1).saturating_mul(100);

@@ -21,13 +21,14 @@ use super::backfill::BackfillPriority;
 use super::record::{drop_results, put_result};
 use super::slot::ActiveSlot;
 
-/// Wait after the store failed.
+/// Delay before a retry after the store has failed.
 const RETRY: Backoff = Backoff::constant(Duration::from_secs(2));
 /// While the plan of the present slot is known, only results can come, and nothing waits for them. So the chain is read
 /// this many times a slot.
 const READS_PER_SLOT: u64 = 30;
-/// Bounds of the pause between two of those reads.
+/// Minimum pause between two reads of the chain while the slot's plan is known.
 const MIN_PAUSE_SECONDS: u64 = 1;
+/// Maximum pause between two reads of the chain while the slot's plan is known.
 const MAX_PAUSE_SECONDS: u64 = 120;
 
 /// State of the contracts before block `next`.
@@ -74,7 +75,7 @@ impl ChainFollower {
         }
     }
 
-    /// Runs for ever.
+    /// Follows the chain and begins each slot. It never returns.
     pub(super) async fn run(mut self) {
         let mut retries = RETRY.start();
         loop {
@@ -97,7 +98,8 @@ impl ChainFollower {
         }
     }
 
-    /// The chain is read seldom while nothing in it matters: the next slot has not begun.
+    /// The pause before the next read of the chain. It is long while nothing there matters, since the next slot has not
+    /// begun.
     async fn pause(&mut self) {
         let (slots, now) = (&self.deployment.slots, now());
         let slot = slots.at(now);

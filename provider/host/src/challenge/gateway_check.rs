@@ -19,13 +19,13 @@ use super::container::{self, RunnerSource};
 use crate::challenge_room::Needs;
 use crate::node::HostNode;
 
-/// In place of a slot's number.
+/// The number that stands for a slot in a gateway's check, which belongs to no slot.
 const SLOT: u64 = 0;
-/// Time for solving a puzzle. Its size fits to it.
+/// Time for solving a puzzle. The puzzle's size is chosen to fit this time.
 pub const SOLVE_TIME: Duration = Duration::from_secs(300);
 /// The container is removed after the time that the gateway names, within these bounds.
 const MAX_TIME: (Duration, Duration) = (Duration::from_secs(600), Duration::from_secs(3_600));
-/// For the first request.
+/// Timeout for the gateway's first request.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// Maximum length of the first request in bytes.
 const MAX_REQUEST: u64 = 4_096;

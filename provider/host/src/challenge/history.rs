@@ -11,7 +11,8 @@ use iono_chain::ListedBlocks;
 use iono_primitives::ProviderId;
 use iono_slots::Deployment;
 
-/// `None` on markets of earlier releases, whose blocks are all needed.
+/// The past blocks that have to be read for this provider; `None` on markets of earlier releases, whose blocks are all
+/// needed.
 pub(super) async fn needed_blocks(
     chain: &DynProvider,
     deployment: &Deployment,

@@ -24,7 +24,7 @@ impl Interruption {
         Self { code, message: message.to_string(), faults }
     }
 
-    /// What the operators are told.
+    /// The reason for the interruption, as the operators are told it.
     pub(super) fn reason(&self) -> ErrorBody {
         ErrorBody { code: self.code.into(), message: self.message.clone(), hint: String::new() }
     }

@@ -9,18 +9,19 @@ use tokio::io::DuplexStream;
 /// Reaches the light nodes of this provider.
 #[async_trait]
 pub trait LightNodeSolvers: Send + Sync {
-    /// The largest task of each one that takes leases at present.
+    /// The largest task that each light node can solve, of those that take leases at present.
     fn free(&self) -> Vec<(LightNodeId, Size)>;
 
-    /// A connection to its [`serve`](super::gateway_check::serve).
+    /// Connects to a light node's [`serve`](super::gateway_check::serve).
     ///
     /// # Errors
     /// When it is out of reach.
     async fn connect(&self, light_node: LightNodeId) -> Result<DuplexStream>;
 
-    /// Whether it has failed often, or lately among few checks. It gets a part only if the others are not enough.
+    /// Whether a light node has failed often, or lately among few checks. Such a node gets a part only if the others
+    /// are not enough.
     fn is_unreliable(&self, light_node: LightNodeId) -> bool;
 
-    /// It has proven less than it offers.
+    /// Notes that a light node has proven less than it offers.
     fn note_failure(&self, light_node: LightNodeId);
 }

@@ -7,18 +7,18 @@ use std::time::Duration;
 pub(super) struct PartWork {
     pub(super) cores: u32,
     pub(super) tasks: u64,
-    /// Processor time of all its cores.
+    /// Processor time of all cores of the part.
     pub(super) busy: Duration,
 }
 
 pub(super) struct MeasuredSpeed {
-    /// Of one core.
+    /// Tasks that one core does in a second.
     pub(super) tasks_per_second: f64,
     pub(super) busy_cores: f64,
 }
 
 impl MeasuredSpeed {
-    /// Of at least one part, in a round that took `time`.
+    /// Computes the speed from the work of at least one part, in a round that took `time`.
     pub(super) fn of(parts: impl Iterator<Item = PartWork>, time: Duration) -> Self {
         let seconds = |part: PartWork| part.busy.min(time * part.cores).as_secs_f64().max(0.001);
         let work: Vec<(f64, f64)> = parts.map(|part| (part.tasks as f64, seconds(part))).collect();

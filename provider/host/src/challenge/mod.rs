@@ -81,7 +81,7 @@ pub struct Challenges {
     hot_key: PrivateKeySigner,
     /// What the chain says about challenges, and this provider's records of them. It can be lost.
     store: SharedStore,
-    /// Known once the chain has answered.
+    /// The market's contracts and rules for challenges, once the chain has answered.
     deployment: OnceLock<Arc<Deployment>>,
     /// The present slot, once its plan is known.
     current: RwLock<Option<Arc<ActiveSlot>>>,
@@ -89,7 +89,8 @@ pub struct Challenges {
 }
 
 impl Challenges {
-    /// `None` when the market has no challenges. The store is not that of the leases, which drops old logs.
+    /// Opens the store for challenges; `None` when the market has none. That store is not the one of the leases, which
+    /// drops old logs.
     ///
     /// # Errors
     /// When the store cannot be opened.

@@ -13,7 +13,7 @@ use tokio::sync::{OnceCell, SetOnce};
 /// The parts of one solution.
 pub(super) struct PartChecks {
     parts: Vec<(Option<LightNodeId>, Puzzle)>,
-    /// By round and part.
+    /// The results of the verifications, by round and part.
     verified: Mutex<HashMap<(u32, usize), Verified>>,
     liar: SetOnce<LightNodeId>,
 }

@@ -30,7 +30,7 @@ const RETRY_DELAY: Duration = Duration::from_secs(3);
 /// Where a part is solved.
 #[derive(Debug, Clone)]
 enum Place {
-    /// With its name in a cluster.
+    /// One of this provider's own machines, with its name in a cluster.
     Own(Option<String>),
     Light(LightNodeId),
 }
@@ -101,7 +101,8 @@ impl Challenges {
         interruption
     }
 
-    /// Light nodes that have failed get a part only if the others are not enough.
+    /// Splits the task among machines and light nodes. Light nodes that have failed get a part only if the others are
+    /// not enough.
     fn split(
         &self,
         task: Puzzle,

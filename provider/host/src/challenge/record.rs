@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 /// Namespaces of the store.
 const RECORDS: &str = "challenge";
 const RESULTS: &str = "result";
-/// Number of slots that are kept.
+/// Number of slots whose records are kept.
 const KEPT: u64 = 48;
 
 /// A challenge as this provider remembers it.
@@ -24,7 +24,7 @@ pub(super) struct Record {
     /// The accepted secrets by operator. They do not change after [`ChallengeState::Gathering`].
     pub(super) secrets: BTreeMap<u32, B256>,
     pub(super) state: ChallengeState,
-    /// Why it failed.
+    /// Why the challenge failed, if it did.
     pub(super) reason: Option<ErrorBody>,
     pub(super) commitment: Option<Commitment>,
     /// Number of answers to operators.
@@ -101,7 +101,7 @@ pub(super) async fn drop_results(store: &SharedStore, to: u64) -> Result<Vec<Cha
     Ok(changes)
 }
 
-/// Keys are sorted as the slots are.
+/// The store key of a slot's record. Keys sort as the slots do.
 fn key(slot: u64) -> String {
     format!("{slot:012}")
 }
@@ -109,21 +109,21 @@ fn key(slot: u64) -> String {
 /// A challenge for the provider's owner.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize)]
 pub struct ChallengeReport {
-    /// The slot.
+    /// The number of the slot.
     pub slot: u64,
-    /// When it began, unix seconds.
+    /// When the slot began, in unix seconds.
     pub began_at: u64,
     /// What the operators reported; `None` while no report with this provider is on the chain.
     pub result: Option<Outcome>,
-    /// What they found to be missing.
+    /// The resources that the operators found to be missing.
     pub missing: Vec<&'static str>,
     /// What this provider had to prove; `None` when it was not challenged, but did not answer.
     pub size: Option<Size>,
     /// How far this provider came.
     pub state: Option<ChallengeState>,
-    /// Why it failed, as far as this provider knows.
+    /// Why the challenge failed, as far as this provider knows.
     pub reason: Option<ErrorBody>,
-    /// Number of operators' questions that it answered.
+    /// Number of operators' questions that this provider answered.
     pub answers: u32,
 }
 

@@ -26,17 +26,17 @@ const KEEP_ALIVE: Duration = Duration::from_secs(15);
 /// What a light node's answer may take beyond the work. A later one would make the whole task look slow.
 const LIGHT_NODE_DELAY: Duration = Duration::from_secs(3);
 
-/// For a light node's short walk. The rest of the operators' limit is for the way to them.
+/// Timeout for a light node's short walk. The rest of the operators' limit is for the way to them.
 const LIGHT_NODE_WALK: Duration = Duration::from_millis(1_400);
 
-/// Leads to a `slark-runner`.
+/// A connection to a `slark-runner`.
 pub(super) trait Stream: AsyncBufRead + AsyncWrite + Unpin + Send {}
 impl<T: AsyncBufRead + AsyncWrite + Unpin + Send> Stream for T {}
 pub(super) type Connection = Box<dyn Stream>;
 
 /// A solved part.
 pub(super) struct Part {
-    /// `None` on this provider's own machines.
+    /// The light node that solved the part; `None` on this provider's own machines.
     pub(super) light_node: Option<LightNodeId>,
     pub(super) puzzle: Puzzle,
     pub(super) connection: Connection,
@@ -69,7 +69,7 @@ impl Part {
         Interruption::unless_all(join_all(checks).await).map(drop)
     }
 
-    /// A program that still has the solution answers at once.
+    /// Checks that the part is still there. A program that still has the solution answers at once.
     async fn check(&mut self) -> (Option<LightNodeId>, Result<()>) {
         (
             self.light_node,
@@ -175,7 +175,7 @@ impl Challenges {
         Interruption::new("not_solved", format!("{why}{}", names.concat()), faults)
     }
 
-    /// Suggests another speed.
+    /// Measures the speed of a round, and suggests another registered speed if one is needed.
     fn note_speed(
         &self,
         slot: &ActiveSlot,

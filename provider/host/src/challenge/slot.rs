@@ -20,7 +20,7 @@ use super::assignment::Assignment;
 use super::part_checks::PartChecks;
 use super::record::Record;
 
-/// Questions of one operator at the same time. With 61 operators they are fewer than the container's connections.
+/// Largest number of open questions of one operator. With 61 operators they are fewer than the container's connections.
 const OPEN_QUESTIONS: usize = 3;
 
 /// A slot in which this provider is checked.
@@ -28,12 +28,12 @@ pub(super) struct ActiveSlot {
     pub(super) assignment: Assignment,
     pub(super) times: SlotTimes,
     pub(super) rounds: Rounds,
-    /// The parts in which its task is solved at present.
+    /// The parts in which the slot's task is solved at present.
     pub(super) solution: RwLock<Option<Arc<PartChecks>>>,
     /// Cancelled when the next slot begins, or when a re-org changes the plan.
     pub(super) token: CancellationToken,
     store: SharedStore,
-    /// `None` when the provider only answers heartbeats.
+    /// The record of the challenge; `None` when the provider only answers heartbeats.
     record: Mutex<Option<Record>>,
     secret_came: Notify,
     solution_ended: Notify,
@@ -44,7 +44,7 @@ pub(super) struct ActiveSlot {
 }
 
 impl ActiveSlot {
-    /// Continues with what was stored before a restart.
+    /// Opens a slot, and continues with what was stored before a restart.
     pub(super) async fn open(
         assignment: Assignment,
         store: SharedStore,

@@ -21,13 +21,13 @@ use crate::challenge_room::Needs;
 use crate::config::Config;
 use crate::node::HostNode;
 
-/// In place of a slot's number; slots are never 0.
+/// The number that stands for a slot in a trial. No real slot has the number 0.
 const SLOT: u64 = 0;
 /// Time for solving the puzzle.
 const TIME: Duration = Duration::from_secs(300);
 /// Milliseconds of work for an answer.
 const WORK_MS: u32 = 3_000;
-/// MiB of disk at most, as in real challenges.
+/// Largest disk size of a trial in MiB, as in real challenges.
 const MAX_DISK: u64 = 4_096;
 
 /// What a trial has shown.
@@ -37,7 +37,7 @@ pub struct TrialReport {
     pub size: Size,
     /// The resources that were proven.
     pub proven: Vec<String>,
-    /// The resources that were not.
+    /// The resources that were not proven.
     pub missing: Vec<String>,
     /// Milliseconds until the container was ready.
     pub started_ms: u64,
@@ -50,7 +50,7 @@ pub struct TrialReport {
     /// Number of containers among which the task was split.
     #[serde(default)]
     pub parts: usize,
-    /// Tasks in a second of processor time.
+    /// The measured speed, in tasks per second of processor time.
     #[serde(default)]
     pub measured_speed: u32,
 }

@@ -10,11 +10,11 @@ use super::ConfigError;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Acme {
-    /// The URL of its directory.
+    /// The URL of the authority's ACME directory.
     pub directory: String,
-    /// Whether the owner agrees to its terms of service.
+    /// Whether the owner agrees to the authority's terms of service.
     pub agree_to_terms: bool,
-    /// An e-mail address for its notices.
+    /// An e-mail address for the authority's notices.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub contact: Option<String>,
     /// PEM file with the root certificate of a private authority's own server.

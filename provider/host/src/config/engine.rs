@@ -22,7 +22,7 @@ pub enum Engine {
     Kubernetes,
 }
 
-/// The container engine.
+/// Settings of the container engine.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Runtime {
@@ -60,7 +60,7 @@ pub struct Runtime {
     pub upload_space: Option<Mebibytes>,
     /// Directory on the disk that images, containers and volumes live on.
     pub storage_path: PathBuf,
-    /// MiB that must stay free there; below it no bids are made and the health check fails.
+    /// MiB that must stay free on the disk of `storage_path`; below that no bids are made and the health check fails.
     pub disk_floor: Mebibytes,
     /// The program `slark-runner`, which solves challenges in a container; the one beside this program when left
     /// out.
@@ -95,7 +95,7 @@ pub struct Kubernetes {
     /// The kubeconfig file; can be left out when the daemon runs in a pod of the cluster or `KUBECONFIG` is set.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub kubeconfig: Option<PathBuf>,
-    /// Context in that file; its current one when left out.
+    /// Context in the kubeconfig file; its current one when left out.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub context: Option<String>,
     /// The provider's own namespace. It stores the encrypted manifests, and the router's pods reach leases from
@@ -166,7 +166,8 @@ impl Runtime {
     }
 }
 
-/// Runtime classes also select GPU drivers and other things that isolate nothing.
+/// Whether a Kubernetes runtime class is a sandbox. Runtime classes also select GPU drivers and other things that
+/// isolate nothing.
 fn is_sandbox_class(class: &str) -> bool {
     ["gvisor", "runsc", "kata"].iter().any(|name| class.contains(name))
 }
@@ -184,7 +185,7 @@ impl Kubernetes {
     }
 }
 
-/// Whether it is an address block in CIDR notation.
+/// Whether a text is an address block in CIDR notation.
 fn is_block(text: &str) -> bool {
     let parsed = text.split_once('/').and_then(|(address, bits)| {
         let (address, bits): (IpAddr, u32) = (address.parse().ok()?, bits.parse().ok()?);

@@ -6,11 +6,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::values::Dollars;
 
-/// Nodes of trusted functions.
+/// Settings for running nodes of trusted functions.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Functions {
-    /// Whether they are offered.
+    /// Whether this provider runs nodes of trusted functions.
     pub enabled: bool,
     /// The program `function-runner`; the one beside this program when left out.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -20,7 +20,7 @@ pub struct Functions {
     pub native_price: Dollars,
     /// Outbound requests a minute of a function that is six months old, attested or bonded.
     pub requests_per_minute: u32,
-    /// The same for all other functions, up to `requests_per_minute`; ten when left out.
+    /// Outbound requests a minute of all other functions, up to `requests_per_minute`; ten when left out.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub untrusted_requests_per_minute: Option<u32>,
     /// Hosts that functions may reach although they are not public, as `name` or `name:port`.

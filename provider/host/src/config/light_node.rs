@@ -89,9 +89,9 @@ fn default_check_every() -> Seconds {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Pause {
-    /// While the machine runs on battery.
+    /// Takes no new leases while the machine runs on battery.
     pub on_battery: bool,
-    /// While the owner's sessions together use more than this many cores.
+    /// Takes no new leases while the owner's sessions together use more than this many cores.
     pub owner_cores: Option<Cores>,
 }
 

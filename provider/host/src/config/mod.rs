@@ -62,7 +62,7 @@ pub struct Config {
     /// Certificates of tenants' own host names.
     #[serde(default, rename = "certificate", skip_serializing_if = "Vec::is_empty")]
     pub certificates: Vec<HostCertificate>,
-    /// The authority that issues the other ones.
+    /// The ACME authority that issues certificates for all other host names.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub acme: Option<Acme>,
     /// The container engine.
@@ -94,7 +94,7 @@ pub struct Config {
     /// Settlements and cash-outs.
     #[serde(default)]
     pub money: Money,
-    /// What it offers besides leases.
+    /// The daemons that this provider offers besides leases.
     #[serde(default)]
     pub services: Services,
     /// Nodes of trusted functions.
@@ -123,9 +123,9 @@ pub struct Keys {
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Services {
-    /// Its `storage-node`, as `KEY@HOST:PORT`; `storage-node check` compares it.
+    /// The provider's `storage-node`, as `KEY@HOST:PORT`; `storage-node check` compares it.
     pub storage: Option<String>,
-    /// Its `vpn-node`, in the same form.
+    /// The provider's `vpn-node`, as `KEY@HOST:PORT`.
     pub vpn: Option<String>,
 }
 
@@ -160,12 +160,12 @@ pub enum ConfigError {
     Read {
         /// The program that reads it.
         program: &'static str,
-        /// The file.
+        /// The path of the configuration file.
         path: PathBuf,
-        /// The reason.
+        /// The error of the read.
         cause: std::io::Error,
     },
-    /// What the file or an override says.
+    /// The file or an override cannot be parsed.
     #[error(transparent)]
     Settings(#[from] SettingsError),
     /// A value that cannot work.
@@ -173,7 +173,7 @@ pub enum ConfigError {
     Value {
         /// Dotted key.
         key: &'static str,
-        /// Why, and what to write instead.
+        /// Why the value cannot work, and what to write instead.
         why: String,
     },
 }

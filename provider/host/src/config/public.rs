@@ -29,7 +29,7 @@ pub struct Public {
     /// PEM file with the certificate chain for `*.domain`; without it services are served over plain HTTP only.
     #[serde(default)]
     pub certificate: Option<PathBuf>,
-    /// PEM file with its key.
+    /// PEM file with the private key of `certificate`.
     #[serde(default)]
     pub certificate_key: Option<PathBuf>,
     /// Where the machine is located.
@@ -66,7 +66,7 @@ pub struct HostCertificate {
     pub host: String,
     /// PEM file with the certificate chain.
     pub chain: PathBuf,
-    /// PEM file with its key.
+    /// PEM file with the certificate's private key.
     pub key: PathBuf,
 }
 
@@ -100,7 +100,7 @@ fn wrong(key: &'static str, why: &str) -> Result<(), ConfigError> {
     Err(ConfigError::Value { key, why: why.to_owned() })
 }
 
-/// Whether it is a lower-case DNS name.
+/// Whether a text is a lower-case DNS name.
 fn is_dns_name(name: &str) -> bool {
     let label = |label: &str| {
         let known = |b: u8| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'-';

@@ -9,13 +9,13 @@ use crate::values::{Cores, Dollars, Mebibytes, Seconds};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Reserve {
-    /// CPU cores.
+    /// CPU cores that are kept for the owner.
     pub cpu: Cores,
-    /// Memory.
+    /// Memory that is kept for the owner.
     pub memory: Mebibytes,
-    /// Disk.
+    /// Disk space that is kept for the owner.
     pub storage: Mebibytes,
-    /// GPUs.
+    /// Number of GPUs that are kept for the owner.
     pub gpus: u8,
 }
 
@@ -23,16 +23,16 @@ pub struct Reserve {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Cap {
-    /// CPU cores.
+    /// Most CPU cores that are offered.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cpu: Option<Cores>,
-    /// Memory.
+    /// Most memory that is offered.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub memory: Option<Mebibytes>,
-    /// Disk.
+    /// Most disk space that is offered.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub storage: Option<Mebibytes>,
-    /// GPUs.
+    /// Most GPUs that are offered.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub gpus: Option<u8>,
 }

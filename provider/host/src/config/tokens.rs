@@ -9,9 +9,9 @@ pub const MAX_TOKENS: u16 = 48;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase", expecting = "write \"all\", or a list such as [\"SPON\", \"TESTUSD\"]")]
 pub enum AcceptedTokens {
-    /// All that are enabled when the provider's record is written.
+    /// All tokens that are enabled when the provider's record is written.
     All,
-    /// These.
+    /// Only the tokens in this list.
     #[serde(untagged)]
     Named(Vec<TokenName>),
 }
@@ -20,9 +20,9 @@ pub enum AcceptedTokens {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(untagged)]
 pub enum TokenName {
-    /// Its number in the market.
+    /// The token's number in the market.
     Number(u16),
-    /// Its symbol or its address.
+    /// The token's symbol or address.
     Text(String),
 }
 

@@ -12,7 +12,7 @@ use crate::values::Mebibytes;
 /// Hosting companies close these ports of mail, since spam puts their addresses on block lists. Port 587 stays open:
 /// a relay takes mail there only after a login.
 const MAIL_PORTS: [u16; 2] = [25, 465];
-/// The kernel's limiter is too coarse for higher rates.
+/// Largest value of `connections_per_second`. The kernel's limiter is too coarse for higher rates.
 const MAX_CONNECTIONS_PER_SECOND: u32 = 10_000;
 const MAX_BANDWIDTH_MBIT: u32 = 10_000;
 
@@ -30,7 +30,7 @@ pub struct Traffic {
     pub monthly: Mebibytes,
     /// How many days connections are recorded for; 0 keeps no record.
     pub record_days: u32,
-    /// The largest size of that record on each machine.
+    /// The largest size of the record of connections on each machine.
     pub record_size: Mebibytes,
 }
 

@@ -3,11 +3,12 @@
 use super::Config;
 use crate::values::Mebibytes;
 
-/// A size without a unit is in bytes, and sizes are rounded up to MiB. So `8`, meant as 8 GiB, becomes this.
+/// What a size becomes whose unit was forgotten. Such a size is in bytes and is rounded up to MiB, so `8`, meant as 8
+/// GiB, is this.
 const SIZE_WITHOUT_UNIT: Mebibytes = Mebibytes(1);
 
 impl Config {
-    /// One sentence for each such setting.
+    /// One sentence for each setting that is valid but probably not meant.
     #[must_use]
     pub fn warnings(&self) -> Vec<String> {
         let lends = self.subnet.as_ref().map(|subnet| subnet.lends).unwrap_or_default();

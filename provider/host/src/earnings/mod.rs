@@ -23,7 +23,7 @@ pub use self::records::{KnownLeases, Records, Sources};
 pub use self::statement::{Amounts, Prices, Statement};
 use crate::node::HostNode;
 
-/// Fees are counted in parts of this.
+/// The basis points of a whole. Fees are counted in basis points.
 const BASIS_POINTS: u64 = 10_000;
 
 /// What a lease has earned since its last settlement, less the market's fee.
@@ -39,7 +39,7 @@ pub fn unsettled(words: &LeaseWords, now: u64) -> U256 {
     gross * U256::from(BASIS_POINTS.saturating_sub(words.fee.into())) / U256::from(BASIS_POINTS)
 }
 
-/// All days up to the unix time `now`.
+/// The statement of all days up to the unix time `now`.
 ///
 /// # Errors
 /// When the store or the chain cannot be read.

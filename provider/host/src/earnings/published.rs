@@ -15,7 +15,7 @@ struct CachedResponse {
     earnings: Option<ProviderEarnings>,
 }
 
-/// The last answer.
+/// The cached answer to the last request for the earnings.
 #[derive(Default)]
 pub(crate) struct PublishedEarnings(Arc<Mutex<Option<CachedResponse>>>);
 

@@ -29,27 +29,27 @@ const KEY: &str = "earnings";
 /// The leases that a host still knows, by their number.
 pub type KnownLeases = BTreeMap<LeaseId, Lease>;
 
-/// The sums of a range of blocks.
+/// The sums of the rent and the penalties in a range of blocks.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct Records {
-    /// The first block that they cover. It is unknown until they have seen a log.
+    /// The first block that the records cover. It is unknown until they have seen a log.
     first_block: Option<u64>,
-    /// The first block after them.
+    /// The first block that the records do not cover yet.
     next_block: u64,
     /// The rent after fees, by day and then by token, in its smallest unit.
     pub(super) rent: BTreeMap<Day, BTreeMap<u16, U256>>,
-    /// Wei of SPON by day.
+    /// The slashed stake by day, in wei of SPON.
     pub(super) slashed: BTreeMap<Day, U256>,
-    /// By the number of the lease.
+    /// The settlements of each lease, by the lease's number.
     leases: BTreeMap<u64, Settled>,
 }
 
 /// The recorded settlements of one lease.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
 struct Settled {
-    /// Unix seconds up to which they have paid.
+    /// The time up to which the settlements have paid, in unix seconds.
     until: u64,
-    /// Their sum after fees, in the token's smallest unit.
+    /// The sum of the settlements after fees, in the token's smallest unit.
     net: U256,
 }
 
@@ -62,7 +62,7 @@ pub struct Sources<'a> {
     pub reader: &'a ChainReader,
     /// The provider.
     pub provider: ProviderId,
-    /// Its leases.
+    /// The provider's leases.
     pub leases: &'a KnownLeases,
 }
 
@@ -125,7 +125,8 @@ impl Records {
         Ok(())
     }
 
-    /// A settlement counts for the days on which the lease has run, if the records know when the one before it ended.
+    /// Records a settlement. A settlement counts for the days on which the lease has run, if the records know when the
+    /// one before it ended.
     pub(super) fn add_settlement(
         &mut self,
         lease: LeaseId,
@@ -171,12 +172,13 @@ impl Records {
         settled.net + unsettled(&words, now)
     }
 
-    /// Whether they have all settlements of a lease.
+    /// Whether the records have all settlements of a lease.
     fn covers(&self, lease: &Lease) -> bool {
         self.first_block.is_some_and(|first| first <= lease.created)
     }
 
-    /// A lease is read again only after its settlement was followed, and that time must not count twice meanwhile.
+    /// A lease's words, including the recorded settlements. A lease is read again only after its settlement was
+    /// followed, and that time must not count twice meanwhile.
     fn words_after_settlements(&self, lease: &Lease) -> Option<LeaseWords> {
         let words = lease.facts.as_ref()?.words;
         let recorded = self.leases.get(&lease.id.0).map_or(0, |settled| settled.until);

@@ -20,13 +20,13 @@ use crate::pricing::gas::wei_to_dollars;
 use crate::values::Dollars;
 
 const SPON: u16 = 0;
-/// Amounts are whole millionths of a dollar, so that the shown ones add up.
+/// A millionth of a dollar. Amounts are whole multiples of it, so that the shown ones add up.
 const MICRODOLLAR: U256 = U256::from_limbs([10_u64.pow(12), 0, 0, 0]);
 
 /// The prices at which a statement converts to dollars.
 #[derive(Debug)]
 pub struct Prices {
-    /// By the token's id.
+    /// The payment tokens with their prices, by id.
     pub(super) tokens: Vec<TokenWord>,
     pub(super) ether: Dollars,
 }
@@ -63,7 +63,7 @@ impl Prices {
 /// What a day or a period has brought and cost.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Amounts {
-    /// After the market's fees.
+    /// The rent after the market's fees.
     pub rent: Dollars,
     /// All gas, that of lost bids included.
     pub gas: Dollars,
@@ -110,7 +110,7 @@ fn difference(income: U256, cost: U256) -> String {
 pub struct Statement(BTreeMap<Day, Amounts>);
 
 impl Statement {
-    /// `gas` is by the number of the day.
+    /// Converts the records and the gas to dollars. `gas` is by the number of the day.
     pub(super) fn new(records: &Records, gas: &BTreeMap<u64, GasOfDay>, prices: &Prices) -> Self {
         let mut days = BTreeMap::<Day, Amounts>::new();
         for (day, by_token) in &records.rent {
@@ -145,7 +145,8 @@ impl Statement {
     }
 }
 
-/// Each bid that wins is confirmed, so the others have lost. They count at the day's average cost of a bid.
+/// The gas of a day's lost bids, in wei. Each bid that wins is confirmed, so the others have lost. They count at the
+/// day's average cost of a bid.
 fn wei_of_lost_bids(calls: &GasOfDay) -> U256 {
     let of = |function| calls.get(&Selector::new(function)).copied().unwrap_or_default();
     let bids = [IOrderBook::placeBidCall::SELECTOR, IOrderBook::placeBidOnCall::SELECTOR].map(of);

@@ -25,7 +25,7 @@ use crate::gpu_room::MEMORY_OF_CARD;
 
 /// File name of the program, and its command in the image.
 const PROGRAM: &str = "slark-gpu-runner";
-/// Among the workloads of challenges, which have the numbers of slots; no slot is so late.
+/// The number of a GPU check's workload. Those of challenges have the numbers of slots, and no slot is so late.
 const WORKLOAD: LeaseId = LeaseId(u32::MAX as u64);
 /// Wait before the engine is asked again to remove the containers.
 const REMOVAL_RETRY: Backoff = Backoff::constant(Duration::from_secs(5));
@@ -36,7 +36,7 @@ pub(super) type Card = RemoteCard<BufReader<TcpStream>>;
 /// The programs of a check.
 #[derive(Debug, Clone)]
 pub struct Runners {
-    /// Where each of them listens.
+    /// The address on which each program listens.
     pub addresses: Vec<SocketAddr>,
     /// The model of all cards; any model when they differ.
     pub model: GpuModel,

@@ -47,7 +47,7 @@ struct Host {
 }
 
 impl GpuChecks {
-    /// Checks end when the token is cancelled.
+    /// Makes the service. Its checks end when the token is cancelled.
     #[must_use]
     pub fn new(
         node: Arc<HostNode>,

@@ -25,9 +25,9 @@ pub struct Session(watch::Sender<State>);
 struct State {
     /// Operators that have asked for the status.
     joined: BTreeSet<u32>,
-    /// Empty until their memory is filled.
+    /// The cards that are checked; empty until their memory is filled.
     cards: Vec<GpuCard>,
-    /// By phase.
+    /// The state of each of the two phases.
     steps: [Step; 2],
     /// The cards, once both phases are done. A card that has failed is gone.
     finished: Vec<Arc<Mutex<Option<Card>>>>,

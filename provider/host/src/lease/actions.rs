@@ -42,7 +42,7 @@ pub enum StepError {
     /// The market or the tenant does not let the provider close a lease whose workload has ended.
     #[error("the workload has ended, and the chain shows no allowance to close the lease")]
     CompletionNotAllowed,
-    /// A closed lease cannot be paused any more, so its end waits for the pause.
+    /// Downtime is still owed. A closed lease cannot be paused any more, so its end waits for the pause.
     #[error("the lease's downtime has to be given back first")]
     OwesDowntime,
     /// The tenant sent another manifest in the meantime, so this one is no longer applied.

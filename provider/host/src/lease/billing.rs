@@ -68,7 +68,8 @@ fn is_pause_due(now: &LeaseSnapshot, timeouts: Timeouts) -> bool {
     now.state == LeaseState::Active && (owes_enough || has_lost_manifest(now))
 }
 
-/// Until the lease's end, anybody could close it at the cost of the provider's stake if its pause began too long ago.
+/// The time to which a pause is dated back. Until the lease's end, anybody could close it at the cost of the provider's
+/// stake if its pause began too long ago.
 fn pause_start(now: &LeaseSnapshot, timeouts: Timeouts) -> u64 {
     let is_over = now.chain_now >= now.end;
     let earliest_safe = if is_over { 0 } else { now.chain_now.saturating_sub(timeouts.backdating.as_secs()) };

@@ -17,7 +17,7 @@ pub enum BillingDecision {
     Doubtful,
 }
 
-/// The verdict on a lease that is active or paused.
+/// Decides who pays for the present moment of a lease that is active or paused.
 #[must_use]
 pub fn verdict(now: &LeaseSnapshot) -> BillingDecision {
     if now.host_is_down || now.workload.is_none() || has_lost_manifest(now) {
@@ -70,7 +70,8 @@ pub fn has_lost_manifest(now: &LeaseSnapshot) -> bool {
     now.manifest == ManifestState::Missing && may_have_had_it && !serves_without_manifest(now)
 }
 
-/// Containers and routes outlive their manifest until the daemon restarts.
+/// Whether a lease still serves although its manifest is lost. Containers and routes outlive their manifest until the
+/// daemon restarts.
 pub(super) fn serves_without_manifest(now: &LeaseSnapshot) -> bool {
     matches!(now.workload, Some(WorkloadState::Ready | WorkloadState::Unready)) && now.is_routed
 }

@@ -4,7 +4,7 @@ use iono_runtime::{Service, Workload};
 
 use crate::runner_source::{FUNCTION_RUNNER, FUNCTION_RUNNER_IMAGE};
 
-/// What such a lease rents. No definition can ask for so little in another way.
+/// The millicores that a function's lease on a shared CPU rents. No definition can ask for so little in another way.
 const SHARED_CPU_MILLIS: u32 = 20;
 const BURST_CPU_MILLIS: u32 = 1_000;
 

@@ -3,7 +3,8 @@
 use iono_manifest::{LeaseManifest, Service};
 use iono_runtime::{ExitReason, ObservedLease, Replica, ReplicaState};
 
-/// An engine that shuts down sends SIGTERM (143) and then SIGKILL (137). After a crash of the machine it reports 255.
+/// The exit codes of a process that was killed from outside. An engine that shuts down sends SIGTERM (143) and then
+/// SIGKILL (137). After a crash of the machine it reports 255.
 const KILLED_EXIT_CODES: [i64; 3] = [137, 143, 255];
 
 /// How far a workload that runs once is.
@@ -13,13 +14,14 @@ pub(super) enum Progress {
     Starting,
     /// Each replica is ready or has ended well.
     Running,
-    /// All have ended, or one has failed: the others may wait for it.
+    /// All replicas have ended, or one has failed: the others may wait for it.
     Ended,
-    /// One was ended from outside, as by a reboot. A process can feign that, so it must not cost the provider stake.
+    /// A replica was ended from outside, as by a reboot. A process can feign that, so it must not cost the provider
+    /// stake.
     Killed,
 }
 
-/// By the replicas of the manifest with this hash.
+/// The progress of a workload, judged by the replicas of the manifest with this hash.
 pub(super) fn progress(manifest: &LeaseManifest, hash: &str, observed: &ObservedLease) -> Progress {
     let count = |service: &Service, counts: fn(&Replica) -> bool| {
         let seen = observed.services.iter().filter(|seen| seen.name == service.name);
@@ -39,13 +41,13 @@ pub(super) fn progress(manifest: &LeaseManifest, hash: &str, observed: &Observed
     }
 }
 
-/// A kill for the tenant's own limits of memory or disk has another reason.
+/// Whether an exit was a kill from outside. A kill for the tenant's own limits of memory or disk has another reason.
 fn was_killed(replica: &Replica) -> bool {
     let failure = replica.last_exit.as_ref().filter(|exit| exit.reason == ExitReason::Failed);
     has_ended(replica) && failure.is_some_and(|exit| KILLED_EXIT_CODES.contains(&exit.code))
 }
 
-/// A process that could not be started has not ended.
+/// Whether a replica has ended. A process that could not be started has not ended.
 fn has_ended(replica: &Replica) -> bool {
     let never_started = replica.last_exit.as_ref().is_some_and(|exit| exit.reason == ExitReason::CannotStart);
     replica.state == ReplicaState::Exited && !never_started

@@ -18,9 +18,9 @@ const MIN_REPORTED_CRASHES: u32 = 3;
 pub struct CrashingService<'a> {
     /// Name of the service.
     pub service: &'a str,
-    /// Crashes of its worst replica.
+    /// Crashes of the service's replica that has the most.
     pub crashes: Crashes,
-    /// Last exit of that replica.
+    /// Last exit of the replica with the most crashes.
     pub last_exit: Option<&'a Exit>,
 }
 

@@ -12,11 +12,14 @@ use crate::market::lease::Downtime;
 /// What engines report for a container that they find dead after a crash of the machine. The time of that exit is
 /// the time of the discovery.
 const UNKNOWN_EXIT_CODE: i64 = 255;
-/// Each pause costs the provider gas. So the allowance also ends when a tenant could have caused more than these.
+/// Largest number of pauses for downtime that a tenant could have caused. Each pause costs the provider gas, so the
+/// allowance of free time ends after these.
 const MAX_DOUBTFUL_PAUSES: u32 = 3;
-/// A shorter rest of a debt after the provider's own pause may be only the difference of two clocks.
+/// Smallest rest of a debt that is given back after the provider's own pause. A shorter one may be only the difference
+/// of two clocks.
 const MIN_REST_SECONDS: u64 = 60;
-/// A smaller difference between the time of day and the time awake comes from rounding.
+/// Shortest time that counts as a suspension of the machine. A smaller difference between the time of day and the time
+/// awake comes from rounding.
 const MIN_SLEEP_SECONDS: u64 = 5;
 
 /// Whether the present moment is not to be billed.
@@ -129,7 +132,8 @@ impl EndingPause {
         now.state != LeaseState::Paused || now.unbilled_seconds > self.unbilled_seconds
     }
 
-    /// As [`count`]. Downtime is owed as if the pause were over. Once its end is known, what it covered is dropped.
+    /// Counts downtime like [`count`], while this pause is ending. Downtime is owed as if the pause were over. Once its
+    /// end is known, what it covered is dropped.
     #[must_use]
     pub fn count(self, now: &LeaseSnapshot, seconds: u64, timeouts: Timeouts) -> Downtime {
         let deferred_seconds = now.downtime.deferred_seconds;
@@ -206,7 +210,8 @@ fn before_end(now: &LeaseSnapshot, seconds: u64) -> u64 {
     seconds.saturating_sub(seconds_over)
 }
 
-/// The newest known block is old while the chain cannot be reached, and for a moment after that.
+/// The best estimate of the present time. The newest known block is old while the chain cannot be reached, and for a
+/// moment after that.
 fn latest_time(now: &LeaseSnapshot) -> u64 {
     now.chain_now.max(now.host_now)
 }

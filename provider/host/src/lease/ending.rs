@@ -14,7 +14,7 @@ use crate::node::HostNode;
 const MIN_RETENTION: u64 = 3_600;
 /// MiB of volumes that are kept for all of the offered time, if their workload runs once.
 const MAX_SMALL_OUTPUTS: u64 = 16 << 10;
-/// Larger ones are kept at most so many times as long as their lease ran.
+/// Larger volumes of such a workload are kept at most so many times as long as their lease ran.
 const OUTPUT_RETENTION_FACTOR: u64 = 24;
 /// How often a step that waits looks at its lease.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
@@ -26,7 +26,8 @@ pub fn retention(offered: Duration, ran: u64) -> u64 {
     offered.as_secs().min(ran.max(MIN_RETENTION))
 }
 
-/// The same for volumes of which the tenant cannot know when to fetch them, such as the results of a workload that runs once.
+/// Seconds for which volumes are kept whose tenant cannot know when to fetch them, such as the results of a workload
+/// that runs once.
 #[must_use]
 pub fn output_retention(offered: Duration, ran: u64, mib: u64) -> u64 {
     retention(offered, if mib <= MAX_SMALL_OUTPUTS { u64::MAX } else { ran * OUTPUT_RETENTION_FACTOR })

@@ -81,7 +81,7 @@ fn classify(error: &StepError, trial: Outcome, since: u64) -> WorkloadFailure {
 pub(super) struct Evidence {
     /// The trial container does not start.
     pub(super) trial_fails: bool,
-    /// It does not start with one of the lease's cards.
+    /// The trial container does not start with one of the lease's cards.
     pub(super) card_fails: bool,
     pub(super) disk_is_full: bool,
     /// The same manifest has run here before.

@@ -138,7 +138,8 @@ impl Networks {
     }
 }
 
-/// `None` also for a lease that has ended, or whose network is cut. The tunnel does not pass the firewall.
+/// A lease's place in a private network. It is `None` also for a lease that has ended, or whose network is cut, since
+/// the tunnel does not pass the firewall.
 #[must_use]
 pub fn membership(node: &HostNode, lease: LeaseId) -> Option<Membership> {
     let market = node.market();
@@ -146,7 +147,7 @@ pub fn membership(node: &HostNode, lease: LeaseId) -> Option<Membership> {
     known.network.clone().filter(|_| known.state() != LeaseState::Closed && !known.abuse.is_cut())
 }
 
-/// A new one gets the first of the ports that is free.
+/// A lease's member of its network. A new member gets the first of the ports that is free.
 fn member<'a>(
     members: &'a mut HashMap<LeaseId, Member>,
     node: &HostNode,

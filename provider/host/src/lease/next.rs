@@ -13,17 +13,17 @@ use crate::market::lease::Downtime;
 /// The state of a lease at one moment. Times are unix seconds.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LeaseSnapshot {
-    /// Its state on chain.
+    /// The lease's state on chain.
     pub state: LeaseState,
     /// When the lease ends; while pending, the deadline for confirming it.
     pub end: u64,
     /// When billing started; 0 while pending.
     pub start: u64,
-    /// Settled up to here; a pause cannot begin earlier.
+    /// The time up to which the lease is settled. A pause cannot begin earlier.
     pub settled_to: u64,
     /// Seconds after `settled_to` that were given back.
     pub unbilled_seconds: u64,
-    /// Whether the contract would let the provider give it up now, and take no stake for that.
+    /// Whether the contract would let the provider give the lease up now, and take no stake for that.
     pub closes_without_penalty: bool,
     /// Timestamp of the newest block.
     pub chain_now: u64,
@@ -35,40 +35,40 @@ pub struct LeaseSnapshot {
     pub manifest: ManifestState,
     /// When bytes of a blob last arrived, by this machine's clock; 0 for never.
     pub last_upload_at: u64,
-    /// Whether the router has routes for it.
+    /// Whether the router has routes for the lease.
     pub is_routed: bool,
-    /// While it is paused or closed: since when it is not billed, by the chain's clock.
+    /// While the lease is paused or closed: since when it is not billed, by the chain's clock.
     pub paused_since: u64,
-    /// Whether an arbiter paused it; the provider cannot resume it then.
+    /// Whether an arbiter paused the lease. The provider cannot resume it then.
     pub paused_by_arbiter: bool,
     /// When this host's records begin. An older lease may have had a manifest that was lost.
     pub records_since: u64,
     /// Whether this host has ever seen the workload run.
     pub has_run: bool,
-    /// Whether any of its processes runs now, ready or not.
+    /// Whether any of the lease's processes runs now, ready or not.
     pub has_processes: bool,
     /// State of the workload; `None` when the engine does not answer.
     pub workload: Option<WorkloadState>,
     /// Whether the workload runs once, and has ended.
     pub has_completed: bool,
-    /// Whether that end came from outside, as by a reboot.
+    /// Whether the workload's end came from outside, as by a reboot.
     pub was_killed: bool,
     /// Why the workload does not start and since when, if it fails.
     pub failing: Option<Failing>,
     /// Whether a fault of the host keeps it from serving this lease, whatever the containers do.
     pub host_is_down: bool,
-    /// Whether its tenant keeps it from starting, for a snapshot or a restore of its volumes.
+    /// Whether the tenant keeps the workload from starting, for a snapshot or a restore of its volumes.
     pub is_held: bool,
-    /// The count of its downtime.
+    /// The count of the lease's downtime.
     pub downtime: Downtime,
 }
 
 /// A workload that does not start.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Failing {
-    /// Since when, by this machine's clock.
+    /// Since when the workload fails, in unix seconds by this machine's clock.
     pub since: u64,
-    /// Why.
+    /// Why the workload fails.
     pub cause: FailureCause,
 }
 
@@ -111,22 +111,22 @@ pub enum FailureCause {
 /// Time limits of a lease.
 #[derive(Debug, Clone, Copy)]
 pub struct Timeouts {
-    /// For the tenant to send the manifest.
+    /// Time for the tenant to send the manifest.
     pub manifest: Duration,
-    /// For pulling an image, or for the tenant to correct a refused manifest.
+    /// Time for pulling an image, or for the tenant to correct a refused manifest.
     pub image: Duration,
     /// Downtime for which a lease is paused.
     pub pause: Duration,
     /// The allowance of free time for faults that a tenant could cause.
     pub doubtful: Duration,
-    /// After downtime, before crashes close the lease.
+    /// Time that a workload gets to recover after downtime, before crashes close the lease.
     pub recovery: Duration,
     /// How far one pause is dated back at most while the lease runs.
     pub backdating: Duration,
 }
 
 impl Timeouts {
-    /// From the owner's settings, and the market's longest pause if that is known.
+    /// Computes the limits from the owner's settings, and from the market's longest pause if that is known.
     #[must_use]
     pub fn new(limits: &Leases, max_pause_seconds: Option<u64>) -> Self {
         // After the longest pause, anybody can close the lease at the cost of the provider's stake.

@@ -8,8 +8,8 @@ use iono_primitives::LeaseState;
 use super::next::{LeaseSnapshot, Timeouts};
 use crate::market::lease::{Downtime, Refund};
 
-/// A pause that comes later than this after its downtime covers other time. If Slark nodes have proven that downtime,
-/// the settlement would then refund it again.
+/// The longest delay after which downtime is still given back by a pause. A pause that comes later than this after its
+/// downtime covers other time. If Slark nodes have proven that downtime, the settlement would then refund it again.
 const MAX_PAUSE_DELAY_SECONDS: u64 = 300;
 
 /// The count in which a debt that no pause can give back has become a refund. This process has watched the lease
@@ -67,7 +67,8 @@ fn owed_range(now: &LeaseSnapshot) -> Refund {
     Refund { from: to.saturating_sub(now.downtime.owed_seconds), to }
 }
 
-/// A chain that seems to be behind this machine only has no new block, so that difference is not applied.
+/// Converts a time of this machine to the chain's clock. A chain that seems to be behind this machine only has no new
+/// block, so that difference is not applied.
 fn chain_time(now: &LeaseSnapshot, host_time: u64) -> u64 {
     host_time + now.chain_now.saturating_sub(now.host_now)
 }

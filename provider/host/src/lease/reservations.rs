@@ -14,7 +14,7 @@ use crate::node::HostNode;
 use crate::reason::Reason;
 use crate::spans;
 
-/// Interval of the check.
+/// Interval at which the outcomes of overdue orders are read.
 pub(super) const CHECK_INTERVAL: Duration = Duration::from_secs(10);
 /// Limit of orders that are read in one check.
 const MAX_ORDERS_PER_CHECK: usize = 50;

@@ -116,8 +116,8 @@ fn http(service: &iono_manifest::Service) -> impl Iterator<Item = &Expose> {
     service.expose.iter().filter(|expose| expose.global && expose.protocol == Protocol::Http)
 }
 
-/// The first HTTP port has the plain name; further ones include their number. A name that is too long for a DNS
-/// label is cut and gets a hash.
+/// The host name of a service's HTTP port. The first HTTP port has the plain name; further ones include their number. A
+/// name that is too long for a DNS label is cut and gets a hash.
 fn host(service: &str, place: usize, expose: &Expose, lease: LeaseId, domain: &str) -> String {
     let end = if place == 0 { format!("-{lease}") } else { format!("-{}-{lease}", expose.external) };
     let room = MAX_DNS_LABEL - end.len();

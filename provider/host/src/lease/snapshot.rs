@@ -89,14 +89,16 @@ pub fn snapshot(
     }
 }
 
-/// The engine lists only the services that have a container.
+/// Whether a service of the manifest is missing from the workload. The engine lists only the services that have a
+/// container.
 fn lacks_service(manifest: &LeaseManifest, seen: &ObservedLease) -> bool {
     let mut wanted = manifest.services.iter().filter(|service| service.count > 0);
     wanted.any(|service| seen.services.iter().all(|seen| seen.name != service.name))
 }
 
-/// `LeaseBook` takes stake from a provider that closes a lease whose billed time is worth less than the token's
-/// smallest unit. Settled time is left out here, since an update makes the contract forget it.
+/// Whether a lease has earned anything. `LeaseBook` takes stake from a provider that closes a lease whose billed time
+/// is worth less than the token's smallest unit. Settled time is left out here, since an update makes the contract
+/// forget it.
 fn has_earned(words: &LeaseWords, chain_now: u64) -> bool {
     let billed_to = if words.stopped_at == 0 { chain_now } else { words.stopped_at };
     let seconds = billed_to.saturating_sub(words.settled_to + u64::from(words.unbilled));

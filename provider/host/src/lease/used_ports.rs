@@ -2,7 +2,7 @@
 
 use iono_router::{PortLease, PortLeases, PortsError};
 
-/// How many other ports are tried.
+/// How many other ports are tried when a lease's port is in use.
 const MAX_OTHER_PORTS: usize = 8;
 
 /// Ports that turned out to be in use.

@@ -7,14 +7,15 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct AbuseRecord {
-    /// Who owned its escrow account when this host first saw the lease. An account can be given to anybody without
-    /// consent, so a later owner may be a stranger whom the tenant wants to be blamed.
+    /// Who owned the lease's escrow account when this host first saw the lease. An account can be given to anybody
+    /// without consent, so a later owner may be a stranger whom the tenant wants to be blamed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub owner: Option<Address>,
-    /// Set while its network is cut, and from then on if it ends so.
+    /// The cut of the lease's network. It stays set if the lease ends while it is cut.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cut: Option<Cut>,
-    /// Its end when its tenant was denied, in unix seconds by the chain's clock. No later extension is honoured.
+    /// The lease's end when its tenant was denied, in unix seconds by the chain's clock. No later extension is
+    /// honoured.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub denied_end: Option<u64>,
 }
@@ -22,7 +23,7 @@ pub struct AbuseRecord {
 /// The cut of a lease's network.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Cut {
-    /// When it began, in unix seconds by this machine's clock.
+    /// When the cut began, in unix seconds by this machine's clock.
     pub since: u64,
     /// The owner's words for the tenant.
     pub reason: String,

@@ -20,7 +20,7 @@ pub(crate) struct CatchUp {
 }
 
 impl CatchUp {
-    /// `market` has to be as it was stored, since following a bid's event also notes a decision.
+    /// Begins the catch-up. `market` has to be as it was stored, since following a bid's event also notes a decision.
     pub(crate) fn begin(market: &MarketState) -> Self {
         let has_bid = |tracked: &&TrackedOrder| matches!(tracked.decision, Some(Decision::Bid { .. }));
         let expected =
@@ -29,8 +29,9 @@ impl CatchUp {
         Self { known, newest_order: market.orders().keys().next_back().copied() }
     }
 
-    /// A bid or a lease for an order that the store has never seen shows that a daemon has run on after the store's last
-    /// service note. For how long is unknown, so each lease counts as served for a second more.
+    /// Notes that the store is a backup, if it is. A bid or a lease for an order that the store has never seen shows
+    /// that a daemon has run on after the store's last service note. For how long is unknown, so each lease counts as
+    /// served for a second more.
     pub(crate) fn mark_missed_service(&mut self, market: &mut MarketState) {
         let Some(newest) = self.newest_order else { return };
         let was_taken = |tracked: &TrackedOrder| {

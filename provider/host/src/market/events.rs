@@ -50,7 +50,7 @@ pub enum MarketEvent {
         order: OrderId,
         /// The correct winner.
         provider: ProviderId,
-        /// Its bid.
+        /// The correct winner's bid.
         bid: BidWord,
     },
     /// An order was cancelled or became void.
@@ -59,7 +59,7 @@ pub enum MarketEvent {
     LeaseStarted {
         /// The lease.
         lease: LeaseId,
-        /// The provider or light node that serves it.
+        /// The provider or light node that serves the lease.
         host: HostId,
     },
     /// A lease changed.
@@ -68,7 +68,7 @@ pub enum MarketEvent {
     SpecChanged {
         /// The lease.
         lease: LeaseId,
-        /// Version of its terms.
+        /// The new version of the lease's terms.
         version: u16,
         /// The new spec.
         spec: Box<LeaseSpec>,
@@ -77,7 +77,7 @@ pub enum MarketEvent {
     ManifestChanged {
         /// The lease.
         lease: LeaseId,
-        /// Version of its terms.
+        /// The new version of the lease's terms.
         version: u16,
         /// keccak256(salt ‖ canonical manifest).
         hash: B256,

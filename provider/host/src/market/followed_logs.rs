@@ -16,7 +16,8 @@ use iono_bindings::IStakingManager::StakeSlashed;
 use iono_chain::LogSelection;
 use iono_primitives::ProviderId;
 
-/// These events name the provider in their second indexed field, so an endpoint can select the own ones.
+/// The events that name the provider in their second indexed field, so that an endpoint can select those of this
+/// provider.
 const OWN_EVENTS: [B256; 2] = [LeaseConfirmed::SIGNATURE_HASH, LeaseSettled::SIGNATURE_HASH];
 
 /// The logs for a host of this provider. `light_nodes` is the registry of light nodes, if the host needs its events.

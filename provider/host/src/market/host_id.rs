@@ -8,7 +8,7 @@ use iono_primitives::{LightNodeId, ProviderId};
 pub struct HostId {
     /// The provider.
     pub provider: ProviderId,
-    /// Its light node; 0 for the provider itself.
+    /// The provider's light node; 0 for the provider itself.
     pub light_node: LightNodeId,
 }
 

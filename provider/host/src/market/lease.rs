@@ -21,13 +21,13 @@ const SPON_DECIMALS: u8 = 18;
 /// A lease and its state on this host.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Lease {
-    /// Its id, which is also that of its order.
+    /// The lease's id, which is also that of its order.
     pub id: LeaseId,
-    /// Block in which it was first seen.
+    /// The block in which the lease was first seen.
     pub created: u64,
-    /// Whether it changed on chain since `facts` was read.
+    /// Whether the lease has changed on chain since `facts` was read.
     pub stale: bool,
-    /// Whether it is stale only because it changed again during its last read.
+    /// Whether the lease is stale only because it changed again during its last read.
     #[serde(skip)]
     pub changed_during_read: bool,
     /// Whether the terms in `facts` may come from a block that a re-org removed.
@@ -42,55 +42,56 @@ pub struct Lease {
     pub sent_in: Option<u64>,
     /// Facts from the chain; `None` until they were read.
     pub facts: Option<LeaseFacts>,
-    /// Ids of its GPUs.
+    /// Ids of the lease's GPUs.
     pub devices: Vec<String>,
-    /// When its workload was last seen running, unix seconds by this machine's clock; 0 for never.
+    /// When the lease's workload was last seen running, unix seconds by this machine's clock; 0 for never.
     pub last_running: u64,
-    /// Why its workload does not run, if it fails.
+    /// Why the lease's workload does not run, if it fails.
     #[serde(rename = "trouble")]
     pub failure: Option<WorkloadFailure>,
-    /// Whether its workload, routes, ports and everything else on this host were removed, but for kept volumes.
+    /// Whether the lease's workload, routes, ports and everything else on this host were removed, but for kept volumes.
     pub removed: bool,
     /// When the tenant was first warned of the present crashes, unix seconds by this machine's clock; 0 for never.
     #[serde(rename = "told_of_crashes", default)]
     pub crash_notice_at: u64,
-    /// Set while its persistent volumes are kept after its end.
+    /// Set while the lease's persistent volumes are kept after its end.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub kept: Option<KeptVolumes>,
-    /// Whether its tenant has asked for them to be deleted.
+    /// Whether the tenant has asked for the lease's volumes to be deleted.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub discards_volumes: bool,
-    /// Whether it must not start before its tenant has restored its volumes.
+    /// Whether the workload must not start before the tenant has restored its volumes.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub awaits_restore: bool,
-    /// Its place in a private network.
+    /// The lease's place in a private network.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub network: Option<Membership>,
     /// Hash of the last manifest whose workload was ready here.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub working_manifest: Option<B256>,
-    /// When bytes of a blob last arrived for it, unix seconds by this machine's clock; 0 for never.
+    /// When bytes of a blob last arrived for the lease, unix seconds by this machine's clock; 0 for never.
     #[serde(default)]
     pub last_upload_at: u64,
-    /// The time that its tenant does not pay for.
+    /// The time that the tenant does not pay for.
     #[serde(default)]
     pub downtime: Downtime,
-    /// Set once it is known to have closed because nobody confirmed it in time.
+    /// Set once the lease is known to have closed because nobody confirmed it in time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub missed_confirmation: Option<MissedConfirmation>,
     /// When this host found that it has lost records or data of the lease, unix seconds; 0 for never.
     #[serde(default)]
     pub records_since: u64,
-    /// Set when its volumes were replaced with those of a backup.
+    /// Set when the lease's volumes were replaced with those of a backup.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restore: Option<VolumeRestore>,
-    /// The time of the last [`crate::service_note::ServiceNote`] that was written beside its volumes; 0 for none.
+    /// The time of the last [`crate::service_note::ServiceNote`] that was written beside the lease's volumes; 0 for
+    /// none.
     #[serde(default)]
     pub served_at: u64,
-    /// Who its tenant is, and what the owner of this host has decided against it.
+    /// Who the tenant is, and what the owner of this host has decided against the lease.
     #[serde(default)]
     pub abuse: AbuseRecord,
-    /// Its limits on traffic; `None` until this host has fixed them.
+    /// The lease's limits on traffic; `None` until this host has fixed them.
     #[serde(default = "Allowance::of_earlier_release")]
     pub traffic: Option<Allowance>,
 }
@@ -128,11 +129,11 @@ impl std::fmt::Display for MissedConfirmation {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Downtime {
-    /// Up to when it was counted.
+    /// The time up to which downtime was counted.
     pub counted_at: u64,
     /// Downtime that the chain has billed, and that a pause has to give back.
     pub owed_seconds: u64,
-    /// When the last of those seconds ended.
+    /// When the last of the owed seconds ended.
     pub owed_until: u64,
     /// Downtime that the present pause does not cover. It is owed again when that pause ends.
     pub deferred_seconds: u64,
@@ -147,7 +148,7 @@ pub struct Downtime {
     pub starting_seconds: u64,
     /// Downtime that the tenant could have caused, since the last whole day without downtime.
     pub doubtful_seconds: u64,
-    /// How many pauses that downtime has taken.
+    /// How many pauses were made for downtime that the tenant could have caused.
     pub doubtful_pauses: u32,
     /// Whether the last counted moment was downtime.
     pub is_down: bool,
@@ -160,14 +161,14 @@ pub struct Downtime {
 /// Downtime that is given back without a pause. Times are unix seconds by the chain's clock.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Refund {
-    /// Its first second.
+    /// The first second of the downtime.
     pub from: u64,
-    /// The second after its last.
+    /// The second after the downtime's last one.
     pub to: u64,
 }
 
 impl Refund {
-    /// Its length.
+    /// The length of the downtime in seconds.
     #[must_use]
     pub fn seconds(self) -> u64 {
         self.to.saturating_sub(self.from)
@@ -212,20 +213,20 @@ impl Downtime {
 /// A lease's place in a private network.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Membership {
-    /// How the others reach it.
+    /// How the other members of the network reach this lease.
     pub member: NetworkPeer,
-    /// The others.
+    /// The other members of the network.
     pub peers: Vec<NetworkPeer>,
 }
 
 /// The volumes of a lease that has ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KeptVolumes {
-    /// When they are deleted, unix seconds by this machine's clock.
+    /// When the volumes are deleted, in unix seconds by this machine's clock.
     pub until: u64,
-    /// Their size.
+    /// The size of the volumes in MiB.
     pub mib: u64,
-    /// Whether they stay although the tenant has closed the lease.
+    /// Whether the volumes stay although the tenant has closed the lease.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub outlast_close: bool,
 }
@@ -233,7 +234,7 @@ pub struct KeptVolumes {
 /// Facts about a lease from the chain.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LeaseFacts {
-    /// The packed words of its storage slots.
+    /// The packed words of the lease's storage slots.
     #[serde(with = "crate::stored::lease_words")]
     pub words: LeaseWords,
     /// The spec of the order or of the last update.
@@ -243,13 +244,13 @@ pub struct LeaseFacts {
 }
 
 impl LeaseFacts {
-    /// The provider or light node that serves it.
+    /// The provider or light node that serves the lease.
     #[must_use]
     pub fn host(&self) -> HostId {
         HostId::of(&self.words)
     }
 
-    /// The escrow account that pays for it.
+    /// The escrow account that pays for the lease.
     #[must_use]
     pub fn wallet(&self) -> WalletId {
         WalletId(self.words.wallet)
@@ -265,13 +266,13 @@ impl LeaseFacts {
 /// Why a workload does not run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WorkloadFailure {
-    /// Since when, unix seconds by this machine's clock.
+    /// Since when the workload fails, in unix seconds by this machine's clock.
     pub since: u64,
     /// Kind of failure.
     pub kind: FailureKind,
     /// Message for the tenant and the owner.
     pub message: String,
-    /// The image or service that it concerns, as named in the manifest; `None` for the whole lease.
+    /// The image or service that the failure concerns, as named in the manifest; `None` for the whole lease.
     #[serde(default)]
     pub subject: Option<String>,
     /// What `kind` does not say. Earlier releases ignore this field, but would refuse a new kind.
@@ -315,14 +316,15 @@ pub enum FailureKind {
     Crashing,
     /// The manifest asks for something that is not allowed.
     Refused,
-    /// It was started but does not become ready.
+    /// The workload was started but does not become ready.
     #[serde(rename = "here")]
     NotServing,
     /// A failure of this host: engine, disk or ports.
     Machine,
 }
 
-/// For records without this block: the terms are read again after every re-org.
+/// The default of `terms_changed_in` for records that lack it. With this value the terms are read again after every
+/// re-org.
 fn unknown_block() -> u64 {
     u64::MAX
 }
@@ -367,26 +369,26 @@ impl Lease {
         self.mark_stale();
     }
 
-    /// Has it read again before its facts count.
+    /// Has the lease read again before its facts count.
     pub fn mark_stale(&mut self) {
         self.stale = true;
         self.changed_during_read = false;
     }
 
-    /// Whether its facts are as recent as reading can make them. Anybody can settle a lease every second, and must not be
-    /// able to keep it from being renewed or paused by that.
+    /// Whether the lease's facts are as recent as reading can make them. Anybody can settle a lease every second, and
+    /// must not be able to keep it from being renewed or paused by that.
     #[must_use]
     pub fn has_recent_facts(&self) -> bool {
         !self.stale || self.changed_during_read
     }
 
-    /// Its state as last read.
+    /// The lease's state as last read.
     #[must_use]
     pub fn state(&self) -> LeaseState {
         self.facts.as_ref().and_then(|facts| facts.words.lease_state()).unwrap_or(LeaseState::None)
     }
 
-    /// Whether it may be settled: not before its downtime was counted and given back.
+    /// Whether the lease may be settled: not before its downtime was counted and given back.
     #[must_use]
     pub fn may_be_settled(&self, host_now: u64) -> bool {
         match self.state() {
@@ -401,7 +403,7 @@ impl Lease {
         }
     }
 
-    /// Whether it holds capacity: until everything on this host was removed.
+    /// Whether the lease holds capacity, which it does until everything on this host was removed.
     #[must_use]
     pub fn holds_capacity(&self) -> bool {
         !self.removed

@@ -24,7 +24,7 @@ use super::reader::{ChainReader, ReadError};
 const LEASES_PER_REQUEST: u64 = 1_500;
 /// Number of leases that are read at one block. Ten requests take seconds even on a free plan.
 const LEASES_PER_PAGE: usize = 15_000;
-/// Each range of blocks is searched for two events, which have the provider in different topics.
+/// Requests for each range of blocks. A range is searched for two events, which have the provider in different topics.
 const REQUESTS_PER_RANGE: u64 = 2;
 
 /// A search that can be continued after an error.
@@ -100,7 +100,8 @@ async fn last_order_before(reader: &ChainReader, last: OrderId, block: u64) -> R
     Ok(too_old.map_or(OrderId(0), |(order, _)| *order))
 }
 
-/// An earlier order may have had a longer bidding window than this one.
+/// Whether an order and all earlier ones have closed. An earlier order may have had a longer bidding window than this
+/// one.
 fn has_closed_with_all_earlier(order: &OrderWords, block: u64) -> bool {
     order.order_state() != Some(OrderState::None) && order.close_block + MAX_BID_BLOCKS < block
 }

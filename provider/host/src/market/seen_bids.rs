@@ -8,7 +8,7 @@ use iono_primitives::ProviderId;
 /// back.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct SeenBids {
-    /// Oldest first, and no more than an order has slots.
+    /// The bids, oldest first, and no more than an order has slots.
     bids: Vec<Bid>,
 }
 

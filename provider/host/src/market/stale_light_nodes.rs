@@ -7,10 +7,10 @@ use iono_primitives::LightNodeId;
 /// The light nodes whose records are stale.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub enum StaleLightNodes {
-    /// All of them, at the start and after a re-org.
+    /// The records of all light nodes are stale, at the start and after a re-org.
     #[default]
     All,
-    /// Only these, as reported by events.
+    /// Only the records of these light nodes are stale, as reported by events.
     Only(BTreeSet<LightNodeId>),
 }
 

@@ -15,7 +15,7 @@ use crate::reason::Reason;
 pub struct TrackedOrder {
     /// The order.
     pub order: Order,
-    /// Block that it was created in.
+    /// The block in which the order was created.
     pub created: u64,
     /// The light node that the bid is for; 0 for the provider itself.
     #[serde(rename = "fizz", default)]
@@ -23,7 +23,8 @@ pub struct TrackedOrder {
     /// The decision; `None` until there is one.
     #[serde(rename = "verdict")]
     pub decision: Option<Decision>,
-    /// Whether its bidding had closed when this host first started on its store. What it had decided before is not known.
+    /// Whether the order's bidding had closed when this host first started on its store. What the host had decided
+    /// before is not known.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub predates_records: bool,
     /// The gas in the bid's rate, and so in that of the lease.
@@ -48,7 +49,7 @@ pub enum BidStage {
     Placed,
     /// The bid was refused, displaced or given up.
     Gone {
-        /// The reason.
+        /// Why the bid is gone.
         reason: Reason,
     },
 }
@@ -60,7 +61,7 @@ pub enum Outcome {
     /// Not decided yet.
     #[default]
     Open,
-    /// Matched.
+    /// The order was matched with a bid.
     Matched {
         /// Block of the match.
         block: u64,
@@ -69,7 +70,7 @@ pub enum Outcome {
         /// The winner's light node, or 0.
         #[serde(rename = "fizz", default)]
         light_node: LightNodeId,
-        /// Its rate.
+        /// The winning bid's rate.
         #[serde(with = "crate::stored::rate")]
         rate: Rate,
         /// Seed of the random part of the score.
@@ -77,15 +78,15 @@ pub enum Outcome {
         /// Why this provider's bid lost, once it was computed.
         lost: Option<Reason>,
     },
-    /// Cancelled or void.
+    /// The order was cancelled or became void.
     #[serde(rename = "over")]
     Ended {
-        /// Block in which it ended.
+        /// The block in which the order ended.
         block: u64,
     },
     /// No event ended the order, but this provider cannot win it any more.
     Lost {
-        /// The reason.
+        /// Why this provider cannot win the order.
         reason: Reason,
     },
 }

@@ -16,7 +16,7 @@ use crate::reason::Reason;
 use crate::values::Dollars;
 
 const DOLLAR_DECIMALS: u8 = 18;
-/// A pause, and the resumption.
+/// Transactions that it takes to give time back: the pause and the resumption.
 const PAUSE_TRANSACTIONS: u64 = 2;
 
 impl HostNode {

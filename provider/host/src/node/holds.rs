@@ -6,7 +6,7 @@ use iono_primitives::LeaseId;
 use iono_runtime::LeaseLocks;
 use parking_lot::Mutex;
 
-/// Whose turn it is at each workload.
+/// The locks that let one task at a time start or stop each workload.
 #[derive(Debug, Default)]
 pub(crate) struct Holds {
     pub(crate) locks: LeaseLocks,

@@ -10,7 +10,8 @@ use crate::bid_decision::provisional::waits_for_turn;
 use crate::market::lease::Lease;
 use crate::market::tracked_order::{BidStage, Outcome, TrackedOrder};
 
-/// A lease is renewed or ended by the chain's time, which a rest lets fall behind. So no rest begins this close to its end.
+/// Seconds before a lease's end from which the follower does not rest. A lease is renewed or ended by the chain's time,
+/// which a rest lets fall behind. So no rest begins this close to its end.
 const ENDING_SECONDS: u64 = 2 * MAX_REST.as_secs();
 /// The longest rest while a match that this host has lost may still be proven wrong. It would then have to confirm the
 /// lease in time, also if the WebSocket had dropped that log.
@@ -52,7 +53,7 @@ impl HostNode {
     }
 }
 
-/// Bids are placed, and orders resolved, by block numbers.
+/// Whether an order needs every new block. Bids are placed, and orders resolved, by block numbers.
 fn is_order_urgent(tracked: &TrackedOrder, head: u64) -> bool {
     let has_bid = matches!(tracked.bid, BidStage::Reserved | BidStage::Placed);
     let may_get_bid =

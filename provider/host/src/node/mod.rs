@@ -69,7 +69,7 @@ pub struct HostNode {
     pub orders_changed: Notify,
     /// Notified when leases may have changed.
     pub leases_changed: Notify,
-    /// Its waiters are notified when a task needs the newest block. That ends a rest of the follower.
+    /// Notified when a task needs the newest block. That ends a rest of the follower.
     pub head_needed: Notify,
     /// What a challenge holds of the free capacity.
     pub challenge_room: Arc<ChallengeRoom>,
@@ -91,27 +91,27 @@ pub struct HostNode {
 
 /// The parts of a [`HostNode`].
 pub struct NodeParts {
-    /// See [`HostNode::host_id`].
+    /// The provider or light node whose leases are hosted.
     pub host_id: HostId,
-    /// See [`HostNode::machine`].
+    /// The machine's whole capacity, including all GPUs.
     pub machine: MachineOffer,
-    /// See [`HostNode::reader`].
+    /// Reads the contracts.
     pub reader: ChainReader,
-    /// See [`HostNode::transactor`].
+    /// Changes leases on chain.
     pub transactor: Arc<dyn LeaseTransactor>,
-    /// See [`HostNode::store`].
+    /// Stores the market state.
     pub store: SharedStore,
-    /// See [`HostNode::runtime`].
+    /// The container engine.
     pub runtime: Arc<dyn Runtime>,
-    /// See [`HostNode::manifests`].
+    /// The manifests of the leases.
     pub manifests: ManifestStore,
-    /// See [`HostNode::router`].
+    /// Routes of hosts and ports.
     pub router: Router,
-    /// See [`HostNode::ports`].
+    /// Public ports that are assigned to leases.
     pub ports: PortLeases,
-    /// See [`HostNode::addresses`].
+    /// Public addresses that are assigned to leases.
     pub addresses: AddressLeases,
-    /// See [`HostNode::records_since`].
+    /// When this host's records begin, in unix seconds.
     pub records_since: u64,
     /// The stored orders and leases.
     pub market: MarketState,

@@ -32,7 +32,7 @@ pub struct View {
     pub tokens: Vec<TokenWord>,
     /// The market's price feeds.
     pub feeds: PriceFeeds,
-    /// The chain's time when they were read.
+    /// The chain's time when the price feeds were read, in unix seconds.
     pub feeds_read_at: u64,
     /// The tokens' ERC-20 contracts.
     pub assets: Vec<Address>,
@@ -64,7 +64,7 @@ pub struct View {
     pub throttle_notice: Option<String>,
     /// What a transaction costs this host; nothing for a light node.
     pub transaction_cost: TransactionCost,
-    /// Whether it runs nodes of trusted functions.
+    /// Whether this host runs nodes of trusted functions.
     pub serves_functions: bool,
     /// For a provider that renews leases: the address of `SpendingKeys`.
     pub spending_keys: Option<Address>,
@@ -87,7 +87,7 @@ impl View {
         has_begun && self.maintenance_until(now).is_some()
     }
 
-    /// Nothing was seen yet, and that prevents bids.
+    /// The view when the daemon starts. Nothing was seen yet, and that prevents bids.
     pub(super) fn at_start() -> Self {
         Self {
             send_blocker: Some("it is not known yet whether anything can be sent to the chain".to_owned()),

@@ -134,12 +134,12 @@ fn values(request: &PriceRequest, table_price: Decimal) -> [Decimal; VARIABLES.l
     ]
 }
 
-/// `None` beyond 28 digits, which is about 10 billion dollars.
+/// Converts dollars to a decimal; `None` beyond 28 digits, which is about 10 billion dollars.
 fn to_decimal(price: Dollars) -> Option<Decimal> {
     Decimal::try_from_i128_with_scale(i128::try_from(price.0).ok()?, DOLLAR_DECIMALS).ok()
 }
 
-/// Rounds up; `None` for a negative number.
+/// Converts a decimal to dollars, rounded up; `None` for a negative number.
 fn to_dollars(price: Decimal) -> Option<Dollars> {
     let digits = U256::from(u128::try_from(price.mantissa()).ok()?);
     let step = |digits: u32| U256::from(10).pow(U256::from(digits));

@@ -19,12 +19,14 @@ use crate::values::Dollars;
 
 /// The dimension of the reasons that gas gives for declining an order.
 const GAS: &str = "gas";
-/// A bid, a confirmation and a settlement each cost about as much as a plain transaction. A fourth one makes up for the
-/// market's fee, which is taken from this part of the price too.
+/// The number of plain transactions whose gas is added to a lease's price. A bid, a confirmation and a settlement each
+/// cost about as much as a plain transaction. A fourth one makes up for the market's fee, which is taken from this part
+/// of the price too.
 pub(crate) const CHARGED_TRANSACTIONS: u64 = 4;
-/// To accept a direct order also opens its lease, which after a bid is a keeper's work. That takes so many transactions more.
+/// The plain transactions that accepting a direct order costs on top. Accepting also opens the lease, which after a bid
+/// is a keeper's work.
 const OPENING_TRANSACTIONS: u64 = 1;
-/// Shares of a lease are counted in parts of this.
+/// The basis points of a whole. Shares of a lease are counted in basis points.
 pub(super) const BASIS_POINTS: u64 = 10_000;
 /// A millionth of a dollar, to which costs are rounded up.
 const MICRODOLLAR: u64 = 1_000_000_000_000;
@@ -33,13 +35,13 @@ const MICRODOLLAR: u64 = 1_000_000_000_000;
 /// price storage differently.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct TransactionCost {
-    /// The gas that it uses.
+    /// The gas that a plain transaction uses.
     pub gas: u64,
     /// Wei for a unit of gas, without the tip.
     pub base_fee: u128,
     /// Wei for a unit of gas that the block's builder gets.
     pub tip: u128,
-    /// What a rollup takes for publishing it.
+    /// The wei that a rollup takes for publishing the transaction.
     pub l1_fee_wei: U256,
 }
 

@@ -19,14 +19,15 @@ use crate::values::Dollars;
 const RENEWAL_TRANSACTIONS: u64 = 3;
 /// The shortest renewal for which the provider bears a rise of the gas price. This bounds its loss in a day.
 const MIN_PROTECTED_SECONDS: u64 = HOUR;
-/// It bears a rise until the gas costs this many times what the renewal earns. Beyond that it waits for the price to fall.
+/// The provider bears a rise of the gas price until a renewal costs this many times what it earns. Beyond that it waits
+/// for the price to fall.
 const MAX_LOSS_MULTIPLE: u64 = 10;
 
 /// What the gas of a whole lease costs, of which a renewal takes a part.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct LeaseGas {
     pub(crate) now: Dollars,
-    /// What the bid has charged for it; `None` if the owner charges no gas, or if that record is lost.
+    /// What the bid has charged for the lease's gas; `None` if the owner charges no gas, or if that record is lost.
     pub(crate) charged: Option<Dollars>,
 }
 

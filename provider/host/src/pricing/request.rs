@@ -59,9 +59,9 @@ pub enum Purpose {
 /// A payment token.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub struct Token {
-    /// Its id.
+    /// The token's id in the market.
     pub id: TokenId,
-    /// Its ERC-20 contract.
+    /// The token's ERC-20 contract.
     pub address: Address,
     /// Price of a whole token in dollars, at which this host converts.
     pub price: Dollars,

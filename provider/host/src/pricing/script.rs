@@ -16,9 +16,9 @@ use super::answer::{self, ScriptAnswer};
 use super::{NoPrice, PriceRequest};
 use crate::values::Dollars;
 
-/// Maximum size of its stdout.
+/// Maximum size of a script's stdout, in bytes.
 const MAX_OUTPUT_BYTES: usize = 64 << 10;
-/// How much of the end of its stderr is kept.
+/// Bytes that are kept of the end of a script's stderr.
 const STDERR_TAIL_BYTES: usize = 4 << 10;
 /// Search path for programs when the daemon has no PATH.
 const DEFAULT_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
@@ -36,30 +36,30 @@ pub struct Script {
 pub struct ScriptReport {
     /// The price, or why there is none.
     pub price: Result<Dollars, NoPrice>,
-    /// Its stdout.
+    /// What the script wrote to stdout.
     pub stdout: String,
-    /// The last line of its stderr.
+    /// The last line of the script's stderr.
     pub stderr: String,
-    /// How long it took.
+    /// How long the script took.
     pub took: Duration,
 }
 
 /// Why a script failed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ScriptError {
-    /// It could not be started.
+    /// The script could not be started.
     #[error("the pricing script cannot be started: {0}; see pricing.script")]
     Start(String),
-    /// It took too long.
+    /// The script took longer than this timeout.
     #[error("the pricing script gave no answer within {} ms and was ended", .0.as_millis())]
     Slow(Duration),
-    /// It failed, or was killed.
+    /// The script failed, or was killed.
     #[error("the pricing script failed: {0}")]
     Exit(ExitStatus),
-    /// It printed too much.
+    /// The script printed too much.
     #[error("the pricing script printed more than {} KiB and was ended", MAX_OUTPUT_BYTES >> 10)]
     TooMuch,
-    /// Its output is not a valid answer.
+    /// The script's output is not a valid answer.
     #[error(
         "the pricing script's answer cannot be used: {0}; it prints {{\"hourly\": \"0.42\"}} or {{\"decline\": \"why\"}}"
     )]
@@ -204,7 +204,7 @@ impl Script {
     }
 }
 
-/// A script need not read its input, so errors are ignored.
+/// Writes the request to the script's stdin. A script need not read its input, so errors are ignored.
 async fn write_request(to: Option<impl AsyncWrite + Unpin>, document: &[u8]) -> Result<(), ScriptError> {
     if let Some(mut to) = to {
         let _ = to.write_all(document).await;

@@ -16,20 +16,20 @@ use crate::values::Dollars;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct PriceTable {
-    /// One CPU core.
+    /// Dollars an hour for one CPU core.
     pub cpu: Dollars,
-    /// One GiB of memory.
+    /// Dollars an hour for one GiB of memory.
     pub memory: Dollars,
-    /// One exposed port.
+    /// Dollars an hour for one exposed port.
     #[serde(default)]
     pub endpoint: Dollars,
-    /// Minimum price of a lease.
+    /// Minimum price of a lease, in dollars an hour.
     #[serde(default)]
     pub minimum: Dollars,
-    /// One GiB of disk, by class (`hdd`, `ssd`, `nvme`).
+    /// Dollars an hour for one GiB of disk, by class (`hdd`, `ssd`, `nvme`).
     #[serde(default)]
     pub storage: BTreeMap<StorageClass, Dollars>,
-    /// One GPU, by model (`h100`, `rtx4090`, …). A model without a price is not offered.
+    /// Dollars an hour for one GPU, by model (`h100`, `rtx4090`, …). A model without a price is not offered.
     #[serde(default)]
     pub gpu: BTreeMap<GpuModel, Dollars>,
 }
@@ -68,7 +68,7 @@ pub struct Allocation {
     pub storage: BTreeMap<StorageClass, u64>,
     /// GPUs by model.
     pub gpus: BTreeMap<GpuModel, u64>,
-    /// For each of these models, its [former name](Gpu::former_model).
+    /// For each model in `gpus`, its [former name](Gpu::former_model).
     pub former_gpu_models: BTreeMap<GpuModel, GpuModel>,
     /// Exposed ports.
     pub endpoints: u64,
@@ -80,7 +80,7 @@ struct AllocationDocument {
     cpu: u64,
     memory: u64,
     storage: BTreeMap<StorageClass, u64>,
-    /// By their former names. A script that no longer found its card here could give it away.
+    /// The GPUs by their former names. A script that no longer found its card here could give it away.
     gpus: BTreeMap<GpuModel, u64>,
     gpu_models: BTreeMap<GpuModel, u64>,
     endpoints: u64,

@@ -95,7 +95,7 @@ fn sells_nvidia(config: &Config, offer: &MachineOffer) -> bool {
     offer.gpus.iter().chain(priced).any(|gpu| gpu.vendor == "nvidia")
 }
 
-/// `None` when the engine can make no trial.
+/// Checks that a trial container starts; `None` when the engine can make no trial.
 async fn trial(
     engine: &dyn Runtime,
     name: &'static str,

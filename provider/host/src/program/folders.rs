@@ -74,8 +74,8 @@ pub async fn accept_loss(
     Ok(())
 }
 
-/// These leases are about to lose their manifests. Without a record of that, one that has never run would look as if its
-/// tenant had sent none.
+/// Records that these leases are about to lose their manifests. Without that, one that has never run would look as if
+/// its tenant had sent none.
 async fn note_loss(store: &SharedStore, leases: &[LeaseId]) -> Result<()> {
     // No decision here depends on the host's id.
     let mut market = sources::leases(store, HostId::provider(ProviderId::default())).await?;

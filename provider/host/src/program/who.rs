@@ -23,7 +23,7 @@ struct Suspect {
     /// The escrow account and its owner; `None` if they cannot be read.
     wallet: Option<WalletId>,
     owner: Option<Address>,
-    /// Unix seconds.
+    /// The time of the connection, in unix seconds.
     at: u64,
     /// Whether the connection opened then. Otherwise it had opened before.
     opened: bool,

@@ -12,16 +12,16 @@ use crate::values::Seconds;
 #[derive(Debug, Args)]
 #[command(group(ArgGroup::new("connection").args(["port", "to"]).required(true).multiple(true)))]
 pub struct WhoArgs {
-    /// Its time: in UTC, or with an offset such as +0100.
+    /// Time of the connection: in UTC, or with an offset such as +0100.
     #[arg(long, value_name = "TIME", value_parser = utc::parse)]
     at: u64,
-    /// Its source port at this machine.
+    /// Source port of the connection at this machine.
     #[arg(long)]
     port: Option<u16>,
-    /// The address that it went to.
+    /// The address that the connection went to.
     #[arg(long, value_name = "ADDRESS")]
     to: Option<Ipv4Addr>,
-    /// How far from that time to look. A connection that stays open is noted every five minutes.
+    /// How far from the given time to look. A connection that stays open is noted every five minutes.
     #[arg(long, value_name = "DURATION", default_value = "5m")]
     within: Seconds,
 }

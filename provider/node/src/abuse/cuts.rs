@@ -25,8 +25,8 @@ use crate::notice::format_time;
 const MAX_REASON_CHARS: usize = 300;
 /// A cut is applied again after this time, since a start that was under way may have brought new containers and routes.
 const REAPPLY_INTERVAL: Duration = Duration::from_secs(10);
-/// After a start, the firewall is read once for each lease. A round stops with that after this time, since commands wait
-/// for its end.
+/// Longest time that one round spends on reading the firewall. After a start, the firewall is read once for each lease.
+/// A round stops with that after this time, since commands wait for its end.
 const MAX_CHECK_TIME: Duration = Duration::from_secs(1);
 
 /// How a lease is kept from the network.
@@ -37,7 +37,7 @@ enum Isolation {
     Cut,
     /// The owner manages the firewall, so only stopping its services is left.
     ServicesStopped,
-    /// It runs on a light node, whose own connections this gateway cannot cut.
+    /// The lease runs on a light node, whose own connections this gateway cannot cut.
     ClosedToVisitors,
 }
 
@@ -134,7 +134,8 @@ impl Cuts {
         }
     }
 
-    /// A store that was lost or restored has forgotten a cut that the engine still has. Its lease would be billed again.
+    /// Lifts a cut that the store does not know. A store that was lost or restored has forgotten a cut that the engine
+    /// still has. Its lease would be billed again.
     async fn lift_forgotten_cut(&mut self, lease: &Lease) {
         let start = lease.facts.as_ref().map_or(0, |facts| facts.start());
         let is_older = (1..self.started_at).contains(&start);

@@ -17,7 +17,7 @@ const KEY: &str = "denied_owners";
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct DenialList {
-    /// Unix seconds.
+    /// When the list was last changed, in unix seconds.
     changed_at: u64,
     pub(super) owners: BTreeSet<Address>,
 }
@@ -29,7 +29,7 @@ impl DenialList {
     }
 }
 
-/// The two places of the list.
+/// The two places that keep the list of denied owners: the store and a file.
 pub(super) struct DenialPlaces {
     store: SharedStore,
     copy: PathBuf,
@@ -63,7 +63,8 @@ impl DenialPlaces {
         Ok(())
     }
 
-    /// A copy that cannot be read counts as empty, so that it does not keep the daemon from its leases.
+    /// Reads the list from its file. A copy that cannot be read counts as empty, so that it does not keep the daemon
+    /// from its leases.
     fn read_copy(&self) -> DenialList {
         let read = std::fs::read(&self.copy).and_then(|content| Ok(serde_json::from_slice(&content)?));
         read.unwrap_or_else(|error| {

@@ -24,11 +24,11 @@ const MAX_READS: usize = 32;
 /// Whether the orders of an escrow account may get a bid.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Admission {
-    /// They may.
+    /// The account's orders may get a bid.
     Admitted,
     /// The account or its owner is denied.
     Denied,
-    /// Its owner has to be read first.
+    /// The account's owner has to be read first.
     Unknown,
 }
 
@@ -36,7 +36,7 @@ pub enum Admission {
 pub struct Denials {
     node: Arc<HostNode>,
     denied: Mutex<DenialList>,
-    /// Its lock keeps one change from overwriting another.
+    /// Where the list is stored. The lock keeps one change from overwriting another.
     places: tokio::sync::Mutex<DenialPlaces>,
     /// The owners of the accounts that have ordered. A later transfer is missed, which gives a denied owner nothing that a
     /// new key would not.
@@ -64,7 +64,7 @@ impl Denials {
         self.change(|owners| owners.remove(&owner)).await
     }
 
-    /// `change` returns whether it has changed anything.
+    /// Changes the list of denied owners and stores it. `change` returns whether it has changed anything.
     async fn change(&self, change: impl FnOnce(&mut BTreeSet<Address>) -> bool) -> Result<()> {
         let places = self.places.lock().await;
         let mut owners = self.owners();

@@ -17,7 +17,7 @@ const REASON: &str = "this tenant is no longer served here, so the extension is 
 #[derive(Debug, Clone, Copy)]
 struct Situation {
     is_denied: bool,
-    /// Its end when its tenant was denied.
+    /// The lease's end when its tenant was denied.
     denied_end: Option<u64>,
     end: u64,
     now: u64,

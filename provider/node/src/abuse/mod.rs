@@ -36,7 +36,7 @@ pub enum AbuseRequest {
     Cut {
         /// The lease.
         lease: LeaseId,
-        /// What its tenant is told.
+        /// The reason that the lease's tenant is told.
         reason: String,
         /// Whether the lease is closed as soon as that costs no stake.
         ends_lease: bool,
@@ -66,7 +66,7 @@ pub struct AbuseDesk {
     node: Arc<HostNode>,
     /// The tenants that are kept out.
     pub denials: Arc<Denials>,
-    /// Its lock keeps a round from cutting a network again that a request is restoring.
+    /// The state of the cuts. The lock keeps a round from cutting a network again that a request is restoring.
     cuts: tokio::sync::Mutex<Cuts>,
 }
 
@@ -81,7 +81,7 @@ impl AbuseDesk {
         Ok(Arc::new(Self { node: Arc::clone(node), denials, cuts }))
     }
 
-    /// Works until the token is cancelled.
+    /// Keeps the cuts and the denials in force until the token is cancelled.
     pub async fn run(self: Arc<Self>, token: CancellationToken) {
         let mut rounds = Periodic::starting_now(ROUND_INTERVAL).until(&token);
         while rounds.next().await {

@@ -55,7 +55,7 @@ impl Issuer {
         Ok(Self { node, gateway, settings, orders, due: HashMap::new(), looked_up: HashMap::new() })
     }
 
-    /// Runs until the token is cancelled.
+    /// Orders and renews certificates until the token is cancelled.
     pub(crate) async fn run(mut self, token: CancellationToken) {
         let work = async {
             let mut rounds = Periodic::starting_now(POLL_INTERVAL);

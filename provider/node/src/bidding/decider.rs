@@ -40,7 +40,7 @@ pub(super) struct Decider {
 /// What one pass over the orders has left to do.
 #[derive(Default)]
 pub(super) struct Pass {
-    /// Whether it has changed a decision.
+    /// Whether the pass has changed a decision.
     pub(super) has_decided: bool,
     /// The requests that have to be priced first, each with its order's last block for bids.
     pub(super) to_price: Vec<(PriceRequest, u64)>,
@@ -52,7 +52,7 @@ impl Decider {
         Self { node, gateway, denials, pricer: ScriptPricer::default(), selection }
     }
 
-    /// As [`Selection::take_unknown_policies`].
+    /// The match policies whose weights have to be read; see [`Selection::take_unknown_policies`].
     pub(super) fn take_unknown_policies(&self) -> Vec<u16> {
         self.selection.lock().take_unknown_policies()
     }

@@ -38,7 +38,7 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 /// Delay after a bid that could not even be journalled.
 const RETRY_DELAY: Duration = Duration::from_millis(500);
 
-/// The bid engine.
+/// Decides on open orders, sends the bids, and follows them to their outcome.
 pub struct BidEngine {
     node: Arc<HostNode>,
     sender: Sender,
@@ -72,7 +72,7 @@ impl BidEngine {
         })
     }
 
-    /// Works until the token is cancelled.
+    /// Decides and bids until the token is cancelled.
     pub async fn run(self: Arc<Self>) {
         let mut gauge = ReasonGauge::default();
         loop {

@@ -15,7 +15,7 @@ pub(super) fn was_missed(tracked: &TrackedOrder) -> bool {
         && !was_cancelled(tracked)
 }
 
-/// Only a cancellation ends an order while it takes bids.
+/// Whether an order was cancelled. Only a cancellation ends an order while it takes bids.
 fn was_cancelled(tracked: &TrackedOrder) -> bool {
     matches!(tracked.outcome, Outcome::Ended { block } if block <= tracked.order.words.close_block)
 }

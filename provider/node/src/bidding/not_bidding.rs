@@ -7,7 +7,7 @@ use iono_host::reason::Reason;
 use iono_matching::eligibility::MachineKind;
 use iono_time::unix_now;
 
-/// The reason; `None` while this provider bids.
+/// Why this provider does not bid at present; `None` while it bids.
 #[must_use]
 pub fn reason(node: &HostNode) -> Option<Reason> {
     let config = node.config();

@@ -25,7 +25,7 @@ use super::throttle::BudgetUse;
 pub(super) enum Assessment {
     Declined,
     Offer {
-        /// `None` if a script or a light node has to name it.
+        /// The rate to bid; `None` if a script or a light node has to name it.
         rate: Option<Rate>,
         takes_last_room: bool,
     },
@@ -43,24 +43,24 @@ pub(super) struct Room {
 pub(super) struct Situation {
     pub(super) head: Head,
     pub(super) profile: ProfileWord,
-    /// As [`Conditions::reaction_blocks`].
+    /// The blocks that this provider needs to react; see [`Conditions::reaction_blocks`].
     pub(super) reaction_blocks: u64,
     pub(super) max_lost_bids: u32,
 }
 
 /// The orders that the provider could serve, divided.
 pub(super) struct Choice {
-    /// Those to bid on, in this sequence.
+    /// The orders to bid on, in this sequence.
     pub(super) chosen: Vec<OrderId>,
-    /// The others, each with the reason.
+    /// The orders that get no bid, each with the reason.
     pub(super) passed_over: Vec<(OrderId, Reason)>,
 }
 
 pub(super) struct Selection {
     bidder: Bidder,
     lost_bids: LostBids,
-    /// Orders with an allow list have a budget of their own. With those a rival can make a provider lose at will, which
-    /// must not keep it from all other orders.
+    /// The lost bids on orders with an allow list. Orders with an allow list have a budget of their own. With those a
+    /// rival can make a provider lose at will, which must not keep it from all other orders.
     lost_bids_when_named: LostBids,
     room: Option<Room>,
     assessments: HashMap<OrderId, Assessment>,
@@ -125,7 +125,8 @@ impl Selection {
         }
     }
 
-    /// An assessed order has a decision. One without is new, and may have got its number from another through a re-org.
+    /// Whether an order has a valid assessment. An assessed order has a decision. One without is new, and may have got
+    /// its number from another through a re-org.
     pub(super) fn is_assessed(&self, tracked: &TrackedOrder) -> bool {
         tracked.decision.is_some() && self.assessments.contains_key(&tracked.order.id)
     }
@@ -198,7 +199,8 @@ impl Selection {
         }
     }
 
-    /// `None` for an order that says nothing about the other providers, such as a cancelled one.
+    /// The result of an auction; `None` for an order that says nothing about the other providers, such as a cancelled
+    /// one.
     fn result_of(&self, market: &MarketState, tracked: &TrackedOrder) -> Option<AuctionResult> {
         let words = &tracked.order.words;
         let bids = market.bids(tracked.order.id);
@@ -214,7 +216,7 @@ impl Selection {
         }
     }
 
-    /// `None` for an order that was declined.
+    /// An order as the choice sees it; `None` for an order that was declined.
     fn open_order(
         &mut self,
         market: &MarketState,

@@ -5,7 +5,7 @@ use iono_host::node::HostNode;
 /// The state of one of the two budgets for lost bids.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct BudgetUse {
-    /// The orders that it is for, as a sentence names them.
+    /// The orders that the budget is for, as a sentence names them.
     pub(super) orders: &'static str,
     pub(super) lost_bids: usize,
     /// The largest share of these orders that gets a bid, up to 1.
@@ -29,7 +29,7 @@ pub(super) fn report(node: &HostNode, uses: &[BudgetUse], budget: u32) {
     }
 }
 
-/// `None` while no budget is exceeded.
+/// Describes the throttling for the owner; `None` while no budget is exceeded.
 fn describe(uses: &[BudgetUse], budget: u32) -> Option<String> {
     let describe_one = |used: &BudgetUse| {
         let percent = (used.max_chance * 100.0).floor();

@@ -13,7 +13,7 @@ use iono_time::Periodic;
 use super::registry;
 use crate::tokens;
 
-/// Interval of the comparisons.
+/// Interval at which the registry's record is compared with the settings and the offer.
 const INTERVAL: Duration = Duration::from_secs(1);
 /// Least time between two reads of the market's tokens.
 const TOKENS_INTERVAL: Duration = Duration::from_secs(60);

@@ -119,7 +119,7 @@ async fn registration(
     Ok(())
 }
 
-/// Tenants accept only a TLS key that has one of the registry's two pins.
+/// Checks the TLS key against the registry. Tenants accept only a TLS key that has one of the registry's two pins.
 pub(super) fn pin(here: Pin, current: B256, next: B256) -> CheckResult {
     if [current, next].contains(&here.0) {
         return passed("pin", here.to_string());
@@ -130,12 +130,13 @@ pub(super) fn pin(here: Pin, current: B256, next: B256) -> CheckResult {
     )
 }
 
-/// Tenants connect to the endpoint that the registry names.
+/// Compares the registry's endpoint with the settings. Tenants connect to the endpoint that the registry names.
 pub(super) fn endpoint(config: &Config, registered: &ProviderRecord) -> CheckResult {
     compare("record: endpoint", &registered.endpoint, &config.public.endpoint)
 }
 
-/// The contracts take bids and changes of leases only from the registry's hot key.
+/// Compares the registry's hot key with this machine's. The contracts take bids and changes of leases only from the
+/// registry's hot key.
 pub(super) fn hot_key(here: Address, registered: &ProviderRecord) -> CheckResult {
     if here == registered.hotKey {
         return passed("record: hot key", here.to_string());
@@ -186,7 +187,8 @@ pub(super) fn problem(check: CheckResult) -> Option<String> {
     (!check.ok).then(|| format!("{}: {}", check.name, check.message))
 }
 
-/// The free space of a disk changes all the time, so a hundredth more or less is no difference.
+/// Evens out small differences in disk space. The free space of a disk changes all the time, so a hundredth more or
+/// less is no difference.
 fn without_fluctuation(here: u32, registered: u32) -> u32 {
     if here.abs_diff(registered) <= registered / 100 { registered } else { here }
 }

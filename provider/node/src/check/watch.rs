@@ -82,14 +82,16 @@ impl ComparedPins {
         Ok(Self { registered: record.pin, served, problem, read_at: Instant::now() })
     }
 
-    /// The registry drops a pin only when the one in the record changes. It can add one without that.
+    /// Whether this comparison still holds. The registry drops a pin only when the one in the record changes. It can
+    /// add one without that.
     fn is_current(&self, record: &ProviderRecord, served: B256) -> bool {
         let may_be_repaired = self.problem.is_some() && self.read_at.elapsed() >= PIN_RETRY_DELAY;
         self.registered == record.pin && self.served == served && !may_be_repaired
     }
 }
 
-/// Running leases are billed on, since it may be this machine's resolver that fails.
+/// Reports a fault while the endpoint's name does not resolve. Running leases are billed on, since it may be this
+/// machine's resolver that fails.
 async fn watch_names(node: &HostNode) {
     let mut rounds = Periodic::starting_now(NAMES_INTERVAL);
     while rounds.next().await {

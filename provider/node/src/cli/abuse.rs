@@ -7,7 +7,7 @@ use iono_primitives::parse_address;
 /// Options of `provider cut`.
 #[derive(Debug, Args)]
 pub struct CutArgs {
-    /// Its number, as `provider leases` shows it.
+    /// The lease's number, as `provider leases` shows it.
     pub lease: u64,
     /// What the tenant is told.
     #[arg(long, value_name = "TEXT", required_unless_present = "undo")]
@@ -20,9 +20,10 @@ pub struct CutArgs {
 /// Options of `provider close`.
 #[derive(Debug, Args)]
 pub struct CloseArgs {
-    /// Its number, as `provider leases` shows it.
+    /// The lease's number, as `provider leases` shows it.
     pub lease: u64,
-    /// Cuts its network now, and ends it for abuse as soon as that costs no stake. The tenant is told the reason.
+    /// Cuts the lease's network now, and ends it for abuse as soon as that costs no stake. The tenant is told the
+    /// reason.
     #[arg(long, value_name = "REASON")]
     pub abuse: Option<String>,
     /// Does not ask before a close that costs stake.

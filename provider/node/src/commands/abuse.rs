@@ -78,7 +78,7 @@ struct CloseCost {
 }
 
 impl CloseCost {
-    /// `None` for a lease whose close costs nothing, since it is over.
+    /// Reads what closing a lease would cost; `None` for a lease whose close costs nothing, since it is over.
     async fn read(config: &Config, lease: LeaseId) -> Result<Option<Self>> {
         let book = config.chain.address_book()?;
         let rpc = Rpc::for_command(&config.chain, book.chain_id, Health::default().check("rpc"))?;

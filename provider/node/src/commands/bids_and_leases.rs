@@ -40,7 +40,7 @@ struct LeaseLine {
     rate_per_hour: String,
     resources: String,
     ends_at: u64,
-    /// In whole tokens, after the market's fee, up to now.
+    /// What the lease has earned up to now, in whole tokens after the market's fee.
     earned: String,
     trouble: Option<String>,
 }

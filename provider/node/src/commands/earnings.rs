@@ -44,7 +44,7 @@ pub(super) async fn run(common: &Common, config: &Config, args: &EarningsArgs) -
     Ok(())
 }
 
-/// The cells are dates and numbers, so none needs quotes.
+/// Formats the days as CSV. The cells are dates and numbers, so none needs quotes.
 fn as_csv(period: &ProviderEarnings) -> String {
     let header = COLUMNS.join(",").replace(' ', "_") + "\n";
     let days = period.days.iter().map(|day| row(&day.day, &day.dollars).join(",") + "\n");

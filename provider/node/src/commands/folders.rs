@@ -24,8 +24,8 @@ use crate::cli::Common;
 use crate::transactor::send_again;
 use crate::{backend, hot_key, registration};
 
-/// Billing stops before the workloads do. The daemon could date a pause back when it starts, but a tenant may have
-/// closed its lease by then.
+/// Pauses and stops all leases. Billing stops before the workloads do. The daemon could date a pause back when it
+/// starts, but a tenant may have closed its lease by then.
 pub(super) async fn detach(common: &Common, config: &Config) -> Result<()> {
     ensure!(
         config.runtime.engine == Engine::Docker,
@@ -61,7 +61,7 @@ pub(super) async fn detach(common: &Common, config: &Config) -> Result<()> {
 /// A lease that is not billed.
 struct Unbilled {
     id: LeaseId,
-    /// A block that shows this, and a time at or before which its pause began.
+    /// A block that shows the lease as not billed, and a time at or before which its pause began.
     at: Head,
     unbilled_seconds: u32,
 }
@@ -91,7 +91,8 @@ async fn pause(
     })
 }
 
-/// The pause covers what the daemon still owed, and the time since it stopped. The result is in the chain's time.
+/// The time to which a lease's pause is dated back. The pause covers what the daemon still owed, and the time since it
+/// stopped. The result is in the chain's time.
 fn pause_start(words: &LeaseWords, downtime: Downtime, chain_now: u64, host_now: u64) -> u64 {
     let absent_seconds =
         if downtime.counted_at == 0 { 0 } else { host_now.saturating_sub(downtime.counted_at) };

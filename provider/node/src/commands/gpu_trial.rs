@@ -21,7 +21,7 @@ use crate::machine;
 /// What is known of the cards' speeds.
 #[derive(Default, Serialize)]
 pub(super) struct ShownGpus {
-    /// Of the slowest card, now.
+    /// The speed of the slowest card, as measured now.
     speed: Option<GpuSpeed>,
     cards: Vec<MeasuredCard>,
     /// The latest check by operators.
@@ -30,7 +30,8 @@ pub(super) struct ShownGpus {
     error: Option<String>,
 }
 
-/// `None` when no card is free. A failure is part of the result, since checks of GPUs have no consequences.
+/// Measures the free cards; `None` when no card is free. A failure is part of the result, since checks of GPUs have no
+/// consequences.
 pub(super) async fn run(config: &Config) -> Option<ShownGpus> {
     let GpuTrial { provider, model, cards } = match measure(config).await {
         Ok(trial) => trial,
@@ -43,7 +44,7 @@ pub(super) async fn run(config: &Config) -> Option<ShownGpus> {
     Some(ShownGpus { speed: Some(speed), cards, published, error: None })
 }
 
-/// A running daemon does it, since leases go first.
+/// Measures the free cards. If a daemon runs, it does the work, since leases go first.
 async fn measure(config: &Config) -> Result<GpuTrial> {
     match control::ask_gpu_trial(&config.data_dir).await {
         Err(ControlError::NotRunning(_)) => {}

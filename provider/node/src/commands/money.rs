@@ -39,14 +39,14 @@ struct Earning {
     ledger: String,
     /// Earned by leases and not settled yet.
     unsettled: String,
-    /// The sum of the three.
+    /// The sum of `paid_out`, `ledger` and `unsettled`.
     net: String,
-    /// The sum in dollars, at the token's current price.
+    /// `net` in dollars, at the token's current price.
     dollars: String,
     running_leases: u32,
-    /// The same for every token, since it is paid in ether.
+    /// The gas of all transactions. It is the same for every token, since it is paid in ether.
     gas_of_all_tokens: Gas,
-    /// The same for every token: all earnings against all costs, in dollars.
+    /// All earnings against all costs, in dollars. It is the same for every token.
     result_of_all_tokens: ProfitAndLoss,
 }
 
@@ -55,7 +55,7 @@ struct Earning {
 struct Gas {
     transactions: u64,
     ether: String,
-    /// At the price of the market's feed, or else of `functions.native_price`.
+    /// The gas in dollars, at the price of the market's feed, or else of `functions.native_price`.
     dollars: String,
 }
 

@@ -99,7 +99,7 @@ async fn is_leaving(config: &Config) -> Result<bool> {
     Ok(profile.flags & profile_flags::DRAINING != 0)
 }
 
-/// Right after the switch, the next market's address book may not be written yet.
+/// Whether the market has a successor. Right after the switch, the next market's address book may not be written yet.
 async fn has_successor(config: &Config) -> Result<bool> {
     if !config.chain.address_book.exists() {
         return Ok(false);

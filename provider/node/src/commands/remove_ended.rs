@@ -32,14 +32,14 @@ pub(super) struct StoppedProvider {
     pub(super) me: ProviderId,
     pub(super) book: MarketState,
     pub(super) runtime: Arc<dyn Runtime>,
-    /// The same engine for the containers of challenges.
+    /// The engine as the owner of the challenges' containers sees it.
     pub(super) challenges: Arc<dyn Runtime>,
     manifests: ManifestStore,
     _store: SharedStore,
 }
 
 impl StoppedProvider {
-    /// Opens both; `None` while the daemon runs.
+    /// Opens the store and the engine; `None` while the daemon runs.
     pub(super) async fn open(config: &Config) -> Result<Option<Self>> {
         iono_host::startup::create_private_dir(&config.data_dir)?;
         let store = iono_database::connect(&config.store_url(), "provider").await?;

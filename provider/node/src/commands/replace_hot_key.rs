@@ -122,8 +122,8 @@ async fn write_keystore(config: &Config, keys: &KeyFile) -> Result<()> {
     keys.write(&settings.hot_key, &passphrase).await
 }
 
-/// A registered key that is unknown here is overwritten only with `--provider`. Otherwise an outdated copy of the
-/// keystore could bring back a key that was stolen since.
+/// Finds the provider whose key is replaced. A registered key that is unknown here is overwritten only with
+/// `--provider`. Otherwise an outdated copy of the keystore could bring back a key that was stolen since.
 async fn find_provider(reader: &ChainReader, args: &ReplaceHotKeyArgs, keys: &KeyFile) -> Result<ProviderId> {
     if let Some(provider) = args.provider {
         return Ok(ProviderId(provider));
@@ -141,7 +141,8 @@ async fn find_provider(reader: &ChainReader, args: &ReplaceHotKeyArgs, keys: &Ke
     )
 }
 
-/// A stranger who sees the gas money arrive can register the new key first. The key itself undoes that.
+/// Takes the new key back if somebody else has registered it. A stranger who sees the gas money arrive can register the
+/// new key first. The key itself undoes that.
 async fn take_back_if_taken(
     config: &Config,
     reader: &ChainReader,
@@ -198,7 +199,8 @@ async fn retires_by_itself(client: &Client, provider: ProviderId, key: Address) 
     Ok(chain.view_if_present(chain.book.provider_registry, call, BlockId::latest()).await?.is_some())
 }
 
-/// A key must be retired only once, since each call lets its signatures count for another day.
+/// Whether the old key is retired already. A key must be retired only once, since each call lets its signatures count
+/// for another day.
 async fn is_retired(
     reader: &ChainReader,
     judge: Address,

@@ -16,7 +16,7 @@ pub(super) use self::registration::NEWCOMER_TIER;
 use self::stake::StakeWish;
 use crate::cli::{Common, ProviderSetupArgs};
 
-/// Does what is missing, and prints the result.
+/// Does the steps of the setup that are missing, and prints the result.
 pub(super) async fn run(common: &Common, args: &ProviderSetupArgs) -> Result<()> {
     let role = Role::Provider;
     let program = Program { name: role.program(), template: TEMPLATE, variable_prefix: role.prefix() };

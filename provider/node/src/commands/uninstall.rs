@@ -132,7 +132,8 @@ pub(super) async fn blockers(
     Ok(blockers)
 }
 
-/// A folder without records may be the mount point of a missing disk.
+/// What keeps the provider from being uninstalled when its folder has no records. A folder without records may be the
+/// mount point of a missing disk.
 async fn blocker_without_records(config: &Config) -> Result<Option<String>> {
     let me = sources::chain(config)?.profile_of(hot_key::open(config).await?.address()).await?.id;
     if me == 0 {
@@ -144,7 +145,8 @@ async fn blocker_without_records(config: &Config) -> Result<Option<String>> {
     )))
 }
 
-/// Indexers and owners find a holder only through its provider.
+/// What keeps the provider from being uninstalled while it has a storage node. Indexers and owners find a holder only
+/// through its provider.
 pub(super) async fn blocker_of_holder(config: &Config) -> Option<String> {
     match DrainState::of_own_holder(config.services.storage.as_ref()?).await {
         Ok(DrainState { vaults: 0, .. }) => None,

@@ -11,7 +11,7 @@ use iono_runtime::{Owner, Vault};
 use crate::backend;
 use crate::cli::Common;
 
-/// Needs neither the hot key nor the daemon.
+/// Finds the lease that a connection belongs to. It needs neither the hot key nor the daemon.
 pub(super) async fn run(common: &Common, config: &Config, args: &WhoArgs) -> Result<()> {
     let no_owner = Owner { chain_id: 0, registry: Address::ZERO, provider: ProviderId(0) };
     let runtime = backend::open(config, Vault::new(&[0; 32], no_owner)).await?;

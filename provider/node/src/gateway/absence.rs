@@ -11,7 +11,7 @@ const NOTE_TOLERANCE_SECONDS: u64 = 60;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Connection {
     Open,
-    /// It was connected until this unix time.
+    /// The light node was connected until this unix time.
     LostAt(u64),
     NotSeen,
 }

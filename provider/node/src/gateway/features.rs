@@ -6,7 +6,7 @@ use iono_lease_api::Hosting;
 use iono_primitives::platform::Platform;
 use iono_traffic_limits::TrafficLimits;
 
-/// So that no light node crowds out the platforms of the others.
+/// Largest number of platforms that count for one light node, so that it cannot crowd out those of the others.
 const MAX_PLATFORMS_OF_ONE: usize = 8;
 
 /// The features that all light nodes have, the platforms that any of them has, their least and most room for uploads,

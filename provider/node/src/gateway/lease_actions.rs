@@ -64,6 +64,7 @@ impl Gateway {
         if !fits {
             return Err(format!("lease {lease} is {state}"));
         }
+        // The gateway pays the gas of each change, so a light node could otherwise drain its hot key.
         if !self.members().get_mut(&light_node).is_some_and(|member| member.action_limit.allow()) {
             return Err("too many changes within an hour".to_owned());
         }
@@ -110,6 +111,7 @@ impl Gateway {
         if facts.words.manifest_version != offer.version || facts.words.rate() != offer.old_rate {
             return Err("the lease has changed meanwhile".to_owned());
         }
+        // The gateway's hot key signs the quote, so a light node must not bind it to a price for long.
         if offer.expiry > now + max_lifetime {
             return Err(format!("a quote is good for {max_lifetime} s at most"));
         }

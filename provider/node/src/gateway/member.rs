@@ -11,28 +11,28 @@ use iono_tunnel::ExposedPort;
 
 /// Changes on chain that a light node may request within an hour: each costs this provider gas.
 const MAX_ACTIONS_PER_HOUR: usize = 120;
-/// Quotes that it may request within an hour: each is for a tenant.
+/// Quotes that a light node may request within an hour: each is for a tenant.
 const MAX_QUOTES_PER_HOUR: usize = 1_200;
 /// How long a use counts against an hourly limit.
 const LIMIT_WINDOW: Duration = Duration::from_secs(iono_time::HOUR);
 
-/// One light node.
+/// What the gateway keeps about one light node.
 pub(super) struct Member {
-    /// The key of its last connection.
+    /// The key of the light node's last connection.
     pub(super) pin: Pin,
-    /// Name and version of its software.
+    /// Name and version of the light node's software.
     pub(super) software: String,
-    /// Its capacity for new leases.
+    /// The light node's capacity for new leases.
     pub(super) offer: LightNodeOffer,
-    /// Unix time since when it is out of reach, if it is.
+    /// Unix time since when the light node is out of reach, if it is.
     pub(super) lost_since: Option<u64>,
-    /// A port of this machine that leads to its HTTP router.
+    /// A port of this machine that leads to the light node's HTTP router.
     pub(super) http: ExposedPort,
-    /// The ingress of its leases.
+    /// The ingress of each of the light node's leases.
     pub(super) leases: HashMap<LeaseId, LeaseIngress>,
-    /// What it did so far.
+    /// The light node's record of leases and checks, for ranking it.
     pub(super) history: History,
-    /// When it is checked again; `None` before that was drawn.
+    /// When the light node is checked again; `None` before that time was drawn.
     pub(super) next_check: Option<Instant>,
     pub(super) action_limit: HourlyLimit,
     pub(super) quote_limit: HourlyLimit,
@@ -65,13 +65,13 @@ pub(super) struct OpenPort {
 /// What a light node did since this gateway started, to rank it (SP-34).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(super) struct History {
-    /// Leases that it started.
+    /// Number of leases that the light node has started.
     pub(super) begun: u32,
-    /// How often it was lost while it served a lease.
+    /// How often the light node was lost while it served a lease.
     pub(super) dropped: u32,
-    /// Checks in which it proved what it offers.
+    /// Number of checks in which the light node proved what it offers.
     pub(super) passed: u32,
-    /// Checks in which it did not.
+    /// Number of checks in which the light node did not prove what it offers.
     pub(super) failed: u32,
 }
 

@@ -107,7 +107,7 @@ impl Gateway {
         Ok(self.tunnel.use_identity(identity)?)
     }
 
-    /// Works until the token is cancelled.
+    /// Runs the gateway's tasks until the token is cancelled.
     pub async fn run(self: Arc<Self>) {
         self.tasks.spawn(Arc::clone(&self).follow_registry());
         self.tasks.spawn(Arc::clone(&self).reconcile_leases());

@@ -24,7 +24,7 @@ use super::Gateway;
 const MAX_CONCURRENT_READS: usize = 16;
 /// How often the light nodes that events named are read.
 const REFRESH_INTERVAL: Duration = Duration::from_millis(500);
-/// The same until the chain's head is reached, since light nodes wait for it.
+/// How often the registry is tried until the chain's head is reached. Light nodes wait for it, so this is short.
 const STARTUP_INTERVAL: Duration = Duration::from_millis(50);
 /// Delay after the chain could not be read.
 const RETRY_DELAY: Duration = Duration::from_secs(2);
@@ -35,16 +35,16 @@ const CONNECTABLE_STATES: [u8; 2] = [fizz_state::MEMBER, fizz_state::LEFT];
 pub(super) struct NodeRegistryCache {
     registry: Address,
     provider: ProviderId,
-    /// `None` until they were read.
+    /// The registered light nodes by id; `None` until they were read.
     nodes: RwLock<Option<HashMap<LightNodeId, RegisteredNode>>>,
 }
 
 /// A light node in the registry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct RegisteredNode {
-    /// Its owner.
+    /// The light node's owner.
     pub(super) owner: Address,
-    /// Its key and the next one.
+    /// The pins of the light node's present key and of its next one.
     pins: [Pin; 2],
 }
 

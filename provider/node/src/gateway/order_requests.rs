@@ -39,7 +39,7 @@ pub enum SubnetAnswer {
     Bid {
         /// The light node.
         light_node: LightNodeId,
-        /// Its rate, with gas.
+        /// The light node's rate, with gas.
         rate: Rate,
     },
     /// No light node takes the order.

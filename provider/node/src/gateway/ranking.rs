@@ -15,9 +15,9 @@ struct Weights {
     capacity: f64,
 }
 
-/// For orders without a trust tier.
+/// The weights for orders without a trust tier.
 const DEFAULT_WEIGHTS: Weights = Weights { reliability: 0.35, delegation: 0.15, price: 0.35, capacity: 0.15 };
-/// For orders with a trust tier.
+/// The weights for orders with a trust tier.
 const TRUST_WEIGHTS: Weights = Weights { reliability: 0.5, delegation: 0.35, price: 0.1, capacity: 0.05 };
 
 /// A connected light node.
@@ -26,7 +26,7 @@ pub(super) struct Candidate {
     pub(super) light_node: LightNodeId,
     pub(super) offer: LightNodeOffer,
     pub(super) history: History,
-    /// Whole SPON that its owner delegated.
+    /// Whole SPON that the light node's owner has delegated.
     pub(super) delegated: f64,
 }
 

@@ -9,30 +9,30 @@ use super::Gateway;
 /// A light node as `provider gateway` shows it.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct LightNodeStatus {
-    /// Its id.
+    /// The light node's id.
     #[serde(rename = "fizz")]
     pub id: LightNodeId,
-    /// Name and version of its software.
+    /// Name and version of the light node's software.
     pub software: String,
-    /// The address that it connects from.
+    /// The address that the light node connects from.
     pub address: Option<String>,
-    /// Unix time since when it is out of reach, if it is.
+    /// Unix time since when the light node is out of reach, if it is.
     pub lost_since: Option<u64>,
-    /// Its capacity for new leases.
+    /// The light node's capacity for new leases.
     pub offer: LightNodeOffer,
     /// Leases with ingress through this gateway.
     pub leases: usize,
-    /// Leases that it started since this gateway started.
+    /// Number of leases that the light node has started since this gateway started.
     pub begun: u32,
-    /// How often it was lost while it served a lease, since then.
+    /// How often the light node was lost while it served a lease, since this gateway started.
     pub dropped: u32,
-    /// Checks in which it proved what it offers, since then.
+    /// Number of checks that the light node has passed since this gateway started.
     pub passed: u32,
-    /// Checks in which it did not.
+    /// Number of checks that the light node has failed since this gateway started.
     pub failed: u32,
-    /// Bytes of streams that it sent and received, since it or the gateway started.
+    /// Bytes of streams that the light node has sent since it or the gateway started.
     pub sent: u64,
-    /// See [`LightNodeStatus::sent`].
+    /// Bytes of streams that the light node has received since it or the gateway started.
     pub received: u64,
 }
 

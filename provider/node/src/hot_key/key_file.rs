@@ -40,7 +40,7 @@ struct Replaced {
 pub struct KeyFile {
     /// The keystore's own key. The registry names it once the owner has signed the replacement.
     pub newest: PrivateKeySigner,
-    /// The keys that it has replaced, the oldest first.
+    /// The keys that the newest one has replaced, the oldest first.
     pub former: Vec<PrivateKeySigner>,
     /// The provider whose key was replaced.
     pub provider: Option<ProviderId>,

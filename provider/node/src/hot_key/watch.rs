@@ -27,7 +27,8 @@ enum HotKeyDecision {
     Restart,
 }
 
-/// `loaded` are the keys that the daemon has, and `stored` those in the keystore now. Both end with the newest.
+/// Decides what a change of the keystore requires. `loaded` are the keys that the daemon has, and `stored` those in the
+/// keystore now. Both end with the newest.
 fn decide(in_use: Address, registered: Address, loaded: &[Address], stored: &[Address]) -> HotKeyDecision {
     if registered != in_use && stored.contains(&registered) {
         return HotKeyDecision::Restart;
@@ -64,7 +65,7 @@ impl Watch {
     }
 }
 
-/// Works until the daemon ends.
+/// Watches the keystore and the registry for a replaced hot key, until the daemon ends.
 pub(crate) async fn run(node: Arc<HostNode>, keys: HotKeys, shutdown: Shutdown) {
     let verdict = if keys.file.former.is_empty() { HotKeyDecision::Settled } else { HotKeyDecision::Waiting };
     let mut watch = Watch { node, stored: keys.file.addresses(), keys, verdict };

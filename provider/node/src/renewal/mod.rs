@@ -33,7 +33,7 @@ use crate::transactor::send;
 /// The pause between two rounds. Most rounds make no request.
 const ROUND_INTERVAL: Duration = Duration::from_secs(1);
 const PAUSE_AFTER_ERROR: Duration = Duration::from_secs(5);
-/// Least time and blocks between two searches for the contract, on a market that has not added it.
+/// Minimum time and number of blocks between two searches for the contract, on a market that has not added it.
 const CONTRACT_INTERVAL: (Duration, u32) = (Duration::from_secs(30), 30);
 
 /// Why a renewal that was due has not extended its lease.
@@ -72,7 +72,7 @@ struct Renewer {
     sending: JoinSet<(Due, Result<u64, RenewError>)>,
 }
 
-/// Works until the token is cancelled.
+/// Renews the marked leases when they are due, until the token is cancelled.
 pub(crate) async fn run(
     node: Arc<HostNode>,
     sender: Sender,
@@ -95,7 +95,7 @@ pub(crate) async fn run(
     }
 }
 
-/// `None` if the daemon ends first.
+/// Waits until the market has `SpendingKeys`, and returns its address; `None` if the daemon ends first.
 async fn wait_for_contract(reader: &ChainReader, token: &CancellationToken) -> Option<Address> {
     let mut rounds = Periodic::starting_now(ROUND_INTERVAL).until(token);
     while rounds.next().await {

@@ -3,7 +3,8 @@
 use iono_host::market::lease::Lease;
 use iono_primitives::LeaseState;
 
-/// A workload, or a light node's connection, is noted every ten seconds. After this long without a note it is down.
+/// Age in seconds beyond which a lease no longer counts as served. A workload, or a light node's connection, is noted
+/// every ten seconds. After this long without a note it is down.
 const MAX_NOTE_AGE_SECONDS: u64 = 60;
 /// A lease is looked at again before this part of its remaining time has passed.
 const LOOKS_IN_REMAINING_TIME: u64 = 4;

@@ -5,12 +5,13 @@ use std::time::{Duration, Instant};
 use iono_bindings::RenewalInfo;
 use iono_time::{Backoff, DAY, Retries};
 
-/// A tenant can make a renewal fail in its block, at the provider's cost. So each further attempt waits twice as long.
+/// The backoff after a renewal that may have cost gas. A tenant can make a renewal fail in its block, at the provider's
+/// cost. So each further attempt waits twice as long.
 const RETRY: Backoff = Backoff::doubling(Duration::from_secs(2), Duration::from_secs(DAY));
 
-/// A lease of a spending key.
+/// What the provider keeps about the renewals of one lease of a spending key.
 pub(super) struct Watch {
-    /// When its mark is read next, in unix seconds by the chain's clock.
+    /// When the lease's mark for renewal is read next, in unix seconds by the chain's clock.
     pub(super) next_look: u64,
     /// Whether the tenant was told that its renewal does not pay for its gas.
     pub(super) is_refusal_reported: bool,
@@ -52,7 +53,8 @@ impl Watch {
         *self = Self { has_had_remainder: self.has_had_remainder || is_remainder, ..Self::new() };
     }
 
-    /// A failure that costs nothing is tried again at the next look, so that the lease survives a long outage.
+    /// Notes that a renewal has failed. A failure that costs nothing is tried again at the next look, so that the lease
+    /// survives a long outage.
     pub(super) fn note_failed(&mut self, may_have_cost_gas: bool) {
         self.is_sending = false;
         if may_have_cost_gas {

@@ -24,7 +24,7 @@ struct Readiness {
 struct CheckState {
     /// Why the check fails; `None` while it passes.
     reason: Option<String>,
-    /// How long it has passed or failed.
+    /// Seconds for which the check has been passing or failing.
     seconds: u64,
 }
 

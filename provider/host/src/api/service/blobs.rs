@@ -68,8 +68,8 @@ impl LeaseApiService {
         Ok(pieces.map_err(blob_error).boxed())
     }
 
-    /// Tries the image's `tar`, which does less for each file than the engine. Returns `false` if the image has none,
-    /// or if that fails where the engine may not.
+    /// Unpacks a blob with the image's `tar`, which does less for each file than the engine. Returns `false` if the
+    /// image has none, or if that fails where the engine may not.
     pub(super) async fn unpack_blob_by_image(
         &self,
         lease: LeaseId,

@@ -72,7 +72,7 @@ impl LeaseApiService {
         self.node.save().await.map_err(|error| ApiError::internal(&error))
     }
 
-    /// Of the public endpoint, in the family that this daemon listens with.
+    /// The IP address of the public endpoint, in the family that this daemon listens with.
     async fn public_address(&self) -> Result<IpAddr, ApiError> {
         let config = self.node.config();
         let found = tokio::net::lookup_host(&config.public.endpoint).await.into_iter().flatten();
@@ -82,7 +82,8 @@ impl LeaseApiService {
     }
 }
 
-/// The provider sends to its tenant's peers, so those are on the internet unless the provider itself is not.
+/// Checks the addresses of a lease's peers. The provider sends to its tenant's peers, so those are on the internet
+/// unless the provider itself is not.
 fn check_peers(number: u8, peers: &[NetworkPeer], own: IpAddr) -> Result<(), String> {
     if peers.len() >= NetworkRequest::MAX_MEMBERS {
         return Err(format!("a network has at most {} leases", NetworkRequest::MAX_MEMBERS));

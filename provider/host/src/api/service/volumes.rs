@@ -36,7 +36,8 @@ impl LeaseApiService {
         Ok(self.while_kept(lease, self.archive_of(&workload).await?))
     }
 
-    /// Call this before a lease's first manifest is stored, since the workload starts right after that.
+    /// Holds a lease back if its manifest asks for a restore of the volumes. Call this before a lease's first manifest
+    /// is stored, since the workload starts right after that.
     pub(super) async fn await_restore_if_asked(
         &self,
         lease: LeaseId,
@@ -116,7 +117,7 @@ impl LeaseApiService {
         volumes::snapshot(Arc::clone(&self.node.runtime), workload).await.map_err(|error| api_error(&error))
     }
 
-    /// Services without data stop first, since a database may wait for its clients to leave.
+    /// Stops a lease's services. Services without data stop first, since a database may wait for its clients to leave.
     async fn stop_workload(&self, workload: &Workload) -> Result<(), ApiError> {
         let lease = workload.lease;
         if workload.services.iter().any(|service| service.restart == RestartPolicy::Never) {

@@ -25,9 +25,9 @@ const RATE_DECIMALS: u8 = 18;
 /// A lease whose network is cut, at one moment.
 #[derive(Debug, Clone, Copy)]
 pub struct CutLease<'a> {
-    /// Its state on chain.
+    /// The lease's state on chain.
     pub words: &'a LeaseWords,
-    /// The owner's decision.
+    /// The owner's decision to cut the network.
     pub cut: &'a Cut,
     /// Downtime that no pause has given back yet. It may have begun before the cut.
     pub owed_seconds: u64,
@@ -94,7 +94,8 @@ impl CutLease<'_> {
     }
 }
 
-/// After the market's longest pause, anybody can close the lease at the cost of the provider's stake.
+/// The longest safe pause, in seconds. After the market's longest pause, anybody can close the lease at the cost of the
+/// provider's stake.
 fn safe_pause_seconds(rules: CloseRules) -> u64 {
     rules.max_pause_seconds / 2
 }

@@ -214,7 +214,8 @@ impl Reconciler {
         }
     }
 
-    /// While a lease is cut, its own rule decides on pauses and on its end. Refunds go by the usual one.
+    /// The change on chain that a lease's billing needs. While a lease is cut, its own rule decides on pauses and on
+    /// its end. Refunds go by the usual one.
     fn next_billing_action(
         &self,
         lease: &Lease,

@@ -14,14 +14,14 @@ type Counts = BTreeMap<u64, Downtime>;
 
 pub(super) struct CountFile {
     path: PathBuf,
-    /// What the daemon before this one has left.
+    /// The counts that the daemon before this one has left in the file.
     found: Counts,
     /// What the file has now. The lock keeps an older state from overwriting a newer one.
     written: tokio::sync::Mutex<Counts>,
 }
 
 impl CountFile {
-    /// A file that cannot be read counts as empty, since it is only a copy.
+    /// Reads the counts from the file. A file that cannot be read counts as empty, since it is only a copy.
     pub(super) fn open(data_dir: &Path) -> Self {
         let path = data_dir.join(DOWNTIME);
         let content = std::fs::read(&path).unwrap_or_default();

@@ -246,7 +246,8 @@ impl Reconciler {
         }
     }
 
-    /// A time limit on the observation would not do: tenants can make it slow with ports that do not answer.
+    /// Returns when the engine does not answer even a small request. A time limit on the observation would not do:
+    /// tenants can make it slow with ports that do not answer.
     async fn until_engine_hangs(&self) -> RuntimeError {
         loop {
             tokio::time::sleep(SLOW_OBSERVATION).await;
@@ -257,7 +258,8 @@ impl Reconciler {
         }
     }
 
-    /// Every block starts a pass. A host without leases and workloads need not ask its engine in each of them.
+    /// Whether this pass may skip the engine. Every block starts a pass. A host without leases and workloads need not
+    /// ask its engine in each of them.
     fn is_idle(&self) -> bool {
         let pause = self.node.config().leases.reconcile_every.0.min(MAX_IDLE_PAUSE);
         let found_empty = *self.found_empty.lock();

@@ -50,6 +50,8 @@ impl Reconciler {
                 Some(LeaseState::Closed) if ours => !self.may_keep_volumes(lease, words.close_reason()).await,
                 Some(LeaseState::Closed) => true,
                 Some(LeaseState::None) => {
+                    // A re-org or a lagging RPC node can hide a lease for a while, and a removal deletes its volumes.
+                    // So the lease has to stay unknown until that is final.
                     let mut leases = self.progress();
                     let since = *leases.entry(lease).or_default().unknown_since.get_or_insert(head);
                     head >= since + self.node.finality_depth()

@@ -17,21 +17,21 @@ const RETRY: Backoff = Backoff::doubling(Duration::from_secs(2), MAX_RETRY_DELAY
 /// Progress of one lease.
 #[derive(Debug, Default)]
 pub(super) struct Progress {
-    /// Its steps.
+    /// The attempts at the lease's steps.
     pub(super) steps: Attempts,
-    /// The changes of its billing.
+    /// The attempts to change the lease's billing.
     pub(super) billing: Attempts,
     /// The pause whose end was sent, until the lease's facts show that end.
     pub(super) ending_pause: Option<EndingPause>,
-    /// When this process last counted its downtime.
+    /// When this process last counted the lease's downtime.
     pub(super) counted_at: Option<PassTime>,
-    /// Since when this process has counted it without a break, in unix seconds.
+    /// Since when this process has counted the lease's downtime without a break, in unix seconds.
     pub(super) watched_since: Option<u64>,
     /// When this process last found that the machine had been suspended.
     pub(super) woke_at: Option<Instant>,
-    /// The error with which it fails, if it has run here before and nothing of it runs now.
+    /// The error with which the workload fails, if it has run here before and nothing of it runs now.
     pub(super) breakage: Option<String>,
-    /// Whether its data was missing since the last start. Containers that ran on may have the wrong mounts.
+    /// Whether the lease's data was missing since the last start. Containers that ran on may have the wrong mounts.
     pub(super) lacked_data: bool,
     /// Replica addresses that the router has, by service; `None` when they have to be set again.
     pub(super) routed: Option<HashMap<String, Vec<IpAddr>>>,
@@ -47,7 +47,7 @@ pub(super) struct PassTime {
     pub(super) unix_seconds: u64,
     /// The Unix time without the offset of a devnet's clock.
     pub(super) machine_seconds: u64,
-    /// On Linux, this clock stands still while the machine is suspended.
+    /// The monotonic clock, which on Linux stands still while the machine is suspended.
     pub(super) monotonic: Instant,
 }
 

@@ -97,13 +97,15 @@ impl Reconciler {
         }
     }
 
-    /// A note below a mount point whose disk is missing would make that disk look like a backup.
+    /// Whether the runtime has all of its data. A note below a mount point whose disk is missing would make that disk
+    /// look like a backup.
     async fn has_all_data(&self) -> bool {
         let has_folder = DataFolder::of(&self.node.config()).verify_mark().is_ok();
         has_folder && matches!(self.node.runtime.missing_data().await, Ok(None))
     }
 
-    /// A cluster keeps the volumes elsewhere, and the bids of a light node are those of its gateway.
+    /// The file for service notes, if this host keeps any. A cluster keeps the volumes elsewhere, and the bids of a
+    /// light node are those of its gateway.
     fn service_note_file(&self) -> Option<ServiceNoteFile> {
         let config = self.node.config();
         let has_note = config.runtime.engine == Engine::Docker && !self.node.is_light_node();
@@ -115,7 +117,8 @@ impl Reconciler {
         unix_now().max(self.node.view().head.timestamp)
     }
 
-    /// This asks nothing of the engine, which may not be up yet on a machine that was just restored.
+    /// Records that a lease's volumes were restored from a backup. This asks nothing of the engine, which may not be up
+    /// yet on a machine that was just restored.
     async fn note_restore(&self, lease: &Lease, backup_at: u64) {
         let Some(facts) = &lease.facts else { return };
         let now = self.now();

@@ -32,7 +32,8 @@ pub(super) async fn is_valid_signature(
     read_answer(wallet.isValidSignature(hash, Bytes::copy_from_slice(signature)).block(block).call().await)
 }
 
-/// An account without code, or a wallet that reverts, did not sign. Any other error comes from the RPC endpoint.
+/// Interprets a contract wallet's answer about a signature. An account without code, or a wallet that reverts, did not
+/// sign. Any other error comes from the RPC endpoint.
 fn read_answer(answer: Result<FixedBytes<4>, Error>) -> Result<bool, ReadError> {
     match answer {
         Ok(answer) => Ok(answer == IERC1271::isValidSignatureCall::SELECTOR),

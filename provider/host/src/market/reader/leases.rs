@@ -16,11 +16,11 @@ use crate::market::lease::LeaseFacts;
 /// When `LeaseBook` lets a lease end without a penalty for its provider.
 #[derive(Debug, Clone, Copy)]
 pub struct CloseRules {
-    /// Not earlier than this after its start.
+    /// Seconds after a lease's start before which the provider cannot close it without a penalty.
     pub fault_delay_seconds: u64,
-    /// Not after a longer pause than this.
+    /// The longest pause, in seconds, after which a lease still ends without a penalty.
     pub max_pause_seconds: u64,
-    /// Settlements stay so far behind.
+    /// Seconds by which settlements stay behind the present.
     pub holdback_seconds: u64,
     /// Whether downtime can be refunded without a pause, and so after the end. Markets up to 0.3.0 lack that.
     pub has_refunds: bool,

@@ -54,9 +54,9 @@ impl From<alloy::contract::Error> for ReadError {
 /// The newest block.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Head {
-    /// Its number.
+    /// The block's number.
     pub number: u64,
-    /// Its unix time in seconds.
+    /// The block's timestamp in unix seconds.
     pub timestamp: u64,
 }
 
@@ -171,19 +171,19 @@ impl ChainReader {
         &self.logs
     }
 
-    /// As [`Rpc::base_fee`].
+    /// The chain's base fee; see [`Rpc::base_fee`].
     #[must_use]
     pub fn base_fee(&self) -> Option<u64> {
         self.rpc.base_fee()
     }
 
-    /// As [`Rpc::block_scale`].
+    /// Converts standard blocks to those of this chain; see [`Rpc::block_scale`].
     #[must_use]
     pub fn block_scale(&self) -> BlockScale {
         self.rpc.block_scale()
     }
 
-    /// As [`Rpc::interval`].
+    /// The interval on this chain for a minimum time and number of blocks; see [`Rpc::interval`].
     #[must_use]
     pub fn interval(&self, at_least: (Duration, u32)) -> Duration {
         self.rpc.interval(at_least)

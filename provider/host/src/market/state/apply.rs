@@ -151,7 +151,7 @@ impl MarketState {
         });
     }
 
-    /// The seed stays the same, so the losing reason is computed again.
+    /// Records the correct winner of a wrong match. The seed stays the same, so the losing reason is computed again.
     fn match_amended(&mut self, order: OrderId, to: ProviderId, bid: BidWord) {
         self.change_order(order, |tracked| {
             if let Outcome::Matched { provider, light_node, rate, lost, .. } = &mut tracked.outcome {

@@ -9,7 +9,7 @@ use crate::market::lease::{Lease, LeaseFacts};
 /// What has happened to a lease on chain since this daemon's start.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) struct KnownChanges {
-    /// The block of its last change; 0 for none.
+    /// The block of the lease's last change; 0 for none.
     last_block: u64,
     rollbacks: u64,
 }

@@ -16,7 +16,8 @@ use crate::commands::{daemon, folders, uninstall};
 use crate::registration;
 use crate::requests::Request;
 
-/// Returns what the owner has to do or wait for. If that is nothing, the machine is free.
+/// Takes the next steps of leaving the former market. Returns what the owner has to do or wait for. If that is nothing,
+/// the machine is free.
 pub(super) async fn leave(provider: &mut FormerProvider, config: &Config) -> Result<Vec<String>> {
     let profile = sources::chain(config)?.profile(provider.id).await?;
     if profile.flags & profile_flags::DRAINING == 0 {
@@ -71,8 +72,9 @@ async fn blockers(provider: &FormerProvider, config: &Config) -> Result<Vec<Stri
     Ok(blockers)
 }
 
-/// A record cannot be deleted, and delegations keep a provider staked and challenged. With the smallest capacity it
-/// offers no hardware, and its silence costs the remaining stakers next to nothing.
+/// Lowers the registered capacity to the minimum. A record cannot be deleted, and delegations keep a provider staked
+/// and challenged. With the smallest capacity it offers no hardware, and its silence costs the remaining stakers next
+/// to nothing.
 async fn withdraw_capacity(provider: &mut FormerProvider, config: &Config) -> Result<()> {
     let capacity = Resources { cpu: 1, memory: 1, ..Resources::default() }.packed();
     let record = sources::chain(config)?.record(provider.id).await?;
@@ -100,7 +102,8 @@ async fn unbond(provider: &mut FormerProvider) -> Result<()> {
     Ok(())
 }
 
-/// Without a payout address, earnings collect in the provider's own contract, which belongs to the former market.
+/// Sends the earnings in the provider's own contract to the owner. Without a payout address, earnings collect in the
+/// provider's own contract, which belongs to the former market.
 async fn sweep_earnings(provider: &mut FormerProvider) -> Result<()> {
     let client = provider.owner.client.clone();
     let account = client.chain().registry().accountOf(U256::from(provider.id.0)).call().await?;

@@ -13,7 +13,8 @@ use url::Host;
 
 use crate::{machine, tokens};
 
-/// Every name below `localhost` leads to this machine, without an entry in the DNS (RFC 6761).
+/// The domain of tenants' services on a local chain. Every name below `localhost` leads to this machine, without an
+/// entry in the DNS (RFC 6761).
 const LOCAL_DOMAIN: &str = "provider.localhost";
 /// The first port that is tried for tenants' services on a local chain. Port 80 is left to the machine's own servers.
 const LOCAL_HTTP_PORT: u16 = 8080;
@@ -46,7 +47,8 @@ fn parse(draft: &Draft) -> Result<Config> {
     Ok(Config::parse(Role::Provider, "the new configuration", &draft.text(), std::env::vars(), &[])?)
 }
 
-/// On a chain of this machine all tenants are on this machine too, so the daemon opens no public port and needs no root.
+/// Fills in the settings for a local chain. On a chain of this machine all tenants are on this machine too, so the
+/// daemon opens no public port and needs no root.
 fn suggest_local(setup: &Setup, draft: &mut Draft) -> Result<()> {
     let usual_port = parse(draft)?.listen.lease_api.port();
     draft.suggest("listen.lease_api", network::free_loopback(usual_port)?.to_string());
@@ -101,7 +103,8 @@ fn enabled_tokens(market: &Tokens) -> Vec<String> {
         .collect()
 }
 
-/// Docker's data need not be at the usual place. Without Docker's answer the offer would be wrong, so the setup ends.
+/// Fills in `runtime.storage_path` from Docker. Docker's data need not be at the usual place. Without Docker's answer
+/// the offer would be wrong, so the setup ends.
 async fn suggest_storage_path(config: &Config, draft: &mut Draft) -> Result<()> {
     let disks = engine::docker_for_inspection(config)?.disks().await;
     let disks =

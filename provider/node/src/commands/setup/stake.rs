@@ -6,18 +6,18 @@ use iono_client::staking::with_margin;
 /// What the owner has asked for.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum StakeWish {
-    /// Enough to bid, and a margin for penalties.
+    /// Stakes enough to bid, and a margin for penalties.
     Usual,
     /// So many wei of SPON in all, so that a second run stakes nothing.
     Total(U256),
-    /// Nothing, since the foundation delegates.
+    /// Stakes nothing, since the foundation delegates the stake.
     Invited,
 }
 
 /// A provider's stake, in wei of SPON.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Stake {
-    /// What it needs to bid, and to have its leases renewed.
+    /// The stake that the provider needs to bid, and to have its leases renewed.
     pub(super) required: U256,
     pub(super) counted: U256,
     /// Delegations that count from the next era on.
