@@ -16,7 +16,7 @@ const VOLUME: &str = "work";
 const URL_PORT: u16 = 80;
 /// Largest body of a request, which is generous because notebooks save large files.
 const MAX_BODY_BYTES: u32 = 100 << 20;
-/// How long a request may wait for its answer, which is generous because models answer slowly.
+/// How long a replica may send no data for a request, which is generous because models answer slowly.
 const READ_TIMEOUT_MILLIS: u32 = 600_000;
 /// How long a service may take to become ready, which is generous because models are downloaded at its start.
 const READY_WITHIN: &str = "30m";

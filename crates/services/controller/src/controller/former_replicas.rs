@@ -13,7 +13,7 @@ pub(super) fn former_id(id: ReplicaId) -> ReplicaId {
     ReplicaId(id.0 | FORMER)
 }
 
-/// The replicas of the former market that still finish their requests. It is empty except in the seconds of a move.
+/// The replicas of the former market that still serve or drain. It is empty except in the seconds of a move.
 #[derive(Default)]
 pub(super) struct FormerReplicas {
     replicas: Vec<Replica>,

@@ -21,7 +21,7 @@ const ENTRY_BYTES: u64 = 256;
 /// The local destination: a folder, and a new name for the copied file or folder if one is given.
 #[derive(Clone)]
 pub(super) struct Destination {
-    /// The destination's real path, without links.
+    /// The real path, without links, of the folder into which the copy is written.
     folder: PathBuf,
     rename: Option<OsString>,
 }
