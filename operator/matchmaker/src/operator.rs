@@ -1,6 +1,14 @@
-//! An operator of the quorum (SP-14). It ranks the bids of each closing block, signs the results once and sends
-//! its share to the current aggregator. In its own turn as aggregator it collects shares and submits the batch. It
-//! also proves wrong results that other operators signed.
+//! Matching each order in a transaction of its own costs much gas. So a quorum of operators ranks the bids off the
+//! chain, and one of them submits the signed results in batches. This module is one such operator.
+//! `docs/concepts/matching.md` describes the protocol.
+//!
+//! - A *task* is the ranking of all orders whose bidding closes in one block, by the set of operators of one era.
+//! - Its *anchor* is the chain data that the ranking depends on: that block's hash and the seed of the next.
+//! - The *root* is the hash that stands for all its results, and a *share* is one operator's signature of the root.
+//! - The *aggregator* collects the shares and submits the batches. The operators take turns at that.
+//!
+//! An operator signs each task's results once and sends its share to the current aggregator. It also proves wrong
+//! results that other operators signed.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -27,7 +35,8 @@ use crate::pruning_sender::PruningSender;
 use crate::task::{Task, TaskId, TaskStatus};
 use crate::view::ChainView;
 
-/// Standard blocks after its closing block for which a task is kept, to show its status and to check late shares.
+/// How long a task is kept after its closing block, to show its status and to check late shares. On a chain with more
+/// than one block a second, this number of blocks is scaled up.
 const TASK_RETENTION_BLOCKS: u64 = 64;
 
 /// A share from another operator, with the channel for the reply.
@@ -54,7 +63,7 @@ pub(crate) enum Event {
     GraceOver,
 }
 
-/// Result of a background task.
+/// Result of work that ran in the background.
 #[derive(Debug)]
 pub(crate) enum FinishedWork {
     /// A share or a proof was sent, or could not be sent.
@@ -195,6 +204,8 @@ impl Operator {
         let mut pool = SharePool::new(results.digest(), set, ejected);
         if is_member {
             fail_point("matchmaker.before_sign");
+            // Signing two roots for one anchor costs the stake. The root is stored first, so that even after a crash
+            // this operator refuses to sign another.
             journal::record_root(&self.store, &results).await?;
             fail_point("matchmaker.after_sign");
             let share = results.sign(own_number, &self.secret);
@@ -270,9 +281,9 @@ impl Operator {
 
     /// Submits the proof of a lie to the contract, once.
     fn submit_lie_proof(&mut self, operator: u32, order: OrderId, call: Bytes) {
-        let (sender, tasks) = (self.sender.clone(), self.domain.tasks);
+        let (sender, task_manager) = (self.sender.clone(), self.domain.tasks);
         let proof = async move {
-            match sender.submit(&format!("lie:{operator}:{order}"), tasks, call).await {
+            match sender.submit(&format!("lie:{operator}:{order}"), task_manager, call).await {
                 Ok(mined) => {
                     metrics::counter!("iono_matchmaker_lies_proven_total").increment(1);
                     tracing::warn!(operator, %order, block = mined.block, "a lie was proven: it is slashed");
@@ -292,7 +303,7 @@ impl Operator {
     /// Submits a task's batches if it is our turn, there is a quorum, and the grace period is over.
     fn submit_if_due(&mut self, id: TaskId, view: &ChainView<'_>) {
         let own_number = view.roster.operator_of(&self.secret.public_key());
-        let tasks = self.domain.tasks;
+        let task_manager = self.domain.tasks;
         let Some(task) = self.tasks.get_mut(&id) else { return };
         if Some(task.turn(view.head).0) != own_number || !task.may_submit(view.head) {
             return;
@@ -312,7 +323,7 @@ impl Operator {
             fail_point("matchmaker.before_submit");
             let mut sent = true;
             for call in calls {
-                sent &= submit(&sender, tasks, id, &call).await;
+                sent &= submit(&sender, task_manager, id, &call).await;
             }
             fail_point("matchmaker.after_submit");
             FinishedWork::Submission(id, sent)
@@ -339,13 +350,13 @@ impl Operator {
 /// Sends one batch; returns whether it was mined.
 async fn submit(
     sender: &PruningSender,
-    tasks: Address,
+    task_manager: Address,
     (close_block, era): TaskId,
     call: &iono_bindings::IMatchTaskManager::respondBatchCall,
 ) -> bool {
     let first = call.matches.first().map(|first| first.order).unwrap_or_default();
     let key = format!("batch:{close_block}:{era}:{first}");
-    match sender.submit_again(&key, tasks, call.abi_encode().into()).await {
+    match sender.submit_again(&key, task_manager, call.abi_encode().into()).await {
         Ok(mined) => {
             metrics::counter!("iono_matchmaker_batches_total").increment(1);
             tracing::info!(

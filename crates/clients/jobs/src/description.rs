@@ -1,4 +1,8 @@
-//! The content of a job's `job.json`.
+//! A job outlives the process that started it, so a later process has to learn what the job is and who pays for it.
+//! It reads that from the job's `job.json`, whose content this module defines.
+//!
+//! A *run* is one attempt at a task on a lease. A task that is repeated has several runs. Runs are numbered across the
+//! whole job, and the number names the run's folder in the container.
 
 use std::collections::BTreeSet;
 
@@ -34,7 +38,8 @@ pub(crate) struct Description {
     /// Whether another computer has started the job. The spec then has only what its open leases need.
     #[serde(default)]
     pub(crate) is_from_elsewhere: bool,
-    /// The number of the first run that this computer starts, if the job is an array of another computer.
+    /// The number of the first run that this computer starts. If it has taken over an array job from another computer,
+    /// the number is far above those of the other's runs, so that no two runs share a folder. Otherwise it is 0.
     #[serde(default)]
     pub(crate) first_run: u64,
     pub(crate) spec: JobSpec,
@@ -85,7 +90,10 @@ impl Description {
         ))
     }
 
-    /// The paid time that a lease has left at least while a process follows the job. It is part of the spec's duration.
+    /// The seconds for which a lease is kept paid in advance, so that the job survives the loss of its client.
+    ///
+    /// They cover the time that the job may go on unattended, and the time that its outputs then wait to be fetched.
+    /// The spec's duration includes them.
     pub(crate) fn reserve_seconds(&self) -> u32 {
         // Renewals go on while a lease is held, so nothing is paid ahead for that.
         if self.settings.renews {

@@ -1,5 +1,9 @@
-//! Chooses the providers of nodes: verified ones first, each with a chance by its stake and reputation, and only one
-//! of each owner.
+//! A function's result can be trusted only if its nodes are independent and have something to lose. This module
+//! chooses the providers that may bid for the nodes: verified ones first, each with a chance by its stake and
+//! reputation, and never two that belong to the same account, their *owner*.
+//!
+//! A provider's stake is checked in two ways. Its [`Pledge`] is its consent to be slashed for false reveals.
+//! [`risks_stake`] asks whether judges could take enough of the stake now, since there is a limit on slashing.
 
 use std::collections::BTreeSet;
 
@@ -25,8 +29,8 @@ const ASKED_AT_ONCE: usize = 32;
 /// The most providers that are asked in one draw.
 const MAX_ASKED: usize = 256;
 
-/// For each of `orders`, the providers that may bid. No owner is in two lists, or has one of the providers in `taken`.
-/// If `named` has providers, they are used in their order and nothing is drawn.
+/// Returns the providers that may bid, as one list for each of `orders`. All have different owners, and none shares
+/// its owner with a provider in `taken`. If `named` has providers, they are used in their order and nothing is drawn.
 pub(crate) async fn draw_providers(
     function: &Function,
     plan: &Plan,
@@ -38,13 +42,13 @@ pub(crate) async fn draw_providers(
     let terms = &plan.terms;
     let mut candidates = candidates_in_order(function, terms, named).await?;
     candidates.truncate(MAX_ASKED);
-    let mut owners = BTreeSet::new();
+    let mut provider_owners = BTreeSet::new();
     for provider in taken {
-        owners.insert(owner_of(function, *provider).await?);
+        provider_owners.insert(owner_of(function, *provider).await?);
     }
 
     let wanted = if named.is_empty() { orders * BIDDERS_PER_NODE } else { orders };
-    // An owner who asks for stake wants it at risk, unless it chooses the providers itself.
+    // Whoever deploys a function with a minimum stake wants that stake pledged, unless they name the providers.
     let needs_pledge = !terms.minStake.is_zero() && named.is_empty();
     let mut chosen = Vec::new();
     let mut outdated = 0;
@@ -64,7 +68,7 @@ pub(crate) async fn draw_providers(
             if !risks_stake(function.client().chain(), provider, terms.minStake.to()).await? {
                 continue;
             }
-            let is_new_owner = owners.insert(owner_of(function, provider.id).await?);
+            let is_new_owner = provider_owners.insert(owner_of(function, provider.id).await?);
             if is_new_owner {
                 chosen.push(provider.id);
             }
@@ -74,7 +78,29 @@ pub(crate) async fn draw_providers(
         }
     }
     if chosen.len() < orders {
-        let found = chosen.len();
+        // An outdated provider is no obstacle to a definition in the first format.
+        let outdated = if plan.definition.is_first_format() { 0 } else { outdated };
+        return Err(
+            Shortage { orders, found: chosen.len(), outdated, needs_renewal, needs_pledge }.into_error()
+        );
+    }
+    Ok(deal_out(chosen, orders))
+}
+
+/// A draw that has found fewer providers than there are orders.
+struct Shortage {
+    orders: usize,
+    found: usize,
+    /// The number of providers that were left out because they serve only the first format.
+    outdated: usize,
+    needs_renewal: bool,
+    needs_pledge: bool,
+}
+
+impl Shortage {
+    /// Says what was missing, and which settings would admit more providers.
+    fn into_error(self) -> Error {
+        let Self { orders, found, outdated, needs_renewal, needs_pledge } = self;
         let mut why =
             format!("{orders} more providers of different owners are needed, and {found} offer functions");
         let mut hint = "lower `nodes`, `min_stake` or `trust_tier`".to_owned();
@@ -85,19 +111,21 @@ pub(crate) async fn draw_providers(
             why += " with a pledged stake";
             hint += "; only pledged stake counts, unless you name the providers with --providers";
         }
-        if outdated > 0 && !plan.definition.is_first_format() {
+        if outdated > 0 {
             why += &format!("; {outdated} others serve only format 1");
             hint += "; `format: 1` admits the others, but has no `output` and no `topics`";
         }
-        return Err(Error::new(ErrorKind::NoMatch, why).hint(hint));
+        Error::new(ErrorKind::NoMatch, why).hint(hint)
     }
+}
 
-    // The providers are dealt out in turn, so that each order gets one of the first.
+/// Deals the providers out to the orders in turn, so that each order gets one of those that were drawn first.
+fn deal_out(chosen: Vec<u32>, orders: usize) -> Vec<Vec<u32>> {
     let mut bidders = vec![Vec::new(); orders];
     for (place, provider) in chosen.into_iter().enumerate() {
         bidders[place % orders].push(provider);
     }
-    Ok(bidders)
+    bidders
 }
 
 /// The providers that meet the terms, in the order in which they are asked.

@@ -1,5 +1,6 @@
-//! Follows log lines across restarts and updates. An engine ends a log stream when the process ends; this module
-//! then reads its next run, and also the replicas that an update starts.
+//! An engine ends a log stream when the process ends, but a reader wants to follow a log across restarts and updates.
+//! So this module polls for the replicas, its *sources*, and opens a stream for each new *run*: one life of a replica's
+//! process. It merges the streams, and leaves out the lines that an engine repeats when a log is opened again.
 
 use std::collections::{HashMap, VecDeque};
 use std::time::Duration;
@@ -19,6 +20,11 @@ const NO_REPLICAS_TIMEOUT: Duration = Duration::from_secs(60);
 const LAST_LINES_TIMEOUT: Duration = Duration::from_secs(5);
 /// Lines that are buffered for a slow reader.
 const MAX_QUEUED_LINES: usize = 64;
+/// Stands for the run of a source whose stream has failed. No real run has this number, so the next poll takes the
+/// source for restarted and opens it again.
+const RUN_TO_REOPEN: u64 = u64::MAX;
+const MILLIS_PER_SECOND: u64 = 1_000;
+const NANOS_PER_SECOND: u64 = 1_000_000_000;
 
 /// A log line with its time in nanoseconds, which tells where a second read of the log has to continue.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -76,7 +82,7 @@ pub async fn last_lines(mut lines: TimedLineStream, count: u32) -> Result<VecDeq
 /// The second from which a log has to be read to continue after these lines.
 #[must_use]
 pub fn resume_second(last: &VecDeque<TimedLine>) -> u64 {
-    last.back().map_or_else(|| now() / 1_000, |line| line.nanos / 1_000_000_000)
+    last.back().map_or_else(|| now() / MILLIS_PER_SECOND, |line| line.nanos / NANOS_PER_SECOND)
 }
 
 /// These lines and the new ones of `next`, which repeats some of them: see [`resume_second`].
@@ -115,14 +121,15 @@ fn follow_every(sources: impl LogSources, interval: Duration) -> LogStream {
     let (sender, receiver) = mpsc::channel(MAX_QUEUED_LINES);
     tokio::spawn(async move {
         tokio::select! {
-            () = run(&sources, &sender, interval) => {}
+            () = poll_and_forward(&sources, &sender, interval) => {}
             () = sender.closed() => {}
         }
     });
     stream::unfold(receiver, |mut receiver| async move { Some((receiver.recv().await?, receiver)) }).boxed()
 }
 
-async fn run(
+/// Alternates between two steps: it opens the streams of new runs, and forwards lines until the next poll is due.
+async fn poll_and_forward(
     sources: &impl LogSources,
     sender: &mpsc::Sender<Result<LogLine, RuntimeError>>,
     interval: Duration,
@@ -148,31 +155,44 @@ async fn run(
         if replicas_seen_at.elapsed() > NO_REPLICAS_TIMEOUT {
             return;
         }
-        let next = tokio::time::sleep(if is_removed { LAST_LINES_TIMEOUT } else { interval });
-        tokio::pin!(next);
+        // After the lease's removal there is no further poll. The open streams get some time for their last lines.
+        let deadline = tokio::time::sleep(if is_removed { LAST_LINES_TIMEOUT } else { interval });
+        tokio::pin!(deadline);
         while !(is_removed && open.is_empty()) {
             let item = tokio::select! {
-                () = &mut next => break,
+                () = &mut deadline => break,
                 item = open.next(), if !open.is_empty() => match item {
                     Some(item) => item,
                     None => continue,
                 },
             };
-            match item {
-                LogItem::Line(id, Ok(TimedLine { nanos, line })) => {
-                    let source = followed.entry(id).or_default();
-                    if source.sent_before.is_some_and(|sent| nanos <= sent) {
-                        continue;
-                    }
-                    source.newest = source.newest.max(Some(nanos));
-                    if sender.send(Ok(line)).await.is_err() {
-                        return;
-                    }
-                }
-                // The engine may be away for a moment: the next poll opens the source again.
-                LogItem::Line(id, Err(_)) => followed.entry(id).or_default().run = u64::MAX,
-                LogItem::End(id) => followed.entry(id).or_default().is_open = false,
+            let Some(line) = record_item(&mut followed, item) else { continue };
+            if sender.send(Ok(line)).await.is_err() {
+                return;
             }
+        }
+    }
+}
+
+/// Records an item in the state of its source. Returns its line, if it has one that was not sent before.
+fn record_item(followed: &mut HashMap<String, SourceState>, item: LogItem) -> Option<LogLine> {
+    match item {
+        LogItem::Line(id, Ok(TimedLine { nanos, line })) => {
+            let source = followed.entry(id).or_default();
+            if source.sent_before.is_some_and(|sent| nanos <= sent) {
+                return None;
+            }
+            source.newest = source.newest.max(Some(nanos));
+            Some(line)
+        }
+        // The engine may be away for a moment: the next poll opens the source again.
+        LogItem::Line(id, Err(_)) => {
+            followed.entry(id).or_default().run = RUN_TO_REOPEN;
+            None
+        }
+        LogItem::End(id) => {
+            followed.entry(id).or_default().is_open = false;
+            None
         }
     }
 }

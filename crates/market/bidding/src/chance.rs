@@ -1,4 +1,9 @@
-//! A provider's chance to bid on an order, and how it is learned.
+//! Every bid costs gas and only one wins, so not all providers should bid on every order. Each bids only with some
+//! probability, its *chance*, which it learns from earlier auctions so that an order gets about [`TARGET_BIDS`] bids.
+//!
+//! The chance is learned for each [`OrderKind`]: a class of orders that about the same providers can serve. The blocks
+//! in which an order takes bids are divided into a few [`Round`]s. If the order still lacks competition, the chance is
+//! *widened*, which means raised, from round to round.
 
 use std::collections::BTreeMap;
 
@@ -33,6 +38,8 @@ pub(crate) struct Chance {
 impl Chance {
     /// The probability for an order that lacks competition. It grows by the same factor in each round.
     pub(crate) fn widened(self, round: Round) -> f64 {
+        // Rivals' bids cannot be seen yet in the first round, so their absence says nothing. A window's only round is
+        // also its last, and is widened at once.
         if round.index == 0 && round.count > 1 {
             return self.usual;
         }
@@ -75,8 +82,10 @@ impl LearnedChances {
         let Some(learned) = self.by_kind.get(&kind) else {
             return Chance { usual: unlearned, widest: 1.0 };
         };
-        // Whatever rivals have taught a provider, its last round is as wide as the first for an unknown kind.
-        let usual = learned.max(unlearned / MAX_WIDENING);
+        // Rivals could push the learned chance towards zero by bidding on everything. So it has a minimum, at which
+        // the widening of the last round still reaches the chance that an unknown kind starts with.
+        let min_usual = unlearned / MAX_WIDENING;
+        let usual = learned.max(min_usual);
         Chance { usual, widest: (usual * MAX_WIDENING).min(1.0) }
     }
 

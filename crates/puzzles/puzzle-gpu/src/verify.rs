@@ -1,4 +1,8 @@
-//! Verifies a card's work, and derives its speeds.
+//! A verifier cannot repeat all of a graphics card's work, so it checks samples and derives the card's speeds.
+//!
+//! The card has multiplied matrices, whose products consist of *rows*, and has made *walks*: chains of reads at random
+//! places in its memory. It has committed to all results before it learns which ones are sampled. Its *opening* shows
+//! those samples. The crate's documentation lists the steps of the puzzle.
 
 use std::fmt;
 
@@ -9,8 +13,9 @@ use crate::products::{COLUMNS, FACTORS};
 use crate::puzzle::SAMPLES;
 use crate::{Opening, Phase, Puzzle, TimedWork, memory, products};
 
-/// So many wrong rows and walks prove nothing. Fewer can be errors of memory without correction.
-const WRONG_PROOFS: usize = 3;
+/// An opening is rejected if at least this many of its rows and walks are wrong. Fewer are tolerated, because an
+/// honest card without error-correcting (ECC) memory can flip a bit.
+const WRONG_SAMPLES_TO_REJECT: usize = 3;
 
 /// Proven work in a second.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
@@ -81,7 +86,7 @@ pub fn verify(
     }
     let wrong_rows = products::count_wrong(puzzle, products, &nonce, &opening.rows);
     let wrong_walks = memory::count_wrong(puzzle, walks, &nonce, &opening.walks);
-    if wrong_rows + wrong_walks >= WRONG_PROOFS {
+    if wrong_rows + wrong_walks >= WRONG_SAMPLES_TO_REJECT {
         return Err(OpeningError::WrongProofs { rows: wrong_rows, walks: wrong_walks });
     }
     Ok(Speed {

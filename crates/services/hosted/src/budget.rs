@@ -1,15 +1,21 @@
-//! The part of a spending key's daily limit that the replicas leave to the host.
+//! A hosted service pays for its replicas and for its *host*, the lease that runs its controller, with one spending
+//! key. If the replicas used up the key's daily limit, the host could not be renewed, and the controller would end.
+//! This module computes the part of the limit that the replicas have to leave to the host.
 
 use iono_client::U256;
 use iono_time::HOUR;
 
-/// Seconds for which a renewal counts against the daily limit, at most.
+/// The longest time for which an amount counts against the daily limit. The contract sums by whole hours: the present
+/// one and the 24 before it.
 const COUNTED_SECONDS: u64 = 25 * HOUR;
-/// By rounding, the contract asks for so many units more for a renewal than its seconds cost.
+/// What the contract adds to the price of a renewal to allow for rounding, in the token's smallest unit. It is the
+/// contract's `MAX_ROUNDING`.
 const ROUNDING_UNITS: u64 = 3;
 
-/// What the controller has to leave of the daily limit and of the balance, so that no renewal of the host fails. Whatever
-/// the replicas spend stops counting before the host has used this up.
+/// What the controller has to leave of the daily limit and of the balance, so that no renewal of the host fails.
+///
+/// It pays for all renewals within [`COUNTED_SECONDS`]. That is enough, because after this time what the replicas have
+/// spent until now no longer counts against the limit.
 pub(crate) fn reserve(period_cost: U256, period_seconds: u32) -> U256 {
     (period_cost + U256::from(ROUNDING_UNITS)) * U256::from(renewals_a_day(period_seconds))
 }

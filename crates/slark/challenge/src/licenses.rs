@@ -1,4 +1,9 @@
-//! Licenses of operators, and the draw of seats by their weight (SP-43, SP-46).
+//! A provider must not be able to choose who judges it. So its *seats*, the votes on it in one slot, are drawn among
+//! the Slark operators by the weight of their licenses. `docs/concepts/slark.md` has the rules.
+//!
+//! Two scales of tiers meet here, and they run in opposite directions. A *license tier* goes from 1 to 6, the best. A
+//! provider's *trust tier* goes from 7 to 1, the best. A license of tier k may challenge providers of trust tier 7 − k
+//! and worse, so the most trusted providers are judged by the best licenses.
 
 use std::collections::BTreeSet;
 
@@ -11,8 +16,12 @@ use crate::draw::Draw;
 const TIERS: usize = 6;
 /// The trust tier of new providers, which every operator may challenge.
 pub(crate) const LOWEST_TRUST_TIER: u8 = 7;
-/// Operators from whose licenses seats are drawn at least.
-const SEVERAL: usize = 3;
+/// The minimum number of operators among whom a provider's seats should be drawn, so that one or two do not get all.
+const MIN_OPERATORS: usize = 3;
+/// A license weighs this much, plus [`WEIGHT_PER_TIER`] times its tier: from 10 in tier 1 to 20 in tier 6.
+const BASE_WEIGHT: u64 = 8;
+/// How much more a license weighs than one of the tier below.
+const WEIGHT_PER_TIER: u64 = 2;
 
 /// Number of licenses that an operator uses, by tier from 1.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -27,20 +36,24 @@ impl Licenses {
 
 /// The licenses of an era, from which seats are drawn.
 pub(crate) struct Electorate {
-    /// Operators by tier, the highest first, with the weight up to and including them.
+    /// Pairs of an operator's number and the running total of weight up to and including its licenses. An operator has
+    /// an entry for each tier in which it has licenses. The best tier comes first, so the licenses that may challenge a
+    /// provider are always at the start of the list.
     operators: Vec<(u32, u64)>,
-    /// Weight of all licenses of at least this tier, from 0.
+    /// At index k, the total weight of the licenses of tier k and better.
     weights: [u64; TIERS + 1],
 }
 
 impl Electorate {
+    /// Takes the number of each operator with its licenses.
     pub(crate) fn new(licenses: &[(u32, Licenses)]) -> Self {
         let (mut operators, mut weights, mut sum) = (Vec::new(), [0; TIERS + 1], 0);
         for tier in (1..=TIERS).rev() {
             for (operator, Licenses(counts)) in licenses {
                 let count = counts[tier - 1];
                 if count != 0 {
-                    sum += u64::from(count) * (8 + 2 * tier as u64);
+                    let license_weight = BASE_WEIGHT + WEIGHT_PER_TIER * tier as u64;
+                    sum += u64::from(count) * license_weight;
                     operators.push((*operator, sum));
                 }
             }
@@ -50,22 +63,31 @@ impl Electorate {
         Self { operators, weights }
     }
 
-    /// The best trust tier, from this one on, that the licenses of several operators may challenge.
+    /// The trust tier by which a provider's seats are drawn: its own, or the next worse one that the licenses of at
+    /// least [`MIN_OPERATORS`] operators may challenge.
     pub(crate) fn with_several_operators(&self, trust_tier: u8) -> u8 {
         let has_several = |tier: &u8| {
-            let mut allowed = self.operators.iter().take_while(|(_, up_to)| *up_to <= self.weight_for(*tier));
+            let allowed_weight = self.weight_for(*tier);
+            let allowed = self.operators.iter().take_while(|(_, up_to)| *up_to <= allowed_weight);
             let mut found = BTreeSet::new();
-            allowed.any(|(operator, _)| found.insert(operator) && found.len() == SEVERAL)
+            for (operator, _) in allowed {
+                found.insert(operator);
+                if found.len() == MIN_OPERATORS {
+                    return true;
+                }
+            }
+            false
         };
         (trust_tier..LOWEST_TRUST_TIER).find(has_several).unwrap_or(LOWEST_TRUST_TIER)
     }
 
+    /// The total weight of the licenses that may challenge a provider of this trust tier.
     fn weight_for(&self, trust_tier: u8) -> u64 {
         self.weights[usize::from(LOWEST_TRUST_TIER.saturating_sub(trust_tier)).min(TIERS)]
     }
 
-    /// Draws operators for a provider of a trust tier: licenses of tier k may challenge providers of tier 7 − k
-    /// and worse. If there are none, all may. Empty without licenses.
+    /// Draws an operator for each seat, from the licenses that may challenge this trust tier. If there are none, it
+    /// draws from all licenses. The result is empty if nobody has a license.
     pub(crate) fn draw(&self, draw: &mut Draw, seats: usize, trust_tier: u8) -> Vec<u32> {
         let weight =
             Some(self.weight_for(trust_tier)).filter(|weight| *weight != 0).unwrap_or(self.weights[0]);

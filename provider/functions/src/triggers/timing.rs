@@ -1,7 +1,10 @@
-//! Which time the call of a waiting trigger gets, and when the trigger is dropped.
+//! A *trigger* is a rule that calls a function, such as a schedule. A [`Firing`] is one occasion on which it did so. A
+//! firing may have to wait for its call, and meanwhile another version may replace the one under which it fired. This
+//! module decides whether a version runs a waiting firing, leaves it to another version, or drops it.
 //!
-//! The contract takes a report only for a few minutes after its call's time. So a trigger that has waited longer gets
-//! a call with a later time. That time moves in steps, so that nodes arrive at the same call without a message.
+//! The contract takes a report only for a few minutes after its call's time. So a firing that has waited longer is
+//! *late*, and gets a call with a later time. That time moves in steps, so that nodes arrive at the same call without
+//! a message.
 //!
 //! All times are unix seconds.
 
@@ -11,10 +14,10 @@ use iono_time::DAY;
 
 use super::firing::{Cause, Firing};
 
-/// The longest time that a trigger waits.
+/// The longest time that a firing waits.
 pub(super) const MAX_WAIT_SECS: u64 = DAY;
 
-/// What decides about waiting triggers, as one version sees it at one block.
+/// What decides about waiting firings, as one version sees it at one block.
 #[derive(Debug, Clone)]
 pub(super) struct Timing {
     pub(super) now: u64,
@@ -39,27 +42,32 @@ pub(super) enum TriggerDecision {
 }
 
 impl Timing {
-    /// Decides what happens to a waiting trigger. `has_fired_again` says whether its trigger has fired since.
+    /// Decides what happens to a waiting firing. `has_fired_again` says whether the same trigger has a newer firing.
     pub(super) fn decide(&self, firing: &Firing, has_fired_again: bool) -> TriggerDecision {
         let waited_secs = self.now.saturating_sub(firing.time);
         if waited_secs > MAX_WAIT_SECS {
             return TriggerDecision::Drop(DropReason::WaitedTooLong);
         }
-        let is_own = firing.version == self.version;
-        let is_before_end = self.ends_at.is_none_or(|ends_at| firing.time < ends_at);
+        let fired_in_this_version = firing.version == self.version;
+        let fired_before_end = self.ends_at.is_none_or(|ends_at| firing.time < ends_at);
+        // While the call can have the firing's own time, it belongs to the version that took calls at that time.
         if !self.is_late(firing) {
-            return if is_own && is_before_end {
+            return if fired_in_this_version && fired_before_end {
                 TriggerDecision::Run { call_time: firing.time }
             } else {
                 TriggerDecision::LeaveToOtherVersion
             };
         }
-        if self.is_closed && (is_own || is_before_end) {
+        // The function is closed, so no version will run the firing. But a version that had ended before a later one
+        // saw the firing has nothing to do with it, and leaves the dropping to that one.
+        if self.is_closed && (fired_in_this_version || fired_before_end) {
             return TriggerDecision::Drop(DropReason::Removed);
         }
+        // A late firing gets a new time, so it belongs to the version that takes calls now.
         if !self.takes_calls() {
             return TriggerDecision::LeaveToOtherVersion;
         }
+        // The owner has published this version without the trigger, and so wants no more of its calls.
         if !self.triggers.contains(&firing.trigger) {
             return TriggerDecision::Drop(DropReason::Removed);
         }

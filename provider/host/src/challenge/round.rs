@@ -61,12 +61,12 @@ impl Part {
             }
         }
         solved.sort_by_key(|(number, ..)| *number);
-        Interruption::unless_all(solved.into_iter().map(|(_, who, part)| (who, part)).collect())
+        Interruption::collect_results(solved.into_iter().map(|(_, who, part)| (who, part)).collect())
     }
 
     async fn check_all(parts: impl Iterator<Item = &mut Self>) -> Result<(), Interruption> {
         let checks: Vec<_> = parts.map(Self::check).collect();
-        Interruption::unless_all(join_all(checks).await).map(drop)
+        Interruption::collect_results(join_all(checks).await).map(drop)
     }
 
     /// Checks that the part is still there. A program that still has the solution answers at once.
@@ -141,7 +141,7 @@ impl Challenges {
             }
         };
         let (work, ()) = tokio::join!(join_all(work), walks);
-        let answers = Interruption::unless_all(work)?;
+        let answers = Interruption::collect_results(work)?;
 
         let task = slot.assignment.task().map(|task| task.size).unwrap_or_default();
         let done: Vec<(Size, Done)> =

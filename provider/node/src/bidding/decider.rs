@@ -1,7 +1,11 @@
-//! Decides on orders and reserves capacity for them, under one lock of the market state.
+//! Two bids must not promise the same capacity. So this module decides on orders and reserves capacity for them under
+//! one lock of the market state.
 //!
 //! An open order is first assessed, which reserves nothing. The [`Selection`] then chooses among those that this provider
 //! could serve. Only a chosen order gets capacity, a run of the pricing script, or a question to the light nodes.
+//!
+//! A refusal has a *dimension*, the name of what stood in the way, such as `cpu`. It is *provisional* if that can change
+//! while the order takes bids, as when a lease ends and frees room. The order is then considered again.
 
 use std::sync::Arc;
 
@@ -27,6 +31,17 @@ use super::selection::{Assessment, Room, Selection, Situation};
 use super::throttle;
 use crate::abuse::{Admission, Denials};
 use crate::gateway::{Gateway, SubnetAnswer};
+
+/// The dimension with which this provider's own machines refuse an order that takes only light nodes.
+const LIGHT_NODES_ONLY: &str = "mode";
+
+/// What the own machines and the light nodes together have made of an order.
+struct CombinedDecision {
+    /// The decision, or `None` while the pricing script has not answered.
+    decision: Option<Decision>,
+    /// The light node to record for the order. It changes only when a light node bids.
+    light_node: LightNodeId,
+}
 
 /// Makes the decisions of the bid engine.
 pub(super) struct Decider {
@@ -73,9 +88,10 @@ impl Decider {
         metrics::gauge!("iono_provider_lost_bids").set(selection.lost_bids(&situation) as f64);
         throttle::report(&self.node, &selection.budget_uses(&situation), situation.max_lost_bids);
 
+        // An order is decided now if its bidding has closed without a decision, or if it is chosen and can get one.
         let is_due = |tracked: &&TrackedOrder| {
             if !takes_bids(tracked, situation.head.number) {
-                return !tracked.predates_records && (is_undecided(tracked) || late::was_missed(tracked));
+                return needs_late_decision(tracked);
             }
             // While there is time to bid, the obstacle can disappear and the script can answer.
             let is_waiting = obstacle.is_some() || self.pricer.is_pending(tracked.order.id);
@@ -164,6 +180,8 @@ impl Decider {
             record_refusal(market, id, Reason::new("owner", message), pass);
             return Assessment::Declined;
         }
+        // An assessment passes no obstacle and does not run the pricing script. If the order fits but only the script
+        // could price it, there is no decision, and the order is offered without a rate.
         let rate = match self.node.decide(market, tracked, None, |_| None) {
             None => Ok(None),
             Some(Decision::Bid { rate }) => self.node.rate_with_gas(market, order, own_price(rate)).map(Some),
@@ -208,7 +226,9 @@ impl Decider {
             answer
         });
         let own = own.map(|decision| self.add_gas(market, &tracked.order, decision));
-        let Some((decision, light_node)) = self.try_light_nodes(&tracked, own) else {
+        let Some(CombinedDecision { decision, light_node }) = self.try_light_nodes(&tracked, own) else {
+            // The light nodes have not answered yet. An earlier, provisional refusal is erased, because the next pass
+            // keeps the question and comes back for the answer only if the order is undecided.
             if tracked.decision.is_some() {
                 market.change_order(id, |tracked| tracked.decision = None);
             }
@@ -244,29 +264,27 @@ impl Decider {
 
     /// Asks the light nodes if this provider's own machines decline an order; `None` while the answers are
     /// pending.
-    fn try_light_nodes(
-        &self,
-        tracked: &TrackedOrder,
-        own: Option<Decision>,
-    ) -> Option<(Option<Decision>, LightNodeId)> {
+    fn try_light_nodes(&self, tracked: &TrackedOrder, own: Option<Decision>) -> Option<CombinedDecision> {
         let order = &tracked.order;
-        let current = tracked.light_node;
+        let with_same_light_node = |decision| CombinedDecision { decision, light_node: tracked.light_node };
         let (Some(Decision::Decline { reason }), Some(gateway)) = (&own, self.gateway_for(order)) else {
-            return Some((own, current));
+            return Some(with_same_light_node(own));
         };
         // For an order that takes light nodes only, the own machines' reason does not matter.
-        let is_for_light_nodes = reason.dimension == "mode";
+        let is_for_light_nodes = reason.dimension == LIGHT_NODES_ONLY;
         let head = self.node.view().head.number;
         if !takes_bids(tracked, head) {
             let late = Decision::Decline { reason: too_late(order.words.close_block, head) };
-            return Some((if is_for_light_nodes { Some(late) } else { own }, current));
+            return Some(with_same_light_node(if is_for_light_nodes { Some(late) } else { own }));
         }
         match gateway.subnet_answer(order, self.pricer.time_limit(order.words.close_block - head)) {
             SubnetAnswer::Pending => None,
-            SubnetAnswer::Bid { light_node, rate } => Some((Some(Decision::Bid { rate }), light_node)),
+            SubnetAnswer::Bid { light_node, rate } => {
+                Some(CombinedDecision { decision: Some(Decision::Bid { rate }), light_node })
+            }
             SubnetAnswer::Declined(why) => {
                 let reason = if is_for_light_nodes { why } else { combine_reasons(reason, &why) };
-                Some((Some(Decision::Decline { reason }), current))
+                Some(with_same_light_node(Some(Decision::Decline { reason })))
             }
         }
     }
@@ -287,6 +305,12 @@ fn can_be_chosen(tracked: &TrackedOrder, situation: &Situation) -> bool {
         None => takes_bids(tracked, head),
         Some(decision) => is_provisional(decision) && takes_bids(tracked, head + margin),
     }
+}
+
+/// Whether an order that takes no more bids still lacks a decision. An order that had closed before this provider first
+/// started on its store gets none, because what the provider decided at the time is not known.
+fn needs_late_decision(tracked: &TrackedOrder) -> bool {
+    !tracked.predates_records && (is_undecided(tracked) || late::was_missed(tracked))
 }
 
 fn is_undecided(tracked: &TrackedOrder) -> bool {

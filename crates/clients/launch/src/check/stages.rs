@@ -1,4 +1,6 @@
-//! What a market that is launched in stages lacks, and what is announced.
+//! A market can be launched in stages: groups of contracts that governance announces and installs later, at addresses
+//! that are reserved for them. This check tells a user which stages are still missing and which are announced, and
+//! warns of code at an address that should still be empty.
 
 use iono_bindings::{Stage, pending_announcements};
 use iono_client::Result;
@@ -8,16 +10,17 @@ use iono_client::governance::one_line;
 use super::{Finding, State, UNREAD, finding};
 use crate::addresses::deployed;
 
-/// `None` for a market that was launched whole.
+/// Reports on the stages of the market. Returns `None` for a market that was launched whole.
 pub(super) async fn stages(chain: &Chain) -> Result<Option<Finding>> {
     let Some(stages) = chain.book.stages() else { return Ok(None) };
-    // Such a contract has its powers already, although programs do not use it.
-    let reserved: Vec<&str> = chain.book.lacking().flat_map(Stage::contracts).copied().collect();
-    let early = deployed(chain, stages, reserved.into_iter()).await?;
-    if !early.is_empty() {
+    // A contract at a reserved address has its powers as soon as it is deployed, even while its stage counts as
+    // missing and programs do not use it.
+    let missing_contracts: Vec<&str> = chain.book.lacking().flat_map(Stage::contracts).copied().collect();
+    let deployed_early = deployed(chain, stages, missing_contracts.into_iter()).await?;
+    if !deployed_early.is_empty() {
         let advice =
             "distrust this market, unless `iono admin stage list` shows that the rest is being installed";
-        let detail = format!("a missing stage has code at {}: {advice}", early.join(", "));
+        let detail = format!("a missing stage has code at {}: {advice}", deployed_early.join(", "));
         return Ok(Some(finding("stages", State::Lacks, detail)));
     }
     let pending = pending_announcements(&chain.rpc, stages).await.or_call(UNREAD)?;

@@ -1,9 +1,13 @@
-//! Chooses the format of a definition whose project leaves that open. Programs of 0.3.0 read only the first.
+//! A function's definition has one of two formats. The second can do more, but providers and callers of 0.3.0 read
+//! only the first. This module chooses the format for a project that names none.
+//!
+//! A function that has a version keeps that version's format. A new one gets the second, unless it can only find
+//! enough providers by including some that serve only the first.
 
 use iono_client::{ErrorKind, Result};
 
 use super::Rollout;
-use crate::definition::{Code, Definition, FORMAT};
+use crate::definition::{Code, Definition, FORMAT as FIRST_FORMAT};
 use crate::function::Functions;
 use crate::placement::{draw_providers, has_outdated_provider};
 use crate::project::Project;
@@ -24,10 +28,11 @@ pub(super) async fn needs_first_format(rollout: &Rollout<'_>) -> Result<bool> {
         return Ok(false);
     }
     let mut plan = rollout.plan.clone();
-    plan.definition.base.format = FORMAT;
+    plan.definition.base.format = FIRST_FORMAT;
     let in_first_format = Rollout::new(function, &plan, rollout.options, rollout.payer);
     let Some(providers) = providers_for(&in_first_format).await? else { return Ok(false) };
-    // A provider that has only missed the first question is no reason for a choice that lasts.
+    // The second draw may have succeeded only because a provider answered that was silent in the first. Later
+    // versions keep the format, so the old one is chosen only if a drawn provider really serves no other.
     has_outdated_provider(function, &providers).await
 }
 

@@ -1,5 +1,6 @@
-//! The iptables rules that decide which services of a lease reach each other. They depend only on the lease's
-//! containers.
+//! The containers of a lease share a bridge, on which each could reach every port of the others. These iptables rules
+//! allow only what the manifest exposes. They depend only on the lease's containers. Each lease has its own chains,
+//! named after its bridge, and a *jump* is the rule that sends the lease's packets into one of them.
 //!
 //! A port is reached at its external number (`as` in the manifest), and only by the services that it is exposed
 //! to; replicas of one service reach each other at every port. Containers keep their addresses and cannot use
@@ -71,10 +72,11 @@ fn filter_rules(members: &Members) -> Vec<String> {
         );
     }
     for port in exposed_ports(members) {
-        let Port { number, external, protocol, to } = port;
+        let Port { number, external, protocol, to: callers } = port;
         let targets = address_blocks(members, |member| member.ports.contains(port));
-        let sources = address_blocks(members, |member| to.contains(&member.service));
-        let sources: Vec<String> = match to.as_slice() {
+        let sources = address_blocks(members, |member| callers.contains(&member.service));
+        let sources: Vec<String> = match callers.as_slice() {
+            // A port that names no callers is open to all, so its rule has no source.
             [] => vec![String::new()],
             _ => sources.iter().map(|from| format!("-s {from} ")).collect(),
         };
@@ -88,8 +90,10 @@ fn filter_rules(members: &Members) -> Vec<String> {
     rules
 }
 
-/// Rules for packets that leave the lease's bridge. They are in the mangle table, for the reason that
-/// `private_networks` gives.
+/// Rules that keep sealed containers from opening connections out of the lease's bridge.
+///
+/// They are in the mangle table, which the engine does not change. Whenever the engine creates a network, it briefly
+/// removes its jump to our rules in the filter table, and a connection that began in that moment would stay open.
 fn sealing_rules(members: &Members) -> Vec<String> {
     let sealed = address_blocks(members, |member| member.is_sealed);
     sealed.iter().map(|from| format!("-s {from} -m conntrack --ctdir ORIGINAL -j DROP")).collect()
@@ -155,7 +159,8 @@ impl JumpRules {
             };
             let [incoming, inside, outgoing] = jump_rules(bridge);
             let sealing = sealing_rules(members);
-            // A lease that was sealed keeps that jump.
+            // Only a lease with sealed containers needs a mangle chain. One that exists is rewritten even if no such
+            // container is left, or its old rules would stay in force. Its jump stays until the lease is removed.
             if !sealing.is_empty() || self.mangle.contains(&format!("-A {outgoing}")) {
                 add(&mut mangle, &self.mangle, &outgoing, sealing);
             }

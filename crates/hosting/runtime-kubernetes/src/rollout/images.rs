@@ -1,5 +1,8 @@
-//! Chooses what the nodes pull for a service: a digest, so that all its pods run the same image, from the registry
-//! or through the provider's own mirror or login.
+//! A tag can move between two pulls, and a node's cache holds the private images of all tenants. So this module
+//! chooses what the nodes pull for a service: a digest, so that all its pods run the same image.
+//!
+//! A [`Source`] is an image's name with a login. The *tenant's source* is the one in the manifest. The provider's *own
+//! sources* are its mirror and its own login at the registry, which are used only for public images.
 //!
 //! The kubelet runs an image that its node has without asking for a login. So a tenant's login only ever pulls by
 //! digest, which leaves no tag on the node, and a tenant gets a digest only if the registry confirms it to that tenant.
@@ -21,7 +24,8 @@ struct Choice {
     own_login: Option<Credentials>,
 }
 
-/// Chooses for each service that has no image yet, and again for one whose image no node could pull.
+/// Chooses for each service that has no image yet, and again for one whose image no node could pull. `state` has the
+/// earlier choices, and receives the new ones.
 ///
 /// # Errors
 /// As [`Registries::look_up`] and [`Registries::check_wait`].
@@ -30,34 +34,37 @@ pub(super) async fn choose_all(
     shared_images: &BTreeSet<String>,
     workload: &Workload,
     before: &ClusterSnapshot,
-    existing: &mut ExistingState,
+    state: &mut ExistingState,
 ) -> Result<(), RuntimeError> {
     for service in &workload.services {
-        if !existing.images.contains_key(&service.name)
+        if !state.images.contains_key(&service.name)
             && let Some(image) = confirm_cached(registries, shared_images, service).await?
         {
-            existing.images.insert(service.name.clone(), image);
+            state.images.insert(service.name.clone(), image);
         }
     }
-    let is_open =
-        |service: &&Service| !existing.images.contains_key(&service.name) || all_pulls_fail(before, service);
+    let needs_choice =
+        |service: &&Service| !state.images.contains_key(&service.name) || all_pulls_fail(before, service);
     let pulled = workload.services.iter().filter(|service| service.pull != PullPolicy::Never);
-    let open: Vec<&Service> = pulled.filter(is_open).collect();
+    let unchosen: Vec<&Service> = pulled.filter(needs_choice).collect();
     let choices =
-        open.iter().map(|service| choose(registries, shared_images, tenants_source(service, existing)));
+        unchosen.iter().map(|service| choose(registries, shared_images, tenants_source(service, state)));
     let choices = try_join_all(choices).await?;
-    for (service, choice) in open.into_iter().zip(choices) {
-        existing.images.insert(service.name.clone(), choice.image);
-        existing.own_logins.remove(&service.name);
+    for (service, choice) in unchosen.into_iter().zip(choices) {
+        state.images.insert(service.name.clone(), choice.image);
+        state.own_logins.remove(&service.name);
         if let Some(login) = choice.own_login {
-            existing.own_logins.insert(service.name.clone(), login);
+            state.own_logins.insert(service.name.clone(), login);
         }
     }
     Ok(())
 }
 
-/// Checks the names by which a service could get another tenant's image from a node without any pull. Returns
-/// the image with its digest if the registry had to confirm it, since a node may have other content under its tag.
+/// Keeps a service from running another tenant's image out of a node's cache, where no registry checks a login.
+///
+/// A service could try that in two ways. It could name an image's id, which is refused. Or it could ask never to pull,
+/// and then the registry has to confirm that this tenant may have the image, unless the tag is shared. In that case the
+/// image is returned with its digest, since a node may have other content under its tag.
 async fn confirm_cached(
     registries: &Registries,
     shared_images: &BTreeSet<String>,
@@ -87,8 +94,8 @@ fn is_shared_tag(shared_images: &BTreeSet<String>, image: &str) -> bool {
     !image.contains('@') && shared_images.iter().any(covers)
 }
 
-fn unconfirmed(registries: &Registries, tenants: &Source, why: &str) -> RuntimeError {
-    registries.unavailable(tenants, format!("it does not say who may have the image: {why}"))
+fn unconfirmed(registries: &Registries, tenant_source: &Source, why: &str) -> RuntimeError {
+    registries.unavailable(tenant_source, format!("it does not say who may have the image: {why}"))
 }
 
 fn all_pulls_fail(snapshot: &ClusterSnapshot, service: &Service) -> bool {
@@ -112,28 +119,30 @@ fn with_digest(image: &str, digest: &str) -> String {
 async fn choose(
     registries: &Registries,
     shared_images: &BTreeSet<String>,
-    tenants: Source,
+    tenant_source: Source,
 ) -> Result<Choice, RuntimeError> {
-    let found = registries.look_up(&tenants).await?;
-    if let Some(own) = registries.own_sources(&tenants, &found).await.into_iter().next() {
+    let found = registries.look_up(&tenant_source).await?;
+    if let Some(own) = registries.own_sources(&tenant_source, &found).await.into_iter().next() {
         return Ok(Choice { image: own.image, own_login: own.login });
     }
-    registries.check_wait(&tenants)?;
+    // The registry may have asked for a pause in the pulls from the tenant's source. That does not concern the
+    // provider's own sources, so they are tried first.
+    registries.check_wait(&tenant_source)?;
     let image = match found {
-        DigestLookup::Digest(digest) => with_digest(&tenants.image, &digest),
+        DigestLookup::Digest(digest) => with_digest(&tenant_source.image, &digest),
         DigestLookup::Unknown(why)
-            if tenants.login.is_some() || !is_shared_tag(shared_images, &tenants.image) =>
+            if tenant_source.login.is_some() || !is_shared_tag(shared_images, &tenant_source.image) =>
         {
-            return Err(unconfirmed(registries, &tenants, &why));
+            return Err(unconfirmed(registries, &tenant_source, &why));
         }
         // The nodes may have the image, or reach the registry.
         DigestLookup::Unknown(why) => {
             tracing::warn!(
-                image = tenants.image,
+                image = tenant_source.image,
                 why,
                 "the digest of an image is not known; its tag is used"
             );
-            tenants.image
+            tenant_source.image
         }
     };
     Ok(Choice { image, own_login: None })

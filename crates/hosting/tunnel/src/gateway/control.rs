@@ -1,4 +1,9 @@
-//! The gateway's side of one control connection.
+//! A gateway cannot connect to a light node behind a router. So the light node, the *client*, keeps a *control
+//! connection* open, over which the gateway asks it for the *data connections* that carry traffic. This module is the
+//! gateway's side of one control connection.
+//!
+//! A [`Session`] is what the gateway keeps of a client across reconnections. An *epoch* is the random id of one control
+//! connection. Data connections name it, so that those of an earlier control connection are not taken.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -22,9 +27,12 @@ const TRIM_INTERVAL: Duration = Duration::from_secs(30);
 /// Seconds that a replaced client should wait, so that two machines with the same key do not keep replacing each
 /// other.
 const REPLACED_RETRY_AFTER: u16 = 30;
+/// The number of pings that may be missing, after the longest pause between two, before the client counts as lost.
+const MAX_MISSED_PINGS: u32 = 3;
 
-/// Runs a control connection until it ends.
-pub(super) async fn serve(shared: Arc<Shared>, session: Arc<Session>, mut link: Link, process: u64) {
+/// Runs a control connection until it ends. `process_id` is the random id of the client's process: a new one means
+/// that the client has restarted, and that its traffic is counted from zero again.
+pub(super) async fn serve(shared: Arc<Shared>, session: Arc<Session>, mut link: Link, process_id: u64) {
     let Some(address) = link.address() else { return };
     let epoch = rand::random();
     let pool = Pool::new(Arc::clone(&shared.limits));
@@ -32,9 +40,9 @@ pub(super) async fn serve(shared: Arc<Shared>, session: Arc<Session>, mut link: 
     let replaced = CancellationToken::new();
     let active =
         ActiveConnection { epoch, pool: Arc::clone(&pool), outbox, address, replaced: replaced.clone() };
-    let counters = session.attach(process, active);
+    let traffic_counters_id = session.attach(process_id, active);
     let connections = u16::try_from(Pool::max_connections(&shared.limits)).unwrap_or(u16::MAX);
-    let welcome = Message::Welcome { epoch, session: counters, connections };
+    let welcome = Message::Welcome { epoch, session: traffic_counters_id, connections };
     let pin = session.pin();
     tracing::info!(%pin, %address, "light node connected");
     shared.emit(Event::Connected { pin, address }).await;
@@ -45,6 +53,7 @@ pub(super) async fn serve(shared: Arc<Shared>, session: Arc<Session>, mut link: 
         Ok(()) => control.run(&mut link).await,
         Err(error) => Err(error),
     };
+    // If a newer connection has replaced this one, the client is still there, and no disconnection is reported.
     if session.detach(epoch) {
         let unreachable_for = match &ended {
             Ok(()) => {
@@ -62,6 +71,7 @@ pub(super) async fn serve(shared: Arc<Shared>, session: Arc<Session>, mut link: 
         };
         shared.emit(Event::Disconnected { pin, unreachable_for }).await;
     }
+    // The pool returns its idle data connections, and dropping them closes them.
     drop(pool.close());
     link.close().await;
 }
@@ -77,7 +87,8 @@ struct Control<'a> {
 
 impl Control<'_> {
     async fn run(&mut self, link: &mut Link) -> Result<(), TunnelError> {
-        let max_silence = self.shared.limits.idle_ping_interval + self.shared.limits.ping_interval * 3;
+        let max_silence =
+            self.shared.limits.idle_ping_interval + self.shared.limits.ping_interval * MAX_MISSED_PINGS;
         let mut last_message = Instant::now();
         let mut trim = None;
         self.request_connections(link).await?;

@@ -1,4 +1,9 @@
-//! Chooses what a holder has to prove.
+//! An indexer cannot read all that a holder keeps, so an audit asks for proofs of a few random pieces, in groups called
+//! *samples*. This module makes the random choices. A piece is known by its *root*, the hash of its content.
+//!
+//! There are two ways to sample. A regular audit takes pieces from the indexer's own index, beginning at
+//! [`Questions::start_of_sample`]. When a holder lists pieces that the index does not know there, which it does in
+//! *pages* of many at a time, [`Questions::sample_of`] chooses those that it has to prove before the list is believed.
 
 use alloy::primitives::{B256, U256, keccak256};
 use iono_vault::{MIN_BILLED_BYTES, Piece, choose};
@@ -12,11 +17,11 @@ const LARGE_PIECE_BYTES: u32 = 1 << 20;
 /// A holder is asked for one sample for each this many bytes that it has.
 const BYTES_PER_SAMPLE: u64 = 50_000_000_000;
 const MIN_SAMPLES: u64 = 2;
-/// Largest number of samples in an audit without failures. They take 16 MiB. An audit that is repeated every minute
-/// then stays within the GiB that is free in an hour.
+/// Largest number of samples in an audit without failures. Their proofs take 16 MiB. A holder lets the indexer read
+/// 1 GiB an hour free of charge for the audits of a vault, which is enough to repeat such an audit every minute.
 const MAX_SAMPLES: u64 = 128;
-/// A slow attempt holds up the whole round. So a holder that no longer counts is left alone for this many times as long
-/// as its last attempt took.
+/// A slow attempt holds up the audits of all holders. So a holder in such bad health that its pieces no longer count
+/// as kept is left alone for this many times as long as its last attempt took.
 const PAUSE_FACTOR: u64 = 10;
 
 /// The number of samples in an audit without failures.

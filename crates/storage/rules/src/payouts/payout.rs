@@ -1,4 +1,9 @@
-//! What is reserved for a holder, and what it is sent.
+//! A holder keeps a vault's pieces only while it is paid, and the vault's money may be too scarce for all holders.
+//! These rules tell the indexer whom to pay and how much money to set aside for each.
+//!
+//! A holder *takes* a vault by stating its terms to the indexer. It is paid by vouchers on a channel, which the
+//! indexer *raises* by reserving more of the fund's money for it. Rent *waits* while the holder has earned it but has
+//! not billed it yet.
 
 use iono_storage_api::{FundView, PreciseAmount, Statement};
 use iono_time::{DAY, HOUR};
@@ -15,8 +20,8 @@ pub fn is_payable(member: &Member) -> bool {
         && !member.has_closed_channel
 }
 
-/// Whether a holder's channel has paid out all its money. It is then raised even if the holder does not answer: one that
-/// has lost its disk takes the vault again only for a channel with money.
+/// Whether a holder's channel has paid out all its money. The indexer then raises the channel even if the holder does
+/// not answer, because a holder that has lost its disk takes the vault again only if its channel has money.
 pub fn has_spent_channel(provider: u32, member: &Member, view: &FundView) -> bool {
     let channel = view.channels_of(provider).find(|channel| Some(channel.key.salt) == member.account.salt);
     channel.is_some_and(|channel| channel.paid >= channel.limit)
@@ -47,7 +52,9 @@ pub fn statement(member: &Member, voucher: SignedVoucher) -> Statement {
     }
 }
 
-/// Notes that a holder which calls the vault unpaid was sent all its money, and returns whether it now has to stop that.
+/// Notes that the indexer has sent a voucher for all that it owes to a holder which complains that the vault is
+/// unpaid. `is_delivered` says whether the holder took the voucher. Returns `true` if the holder has no excuse left
+/// for its complaint: it has the voucher, or has failed to take it for too long.
 ///
 /// An honest holder takes no voucher while its RPC is down. A dishonest one could keep the voucher and deny it, so
 /// this is tolerated only for as long as an outage.
