@@ -68,7 +68,7 @@ pub(crate) async fn extend(context: &Context, args: &Extend) -> Result<Report> {
         client.paid_price_of_lease(extended.lease, extended.locked.units, &extended.transactions).await;
     let text = format!(
         "lease {} runs for {} more; the added time costs {}",
-        args.lease,
+        extended.lease,
         time::format_span(extended.seconds_left),
         describe_cost(whole_price.as_ref(), &extended.locked)
     );

@@ -43,7 +43,12 @@ impl Client {
         let nonce = nonce.or_fail(ErrorKind::Rpc, "cannot read the key's nonce")?;
         // The transaction uses a nonce before its authorisation is checked.
         let authorization = Delegation::None.sign(key, chain.book.chain_id, nonce + 1)?;
-        let receipt = sender.send_with_authorization(step, authorization).await?;
+        let receipt =
+            sender.send_with_authorization(step, authorization).await.map_err(|error| match error.kind {
+                ErrorKind::Funds => error
+                    .hint("no paymaster can pay for this: send this address the ether for one transaction"),
+                _ => error,
+            })?;
         // A transaction succeeds even if its authorisation is void, as it is when another one took the nonce.
         chain.block_number().await?;
         if Delegation::of(chain, account).await? != Delegation::None {

@@ -208,7 +208,8 @@ impl Lease {
         }
         let call = ILeaseBook::closeCall { lease: U256::from(self.id) };
         let step = Step::new("close", format!("close lease {}", self.id), chain.book.lease_book, &call);
-        let sent = sender.send_last(self.client.route_for(words.wallet, step).await?).await?;
+        let step = self.client.route_for(words.wallet, step).await?;
+        let sent = sender.send_last(step).await.map_err(with_billing_reminder)?;
         let event = sent.event::<ILeaseBook::LeaseClosed>();
         // If the time had run out before, the provider cannot tell from the chain that the data is not wanted.
         let has_expired = event.as_ref().is_some_and(|event| event.reason == CloseReason::Expired.code());
@@ -318,4 +319,14 @@ fn is_refused_for_the_lease(error: &Error) -> bool {
     error.is_revert::<ILeaseBook::LeaseBook_WrongState>()
         || error.is_revert::<ILeaseBook::LeaseBook_Draining>()
         || error.is_revert::<ILeaseBook::LeaseBook_TooLong>()
+}
+
+/// A tenant who cannot reach the chain must not think that the lease has stopped costing money.
+fn with_billing_reminder(error: Error) -> Error {
+    const REMINDER: &str = "a running lease is billed until it is closed";
+    match (error.kind, error.hint.clone()) {
+        (ErrorKind::Rpc, Some(hint)) => error.hint(format!("{hint}; {REMINDER}")),
+        (ErrorKind::Rpc, None) => error.hint(REMINDER),
+        _ => error,
+    }
 }
