@@ -8,10 +8,10 @@ export interface components {
         AnnouncedOffer: {
             /**
              * Format: uint32
-             * @description Processors.
+             * @description The offered processors, in thousandths of a core.
              */
             cpu_millicores: number;
-            /** @description Prices. */
+            /** @description The announced prices in dollars an hour. */
             dollars_per_hour: components["schemas"]["AnnouncedPrices"];
             /**
              * Format: uint8
@@ -20,33 +20,33 @@ export interface components {
             gpus: number;
             /**
              * Format: uint32
-             * @description Memory.
+             * @description The offered memory in MiB.
              */
             memory_mib: number;
             /**
              * Format: uint32
-             * @description Disk.
+             * @description The offered disk in MiB.
              */
             storage_mib: number;
         };
-        /** @description Dollars an hour. */
+        /** @description The announced prices of a light node, in dollars an hour. */
         AnnouncedPrices: {
-            /** @description For a core. */
+            /** @description Dollars an hour for a core. */
             core: string;
-            /** @description For a GPU. */
+            /** @description Dollars an hour for a GPU. */
             gpu: string;
-            /** @description For a GiB of memory. */
+            /** @description Dollars an hour for a GiB of memory. */
             memory_gib: string;
-            /** @description For a GiB of disk. */
+            /** @description Dollars an hour for a GiB of disk. */
             storage_gib: string;
         };
         /** @description A function in a round of app mining. */
         App: {
-            /** @description What its owner has not been paid yet. */
+            /** @description What the function's owner has not been paid yet. */
             due: components["schemas"]["Spon"];
-            /** @description Its id. */
+            /** @description The function's id. */
             function: string;
-            /** @description Its votes. */
+            /** @description The function's votes. */
             votes: components["schemas"]["Spon"];
         };
         /** @description What keepers do with rewards. */
@@ -60,7 +60,7 @@ export interface components {
              * @description The number of the version's requests on the chain that have not ended.
              */
             open_request_count: number;
-            /** @description The latest of them, newest first. */
+            /** @description The latest open requests, newest first. */
             open_requests: components["schemas"]["OpenRequest"][];
             /** @description The triggers that wait or run, if there are any. */
             open_triggers: components["schemas"]["OpenTriggers"] | null;
@@ -69,68 +69,68 @@ export interface components {
         Balances: {
             /** @description The account. */
             address: string;
-            /** @description Its ether, which pays for gas. */
+            /** @description The account's ether, which pays for gas. */
             ether: string;
-            /** @description Its payment tokens. */
+            /** @description The account's payment tokens. */
             tokens: components["schemas"]["TokenBalance"][];
-            /** @description The same in wei. */
+            /** @description The account's ether in wei. */
             wei: string;
         };
         /** @description A provider's bids in the blocks that count as recent. */
         BidHistory: {
-            /** @description For one GPU, with its share of the other resources. */
+            /** @description The prices of one GPU, with its share of the other resources. */
             gpus: components["schemas"]["PricePeriod"][];
-            /** @description For one unit, from orders without GPUs. */
+            /** @description The prices of one unit, from orders without GPUs. */
             units: components["schemas"]["PricePeriod"][];
         };
-        /** @description A budget. */
+        /** @description Money that a payer has set aside for the calls of one caller. */
         BudgetSummary: {
-            /** @description What is free. Calls over HTTP are taken from it later. */
+            /** @description The free balance. Calls over HTTP are taken from it later. */
             balance: components["schemas"]["Amount"];
-            /** @description Who can spend it; zero for triggers. */
+            /** @description Who can spend the budget; zero for triggers. */
             caller: string;
             /**
              * Format: uint64
-             * @description When its notice ends, in unix seconds.
+             * @description When the notice period before a withdrawal ends, in unix seconds.
              */
             closes_at: number | null;
-            /** @description `http`, `chain` or `triggers`. */
+            /** @description The kind of calls that the budget pays for: `http`, `chain` or `triggers`. */
             kind: string;
-            /** @description The highest price of a call that it accepts. */
+            /** @description The highest price of a call that the budget accepts. */
             price_limit: components["schemas"]["Amount"];
-            /** @description For open requests, or for what the nodes of a version have not collected. */
+            /** @description The amount that is reserved for open requests, or for what the nodes of a version have not collected. */
             reserved: components["schemas"]["Amount"];
         };
         Business: {
             /** Format: uint32 */
             days: number;
-            /** @description What settlements have paid it in those days after fees, by token. */
+            /** @description What settlements have paid the provider in the last 30 days after fees, by token. */
             earned: {
                 [key: string]: components["schemas"]["Amount"];
             };
             /**
              * Format: double
-             * @description The same in dollars.
+             * @description The provider's earnings of the last 30 days in dollars.
              */
             earned_dollars: number;
-            /** @description What its hot key has paid in those days, in ether. */
+            /** @description What the provider's hot key has paid for gas in the last 30 days, in ether. */
             gas: components["schemas"]["Amount"];
             /** @description Whether the RPC has told all transactions of the hot key. */
             is_gas_complete: boolean;
-            /** @description Those that are not closed. */
+            /** @description The provider's leases that are not closed. */
             leases: components["schemas"]["HostedLease"][];
-            /** @description Sentences about what its owner has to mend. */
+            /** @description Sentences about what the provider's owner has to fix. */
             problems: string[];
-            /** @description What it has earned and not cashed out, by token. */
+            /** @description What the provider has earned and not cashed out, by token. */
             to_cash_out: {
                 [key: string]: components["schemas"]["Amount"];
             };
         };
         /** @description A call that has ended. */
         CallSummary: {
-            /** @description Its id. */
+            /** @description The call's id. */
             call: string;
-            /** @description Whether its callback failed. */
+            /** @description Whether the call's callback failed. */
             callback_failed: boolean;
             /** @description `chain` if a transaction ended it, else `http` or `triggers`. */
             kind: string;
@@ -139,28 +139,28 @@ export interface components {
              * @description The number of paid nodes.
              */
             paid: number;
-            /** @description What it cost. */
+            /** @description What the call cost. */
             price: components["schemas"]["Amount"];
             /**
-             * @description How it ended.
+             * @description How the call ended.
              * @enum {string}
              */
             status: "ok" | "failed" | "disagreed" | "expired";
             /**
              * Format: uint64
-             * @description Unix seconds.
+             * @description The time of the call, in unix seconds.
              */
             time: number;
         };
         /** @description A candidate. */
         Candidate: {
-            /** @description Its account. */
+            /** @description The candidate's account. */
             candidate: string;
             /** @description Otherwise it is among the five with the most support. */
             is_nominee: boolean;
-            /** @description In the pre-election. */
+            /** @description The candidate's support in the pre-election. */
             support: components["schemas"]["Spon"];
-            /** @description In the vote. */
+            /** @description The candidate's votes in the election. */
             votes: components["schemas"]["Spon"];
         };
         /** @description An announced commission. */
@@ -172,7 +172,7 @@ export interface components {
             bp: number;
             /**
              * Format: uint32
-             * @description The first era in which it counts.
+             * @description The first era in which the commission counts.
              */
             from_era: number;
         };
@@ -180,28 +180,28 @@ export interface components {
         Committee: {
             /**
              * Format: uint64
-             * @description Its number.
+             * @description The committee's number.
              */
             committee: number;
-            /** @description Whether that is more than 1% of the supply. */
+            /** @description Whether more than 1% of the supply is delegated to the committee. */
             is_active: boolean;
             /**
              * Format: uint64
              * @description Unix seconds until which its votes lock that.
              */
             locked_until: number | null;
-            /** @description What its founder has called it. */
+            /** @description What the committee's founder has called it. */
             name: string;
             /** @description What the account has delegated. */
             own: components["schemas"]["Spon"];
-            /** @description All that is delegated to it. */
+            /** @description All that is delegated to the committee. */
             tokens: components["schemas"]["Spon"];
         };
         /** @description All committees, with their powers. */
         Committees: {
             /** @description Activities for which a function can be flagged. */
             banned: string[];
-            /** @description In the order of their numbers. */
+            /** @description The committees in the order of their numbers. */
             committees: components["schemas"]["Committee"][];
             /** @description The five powers. */
             powers: components["schemas"]["PowerSummary"][];
@@ -214,84 +214,84 @@ export interface components {
         };
         /** @description The council with its latest election. */
         Council: {
-            /** @description Those of the latest election. */
+            /** @description The candidates of the latest election. */
             candidates: components["schemas"]["Candidate"][];
-            /** @description Whether a vote has let it use the timelock. */
+            /** @description Whether a vote has let the council use the timelock. */
             has_power: boolean;
             /** @description The account's SPON in all elections. */
             locked: components["schemas"]["Spon"];
-            /** @description Its members, of whom there are up to nine. */
+            /** @description The council's members, of whom there are up to nine. */
             members: string[];
-            /** @description The latest, the newest first. */
+            /** @description The council's latest motions, the newest first. */
             motions: components["schemas"]["CouncilMotion"][];
             /**
              * @description What can be done now.
              * @enum {string}
              */
             phase: "none" | "due" | "nomination" | "vote" | "counting";
-            /** @description What these have to reach. */
+            /** @description The turnout that the election has to reach. */
             quorum: components["schemas"]["Spon"];
-            /** @description The same in words. */
+            /** @description The phase of the election in words. */
             status: string;
-            /** @description Its votes. */
+            /** @description The votes that were cast in the latest election. */
             turnout: components["schemas"]["Spon"];
         };
         /** @description A motion of the council. */
         CouncilMotion: {
             /**
              * Format: uint8
-             * @description Members that have approved it.
+             * @description Members that have approved the motion.
              */
             approvals: number;
-            /** @description Its calls in words. */
+            /** @description The motion's calls in words. */
             changes: string[];
             /**
              * Format: uint64
-             * @description Its number.
+             * @description The motion's number.
              */
             motion: number;
             /**
              * Format: uint8
-             * @description 5, or 7 for an upgrade.
+             * @description The approvals that the motion needs: 5, or 7 for an upgrade.
              */
             needed: number;
             /**
-             * @description Where it is.
+             * @description The name of the motion's state.
              * @enum {string}
              */
             state: "open" | "waiting" | "ready" | "executed" | "cancelled" | "expired";
-            /** @description The same in words. */
+            /** @description The motion's state in words. */
             status: string;
-            /** @description What its proposer says about it. */
+            /** @description What the motion's proposer says about it. */
             title: string;
         };
-        /** @description One day of a provider. */
+        /** @description What a provider has earned and spent on one day. */
         DayOfEarnings: {
-            /** @description Such as `2027-01-31`. */
+            /** @description The date in UTC, such as `2027-01-31`. */
             day: string;
-            /** @description Its amounts. */
+            /** @description Income and costs of the day. */
             dollars: components["schemas"]["ProfitAndLoss"];
         };
         /** @description A device in a list. */
         DeviceRow: {
-            /** @description As the user has named it; its number if this machine has no file for it. */
+            /** @description The name that the user gave the device, or its number if this machine has no file for it. */
             name: string;
-            /** @description `null` without that file. */
+            /** @description The protocol by which the device connects; `null` if this machine has no file for the device. */
             protocol: components["schemas"]["VpnProtocol"] | null;
         };
         /** @description The triggers that were dropped for one reason. */
         DroppedTriggers: {
             /**
              * Format: uint64
-             * @description How many they are.
+             * @description The number of triggers that were dropped for this reason.
              */
             count: number;
             /**
              * Format: uint64
-             * @description When the last one was dropped, in unix seconds.
+             * @description When the last of these triggers was dropped, in unix seconds.
              */
             last_at: number;
-            /** @description Why they were dropped. */
+            /** @description Why the triggers were dropped. */
             reason: string;
         };
         /** @description What an era brought, before later slashes. */
@@ -303,10 +303,10 @@ export interface components {
             era: number;
             /**
              * Format: uint32
-             * @description `null` for licenses.
+             * @description The provider whose pool has earned the reward; `null` for licenses.
              */
             provider: number | null;
-            /** @description The amount. */
+            /** @description The SPON that were earned. */
             spon: components["schemas"]["Spon"];
         };
         /** @description A wallet's funds in one token. */
@@ -329,9 +329,9 @@ export interface components {
         };
         /** @description An escrow wallet. */
         EscrowWallet: {
-            /** @description The tokens in it. */
+            /** @description The tokens in the escrow wallet. */
             balances: components["schemas"]["EscrowBalance"][];
-            /** @description Its owner, which may be the contract of a spending key. */
+            /** @description The escrow wallet's owner, which may be the contract of a spending key. */
             owner: string;
             /**
              * Format: uint64
@@ -348,16 +348,16 @@ export interface components {
         Exchange: {
             /**
              * Format: uint64
-             * @description Unix seconds from which it can buy.
+             * @description Unix seconds from which the reserve can buy.
              */
             buys_from: number;
             /** @description The stablecoin's symbol. */
             dollar: string;
             /** @description Uniswap's pool, to which anybody can add liquidity. */
             pool: string;
-            /** @description Its dollars. */
+            /** @description The pool's dollars. */
             pool_dollars: components["schemas"]["Amount"];
-            /** @description Its SPON. */
+            /** @description The pool's SPON. */
             pool_spon: components["schemas"]["Spon"];
             /** @description The price of one SPON; `null` if the pool is empty. */
             price: components["schemas"]["Amount"] | null;
@@ -384,7 +384,7 @@ export interface components {
         /** @description A function with the budgets of the connected account, and those of the key of `iono`. */
         FunctionDetails: {
             backlog: components["schemas"]["Backlog"];
-            /** @description What needs the attention of its owner, or of these payers. */
+            /** @description What needs the attention of the function's owner, or of the payers of these budgets. */
             findings: components["schemas"]["HealthFinding"][];
             function: components["schemas"]["FunctionSummary"];
             life: components["schemas"]["FunctionLife"];
@@ -402,57 +402,57 @@ export interface components {
             /** @description What the owner has to do, if the function has stopped or is about to. */
             warning: string | null;
         };
-        /** @description Without committees it has no source, bond, flag or ratings. */
+        /** @description What is publicly known about a function. On a market without committees it has no source, bond, flag or ratings. */
         FunctionReputation: {
-            /** @description What its owner has staked. */
+            /** @description The SPON that the function's owner has staked for it. */
             bond: components["schemas"]["Spon"];
             /**
              * Format: uint32
-             * @description The version's calls on the chain, and its latest over HTTP.
+             * @description The number of known calls of the version: those on the chain, and the latest over HTTP.
              */
             calls: number;
             /**
              * Format: uint64
-             * @description Unix seconds of its creation.
+             * @description When the function was created, in unix seconds.
              */
             created_at: number;
-            /** @description The banned activity for which providers refuse it. */
+            /** @description The banned activity for which providers refuse the function. */
             flag: string | null;
             /** @description Whether the flags committee has attested the version's source. */
             is_open_source: boolean;
             /**
              * Format: double
-             * @description The average stars of its nodes' providers.
+             * @description The average number of stars in the ratings by the providers of the function's nodes.
              */
             rating: number | null;
             /**
              * Format: uint32
-             * @description Their number.
+             * @description The number of ratings in the average.
              */
             ratings: number;
             /**
              * Format: uint32
-             * @description Outbound requests a minute; `null` if only the providers limit them.
+             * @description The limit of outbound requests a minute; `null` if only the providers limit them.
              */
             requests_a_minute: number | null;
             /**
              * Format: uint64
-             * @description Unix seconds from which that can be withdrawn.
+             * @description When the bond can be withdrawn, in unix seconds.
              */
             unbonds_at: number | null;
             /**
              * Format: double
-             * @description The share of them that had a result, from 0 to 1.
+             * @description The share of the known calls that had a result, from 0 to 1.
              */
             uptime: number | null;
         };
         /** @description A function in a list. */
         FunctionRow: {
-            /** @description Its id. */
+            /** @description The id by which contracts call the function. */
             id: string;
-            /** @description Its name. */
+            /** @description The function's name. */
             name: string;
-            /** @description Its owner. */
+            /** @description The account that owns the function. */
             owner: string;
             /**
              * Format: uint64
@@ -461,14 +461,14 @@ export interface components {
             requests: number;
             /** @description `running`, `starting` or `closed`; `stopped` if too few nodes have a lease; in a summary `unavailable` if too few are ready. */
             state: string;
-            /** @description Its token's symbol. */
+            /** @description The symbol of the token in which the function is paid. */
             token: string;
         };
         /** @description A function with its current version, or else its latest. */
         FunctionSummary: {
             /** @description The account's budgets. */
             budgets: components["schemas"]["BudgetSummary"][];
-            /** @description Its latest calls, newest first. */
+            /** @description The version's latest calls, newest first. */
             calls: components["schemas"]["CallSummary"][];
             /** @description What answers calls. */
             code: string;
@@ -479,24 +479,24 @@ export interface components {
             delay: number;
             /** @description The owner's fees that are not claimed. */
             fees: components["schemas"]["Amount"];
-            /** @description What it may connect to. */
+            /** @description The hosts that the function may connect to. */
             hosts: string[];
-            /** @description Its id. */
+            /** @description The id by which contracts call the function. */
             id: string;
             /** @description What a request on the chain reserves. */
             max_price: components["schemas"]["Amount"];
-            /** @description Its name. */
+            /** @description The function's name. */
             name: string;
-            /** @description Its nodes. */
+            /** @description The version's nodes. */
             nodes: components["schemas"]["NodeSummary"][];
             /**
              * Format: uint32
-             * @description Its number.
+             * @description The version's number.
              */
             number: number;
-            /** @description Its owner. */
+            /** @description The account that owns the function. */
             owner: string;
-            /** @description What the chain says about it. */
+            /** @description The function's source attestation, bond, flag, uptime and ratings. */
             reputation: components["schemas"]["FunctionReputation"];
             /**
              * Format: uint64
@@ -507,7 +507,7 @@ export interface components {
             spent: components["schemas"]["Amount"];
             /** @description `running`, `starting` or `closed`; `stopped` if too few nodes have a lease; in a summary `unavailable` if too few are ready. */
             state: string;
-            /** @description Its token's symbol. */
+            /** @description The symbol of the token in which the function is paid. */
             token: string;
             /** @description The version's id. */
             version: string;
@@ -521,30 +521,30 @@ export interface components {
         HolderStatus: {
             /**
              * Format: uint64
-             * @description What it was paid for at the last audit.
+             * @description The bytes for which the holder was paid at the last audit.
              */
             bytes: number;
-            /** @description What its vouchers promise in total. */
+            /** @description The total that the holder's vouchers promise. */
             earned: components["schemas"]["Amount"];
-            /** @description The part of that for traffic. */
+            /** @description The part of `earned` that is for traffic. */
             earned_by_traffic: components["schemas"]["Amount"];
-            /** @description By the indexer's heartbeats and audits. */
+            /** @description The holder's health, by the indexer's heartbeats and audits. */
             health: string;
-            /** @description For 30 days. */
+            /** @description The holder's rent for 30 days. */
             monthly_rent: components["schemas"]["Amount"];
             /**
              * Format: double
-             * @description Dollars for a terabyte and 30 days.
+             * @description The holder's price for keeping a terabyte for 30 days, in dollars.
              */
             price: number | null;
             /**
              * Format: uint32
-             * @description Its provider.
+             * @description The id of the holder's provider.
              */
             provider: number;
             /**
              * Format: double
-             * @description Dollars for a terabyte that it sends.
+             * @description The holder's price for sending a terabyte, in dollars.
              */
             traffic_price: number | null;
         };
@@ -577,20 +577,20 @@ export interface components {
         };
         /** @description A job with its first tasks and outputs. */
         JobDetails: {
-            /** @description Why its last run in this portal has stopped early. */
+            /** @description Why the job's last run in this portal has stopped early. */
             error: components["schemas"]["Failure"] | null;
             files: string[];
             more_files: boolean;
             name: string | null;
             results: components["schemas"]["TaskResult"][];
             summary: components["schemas"]["JobSummary"];
-            /** @description Its cost with gas, once all its leases are closed. */
+            /** @description The job's cost with gas, once all its leases are closed. */
             whole_price: components["schemas"]["WholePrice"] | null;
         };
         /** @description What the chain and the providers know of a job that no process follows. */
         JobNews: {
             ended: components["schemas"]["UnfetchedEnd"] | null;
-            /** @description What needs its owner's attention. */
+            /** @description What needs the attention of the job's owner. */
             findings: components["schemas"]["HealthFinding"][];
             /** Format: uint64 */
             paid_until: number | null;
@@ -598,51 +598,51 @@ export interface components {
         };
         /** @description A job as its journal tells. */
         JobSummary: {
-            /** @description Where in a vault they go from there, as `iono://BUCKET/KEY`. */
+            /** @description Where in a vault the outputs are stored, as `iono://BUCKET/KEY`. */
             bucket: string | null;
-            /** @description Its command. */
+            /** @description The job's command. */
             command: string[];
-            /** @description The sum of their costs. */
+            /** @description The sum of the costs of the job's orders and leases. */
             cost: components["schemas"]["Amount"];
             /**
              * Format: uint64
-             * @description Unix seconds.
+             * @description When the job was created, in Unix seconds.
              */
             created: number;
-            /** @description Tasks with other results at the second one. */
+            /** @description The tasks whose result at a second provider differs from the first. */
             differing: number[];
             /**
              * Format: uint
-             * @description Those that have succeeded.
+             * @description The number of tasks that have succeeded.
              */
             done: number;
-            /** @description Those whose last attempt has failed. */
+            /** @description The results of the tasks whose last attempt has failed. */
             failed: components["schemas"]["TaskResult"][];
-            /** @description Its image, as the tenant has named it. */
+            /** @description The job's image, as the tenant has named it. */
             image: string;
-            /** @description Whether it has an array. */
+            /** @description Whether the job has an array. */
             is_array: boolean;
-            /** @description Its id. */
+            /** @description The job's id. */
             job: string;
-            /** @description Its orders and leases. */
+            /** @description The job's orders and leases. */
             leases: components["schemas"]["JobLease"][];
-            /** @description The folder of its outputs. */
+            /** @description The folder of the job's outputs. */
             output: string | null;
             /**
              * Format: uint32
              * @description The task that has the output which ends the job.
              */
             result_task: number | null;
-            /** @description How far it is. */
+            /** @description How far the job is. */
             state: components["schemas"]["JobState"];
             /**
              * Format: uint
-             * @description The number of its tasks.
+             * @description The number of the job's tasks.
              */
             tasks: number;
             /** @description Symbol of the payment token. */
             token: string;
-            /** @description Finished tasks that a second one was to repeat, and has not. */
+            /** @description Finished tasks that a second provider was to repeat, and has not. */
             unverified: number[];
             /**
              * Format: uint
@@ -665,7 +665,7 @@ export interface components {
             running: boolean;
             /**
              * Format: uint64
-             * @description Grows with each change.
+             * @description A counter that grows with each change of the job.
              */
             version: number;
             waiting: string | null;
@@ -676,7 +676,7 @@ export interface components {
             bonus: components["schemas"]["Spon"];
             /**
              * Format: uint16
-             * @description The part of its leases that it completed.
+             * @description The part of the provider's leases that it completed.
              */
             completion_bp: number;
             /**
@@ -684,13 +684,13 @@ export interface components {
              * @description The record's era.
              */
             era: number;
-            /** @description The reward for them. */
+            /** @description The reward for the hours online. */
             liveness: components["schemas"]["Spon"];
             /** @description What downtime cost. */
             penalty: components["schemas"]["Spon"];
             /**
              * Format: uint16
-             * @description `null` without a passed challenge.
+             * @description The provider's response time in milliseconds; `null` without a passed challenge.
              */
             response_ms: number | null;
             /**
@@ -700,7 +700,7 @@ export interface components {
             rewarded_hours: number;
             /**
              * Format: uint16
-             * @description Its uptime.
+             * @description The provider's uptime.
              */
             uptime_bp: number;
         };
@@ -709,7 +709,7 @@ export interface components {
             has_persistent_volume: boolean;
             /** @description What a further hour costs, with the payer's fee. */
             hour_with_fee: components["schemas"]["Amount"];
-            /** @description Those of its services. It is empty if neither this machine nor the provider has the manifest. */
+            /** @description The images of the lease's services. It is empty if neither this machine nor the provider has the manifest. */
             images: string[];
             name: string | null;
             region: string;
@@ -733,33 +733,33 @@ export interface components {
         };
         /** @description A license of a Slark node. */
         License: {
-            /** @description Whether governance forbids its use. */
+            /** @description Whether governance forbids the license's use. */
             banned: boolean;
             /**
              * Format: uint32
-             * @description Its number.
+             * @description The license's number.
              */
             license: number;
             /**
              * Format: uint64
-             * @description Unix seconds until which it cannot be transferred.
+             * @description Unix seconds until which the license cannot be transferred.
              */
             locked_until: number;
             /**
              * Format: uint32
-             * @description The operator to which it is offered.
+             * @description The operator to which the license is offered.
              */
             offered_to: number | null;
             /**
              * Format: uint32
-             * @description The operator that uses it.
+             * @description The operator that uses the license.
              */
             operator: number | null;
-            /** @description Who earns with it. */
+            /** @description Who earns with the license. */
             owner: string;
             /**
              * Format: uint8
-             * @description 6 is the best.
+             * @description The license's tier; 6 is the best.
              */
             tier: number;
         };
@@ -791,12 +791,12 @@ export interface components {
             price: components["schemas"]["Amount"] | null;
             /**
              * Format: uint64
-             * @description Number of those that were.
+             * @description Number of licenses that were promoted into the tier.
              */
             taken: number;
             /**
              * Format: uint8
-             * @description 6 is the best.
+             * @description The number of the tier; 6 is the best.
              */
             tier: number;
             /** @description The symbol of the price's token; `null` if none are for sale. */
@@ -804,34 +804,34 @@ export interface components {
         };
         /** @description A registered light node. */
         LightNode: {
-            /** @description Whether bids may name it. */
+            /** @description Whether bids may name the light node. */
             active: boolean;
             /**
              * Format: uint32
-             * @description Its number.
+             * @description The light node's number.
              */
             fizz: number;
             /**
              * Format: uint16
-             * @description The part of a lease's net below which it does not work.
+             * @description The part of a lease's net below which the light node does not work.
              */
             min_share_bp: number;
-            /** @description The pin of its next key. */
+            /** @description The pin of the light node's next key. */
             next_pin: string | null;
-            /** @description Who may change it. */
+            /** @description Who may change the light node. */
             owner: string;
-            /** @description Who is paid. */
+            /** @description The account that is paid for the light node's leases. */
             payout: string;
-            /** @description The pin of its key. */
+            /** @description The pin of the light node's key. */
             pin: string;
             /**
              * Format: uint32
-             * @description The provider of its subnet.
+             * @description The provider of the light node's subnet.
              */
             provider: number;
             /** @description `proposed`, `member` or `left`; `null` for a state that this version does not know. */
             state: string | null;
-            /** @description Why they may not. */
+            /** @description Why bids may not name the light node. */
             why_not: string | null;
         };
         /** @description The delegation for all light nodes of an owner in a subnet. */
@@ -843,38 +843,38 @@ export interface components {
         };
         /** @description A light node with its terms and earnings. */
         LightNodeStatus: {
-            /** @description Whether bids may name it. */
+            /** @description Whether bids may name the light node. */
             active: boolean;
-            /** @description Its owner's delegation to the provider. */
+            /** @description The light node's owner's delegation to the provider. */
             delegation: components["schemas"]["LightNodeDelegation"];
             /**
              * Format: uint32
-             * @description Its number.
+             * @description The light node's number.
              */
             fizz: number;
             /**
              * Format: uint16
-             * @description The part of a lease's net below which it does not work.
+             * @description The part of a lease's net below which the light node does not work.
              */
             min_share_bp: number;
-            /** @description The pin of its next key. */
+            /** @description The pin of the light node's next key. */
             next_pin: string | null;
-            /** @description What its owner announced last. */
+            /** @description What the light node's owner announced last. */
             offer: components["schemas"]["AnnouncedOffer"] | null;
-            /** @description Who may change it. */
+            /** @description Who may change the light node. */
             owner: string;
-            /** @description Who is paid. */
+            /** @description The account that is paid for the light node's leases. */
             payout: string;
-            /** @description The pin of its key. */
+            /** @description The pin of the light node's key. */
             pin: string;
             /**
              * Format: uint32
-             * @description The provider of its subnet.
+             * @description The provider of the light node's subnet.
              */
             provider: number;
             /**
              * Format: uint16
-             * @description Its part of a lease's net.
+             * @description The light node's part of a lease's net.
              */
             share_bp: number;
             /** @description `proposed`, `member` or `left`; `null` for a state that this version does not know. */
@@ -883,27 +883,27 @@ export interface components {
             to_withdraw?: {
                 [key: string]: string;
             };
-            /** @description Why they may not. */
+            /** @description Why bids may not name the light node. */
             why_not: string | null;
         };
         /** @description A link, for its owner. */
         LinkInfo: {
             /**
              * Format: uint32
-             * @description How many of those have begun.
+             * @description The number of downloads that have begun.
              */
             claimed: number;
             /**
              * Format: uint32
-             * @description How often it can be downloaded.
+             * @description How often the link can be downloaded.
              */
             downloads: number;
             /**
              * Format: uint64
-             * @description Unix seconds.
+             * @description The time at which the link expires, in Unix seconds.
              */
             expires: number;
-            /** @description Names it. */
+            /** @description The id that names the link in commands. */
             id: string;
             /** @description The name of the file, or that of the folder with a slash at its end. */
             name: string;
@@ -912,14 +912,14 @@ export interface components {
              * @description The number of bytes of the file, or of the folder's archive.
              */
             size: number;
-            /** @description Whether it works. */
+            /** @description Whether the link works. */
             state: string;
-            /** @description With its key; `null` once it has ended. */
+            /** @description The link's URL with its key; `null` once the link has ended. */
             url: string | null;
         };
         /** @description A lease in the list. */
         ListedLease: {
-            /** @description The account's right to it. */
+            /** @description The account's right to the order. */
             access: components["schemas"]["Access"];
             /** @description Why the lease was closed. */
             close_reason: string | null;
@@ -933,11 +933,11 @@ export interface components {
              * @description End of the paid time in unix seconds.
              */
             ends_at: number | null;
-            /** @description What needs its tenant's attention. */
+            /** @description What needs the tenant's attention. */
             findings: components["schemas"]["HealthFinding"][];
             /**
              * Format: uint64
-             * @description The same number, once it is matched.
+             * @description The lease's number, which is that of the order; set once the order is matched.
              */
             lease: number | null;
             /** @description The manifest's name, else the names of its services. */
@@ -966,7 +966,7 @@ export interface components {
              * @description Paid time that remains.
              */
             seconds_left: number | null;
-            /** @description Its services, if the provider was asked and answered. */
+            /** @description The lease's services, if the provider was asked and answered. */
             services: components["schemas"]["ServiceSummary"][] | null;
             /** @description `bidding`, `void`, `cancelled`, `pending`, `active`, `paused` or `closed`. */
             state: string;
@@ -986,50 +986,50 @@ export interface components {
         LocatedExit: {
             /** @description Where to report abuse. */
             abuse_contact: string;
-            /** @description Where its traffic leaves, by its own word. */
+            /** @description The country in which traffic leaves the exit, as the exit itself states it. */
             country: string | null;
-            /** @description Whether it takes new passes. */
+            /** @description Whether the exit accepts new passes. */
             has_room: boolean;
-            /** @description Whether it reaches IPv6 addresses. */
+            /** @description Whether devices can reach IPv6 addresses through the exit. */
             ipv6: boolean;
-            /** @description The least dollars of a new pass. */
+            /** @description The smallest spending limit of a new pass, in dollars. */
             min_limit: string;
-            /** @description First and last of each range of ports that devices may reach. */
+            /** @description The first and the last port of each range that devices may reach. */
             ports: [
                 number,
                 number
             ][];
-            /** @description Dollars for a gigabyte. */
+            /** @description The price of a gigabyte, in dollars. */
             price: string;
             /**
              * Format: uint32
-             * @description Its provider.
+             * @description The id of the provider that runs the exit.
              */
             provider: number;
-            /** @description As the provider states it. */
+            /** @description The exit's region, as its provider states it. */
             region: string;
             /**
              * Format: uint8
-             * @description The provider's, from 1 (best) to 7.
+             * @description The provider's trust tier, from 1 (best) to 7.
              */
             trust_tier: number;
         };
         /** @description One allocation. */
         Lock: {
-            /** @description Its contract. */
+            /** @description The lock's contract. */
             address: string;
             /**
              * Format: uint64
              * @description Unix seconds at which the release ends.
              */
             end: number;
-            /** @description What it holds. */
+            /** @description What the lock holds. */
             held: components["schemas"]["Spon"];
-            /** @description Such as `team`. */
+            /** @description The allocation's name, such as `team`. */
             name: string;
             /** @description Who gets what is released. */
             owner: string;
-            /** @description The part of that which can be released now. */
+            /** @description The part of the locked SPON that can be released now. */
             releasable: components["schemas"]["Spon"];
             /**
              * Format: uint64
@@ -1039,34 +1039,34 @@ export interface components {
         };
         /** @description The findings about a manifest. */
         ManifestCheck: {
-            /** @description Its highest cost. */
+            /** @description The manifest's highest cost. */
             cost?: components["schemas"]["ManifestCost"];
-            /** @description Its language, if that can be told. */
+            /** @description The manifest's language, if that can be told. */
             dialect: string | null;
             /**
              * Format: uint32
-             * @description The time that it names.
+             * @description The time that the manifest names.
              */
             duration_seconds?: number | null;
-            /** @description Its mistakes. */
+            /** @description The manifest's mistakes. */
             errors: components["schemas"]["Diagnostic"][];
-            /** @description Its file. */
+            /** @description The manifest's file. */
             file: string;
-            /** @description Its cost on the market. */
+            /** @description The manifest's cost on the market. */
             market?: components["schemas"]["Quote"] | null;
             /** @description Why the market gave no cost. */
             market_unknown?: string | null;
             /** @description Secrets that cannot be read here. They do not make it invalid. */
             missing_secrets?: components["schemas"]["Diagnostic"][] | null;
-            /** @description Whether it is for providers or for light nodes. */
+            /** @description Whether the manifest is for providers or for light nodes. */
             mode?: string;
-            /** @description Its name. */
+            /** @description The manifest's name. */
             name?: string | null;
-            /** @description Whether it can be deployed. */
+            /** @description Whether the manifest can be deployed. */
             ok: boolean;
             /** @description The resources of all services together. */
             resources?: components["schemas"]["Resources"];
-            /** @description Its services. */
+            /** @description The manifest's services. */
             services?: components["schemas"]["ServiceImage"][];
             /** @description Features that no provider supports yet. */
             unavailable: components["schemas"]["Diagnostic"][];
@@ -1091,26 +1091,26 @@ export interface components {
         };
         /** @description What a valid manifest asks for. */
         ManifestSummary: {
-            /** @description Its highest cost. */
+            /** @description The manifest's highest cost. */
             cost: components["schemas"]["ManifestCost"];
             /**
              * Format: uint32
-             * @description The time that it names.
+             * @description The time that the manifest names.
              */
             duration_seconds: number | null;
-            /** @description Its cost on the market. */
+            /** @description The manifest's cost on the market. */
             market: components["schemas"]["Quote"] | null;
             /** @description Why the market gave no cost. */
             market_unknown: string | null;
             /** @description Secrets that cannot be read here. They do not make it invalid. */
             missing_secrets: components["schemas"]["Diagnostic"][] | null;
-            /** @description Whether it is for providers or for light nodes. */
+            /** @description Whether the manifest is for providers or for light nodes. */
             mode: string;
-            /** @description Its name. */
+            /** @description The manifest's name. */
             name: string | null;
             /** @description The resources of all services together. */
             resources: components["schemas"]["Resources"];
-            /** @description Its services. */
+            /** @description The manifest's services. */
             services: components["schemas"]["ServiceImage"][];
         };
         /** @description What a job has said. */
@@ -1127,7 +1127,7 @@ export interface components {
              * @description The committee that decides.
              */
             committee: number;
-            /** @description What a vote for it does. */
+            /** @description What a vote for the motion does. */
             effect: string;
             /** @description The filer's own text. */
             evidence: string | null;
@@ -1135,81 +1135,81 @@ export interface components {
             fee: components["schemas"]["Spon"];
             /** @description Who has filed the case. */
             filer: string | null;
-            /** @description Whether its result was carried out. */
+            /** @description Whether the motion's result was carried out. */
             is_closed: boolean;
             /**
              * Format: uint64
-             * @description Its number.
+             * @description The motion's number.
              */
             motion: number;
-            /** @description Votes against it. */
+            /** @description Votes against the motion. */
             no: components["schemas"]["Spon"];
             /** @description `null` for a power that governance has added, and this release lacks. */
             power: components["schemas"]["Power"] | null;
             /** @description What was slashed or paid. */
             result: components["schemas"]["Spon"];
             /**
-             * @description Where it is.
+             * @description The name of the motion's state.
              * @enum {string}
              */
             state: "open" | "waiting" | "passed" | "rejected" | "lapsed" | "cancelled";
-            /** @description The same in words. */
+            /** @description The motion's state in words. */
             status: string;
-            /** @description Whether it takes votes. */
+            /** @description Whether the motion takes votes. */
             takes_votes: boolean;
-            /** @description A decision needs more than half of this. */
+            /** @description The number of votes of which a decision needs more than half. */
             total: components["schemas"]["Spon"];
-            /** @description Votes for it. */
+            /** @description Votes for the motion. */
             yes: components["schemas"]["Spon"];
         };
         /** @description A job in a list. */
         NamedJob: {
-            /** @description Where in a vault they go from there, as `iono://BUCKET/KEY`. */
+            /** @description Where in a vault the outputs are stored, as `iono://BUCKET/KEY`. */
             bucket: string | null;
-            /** @description Its command. */
+            /** @description The job's command. */
             command: string[];
-            /** @description The sum of their costs. */
+            /** @description The sum of the costs of the job's orders and leases. */
             cost: components["schemas"]["Amount"];
             /**
              * Format: uint64
-             * @description Unix seconds.
+             * @description When the job was created, in Unix seconds.
              */
             created: number;
-            /** @description Tasks with other results at the second one. */
+            /** @description The tasks whose result at a second provider differs from the first. */
             differing: number[];
             /**
              * Format: uint
-             * @description Those that have succeeded.
+             * @description The number of tasks that have succeeded.
              */
             done: number;
-            /** @description Those whose last attempt has failed. */
+            /** @description The results of the tasks whose last attempt has failed. */
             failed: components["schemas"]["TaskResult"][];
-            /** @description Its image, as the tenant has named it. */
+            /** @description The job's image, as the tenant has named it. */
             image: string;
-            /** @description Whether it has an array. */
+            /** @description Whether the job has an array. */
             is_array: boolean;
-            /** @description Its id. */
+            /** @description The job's id. */
             job: string;
-            /** @description Its orders and leases. */
+            /** @description The job's orders and leases. */
             leases: components["schemas"]["JobLease"][];
             name: string | null;
-            /** @description The folder of its outputs. */
+            /** @description The folder of the job's outputs. */
             output: string | null;
             /**
              * Format: uint32
              * @description The task that has the output which ends the job.
              */
             result_task: number | null;
-            /** @description How far it is. */
+            /** @description How far the job is. */
             state: components["schemas"]["JobState"];
             /**
              * Format: uint
-             * @description The number of its tasks.
+             * @description The number of the job's tasks.
              */
             tasks: number;
             /** @description Symbol of the payment token. */
             token: string;
-            /** @description Finished tasks that a second one was to repeat, and has not. */
+            /** @description Finished tasks that a second provider was to repeat, and has not. */
             unverified: number[];
             /**
              * Format: uint
@@ -1221,33 +1221,33 @@ export interface components {
         NetworkProposal: {
             /** @description Votes that count for the quorum only. */
             abstain: components["schemas"]["Spon"];
-            /** @description Its calls in words. */
+            /** @description The proposal's calls in words. */
             changes: string[];
-            /** @description The governor's id. */
+            /** @description The id of the proposal in the governor's contract. */
             id: string;
-            /** @description Votes against it. */
+            /** @description Votes against the proposal. */
             no: components["schemas"]["Spon"];
             /**
              * Format: uint
-             * @description Its number, from 1.
+             * @description The proposal's number, from 1.
              */
             proposal: number;
-            /** @description Who made it. */
+            /** @description Who made the proposal. */
             proposer: string;
-            /** @description `null` before the vote. */
+            /** @description The votes that the quorum needs; `null` before the vote. */
             quorum: components["schemas"]["Spon"] | null;
-            /** @description Where it is. */
+            /** @description The state of the proposal. */
             state: components["schemas"]["ProposalState"];
             /** @description The state in words. */
             status: string;
-            /** @description What the proposer says about it. */
+            /** @description What the proposer says about the proposal. */
             title: string;
             /**
              * Format: uint64
              * @description Unix seconds at which the state ends by itself.
              */
             until: number | null;
-            /** @description Votes for it. */
+            /** @description Votes for the proposal. */
             yes: components["schemas"]["Spon"];
         };
         NextEnd: {
@@ -1258,80 +1258,80 @@ export interface components {
         };
         /** @description A provider's next era, if it is online throughout. */
         NextEra: {
-            /** @description For its attributes. */
+            /** @description The multiplier of rewards for the provider's attributes. */
             attribute_multiplier: string;
             /** @description The attributes that count. */
             attributes: components["schemas"]["Attributes"];
             /** @description Capacity that challenges have shown. */
             proven_units: string;
-            /** @description For the provider and its delegators. */
+            /** @description The expected reward of the provider and its delegators. */
             reward: components["schemas"]["Spon"];
-            /** @description The part of it that the stake covers. */
+            /** @description The part of the proven capacity that the stake covers. */
             rewarded_units: string;
-            /** @description For its trust tier. */
+            /** @description The multiplier of rewards for the provider's trust tier. */
             trust_multiplier: string;
         };
         /** @description A provider in the latest calls with a result. An owner can make a node disagree, so each owner counts once. */
         NodeReputation: {
             /**
              * Format: uint32
-             * @description Functions that it has served.
+             * @description The number of functions that the provider has served.
              */
             functions: number;
             /**
              * Format: uint32
-             * @description Complaints that were upheld, at any time.
+             * @description The number of complaints against the provider that were ever upheld.
              */
             marks: number;
             /**
              * Format: double
-             * @description The share of calls in which it had another output or was late, from 0 to 1.
+             * @description The share of calls in which the provider's node had another output or was late, from 0 to 1.
              */
             minority: number;
             /**
              * Format: uint32
-             * @description Their owners.
+             * @description The number of different owners of the functions that the provider has served.
              */
             owners: number;
             /**
              * Format: double
-             * @description The share in which it answered.
+             * @description The share of calls in which the provider's node answered, from 0 to 1.
              */
             uptime: number | null;
         };
-        /** @description A node. Its counts are of the version's calls on the chain and the latest over HTTP, except those without a result. */
+        /** @description One node of a function's version. Its counts are of the version's calls on the chain and the latest over HTTP, except those without a result. */
         NodeSummary: {
             /**
              * Format: uint32
-             * @description It revealed nothing valid.
+             * @description The number of calls in which the node revealed nothing valid.
              */
             absent: number;
             /**
              * Format: uint32
-             * @description It had the result in time.
+             * @description The number of calls in which the node had the result in time.
              */
             agreed: number;
             /**
              * Format: uint64
-             * @description When that ends, in unix seconds.
+             * @description When the node's lease ends, in unix seconds.
              */
             ends_at: number;
             /**
              * Format: uint64
-             * @description Its lease.
+             * @description The number of the node's lease.
              */
             lease: number;
             /**
              * Format: uint32
-             * @description It had another output, or was late.
+             * @description The number of calls in which the node had another output, or was late.
              */
             minority: number;
             /**
              * Format: uint32
-             * @description Its provider.
+             * @description The number of the provider that runs the node.
              */
             provider: number;
-            /** @description Its provider in all functions. */
+            /** @description The reputation of the node's provider across all functions. */
             reputation: components["schemas"]["NodeReputation"];
             /**
              * Format: uint8
@@ -1340,39 +1340,39 @@ export interface components {
             slashes: number;
             /**
              * Format: uint32
-             * @description Whole SPON.
+             * @description The provider's stake, in whole SPON.
              */
             stake: number;
-            /** @description `ready`, or what is wrong. */
+            /** @description `ready`, or what is wrong with the node. */
             state: string;
         };
         /** @description A request on the chain that has not ended. */
         OpenRequest: {
-            /** @description Its id. */
+            /** @description The id of the request's call. */
             call: string;
-            /** @description Who has sent it. */
+            /** @description The account or contract that has sent the request. */
             caller: string;
             /**
              * Format: uint64
-             * @description The last unix second at which it can get a result.
+             * @description The last unix second at which the request can get a result.
              */
             deadline: number;
-            /** @description Why it is open. */
+            /** @description Why the request is still open. */
             why: string;
         };
         /** @description The triggers that wait or run. */
         OpenTriggers: {
             /**
              * Format: uint64
-             * @description How many they are.
+             * @description The number of triggers that wait or run.
              */
             count: number;
             /**
              * Format: uint64
-             * @description When the oldest fired, in unix seconds.
+             * @description When the oldest open trigger fired, in unix seconds.
              */
             oldest_at: number | null;
-            /** @description Why they are open. */
+            /** @description Why the triggers are still open. */
             why: string;
         };
         /** @description What a deployment would cost. */
@@ -1390,7 +1390,7 @@ export interface components {
             max_cost: components["schemas"]["Amount"];
             /**
              * Format: double
-             * @description The same in dollars, for display.
+             * @description The highest price that the tenant accepts in dollars an hour, for display.
              */
             max_dollars_per_hour: number;
             /** @description The highest price that the tenant accepts. */
@@ -1427,44 +1427,44 @@ export interface components {
         PassMode: "metered" | "verified";
         /** @description What `iono vpn status` shows. */
         PassReport: {
-            /** @description By the exit's count, or what the exit has redeemed if that is more. Without `used_bytes`, the true cost may be higher. */
+            /** @description The cost so far: the price of the bytes that the exit has counted, or what it has redeemed if that is more. Without `used_bytes`, the true cost may be higher. */
             cost: components["schemas"]["Amount"];
-            /** @description Without those of `iono vpn socks`. */
+            /** @description The devices of the pass, without the one that `iono vpn socks` uses. */
             devices: components["schemas"]["DeviceRow"][];
-            /** @description The most that it can cost. */
+            /** @description The most that the pass can cost. */
             limit: components["schemas"]["Amount"];
             /**
              * Format: uint64
-             * @description What the limit buys.
+             * @description The bytes that the limit buys.
              */
             limit_bytes: number;
             /** @description Who signs the bill. */
             mode: components["schemas"]["PassMode"];
-            /** @description Who has paid for it. */
+            /** @description The account that has paid for the pass. */
             owner: string;
-            /** @description What the exit has redeemed. */
+            /** @description The amount that the exit has redeemed. */
             paid: components["schemas"]["Amount"];
-            /** @description The id of its fund. */
+            /** @description The id of the pass, which is also that of its fund. */
             pass: string;
-            /** @description Of a gigabyte. */
+            /** @description The price of a gigabyte. */
             price: components["schemas"]["Amount"];
             /**
              * Format: uint32
-             * @description Whose exit it is for.
+             * @description The id of the provider whose exit the pass is for.
              */
             provider: number;
-            /** @description Why not, and what to do. */
+            /** @description Why no traffic flows, and what to do about it. */
             reason: string | null;
             /** @description Whether traffic flows. */
             state: components["schemas"]["PassState"];
-            /** @description The symbol of its token. */
+            /** @description The symbol of the token in which the pass is paid. */
             token: string;
             /**
              * Format: uint64
-             * @description By the exit's count; `null` if it does not answer.
+             * @description The bytes that the exit has counted; `null` if it does not answer.
              */
             used_bytes: number | null;
-            /** @description Says that traffic will stop soon, and what to do. */
+            /** @description A warning that traffic will stop soon, with what to do about it. */
             warning: string | null;
         };
         /** @description Whether traffic flows, and why not. */
@@ -1473,11 +1473,11 @@ export interface components {
         Power: "support" | "flags" | "insurance" | "complaints" | "app-mining";
         /** @description One power. */
         PowerSummary: {
-            /** @description What it can pay of that now. */
+            /** @description What the power's committee can pay out of the pool now. */
             available: components["schemas"]["Spon"] | null;
             /**
              * Format: uint64
-             * @description The committee that has it.
+             * @description The committee that has the power.
              */
             committee: number | null;
             /**
@@ -1487,7 +1487,7 @@ export interface components {
             delay: number;
             /** @description What filing a case takes. */
             deposit: components["schemas"]["Spon"] | null;
-            /** @description What its pool has. */
+            /** @description What the power's pool has. */
             pool: components["schemas"]["Spon"] | null;
             /** @description The power that is described. */
             power: components["schemas"]["Power"];
@@ -1509,22 +1509,22 @@ export interface components {
         Prompt: {
             /** Format: uint64 */
             id: number;
-            /** @description Whether a page has passed it to its wallet. */
+            /** @description Whether a page has passed the request to its wallet. */
             is_taken: boolean;
-            /** @description Completes "sign to …". */
+            /** @description What the signature is for. It completes "sign to …". */
             purpose: string;
             /** @description The request for the wallet (EIP-1193). */
             request: {
                 [key: string]: unknown;
             };
         };
-        /** @description Where a proposal is. */
+        /** @description The state of a proposal. */
         ProposalState: "pending" | "open" | "cancelled" | "defeated" | "passed" | "queued" | "ready" | "executed" | "expired";
         /** @description What Slark operators have found in one slot. */
         ProviderCheck: {
             /** Format: uint16 */
             download_mbps: number;
-            /** @description The resources that it lacked. */
+            /** @description The resources that the provider lacked. */
             missing: string[];
             /** Format: uint16 */
             response_ms: number;
@@ -1532,7 +1532,7 @@ export interface components {
             result: string;
             /**
              * Format: uint64
-             * @description In unix seconds.
+             * @description The time of the check, in unix seconds.
              */
             time: number;
             /** Format: uint16 */
@@ -1547,16 +1547,16 @@ export interface components {
              */
             ratings: number;
         };
-        /** @description A provider's last days in UTC, by its own records. */
+        /** @description What a provider has earned and spent in its last days (UTC), by its own records. */
         ProviderEarnings: {
             /** @description The days on which something was earned or spent, the oldest first. */
             days: components["schemas"]["DayOfEarnings"][];
-            /** @description The sum of the days. */
+            /** @description The sum of all days in `days`. */
             total: components["schemas"]["ProfitAndLoss"];
         };
         /** @description What the active leases of one token cost, with the payer's fee. */
         Rent: {
-            /** @description The price of the time that they have left. */
+            /** @description The price of the time that these leases have left. */
             paid_ahead: components["schemas"]["Amount"];
             per_hour: components["schemas"]["Amount"];
             token: string;
@@ -1569,12 +1569,12 @@ export interface components {
             claimable: components["schemas"]["Spon"];
             /**
              * Format: uint16
-             * @description Of the next era.
+             * @description The provider's commission in the next era, in basis points.
              */
             commission_bp: number;
-            /** @description Those after the next era. */
+            /** @description The commissions that begin after the next era. */
             commission_changes: components["schemas"]["CommissionChange"][];
-            /** @description An estimate; `null` before the provider's first record. */
+            /** @description An estimate of the next era's reward; `null` before the provider's first record. */
             next_era: components["schemas"]["Spon"] | null;
             /**
              * Format: uint32
@@ -1585,7 +1585,7 @@ export interface components {
             staked: components["schemas"]["Spon"];
             /**
              * Format: uint8
-             * @description Its trust tier.
+             * @description The provider's trust tier.
              */
             tier: number;
         };
@@ -1595,7 +1595,7 @@ export interface components {
             account: string;
             /** @description What a claim would pay and delegate, from all pools and licenses. */
             claimable: components["schemas"]["Spon"];
-            /** @description The newest era first. */
+            /** @description What the account has earned in each era, the newest first. */
             earned: components["schemas"]["Earned"][];
             /**
              * Format: uint32
@@ -1611,12 +1611,12 @@ export interface components {
         ServiceImage: {
             /**
              * Format: uint16
-             * @description Its number of replicas.
+             * @description The service's number of replicas.
              */
             count: number;
-            /** @description Its container image. */
+            /** @description The service's container image. */
             image: string;
-            /** @description Its name. */
+            /** @description The service's name. */
             name: string;
         };
         /** @description What another program needs to order a service. */
@@ -1627,7 +1627,7 @@ export interface components {
             max_rate: string | null;
             /** @description The password or token. */
             secret: string | null;
-            /** @description With the secret. Its price is a placeholder. */
+            /** @description The manifest's text, with the secret. Its price is a placeholder. */
             text: string;
             /** @description What follows the lease's URL. */
             url_path: string | null;
@@ -1640,7 +1640,7 @@ export interface components {
         ShownLease: components["schemas"]["OrderDetails"] | {
             /** @description Why the lease was closed. */
             close_reason: string | null;
-            /** @description All that it has cost until now: its time, and the match fee. `null` when `spent` is. */
+            /** @description All that the lease has cost until now: its time, and the match fee. `null` when `spent` is. */
             cost: components["schemas"]["Amount"] | null;
             /** @description Address of the provider's lease API. */
             endpoint: string;
@@ -1649,7 +1649,7 @@ export interface components {
              * @description End of the paid time in unix seconds.
              */
             ends_at: number | null;
-            /** @description What needs its tenant's attention. */
+            /** @description What needs the tenant's attention. */
             findings: components["schemas"]["HealthFinding"][];
             /**
              * Format: uint64
@@ -1658,13 +1658,13 @@ export interface components {
             lease: number;
             /** @description Limits that replicas have reached, such as that of processes. */
             limits_hit: components["schemas"]["LimitHit"][];
-            /** @description What it holds for the time that is not settled. */
+            /** @description What the lease holds for the time that is not settled. */
             locked: components["schemas"]["Amount"];
             /** @description Hash of the manifest that the provider has. */
             manifest_hash: string | null;
-            /** @description What its order paid to be matched. */
+            /** @description What the lease's order paid to be matched. */
             match_fee: components["schemas"]["Amount"];
-            /** @description Why it is paused. */
+            /** @description Why the lease is paused. */
             paused_reason: string | null;
             /** @description Public ports. */
             ports: components["schemas"]["PublicPort"][];
@@ -1682,11 +1682,11 @@ export interface components {
              * @description Paid time that remains.
              */
             seconds_left: number | null;
-            /** @description Its services, if the provider answers. */
+            /** @description The lease's services, if the provider answers. */
             services: components["schemas"]["ServiceStatus"][] | null;
-            /** @description The cost of its time until now, with the payer's fee; exact if its logs take few requests, else but for some of the token's smallest units. `null` for a changed lease on a market of an earlier release, without its logs. */
+            /** @description The cost of the lease's time until now, with the payer's fee; exact if its logs take few requests, else but for some of the token's smallest units. `null` for a changed lease on a market of an earlier release, without its logs. */
             spent: components["schemas"]["Amount"] | null;
-            /** @description The same until its end. */
+            /** @description The cost of the lease's time until its end, with the payer's fee. */
             spent_at_end: components["schemas"]["Amount"] | null;
             /** @description `pending`, `active`, `paused` or `closed`. */
             state: string;
@@ -1710,7 +1710,7 @@ export interface components {
         ShownProfile: {
             file_name: string;
             name: string;
-            /** @description An SVG image, unless the protocol's clients read none. */
+            /** @description The profile's QR code as an SVG image, unless the protocol's clients read none. */
             qr: string | null;
             text: string;
         };
@@ -1718,58 +1718,58 @@ export interface components {
         ShownVault: {
             /**
              * Format: uint64
-             * @description Of all objects.
+             * @description The size of all objects together, in bytes.
              */
             bytes: number;
             /**
              * Format: uint64
-             * @description In its journal.
+             * @description The number of commits in the vault's journal.
              */
             commits: number;
             /**
              * Format: uint64
-             * @description How long that pays rent and fee; `null` without them.
+             * @description The whole days for which `money_left` pays the rent and the fee; `null` if both are zero.
              */
             days_left: number | null;
-            /** @description What needs its owner's attention. */
+            /** @description What needs the attention of the vault's owner. */
             findings: components["schemas"]["HealthFinding"][];
-            /** @description The id of its fund. */
+            /** @description The id of the vault's fund. */
             fund: string;
-            /** @description Empty if the indexer does not answer, or the fund is closed. */
+            /** @description The vault's holders. The list is empty if the indexer does not answer, or the fund is closed. */
             holders: components["schemas"]["HolderStatus"][];
-            /** @description Where its indexer is. */
+            /** @description The endpoint of the indexer that works for the vault. */
             indexer: string;
             /** @description Whether large slices are ten shards, of which six restore them. */
             is_coded: boolean;
             /**
              * Format: uint32
-             * @description The fewest that one has; `null` without slices, or if the indexer does not answer.
+             * @description The fewest replicas that any replicated slice has; `null` without such slices, or if the indexer does not answer.
              */
             min_replicas: number | null;
             /**
              * Format: uint32
-             * @description The fewest shards that such a slice has.
+             * @description The fewest shards that any coded slice has.
              */
             min_shards: number | null;
             /** @description The fund's money that no voucher has promised. */
             money_left: components["schemas"]["Amount"];
-            /** @description That, for 30 days. */
+            /** @description The indexer's fee for 30 days. */
             monthly_fee: components["schemas"]["Amount"];
-            /** @description Of all holders, for 30 days. */
+            /** @description The rent of all holders for 30 days. */
             monthly_rent: components["schemas"]["Amount"];
             /**
              * Format: uint64
-             * @description Their number.
+             * @description The number of objects in the vault.
              */
             objects: number;
-            /** @description What the indexer cannot do, or why it does not answer. */
+            /** @description What the indexer cannot do or why it does not answer, and what else is wrong, such as missing copies. */
             problem: string | null;
             /**
              * Format: uint8
-             * @description What each slice should have.
+             * @description The number of replicas that each replicated slice should have.
              */
             replicas: number;
-            /** @description Where its standby is. */
+            /** @description The endpoint of the standby indexer, if the vault has one. */
             standby: string | null;
             /** @description The symbol of the fund's token. */
             token: string;
@@ -1778,43 +1778,43 @@ export interface components {
         SiteInfo: {
             /**
              * Format: uint64
-             * @description Bytes that it may serve in a day.
+             * @description Bytes that the site may serve in a day.
              */
             daily_traffic: number | null;
-            /** @description Within its vault. */
+            /** @description The site's name within its vault. */
             name: string;
-            /** @description Whether it is served. */
+            /** @description Whether the site is served. */
             state: components["schemas"]["SiteState"];
             /**
              * Format: uint64
-             * @description Bytes since midnight, UTC.
+             * @description Bytes that the site has served since midnight, UTC.
              */
             traffic_today: number;
-            /** @description `null` if the indexer serves no sites. */
+            /** @description The URL at which the site is served; `null` if the indexer serves no sites. */
             url: string | null;
         };
         /** @description What the indexer does with a site. */
         SiteState: "served" | "missing" | "removed";
         /** @description A template with all that its price depends on. */
         SizedTemplate: {
-            /** @description Cores. */
+            /** @description The number of cores, unless the tenant names another. */
             cpus: string;
-            /** @description Disk. */
+            /** @description The size of the disk, unless the tenant names another. */
             disk: string;
-            /** @description A command line. */
+            /** @description An example of a command line that uses the template. */
             example: string;
             /** Format: uint32 */
             gpus: number;
-            /** @description Unless the tenant names another, as with the sizes. */
+            /** @description The image, unless the tenant names another. */
             image: string;
             /**
-             * @description Whether it ends by itself.
+             * @description Whether the template ends by itself.
              * @default service
              */
             readonly kind: components["schemas"]["TemplateKind"];
-            /** @description Memory. */
+            /** @description The size of the memory, unless the tenant names another. */
             memory: string;
-            /** @description For `--template`. */
+            /** @description The name that `--template` takes. */
             name: string;
             /** Format: uint32 */
             nodes: number;
@@ -1823,13 +1823,13 @@ export interface components {
              * @default []
              */
             parameters: components["schemas"]["TemplateParameter"][];
-            /** @description What it does, and what to know of it. */
+            /** @description What the template does, and what to know of it. */
             summary: string;
-            /** @description For people. */
+            /** @description The template's title for people. */
             title: string;
         };
         SpendingKeyRow: {
-            /** @description `null` for a key without a limit. */
+            /** @description The most that the key may spend in 24 hours; `null` for a key without a limit. */
             daily_limit: components["schemas"]["Amount"] | null;
             free: components["schemas"]["Amount"];
             name: string;
@@ -1837,7 +1837,7 @@ export interface components {
             /** @description `active`, `expired` or `revoked`. */
             state: string;
             token: string;
-            /** @description What counts against that limit now. */
+            /** @description What counts against the daily limit now. */
             used: components["schemas"]["Amount"];
             /** Format: uint64 */
             wallet: number;
@@ -1857,7 +1857,7 @@ export interface components {
              * @description The provider.
              */
             provider: number;
-            /** @description Their number, in decimal digits. */
+            /** @description The number of the account's shares, in decimal digits. */
             shares: string;
             /** @description What the shares are worth. */
             tokens: components["schemas"]["Spon"];
@@ -1866,9 +1866,9 @@ export interface components {
         Stakes: {
             /** @description The staker. */
             account: string;
-            /** @description One for each provider. */
+            /** @description The account's stake with each provider. */
             stakes: components["schemas"]["Stake"][];
-            /** @description The oldest first. */
+            /** @description The account's unbonding requests, the oldest first. */
             unbonding: components["schemas"]["UnbondingRequest"][];
         };
         StorageKey: {
@@ -1880,37 +1880,37 @@ export interface components {
             permission: string;
             /** @description The bucket, and what the keys of its objects begin with. */
             scope: string;
-            /** @description Only the answer that has made the key has it. */
+            /** @description The secret key, which only the response that has made the key has. */
             secret_key: string | null;
         };
         /** @description An object in a listing. */
         StoredFile: {
-            /** @description As S3 shows it, without quotes. */
+            /** @description The object's ETag as S3 shows it, without quotes. */
             etag: string;
-            /** @description The BLAKE3 root of its ciphertext. */
+            /** @description The BLAKE3 root of the object's ciphertext. */
             hash: string;
             /**
              * Format: uint64
-             * @description Unix seconds of its upload.
+             * @description The time of the object's upload, in Unix seconds.
              */
             modified: number;
-            /** @description Its bucket and key. */
+            /** @description The object's bucket and key. */
             name: string;
             /**
              * Format: uint64
-             * @description In bytes.
+             * @description The object's size in bytes.
              */
             size: number;
         };
         /** @description A proposal in a subnet. Votes are shares of the provider's pool. */
         SubnetProposal: {
-            /** @description What it asks for, in words. */
+            /** @description What the proposal asks for, in words. */
             change: string;
-            /** @description Votes against it. */
+            /** @description Votes against the proposal. */
             no: string;
             /**
              * Format: uint64
-             * @description Its number.
+             * @description The proposal's number.
              */
             proposal: number;
             /**
@@ -1918,20 +1918,20 @@ export interface components {
              * @description The provider of the subnet.
              */
             provider: number;
-            /** @description The votes for it that it needs. */
+            /** @description The votes in favour that the proposal needs. */
             quorum: string;
-            /** @description Where it is, in words. */
+            /** @description The state of the proposal, in words. */
             state: string;
             /** @description All possible votes. */
             total: string;
-            /** @description Votes for it. */
+            /** @description Votes for the proposal. */
             yes: string;
         };
         /** @description All SPON, and those that are locked. */
         Supply: {
-            /** @description None in a market without allocations. */
+            /** @description The locks of the allocations; none in a market without allocations. */
             locks: components["schemas"]["Lock"][];
-            /** @description All that exist. */
+            /** @description All SPON that exist. */
             total: components["schemas"]["Spon"];
         };
         /** @description The offer of the provider with the lowest listed rent. */
@@ -1940,7 +1940,7 @@ export interface components {
             dollars_per_hour: number;
             /**
              * Format: double
-             * @description What it adds to a whole lease for its gas.
+             * @description What the provider adds to a whole lease for its gas, in dollars.
              */
             gas_dollars: number;
         };
@@ -1956,23 +1956,23 @@ export interface components {
              * @description Eras in a row after which it moves.
              */
             eras_needed: number;
-            /** @description The requirements that it misses, in words. */
+            /** @description The requirements that the provider misses, in words. */
             missing: string[];
             /**
              * Format: uint8
-             * @description That tier.
+             * @description The tier towards which the provider moves.
              */
             tier: number;
         };
         /** @description Where a provider stands between the tiers. */
         TierStanding: {
-            /** @description `null` while it meets the requirements of its tier. */
+            /** @description The progress towards a worse tier; `null` while the provider meets the requirements of its tier. */
             demotion: components["schemas"]["TierMove"] | null;
-            /** @description `null` before its first record. */
+            /** @description The provider's latest record; `null` before its first one. */
             latest: components["schemas"]["LatestEra"] | null;
-            /** @description `null` before its first record. */
+            /** @description The forecast of the provider's next era; `null` before its first record. */
             next_era: components["schemas"]["NextEra"] | null;
-            /** @description `null` in the best tier. */
+            /** @description The progress towards the next better tier; `null` in the best tier. */
             promotion: components["schemas"]["TierMove"] | null;
             /**
              * Format: uint32
@@ -1981,7 +1981,7 @@ export interface components {
             provider: number;
             /**
              * Format: uint8
-             * @description Its trust tier.
+             * @description The provider's trust tier.
              */
             tier: number;
         };
@@ -1989,7 +1989,7 @@ export interface components {
         TokenBalance: {
             /** @description The token's contract. */
             asset: string;
-            /** @description The balance. */
+            /** @description The account's balance in whole tokens. */
             balance: components["schemas"]["Amount"];
             /**
              * Format: uint16
@@ -1998,31 +1998,31 @@ export interface components {
             id: number;
             /** @description Symbol of the payment token. */
             token: string;
-            /** @description The same in the smallest unit. */
+            /** @description The account's balance in the token's smallest unit. */
             units: string;
         };
         /** @description An unbonding request that was not withdrawn yet. */
         UnbondingRequest: {
             /**
              * Format: uint32
-             * @description The pool that it leaves.
+             * @description The pool that the request leaves.
              */
             provider: number;
             /**
              * Format: uint64
-             * @description Its number.
+             * @description The request's number.
              */
             request: number;
             /**
              * Format: uint32
-             * @description The provider that receives it; 0 when the staker does.
+             * @description The provider that receives the request; 0 when the staker does.
              */
             target: number;
-            /** @description What it is worth. */
+            /** @description What the request is worth. */
             tokens: components["schemas"]["Spon"];
             /**
              * Format: uint64
-             * @description Unix seconds from which it can be withdrawn.
+             * @description Unix seconds from which the request can be withdrawn.
              */
             until: number;
         };
@@ -2034,7 +2034,7 @@ export interface components {
             leases: number;
             /**
              * Format: uint64
-             * @description In unix seconds.
+             * @description The start of the period, in unix seconds.
              */
             since: number;
         };

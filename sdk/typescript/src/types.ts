@@ -751,7 +751,7 @@ export interface components {
         Amount: string;
         /** @description A new API key of a service's gateway. */
         ApiKeyRequest: {
-            /** @description Says whose key it is. */
+            /** @description A label that says whose key it is. */
             label: string;
         };
         /** @description Who may use a service. */
@@ -779,16 +779,16 @@ export interface components {
         };
         /** @description A closed lease. */
         Closed: {
-            /** @description All that it has cost: its time, and the match fee. `null` if the chain did not tell. */
+            /** @description All that the lease has cost: its time, and the match fee. `null` if the chain did not tell. */
             cost: components["schemas"]["Amount"] | null;
-            /** @description Whether it had ended before, and the provider has deleted the volumes that it kept. */
+            /** @description Whether the lease had ended before, and the provider has deleted the volumes that it kept. */
             deleted_kept_volumes: boolean;
             /**
              * Format: uint64
              * @description The lease's number.
              */
             lease: number;
-            /** @description What its order paid to be matched. */
+            /** @description What the lease's order paid to be matched. */
             match_fee: components["schemas"]["Amount"];
             /** @description What is free in the escrow account again. */
             refund: components["schemas"]["Amount"];
@@ -804,13 +804,13 @@ export interface components {
         };
         /** @description A running controller. */
         ControllerStatus: {
-            /** @description Whether it runs in a lease. */
+            /** @description Whether the controller runs in a lease. */
             hosted: boolean;
-            /** @description Whether it holds the service's claim. Any other controller only passes on requests. */
+            /** @description Whether the controller holds the service's claim. Any other controller only passes on requests. */
             ordering: boolean;
             /**
              * Format: uint32
-             * @description The id of its process.
+             * @description The id of the controller's process.
              */
             pid: number;
         };
@@ -857,14 +857,14 @@ export interface components {
             part: "gas";
             /**
              * Format: uint64
-             * @description Their number at most.
+             * @description The largest possible number of transactions whose gas is missing.
              */
             transactions: number;
         } | {
             /** @constant */
             part: "signers";
         };
-        /** @description The kind of thing that was paid for. */
+        /** @description The kind of thing that was paid for. A row's `service` is never `service` or `spending_key`; only its `kind` is. */
         CostKind: "lease" | "job" | "storage" | "vpn" | "function" | "account" | "service" | "spending_key";
         /** @description An account's costs in a period. */
         CostReport: {
@@ -888,7 +888,7 @@ export interface components {
             since: components["schemas"]["Day"] | null;
             /** @description The sum of the rows for each token. */
             totals: components["schemas"]["CostTotal"][];
-            /** @description The last day. */
+            /** @description The last day of the period. */
             until: components["schemas"]["Day"];
         };
         /** @description Some costs in one token. Day, service and name are `null` unless the rows are grouped by them. */
@@ -903,13 +903,15 @@ export interface components {
             gas_dollars: components["schemas"]["Dollars"];
             /** @description The gas that was paid in the report's `gas_token`. */
             gas_in_token: components["schemas"]["Amount"] | null;
+            /** @description What was paid for, with `service` and `spending_key` told apart. It is `null` if the row has several kinds, or if the rows are grouped neither by service nor by kind. */
+            kind: components["schemas"]["CostKind"] | null;
             /** @description The name of the lease, job, vault or function. */
             name: string | null;
-            /** @description The kind of thing that was paid for. */
+            /** @description What was paid for. A service's leases count as `lease`, and the gas for a spending key counts as `account`. */
             service: components["schemas"]["CostKind"] | null;
             /** @description The token's symbol. It and the next three are `null` in a row that has only gas. */
             token: string | null;
-            /** @description Usage and fees. */
+            /** @description The sum of the row's usage and fees. */
             total: components["schemas"]["Amount"] | null;
             /** @description Usage, fees and gas, in dollars. */
             total_dollars: components["schemas"]["Dollars"];
@@ -922,7 +924,7 @@ export interface components {
             fees: components["schemas"]["Amount"];
             /** @description The token's symbol. */
             token: string;
-            /** @description Usage and fees. */
+            /** @description The sum of usage and fees in this token. */
             total: components["schemas"]["Amount"];
             /** @description The part of the total that leases still lock, since their providers have not collected it. */
             unsettled: components["schemas"]["Amount"];
@@ -933,12 +935,12 @@ export interface components {
         CpuSpeed: {
             /**
              * Format: uint32
-             * @description The same in percent of the reference core.
+             * @description The speed of one core in percent of the reference core.
              */
             percent: number;
             /**
              * Format: uint32
-             * @description Of one core.
+             * @description The tasks that one core computes in a second.
              */
             tasks_per_second: number;
         };
@@ -972,17 +974,17 @@ export interface components {
         DeploymentBlocks: {
             /**
              * Format: uint64
-             * @description Of the provider's confirmation.
+             * @description The block in which the provider confirmed the lease.
              */
             confirm: number | null;
             /**
              * Format: uint64
-             * @description Of the match.
+             * @description The block in which the order was matched.
              */
             lease: number | null;
             /**
              * Format: uint64
-             * @description Of the order.
+             * @description The block in which the order was placed.
              */
             order: number;
         };
@@ -990,32 +992,32 @@ export interface components {
         DeploymentSeconds: {
             /**
              * Format: double
-             * @description Until the provider had confirmed.
+             * @description Seconds until the provider had confirmed.
              */
             confirm: number;
             /**
              * Format: double
-             * @description Until the lease existed.
+             * @description Seconds until the lease existed.
              */
             lease: number;
             /**
              * Format: double
-             * @description Until the provider had the manifest.
+             * @description Seconds until the provider had the manifest.
              */
             manifest: number;
             /**
              * Format: double
-             * @description From sending the manifest to the first answer of the first URL; absent without URLs.
+             * @description Seconds from sending the manifest to the first answer of the first URL; absent without URLs.
              */
             manifest_to_http?: number | null;
             /**
              * Format: double
-             * @description Until the order was in a block.
+             * @description Seconds until the order was in a block.
              */
             order: number;
             /**
              * Format: double
-             * @description Until every replica served and every URL answered.
+             * @description Seconds until every replica served and every URL answered.
              */
             ready: number;
         };
@@ -1023,31 +1025,31 @@ export interface components {
         Diagnostic: {
             /**
              * Format: uint32
-             * @description Counted from 1, in characters.
+             * @description Column of the problem, counted from 1, in characters.
              */
             column: number;
             /**
              * Format: uint32
-             * @description Counted from 1.
+             * @description Line of the problem in the file, counted from 1.
              */
             line: number;
             /** @description The problem, and how to fix it. */
             message: string;
-            /** @description How serious it is. */
+            /** @description How serious the problem is. */
             severity: components["schemas"]["Severity"];
         };
         /** @description The use of one mount. */
         DiskStats: {
             /**
              * Format: uint64
-             * @description What can be added.
+             * @description Bytes that can still be written to the mount.
              */
             free_bytes: number;
-            /** @description Its path in the replica. */
+            /** @description Path of the mount in the replica. */
             path: string;
             /**
              * Format: uint64
-             * @description Size of its files.
+             * @description Bytes that the files in the mount take.
              */
             used_bytes: number;
         };
@@ -1069,20 +1071,20 @@ export interface components {
         };
         /** @description Counts of providers that could take an order. */
         Eligibility: {
-            /** @description The same by trust tier. */
+            /** @description The numbers of registered and eligible providers in each trust tier. */
             by_tier: components["schemas"]["TierEligibility"][];
             /**
              * Format: uint
-             * @description Those that could bid.
+             * @description Number of providers that could bid.
              */
             eligible: number;
-            /** @description Number of the others, by the first requirement that they miss. */
+            /** @description Number of providers that could not bid, by the first requirement that they miss. */
             lacking: {
                 [key: string]: number;
             };
             /**
              * Format: uint
-             * @description All providers.
+             * @description Number of all registered providers.
              */
             registered: number;
         };
@@ -1096,7 +1098,7 @@ export interface components {
             gas_tokens_returned: components["schemas"]["GasTokens"] | null;
             /** @description Whether the spending key was the service's own. Any other one keeps its signer and its money. */
             key_revoked: boolean;
-            /** @description Its name. */
+            /** @description The service's name. */
             name: string;
             /** @description The whole tokens that went back to the owner's account. */
             returned: string;
@@ -1118,7 +1120,7 @@ export interface components {
         EtherPrice: {
             /** @description The dollars for one ether. */
             dollars: components["schemas"]["Dollars"];
-            /** @description Who says so. */
+            /** @description Where the price comes from. */
             source: components["schemas"]["EtherPriceSource"];
         };
         /** @description Where the price of ether comes from. The first that a market has is taken. */
@@ -1135,7 +1137,7 @@ export interface components {
             /** @description The service of the manifest, if that has several. */
             service?: string | null;
             /**
-             * @description Its standard input.
+             * @description The command's standard input.
              * @default
              */
             stdin?: string;
@@ -1151,21 +1153,21 @@ export interface components {
         Executed: {
             /**
              * Format: int64
-             * @description Its exit code.
+             * @description The command's exit code.
              */
             exit_code: number;
-            /** @description Whether it has written more than that. */
+            /** @description Whether the command has written more than a MiB to one of the streams. */
             is_truncated: boolean;
-            /** @description The last MiB of its standard error. */
+            /** @description The last MiB of the command's standard error. */
             stderr: string;
-            /** @description The last MiB of its standard output. */
+            /** @description The last MiB of the command's standard output. */
             stdout: string;
         };
         /** @description More time for a lease. */
         ExtendRequest: {
             /**
              * Format: uint32
-             * @description The time to add.
+             * @description The time to add, in seconds.
              */
             seconds: number;
         };
@@ -1195,9 +1197,9 @@ export interface components {
         };
         /** @description A failure and a hint how to fix it. */
         Failure: {
-            /** @description Its class. */
+            /** @description The class of the failure, which decides the exit code. */
             code: components["schemas"]["ErrorKind"];
-            /** @description What to do about it. */
+            /** @description What the user can do about the failure. */
             hint?: string | null;
             /** @description What failed, and why. */
             message: string;
@@ -1233,7 +1235,7 @@ export interface components {
         FreeGpus: {
             /**
              * Format: uint32
-             * @description Their number.
+             * @description The number of free GPUs.
              */
             free: number;
             /** @description The model, or `mixed`. */
@@ -1243,30 +1245,30 @@ export interface components {
         };
         /** @description What went from the owner's account to a service. */
         Funded: {
-            /** @description Whole tokens for its escrow account. */
+            /** @description The whole tokens that went into the service's escrow account. */
             deposit: string;
-            /** @description Ether for its signer. */
+            /** @description The ether that went to the service's signer for gas. */
             ether: string;
-            /** @description Tokens for its signer's gas, beside the deposit. */
+            /** @description The tokens that went to the service's signer for gas, beside the deposit. */
             gas_tokens: components["schemas"]["GasTokens"] | null;
-            /** @description The most that this has taken in dollars, with the owner's own gas. A host's order and a vault are not in it. */
+            /** @description The most that this has taken in dollars, with the owner's own gas. A vault's deposit is not in it. */
             total_dollars: components["schemas"]["Dollars"];
         };
         /** @description What a spending key can spend. The amounts are in whole tokens. */
         FundsStatus: {
             /** @description The most that may be locked in 24 hours. */
             daily_limit: string;
-            /** @description The ether that it has for gas. */
+            /** @description The ether that the signer has for gas. */
             ether: string;
-            /** @description The free balance. */
+            /** @description The free balance of the key's escrow account. */
             free: string;
             /**
-             * @description The tokens that it has for gas, on a market whose paymaster takes a token.
+             * @description The tokens that the signer has for gas, on a market whose paymaster takes a token.
              * @default null
              */
             gas_tokens: components["schemas"]["GasTokens"] | null;
             /**
-             * @description Whether it has no ether, and a sponsor pays its gas.
+             * @description Whether the signer has no ether, and a sponsor pays its gas.
              * @default false
              */
             is_gas_sponsored: boolean;
@@ -1274,12 +1276,12 @@ export interface components {
             signer: string | null;
             /** @description The token's symbol. */
             token: string;
-            /** @description What counts against that limit now. */
+            /** @description What counts against the daily limit now. */
             used: string;
         };
         /** @description Tokens with which an account pays gas, through the market's paymaster. */
         GasTokens: {
-            /** @description In whole tokens. */
+            /** @description The amount in whole tokens. */
             amount: string;
             /** @description The token's symbol. */
             token: string;
@@ -1303,7 +1305,7 @@ export interface components {
         GpuSpeed: {
             /**
              * Format: uint64
-             * @description Seconds since they were measured.
+             * @description Seconds since the speeds were measured.
              */
             age_seconds: number;
             /**
@@ -1328,7 +1330,7 @@ export interface components {
             steps_per_second: number;
             /**
              * Format: uint32
-             * @description The same for the steps.
+             * @description The steps in percent of the model's median.
              */
             steps_percent: number | null;
         };
@@ -1336,17 +1338,17 @@ export interface components {
         GpuStats: {
             /**
              * Format: uint8
-             * @description Share of the time in which it was busy.
+             * @description Percentage of the time in which the GPU was busy.
              */
             busy_percent: number | null;
             /**
              * Format: uint64
-             * @description Its memory in use.
+             * @description Bytes of the GPU's memory that are in use.
              */
             memory_bytes: number;
             /**
              * Format: uint64
-             * @description All its memory.
+             * @description Bytes of the GPU's memory in total.
              */
             memory_limit_bytes: number;
         };
@@ -1362,7 +1364,7 @@ export interface components {
              * @description When something is lost unless the tenant acts, in unix seconds.
              */
             deadline: number | null;
-            /** @description What sort of thing it is about. */
+            /** @description What sort of thing the finding is about. */
             kind: components["schemas"]["FindingKind"];
             /**
              * Format: uint64
@@ -1375,7 +1377,7 @@ export interface components {
             name: string;
             /** @description What to do, with a command that helps. */
             remedy: string;
-            /** @description How urgent it is. */
+            /** @description How urgent the finding is. */
             severity: components["schemas"]["FindingSeverity"];
             /**
              * Format: uint64
@@ -1389,84 +1391,84 @@ export interface components {
         HourlyRate: string;
         /** @description A job, with its results and its cost. */
         Job: {
-            /** @description Where in a vault they go from there, as `iono://BUCKET/KEY`. */
+            /** @description Where in a vault the outputs are stored, as `iono://BUCKET/KEY`. */
             bucket: string | null;
-            /** @description Whether it runs here, is unattended, and its command has started. It then goes on after the server has ended. */
+            /** @description Whether the job runs here, is unattended, and its command has started. It then goes on after the server has ended. */
             can_be_left: boolean;
-            /** @description Its command. */
+            /** @description The job's command. */
             command: string[];
-            /** @description The sum of their costs. */
+            /** @description The sum of the costs of the job's orders and leases. */
             cost: components["schemas"]["Amount"];
             /**
              * Format: uint64
-             * @description Unix seconds.
+             * @description When the job was created, in Unix seconds.
              */
             created: number;
-            /** @description Tasks with other results at the second one. */
+            /** @description The tasks whose result at a second provider differs from the first. */
             differing: number[];
             /**
              * Format: uint
-             * @description Those that have succeeded.
+             * @description The number of tasks that have succeeded.
              */
             done: number;
             /** @description Set by `refresh` if its command has ended while no process followed it. */
             ended: components["schemas"]["UnfetchedEnd"] | null;
-            /** @description Why its last run has stopped early. A task that fails is no such error. */
+            /** @description Why the job's last run has stopped early. A task that fails is no such error. */
             error: components["schemas"]["Failure"] | null;
-            /** @description Those whose last attempt has failed. */
+            /** @description The results of the tasks whose last attempt has failed. */
             failed: components["schemas"]["TaskResult"][];
-            /** @description Its image, as the tenant has named it. */
+            /** @description The job's image, as the tenant has named it. */
             image: string;
-            /** @description Whether it has an array. */
+            /** @description Whether the job has an array. */
             is_array: boolean;
             /** @description Whether the chain has not told what a closed lease has cost, so that `cost` is only the most that it can be. */
             is_cost_estimated: boolean;
-            /** @description Whether another computer has started it. */
+            /** @description Whether another computer has started the job. */
             is_from_elsewhere: boolean;
-            /** @description Its id. */
+            /** @description The job's id. */
             job: string;
-            /** @description Its orders and leases. */
+            /** @description The job's orders and leases. */
             leases: components["schemas"]["JobLease"][];
-            /** @description The name that stands for its id. */
+            /** @description The name that stands for the job's id. */
             name: string | null;
-            /** @description The folder of its outputs. */
+            /** @description The folder of the job's outputs. */
             output: string | null;
             /**
              * Format: uint64
-             * @description When the first of its open leases ends unless it is extended, in Unix seconds.
+             * @description When the first of the job's open leases ends unless it is extended, in Unix seconds.
              */
             paid_until: number | null;
             /**
              * Format: uint64
-             * @description Up to when its provider renews its lease, in Unix seconds; `null` if the lease is not going to renew.
+             * @description Up to when the job's provider renews its lease, in Unix seconds; `null` if the lease is not going to renew.
              */
             renews_until?: number | null;
-            /** @description The image that its leases run: with a digest if a registry has told one, or under the name of its upload. */
+            /** @description The image that the job's leases run: with a digest if a registry has told one, or under the name of its upload. */
             resolved_image: string;
             /**
              * Format: uint32
              * @description The task that has the output which ends the job.
              */
             result_task: number | null;
-            /** @description How far it is. */
+            /** @description How far the job is. */
             state: components["schemas"]["JobState"];
             /** @description The numbers of an array's tasks, such as `0-99` or `1,5,7-9:2`. */
             task_numbers: string | null;
             /**
              * Format: uint
-             * @description The number of its tasks.
+             * @description The number of the job's tasks.
              */
             tasks: number;
             /** @description Symbol of the payment token. */
             token: string;
-            /** @description Finished tasks that a second one was to repeat, and has not. */
+            /** @description Finished tasks that a second provider was to repeat, and has not. */
             unverified: number[];
             /**
              * Format: uint
              * @description The number of tasks with the same results at two providers.
              */
             verified: number;
-            /** @description The first warnings of its latest run here. */
+            /** @description The first warnings of the job's latest run on this server. */
             warnings: string[];
             /** @description The cost with the gas of its leases, at the prices of the job's end. `null` while a lease is open, and if the chain has not told the gas. */
             whole_price: components["schemas"]["WholePrice"] | null;
@@ -1475,12 +1477,12 @@ export interface components {
         JobEvent: {
             /** @constant */
             kind: "message";
-            /** @description How to show it. */
+            /** @description The importance of the message, which decides how to show it. */
             level: components["schemas"]["Level"];
-            /** @description The sentence. */
+            /** @description The text of the message. */
             text: string;
         } | {
-            /** @description Whether it was written to standard error. */
+            /** @description Whether the text was written to standard error. */
             is_stderr: boolean;
             /** @constant */
             kind: "output";
@@ -1489,17 +1491,17 @@ export interface components {
              * @description The node's number.
              */
             rank: number;
-            /** @description Bytes that are not UTF-8 are replaced. */
+            /** @description The text that was written. Bytes that are not UTF-8 are replaced. */
             text: string;
         } | {
             /** @constant */
             kind: "task_ended";
-            /** @description How it has ended. */
+            /** @description How the task has ended. */
             result: components["schemas"]["TaskResult"];
         } | {
             /**
              * Format: uint64
-             * @description Their number.
+             * @description The number of events that the reader has missed.
              */
             events: number;
             /** @constant */
@@ -1512,25 +1514,25 @@ export interface components {
         };
         /** @description An order of a job, and its lease. */
         JobLease: {
-            /** @description With fees; while it is open, the most that it can cost. */
+            /** @description The cost with fees; while the lease is open, the most that it can cost. */
             cost: components["schemas"]["Amount"];
-            /** @description Whether the job has not closed it. */
+            /** @description Whether the job has not closed the lease yet. */
             is_open: boolean;
             /**
              * Format: uint64
-             * @description Their number; `null` while it is not known.
+             * @description The number of the order and of its lease; `null` while it is not known.
              */
             lease: number | null;
             /**
              * Format: uint32
-             * @description `null` without a match.
+             * @description The lease's provider; `null` without a match.
              */
             provider: number | null;
         };
         /** @description A command that runs on rented machines and then ends. Times are in seconds, and amounts in whole tokens. */
         JobRequest: {
             /**
-             * @description Only these providers.
+             * @description The only providers that may bid.
              * @default []
              */
             allow?: number[];
@@ -1549,7 +1551,7 @@ export interface components {
             checkpoint?: string | null;
             /**
              * Format: uint32
-             * @description The time between two savings; by default 600.
+             * @description The seconds between two saves of the checkpoint; by default 600.
              */
             checkpoint_every?: number | null;
             /**
@@ -1563,7 +1565,7 @@ export interface components {
              */
             cpus?: number | null;
             /**
-             * @description Not these providers.
+             * @description Providers that may not bid.
              * @default []
              */
             deny?: number[];
@@ -1574,7 +1576,7 @@ export interface components {
             detach?: boolean;
             /** @description The folder of this machine at which relative paths start; by default the server's shared folder. */
             directory?: string | null;
-            /** @description Its disk; by default `2g`. */
+            /** @description Disk of each node; by default `2g`. */
             disk?: string | null;
             /**
              * Format: uint32
@@ -1604,7 +1606,7 @@ export interface components {
             gpu?: string | null;
             /**
              * Format: uint16
-             * @description The least memory of one GPU in GiB.
+             * @description The minimum memory of one GPU in GiB.
              */
             gpu_memory?: number | null;
             /**
@@ -1640,13 +1642,13 @@ export interface components {
              */
             keep_going?: boolean;
             /**
-             * @description Light nodes in place of providers' machines.
+             * @description Whether to rent light nodes in place of providers' machines.
              * @default false
              */
             light_nodes?: boolean;
             /** @description The highest price of a lease for an hour; by default twice the usual one. */
             max_rate?: string | null;
-            /** @description Its memory, such as `512m`; by default `1g`. */
+            /** @description Memory of each node, such as `512m`; by default `1g`. */
             memory?: string | null;
             /** @description A name that stands for the job's id. */
             name?: string | null;
@@ -1659,7 +1661,7 @@ export interface components {
             outputs?: string | null;
             /**
              * Format: uint32
-             * @description The most leases of an array at a time; by default 4.
+             * @description The maximum number of an array's leases at a time; by default 4.
              */
             parallel?: number | null;
             /**
@@ -1738,14 +1740,14 @@ export interface components {
         JobsElsewhere: {
             /** @description An error for each lease that may belong to a job, and whose provider did not tell. */
             failures: components["schemas"]["Failure"][];
-            /** @description Those with a lease that runs or has kept its outputs, oldest first. */
+            /** @description The jobs of other computers with a lease that runs or has kept its outputs, oldest first. */
             jobs: components["schemas"]["Job"][];
         };
         /** @description How a process ended. */
         LastExit: {
             /**
              * Format: uint64
-             * @description Milliseconds since 1970.
+             * @description When the process ended, in milliseconds since 1970.
              */
             at_ms: number;
             /**
@@ -1753,14 +1755,14 @@ export interface components {
              * @description Exit code; 128 + signal when killed.
              */
             code: number;
-            /** @description Why, in words. */
+            /** @description Why the process ended, in words. */
             reason: string;
         };
         /** @description A lease as chain and provider describe it. */
         LeaseDetails: {
             /** @description Why the lease was closed. */
             close_reason: string | null;
-            /** @description All that it has cost until now: its time, and the match fee. `null` when `spent` is. */
+            /** @description All that the lease has cost until now: its time, and the match fee. `null` when `spent` is. */
             cost: components["schemas"]["Amount"] | null;
             /** @description Address of the provider's lease API. */
             endpoint: string;
@@ -1776,13 +1778,13 @@ export interface components {
             lease: number;
             /** @description Limits that replicas have reached, such as that of processes. */
             limits_hit: components["schemas"]["LimitHit"][];
-            /** @description What it holds for the time that is not settled. */
+            /** @description What the lease holds for the time that is not settled. */
             locked: components["schemas"]["Amount"];
             /** @description Hash of the manifest that the provider has. */
             manifest_hash: string | null;
-            /** @description What its order paid to be matched. */
+            /** @description What the lease's order paid to be matched. */
             match_fee: components["schemas"]["Amount"];
-            /** @description Why it is paused. */
+            /** @description Why the lease is paused. */
             paused_reason: string | null;
             /** @description Public ports. */
             ports: components["schemas"]["PublicPort"][];
@@ -1800,11 +1802,11 @@ export interface components {
              * @description Paid time that remains.
              */
             seconds_left: number | null;
-            /** @description Its services, if the provider answers. */
+            /** @description The lease's services, if the provider answers. */
             services: components["schemas"]["ServiceStatus"][] | null;
-            /** @description The cost of its time until now, with the payer's fee; exact if its logs take few requests, else but for some of the token's smallest units. `null` for a changed lease on a market of an earlier release, without its logs. */
+            /** @description The cost of the lease's time until now, with the payer's fee; exact if its logs take few requests, else but for some of the token's smallest units. `null` for a changed lease on a market of an earlier release, without its logs. */
             spent: components["schemas"]["Amount"] | null;
-            /** @description The same until its end. */
+            /** @description The cost of the lease's time until its end, with the payer's fee. */
             spent_at_end: components["schemas"]["Amount"] | null;
             /** @description `pending`, `active`, `paused` or `closed`. */
             state: string;
@@ -1829,30 +1831,30 @@ export interface components {
         LeaseEvent: {
             /**
              * Format: uint64
-             * @description Milliseconds since 1970.
+             * @description When the event happened, in milliseconds since 1970.
              */
             at_ms: number;
-            /** @description Such as `pulling`, `started`, `ready`, `exited`, `out-of-memory`. */
+            /** @description The kind of event, such as `pulling`, `started`, `ready`, `exited` or `out-of-memory`. */
             kind: string;
             /** @description A message for people. */
             message: string;
             /**
              * Format: uint32
-             * @description The replica, where it concerns one.
+             * @description Number of the replica, if the event concerns one.
              */
             replica: number | null;
             /**
              * Format: uint64
-             * @description Grows with every event of this provider.
+             * @description Sequence number, which grows with every event of this provider.
              */
             sequence: number;
-            /** @description The service, where it concerns one. */
+            /** @description Name of the service, if the event concerns one. */
             service: string | null;
         };
         /** @description Containers that run until their lease ends. Times are in seconds, and amounts in whole tokens. */
         LeaseRequest: {
             /**
-             * @description Only these providers.
+             * @description The only providers that may bid.
              * @default []
              */
             allow?: number[];
@@ -1863,15 +1865,15 @@ export interface components {
             attested?: boolean;
             /**
              * Format: double
-             * @description Its cores.
+             * @description Cores for the image or the template.
              */
             cpus?: number | null;
             /**
-             * @description Not these providers.
+             * @description Providers that may not bid.
              * @default []
              */
             deny?: number[];
-            /** @description Its disk, such as `2g`. */
+            /** @description Disk for the image or the template, such as `2g`. */
             disk?: string | null;
             /**
              * Format: uint32
@@ -1887,17 +1889,17 @@ export interface components {
             };
             /** @description The path of a manifest or a Compose file on this machine, in place of `manifest`. */
             file?: string | null;
-            /** @description Its GPU model such as `h100`, several with commas between them, or `any`. */
+            /** @description A GPU model such as `h100`, several with commas between them, or `any`. */
             gpu?: string | null;
             /**
              * Format: uint32
-             * @description The number of its GPUs.
+             * @description The number of GPUs.
              */
             gpus?: number | null;
             /** @description An image in place of a manifest. With `port` it runs its own command. Without, it only waits for commands. */
             image?: string | null;
             /**
-             * @description Light nodes in place of providers' machines.
+             * @description Whether to rent light nodes in place of providers' machines.
              * @default false
              */
             light_nodes?: boolean;
@@ -1905,7 +1907,7 @@ export interface components {
             manifest?: components["schemas"]["ManifestInput"] | null;
             /** @description The highest price for an hour; by default the manifest's, or twice the usual one. */
             max_rate?: string | null;
-            /** @description Its memory, such as `512m`. */
+            /** @description Memory for the image or the template, such as `512m`. */
             memory?: string | null;
             /** @description The lease's name. */
             name?: string | null;
@@ -1944,7 +1946,7 @@ export interface components {
         };
         /** @description An order or lease in a list. */
         LeaseSummary: {
-            /** @description The account's right to it. */
+            /** @description The account's right to the order. */
             access: components["schemas"]["Access"];
             /** @description Why the lease was closed. */
             close_reason: string | null;
@@ -1960,7 +1962,7 @@ export interface components {
             ends_at: number | null;
             /**
              * Format: uint64
-             * @description The same number, once it is matched.
+             * @description The lease's number, which is that of the order; set once the order is matched.
              */
             lease: number | null;
             /** @description The manifest's name, else the names of its services. */
@@ -1989,7 +1991,7 @@ export interface components {
              * @description Paid time that remains.
              */
             seconds_left: number | null;
-            /** @description Its services, if the provider was asked and answered. */
+            /** @description The lease's services, if the provider was asked and answered. */
             services: components["schemas"]["ServiceSummary"][] | null;
             /** @description `bidding`, `void`, `cancelled`, `pending`, `active`, `paused` or `closed`. */
             state: string;
@@ -2012,37 +2014,37 @@ export interface components {
              * @description The lease's number.
              */
             lease: number;
-            /** @description Its running replicas. */
+            /** @description The lease's running replicas. */
             replicas: components["schemas"]["ReplicaUsage"][];
         };
         /** @description How to show an event. */
         Level: "waiting" | "done" | "note" | "warning";
         /** @description A limit that a replica has reached. */
         LimitHit: {
-            /** @description `processes` or `disk`. More may be added. */
+            /** @description Which limit was reached: `processes` or `disk`. More may be added. */
             limit: string;
-            /** @description The replica, the limit, and what to do. */
+            /** @description A message that names the replica and the limit, and says what to do. */
             message: string;
         };
         /** @description Published prices in dollars an hour. They are only displayed; payments are calculated in integers. */
         ListPrices: {
             /**
              * Format: double
-             * @description Of one core.
+             * @description Dollars an hour for one core.
              */
             core: number;
-            /** @description Of one GPU, by model. */
+            /** @description Dollars an hour for one GPU, by model. */
             gpus: {
                 [key: string]: number;
             };
             /**
              * Format: double
-             * @description Of a GiB of memory.
+             * @description Dollars an hour for a GiB of memory.
              */
             memory_gib: number;
             /**
              * Format: double
-             * @description `null` if it has no price for disk.
+             * @description Dollars an hour for a GiB of disk; `null` if the provider has no price for disk.
              */
             storage_gib: number | null;
         };
@@ -2066,9 +2068,9 @@ export interface components {
         };
         /** @description A provider on the market. */
         Listing: {
-            /** @description Its total capacity. */
+            /** @description The provider's total capacity. */
             capacity: components["schemas"]["Resources"] | null;
-            /** @description The speed that it has registered for its processors. */
+            /** @description The speed that the provider has registered for its processors. */
             cpu_speed: components["schemas"]["CpuSpeed"] | null;
             /** @description Address of the provider's lease API. */
             endpoint: string;
@@ -2082,20 +2084,20 @@ export interface components {
              * @description Free units of capacity.
              */
             free_units: number;
-            /** @description The latest check of its GPUs. */
+            /** @description The latest check of the provider's GPUs. */
             gpu_check: components["schemas"]["GpuCheck"] | null;
-            /** @description Their model, if there is only one. */
+            /** @description The model of the provider's GPUs, if it has only one model. */
             gpu_model: string;
             /**
              * Format: uint8
              * @description Number of all GPUs.
              */
             gpus: number;
-            /** @description The key that signs its bids and quotes. */
+            /** @description The key that signs the provider's bids and quotes. */
             hot_key: string;
             /** @description What the provider says. */
             offer: components["schemas"]["OfferSummary"] | null;
-            /** @description Why it gave no answer. */
+            /** @description Why the provider gave no answer. */
             offer_error: string | null;
             /**
              * Format: uint32
@@ -2111,17 +2113,17 @@ export interface components {
             region: string;
             /**
              * Format: uint8
-             * @description How often it was slashed.
+             * @description How often the provider was slashed.
              */
             slashes: number;
             /**
              * Format: uint32
-             * @description Its stake in whole SPON.
+             * @description The provider's stake in whole SPON.
              */
             stake_spon: number;
             /** @description `open`, or why it may not bid. */
             state: string;
-            /** @description The tiers that its owner states. */
+            /** @description The tiers that the provider's owner states. */
             tiers: components["schemas"]["Attributes"];
             /**
              * Format: uint32
@@ -2133,26 +2135,26 @@ export interface components {
              * @description Trust tier, 1 (best) to 7.
              */
             trust_tier: number;
-            /** @description Whether Slark operators have checked its hardware, which an order can ask for. */
+            /** @description Whether Slark operators have checked the provider's hardware, which an order can ask for. */
             verified: boolean;
         };
         /** @description A line that a container wrote. */
         LogLine: {
             /**
              * Format: uint64
-             * @description Milliseconds since 1970.
+             * @description When the line was written, in milliseconds since 1970.
              */
             at_ms: number;
-            /** @description Where it was written. */
+            /** @description Whether the line went to standard output or standard error. */
             output: components["schemas"]["OutputKind"];
             /**
              * Format: uint32
-             * @description The replica's number.
+             * @description Number of the replica within its service, from 0.
              */
             replica: number;
-            /** @description The service. */
+            /** @description Name of the service that wrote the line. */
             service: string;
-            /** @description Without the line end; bytes that are not UTF-8 are replaced. */
+            /** @description The line without its end; bytes that are not UTF-8 are replaced. */
             text: string;
         };
         /** @description A manifest with the files that it refers to. */
@@ -2164,12 +2166,12 @@ export interface components {
             attachments?: {
                 [key: string]: string;
             };
-            /** @description ICL, Akash SDL or Compose. */
+            /** @description The text of the manifest: ICL, Akash SDL or Compose. */
             text: string;
         };
         /** @description Who offers what, and at which prices. */
         Market: {
-            /** @description Their free GPUs. */
+            /** @description The free GPUs of the providers that may bid. */
             gpus: components["schemas"]["FreeGpus"][];
             /** @description Bids for a unit over time. */
             price_history: components["schemas"]["PricePeriod"][];
@@ -2179,7 +2181,7 @@ export interface components {
             };
             /** @description The providers that match the query. */
             providers: components["schemas"]["Listing"][];
-            /** @description Free capacity of those that may bid. */
+            /** @description Free capacity of the providers that may bid, by region. */
             regions: components["schemas"]["RegionCapacity"][];
             /** @description What a unit of capacity is. */
             unit: string;
@@ -2198,18 +2200,18 @@ export interface components {
         NewApiKey: {
             /** @description The key, which is shown only here. */
             api_key: string;
-            /** @description Says whose key it is. */
+            /** @description The label that says whose key it is. */
             label: string;
         };
         /** @description A provider's answer as a document. */
         OfferSummary: {
-            /** @description Its prices, if it publishes them. */
+            /** @description The provider's prices, if it publishes them. */
             dollars_per_hour: components["schemas"]["ListPrices"] | null;
-            /** @description What it serves beyond the first release. */
+            /** @description What the provider serves beyond the first release. */
             features: string[];
-            /** @description What it has free. */
+            /** @description What the provider has free. */
             free: components["schemas"]["FreeCapacity"];
-            /** @description Its GPUs. */
+            /** @description The provider's GPUs. */
             gpus: components["schemas"]["OfferedGpus"][];
             /**
              * Format: uint64
@@ -2223,14 +2225,14 @@ export interface components {
         OfferedGpus: {
             /**
              * Format: uint32
-             * @description How many are free.
+             * @description Number of free GPUs of this model.
              */
             free: number;
             /** @description The model. */
             model: string;
             /**
              * Format: uint32
-             * @description How many it has.
+             * @description Number of all GPUs of this model.
              */
             total: number;
         };
@@ -2251,7 +2253,7 @@ export interface components {
         OrderDetails: {
             /**
              * Format: uint32
-             * @description Number of its bids.
+             * @description Number of the order's bids.
              */
             bids: number;
             /**
@@ -2284,17 +2286,17 @@ export interface components {
         PortStatus: {
             /**
              * Format: uint16
-             * @description In the container.
+             * @description The port on which the container listens.
              */
             container_port: number;
-            /** @description Where clients connect. */
+            /** @description The host to which clients connect. */
             host: string;
             /**
              * Format: uint16
-             * @description The port there.
+             * @description The port on `host` to which clients connect.
              */
             port: number;
-            /** @description `tcp` or `udp`. */
+            /** @description The port's protocol: `tcp` or `udp`. */
             protocol: string;
         };
         /** @description Prices by the providers' price lists, without ports. */
@@ -2304,31 +2306,31 @@ export interface components {
              * @description Number of providers that were asked.
              */
             asked: number;
-            /** @description Their prices. */
+            /** @description The range of the published prices, in dollars an hour. */
             dollars_per_hour: components["schemas"]["ListedRange"] | null;
             /**
              * Format: uint
-             * @description Those that did not answer.
+             * @description Number of providers that did not answer.
              */
             silent: number;
             /**
              * Format: uint
-             * @description Those with free capacity and prices.
+             * @description Number of providers with free capacity and prices.
              */
             with_room: number;
         };
         /** @description Prices of one unit in a part of the time that was read. */
         PricePeriod: {
-            /** @description `null` without bids. */
+            /** @description The range of the period's bids in dollars an hour; `null` without bids. */
             dollars_per_hour: components["schemas"]["PriceRange"] | null;
             /**
              * Format: uint64
-             * @description Its start in unix seconds.
+             * @description The period's start in unix seconds.
              */
             since: number;
             /**
              * Format: uint64
-             * @description Its end.
+             * @description The period's end.
              */
             until: number;
         };
@@ -2357,7 +2359,7 @@ export interface components {
         };
         /** @description Why a service does not run. */
         Problem: {
-            /** @description `image_unavailable`, `refused`, `no_answer`, `exited`, `starting` or `not_ready`. More codes may be added. */
+            /** @description The kind of problem: `image_unavailable`, `refused`, `no_answer`, `exited`, `starting` or `not_ready`. More codes may be added. */
             code: string;
             /** @description A message with details, such as the registry's error, the port or the last exit. */
             message: string;
@@ -2396,7 +2398,7 @@ export interface components {
             max_cost: components["schemas"]["Amount"];
             /**
              * Format: double
-             * @description The same in dollars, for display.
+             * @description The highest price that the tenant accepts in dollars an hour, for display.
              */
             max_dollars_per_hour: number;
             /** @description The highest price that the tenant accepts. */
@@ -2426,7 +2428,7 @@ export interface components {
         RateRequest: {
             /**
              * Format: uint8
-             * @description From 0 to 5.
+             * @description The number of stars, from 0 to 5.
              */
             stars: number;
         };
@@ -2434,7 +2436,7 @@ export interface components {
         Rated: {
             /**
              * Format: double
-             * @description The provider's average with it.
+             * @description The provider's average stars, with this rating.
              */
             average: number;
             /**
@@ -2449,7 +2451,7 @@ export interface components {
             provider: number;
             /**
              * Format: uint8
-             * @description This rating.
+             * @description The stars of this rating.
              */
             stars: number;
             /** @description The transactions that were sent. */
@@ -2457,9 +2459,9 @@ export interface components {
         };
         /** @description Prices by recent bids. */
         RecentBids: {
-            /** @description For the whole time. */
+            /** @description The range of the bids in dollars for the whole time. */
             dollars_in_all: components["schemas"]["PriceRange"];
-            /** @description For an hour. */
+            /** @description The range of the bids in dollars an hour. */
             dollars_per_hour: components["schemas"]["PriceRange"];
         };
         /** @description Free capacity in a region. */
@@ -2489,7 +2491,7 @@ export interface components {
              * @description The lease's number.
              */
             lease: number;
-            /** @description `null` if it ends with its paid time. */
+            /** @description The lease's renewal; `null` if the lease ends with its paid time. */
             renewal: components["schemas"]["RenewalStatus"] | null;
         };
         /** @description A renewal by the provider, which needs no program of the tenant. */
@@ -2513,7 +2515,7 @@ export interface components {
              * @description From when the next renewal is possible, in unix seconds.
              */
             due_at: number;
-            /** @description The most that it costs. */
+            /** @description The most that the next renewal costs. */
             next_cost: components["schemas"]["Amount"];
             /**
              * Format: uint32
@@ -2566,17 +2568,17 @@ export interface components {
             provider: number;
             /** @description The price, before fees. */
             rate_per_hour: components["schemas"]["HourlyRate"];
-            /** @description Its renewal, if the request has asked for one. */
+            /** @description The lease's renewal, if the request has asked for one. */
             renewal: components["schemas"]["RenewalStatus"] | null;
             /** @description The time of each step. */
             seconds: components["schemas"]["DeploymentSeconds"];
-            /** @description The password or token that its template has made. */
+            /** @description The password or token that the lease's template has made. */
             secret: string | null;
             /** @description Symbol of the payment token. */
             token: string;
             /** @description The transactions that were sent. */
             transactions: components["schemas"]["StepReceipt"][];
-            /** @description The page to open: the first URL, with the path and the secret of its template. */
+            /** @description The page to open: the lease's first URL, with the path and the secret of its template. */
             url: string | null;
             /** @description Public URLs. */
             urls: string[];
@@ -2592,7 +2594,7 @@ export interface components {
         ReplicaLine: {
             /**
              * Format: uint64
-             * @description Milliseconds since 1970.
+             * @description When the line was written, in milliseconds since 1970.
              */
             at_ms: number;
             /**
@@ -2600,16 +2602,16 @@ export interface components {
              * @description The replica's lease.
              */
             lease: number;
-            /** @description Where it was written. */
+            /** @description Whether the line went to standard output or standard error. */
             output: components["schemas"]["OutputKind"];
             /**
              * Format: uint32
-             * @description The replica's number.
+             * @description Number of the replica within its service, from 0.
              */
             replica: number;
-            /** @description The service. */
+            /** @description Name of the service that wrote the line. */
             service: string;
-            /** @description Without the line end; bytes that are not UTF-8 are replaced. */
+            /** @description The line without its end; bytes that are not UTF-8 are replaced. */
             text: string;
         };
         /** @description A container's state. */
@@ -2623,11 +2625,11 @@ export interface components {
              * @description Number within the service, from 0.
              */
             index: number;
-            /** @description How the run before ended. */
+            /** @description How the container's previous run ended. */
             last_exit: components["schemas"]["LastExit"] | null;
             /**
              * Format: uint32
-             * @description Starts after the first one.
+             * @description Number of restarts of this container.
              */
             restarts: number;
             /**
@@ -2635,24 +2637,24 @@ export interface components {
              * @description Start of the present run, milliseconds since 1970.
              */
             started_at_ms: number | null;
-            /** @description Its state. */
+            /** @description The state of the container. */
             state: components["schemas"]["ReplicaState"];
         };
         /** @description A replica's counters, and their rates since the measurement before. */
         ReplicaUsage: {
             /**
              * Format: uint64
-             * @description When it was measured, milliseconds since 1970.
+             * @description When the replica was measured, in milliseconds since 1970.
              */
             at_ms: number;
             /**
              * Format: uint32
-             * @description The rented processors.
+             * @description CPU that is rented for the replica, in thousandths of a core.
              */
             cpu_limit_millicores: number;
             /**
              * Format: uint64
-             * @description Processor time so far.
+             * @description Processor time since the replica's start, in microseconds.
              */
             cpu_microseconds: number | null;
             /**
@@ -2660,60 +2662,60 @@ export interface components {
              * @description Processors in use, in thousandths.
              */
             cpu_millicores: number | null;
-            /** @description Its writable layer at `/`, and its volumes. */
+            /** @description Usage of the replica's writable layer, at `/`, and of its volumes. */
             disks: components["schemas"]["DiskStats"][];
-            /** @description Its cards. */
+            /** @description Usage of each of the replica's GPUs. */
             gpus: components["schemas"]["GpuStats"][];
-            /** @description The limits that it has reached. */
+            /** @description The limits that the replica has reached. */
             limits_hit: components["schemas"]["LimitHit"][];
             /**
              * Format: uint64
-             * @description Memory in use, without cached files.
+             * @description Bytes of memory in use, without cached files.
              */
             memory_bytes: number | null;
             /**
              * Format: uint64
-             * @description The rented memory.
+             * @description Bytes of memory that are rented for the replica.
              */
             memory_limit_bytes: number;
             /**
              * Format: uint64
-             * @description Processes and threads.
+             * @description Number of processes and threads in the replica.
              */
             processes: number | null;
             /**
              * Format: uint64
-             * @description Network traffic so far.
+             * @description Bytes received from the network since the replica's start.
              */
             received_bytes: number | null;
             /**
              * Format: uint64
-             * @description Network traffic.
+             * @description The bytes that the replica receives from the network in a second.
              */
             received_bytes_per_second: number | null;
             /**
              * Format: uint32
-             * @description Its number.
+             * @description Number of the replica within its service, from 0.
              */
             replica: number;
             /**
              * Format: uint64
-             * @description Network traffic so far.
+             * @description Bytes sent to the network since the replica's start.
              */
             sent_bytes: number | null;
             /**
              * Format: uint64
-             * @description Network traffic.
+             * @description The bytes that the replica sends to the network in a second.
              */
             sent_bytes_per_second: number | null;
-            /** @description Its service. */
+            /** @description Name of the service. */
             service: string;
         };
         /** @description Totals over all services and replicas. */
         Resources: {
             /**
              * Format: uint32
-             * @description Millicores.
+             * @description Processors in thousandths of a core.
              */
             cpu: number;
             /**
@@ -2735,12 +2737,12 @@ export interface components {
             gpus: number;
             /**
              * Format: uint32
-             * @description MiB.
+             * @description Memory in MiB.
              */
             memory: number;
             /**
              * Format: uint32
-             * @description MiB, ephemeral and persistent together.
+             * @description Disk in MiB, ephemeral and persistent together.
              */
             storage: number;
             /** @description The fastest class that any volume requires. */
@@ -2766,7 +2768,7 @@ export interface components {
             /** @description The most that the job spends with its earlier runs. By default it reserves all that is left of the server's limit. */
             budget?: string | null;
             /**
-             * @description Whether it only follows the tasks that run already, and fetches their outputs.
+             * @description Whether the job only follows the tasks that run already, and fetches their outputs.
              * @default false
              */
             only_fetch?: boolean;
@@ -2785,7 +2787,7 @@ export interface components {
         Service: {
             /** @description The other states that apply. */
             also: string[];
-            /** @description The controller that has written this. */
+            /** @description The controller that has written this status. */
             controller: components["schemas"]["ControllerStatus"] | null;
             /**
              * @description What a day costs at present.
@@ -2818,14 +2820,14 @@ export interface components {
             in_flight: number | null;
             /**
              * Format: uint32
-             * @description The largest number of replicas.
+             * @description The maximum number of replicas.
              */
             max: number | null;
             /** @description What the state means, and what to do about it. */
             message: string;
             /**
              * Format: uint32
-             * @description The least number of replicas.
+             * @description The minimum number of replicas.
              */
             min: number | null;
             /** @description The service's name. */
@@ -2871,7 +2873,7 @@ export interface components {
             warnings: string[];
             /**
              * Format: uint64
-             * @description When this was true, in unix seconds.
+             * @description When this status was written, in unix seconds.
              */
             written_at: number;
         };
@@ -2879,12 +2881,12 @@ export interface components {
         ServiceOutage: {
             /**
              * Format: uint64
-             * @description When it began, in unix seconds.
+             * @description When the outage began, in unix seconds.
              */
             since: number;
             /**
              * Format: uint64
-             * @description When it ended, in unix seconds.
+             * @description When the outage ended, in unix seconds.
              */
             until: number;
         };
@@ -2892,38 +2894,38 @@ export interface components {
         ServiceReplica: {
             /**
              * Format: uint64
-             * @description The end of its paid time in unix seconds.
+             * @description The end of the replica's paid time, in unix seconds.
              */
             ends_at: number | null;
             /**
              * Format: uint
-             * @description The number of requests that it is answering.
+             * @description The number of requests that the replica is answering.
              */
             in_flight: number | null;
-            /** @description Whether its provider names a problem that waiting will hardly mend, such as a missing image. */
+            /** @description Whether the replica's provider names a problem that waiting will hardly mend, such as a missing image. */
             is_problem_lasting: boolean;
             /**
              * Format: uint64
              * @description The number of the order and of its lease.
              */
             lease: number;
-            /** @description Why it does not serve. */
+            /** @description Why the replica does not serve. */
             problem: string | null;
             /**
              * Format: uint32
              * @description The provider that has won the order.
              */
             provider: number | null;
-            /** @description Its price in whole tokens an hour. */
+            /** @description The replica's price, in whole tokens an hour. */
             rate_per_hour: string | null;
             /**
              * Format: uint64
              * @description The paid time that is left by the chain's clock, rounded down to minutes.
              */
             seconds_left: number | null;
-            /** @description What it is doing, or `unknown`. */
+            /** @description What the replica is doing, or `unknown` if no controller probes it. */
             state: string;
-            /** @description The version that it runs. */
+            /** @description The version that the replica runs. */
             version: string | null;
         };
         /**
@@ -2933,7 +2935,7 @@ export interface components {
          */
         ServiceRequest: {
             /**
-             * @description Only these providers.
+             * @description The only providers that may bid.
              * @default []
              */
             allow?: number[];
@@ -2944,19 +2946,19 @@ export interface components {
             api_key?: boolean;
             /**
              * Format: double
-             * @description Its cores.
+             * @description Cores of each replica.
              */
             cpus?: number | null;
-            /** @description The most that it can spend in 24 hours. A new service needs this. */
+            /** @description The most that the service can spend in 24 hours. A new service needs this. */
             daily_limit?: string | null;
             /**
-             * @description Not these providers.
+             * @description Providers that may not bid.
              * @default []
              */
             deny?: number[];
-            /** @description The balance to which its spending key is filled; by default enough for three days at the daily limit. All of it counts against the server's limit. */
+            /** @description The balance to which the service's spending key is filled; by default enough for three days at the daily limit. All of it counts against the server's limit. */
             deposit?: string | null;
-            /** @description Its disk, such as `2g`. */
+            /** @description Disk of each replica, such as `2g`. */
             disk?: string | null;
             /** @description A domain to serve by HTTPS. With it you agree to the terms of Let's Encrypt. */
             domain?: string | null;
@@ -2974,11 +2976,11 @@ export interface components {
             };
             /** @description The path of a manifest or a Compose file on this machine, in place of `manifest`. */
             file?: string | null;
-            /** @description Its GPU model such as `h100`, or `any`. */
+            /** @description GPU model of each replica, such as `h100`, or `any`. */
             gpu?: string | null;
             /**
              * Format: uint32
-             * @description The number of its GPUs.
+             * @description The number of GPUs of each replica.
              */
             gpus?: number | null;
             /** @description The path that a healthy replica answers with 2xx or 3xx. */
@@ -3001,7 +3003,7 @@ export interface components {
             manifest?: components["schemas"]["ManifestInput"] | null;
             /** @description The highest price of a replica for an hour. */
             max_rate?: string | null;
-            /** @description Its memory, such as `512m`. */
+            /** @description Memory of each replica, such as `512m`. */
             memory?: string | null;
             /**
              * @description Whether the answer comes without waiting for the replicas.
@@ -3017,7 +3019,7 @@ export interface components {
             };
             /**
              * Format: uint16
-             * @description The port in the container that gets them.
+             * @description The port in the container that gets the requests.
              */
             port?: number | null;
             /** @description Only providers of this region. */
@@ -3047,14 +3049,14 @@ export interface components {
             crash_warning?: components["schemas"]["CrashWarning"] | null;
             /**
              * Format: uint32
-             * @description Replicas asked for.
+             * @description Number of replicas that the manifest asks for.
              */
             desired: number;
-            /** @description Leased addresses. */
+            /** @description IP addresses that are leased for the service. */
             ips: string[];
-            /** @description How a replica ended last. */
+            /** @description The most recent exit of one of the service's replicas. */
             last_exit: components["schemas"]["LastExit"] | null;
-            /** @description Its name. */
+            /** @description Name of the service. */
             name: string;
             /** @description TCP and UDP ports on the provider's address. */
             ports: components["schemas"]["PortStatus"][];
@@ -3062,17 +3064,17 @@ export interface components {
             problem?: components["schemas"]["Problem"] | null;
             /**
              * Format: uint32
-             * @description Replicas that serve.
+             * @description Number of replicas that are ready for requests.
              */
             ready: number;
-            /** @description One per container. */
+            /** @description The state of each container of the service. */
             replicas: components["schemas"]["ReplicaStatus"][];
             /**
              * Format: uint32
-             * @description Starts after the first one, over all replicas.
+             * @description Number of restarts, summed over all replicas.
              */
             restarts: number;
-            /** @description Its HTTP and HTTPS URLs. */
+            /** @description The HTTP and HTTPS URLs of the service. */
             urls: string[];
             /**
              * Format: uint64
@@ -3091,9 +3093,9 @@ export interface components {
             desired: number;
             /** @description How a replica ended last. */
             last_exit: components["schemas"]["LastExit"] | null;
-            /** @description Its name. */
+            /** @description The service's name. */
             name: string;
-            /** @description Why it does not run. */
+            /** @description Why the service does not run. */
             problem: components["schemas"]["Problem"] | null;
             /**
              * Format: uint32
@@ -3117,48 +3119,48 @@ export interface components {
         Snapshot: {
             /**
              * Format: uint64
-             * @description The size of its archive.
+             * @description The size of the snapshot's archive in bytes.
              */
             bytes: number;
             /**
              * Format: uint64
-             * @description The lease whose volumes it has.
+             * @description The lease whose volumes were copied.
              */
             lease: number;
             /**
              * Format: uint32
-             * @description Its number among those.
+             * @description The snapshot's number in its series.
              */
             number: number;
-            /** @description The name that it shares with earlier snapshots. */
+            /** @description The name that the snapshot shares with earlier ones. */
             series: string;
-            /** @description Its name with its number, such as `db/3`, by which a new lease starts from it. */
+            /** @description The snapshot's name with its number, such as `db/3`, by which a new lease starts from it. */
             snapshot: string;
             /** @description Whether the workload stood still. Otherwise a hook has run. */
             stopped: boolean;
             /**
              * Format: uint64
-             * @description When it was begun, in Unix seconds.
+             * @description When the snapshot was begun, in Unix seconds.
              */
             taken_at: number;
-            /** @description Its volumes, each as `SERVICE/REPLICA/VOLUME`. */
+            /** @description The snapshot's volumes, each as `SERVICE/REPLICA/VOLUME`. */
             volumes: string[];
         };
         /** @description The snapshots of a service with persistent volumes. */
         SnapshotRequest: {
             /**
              * Format: uint32
-             * @description The seconds between two.
+             * @description The seconds between two snapshots.
              */
             every?: number | null;
             /** @description A line for the image's `sh` that makes the files consistent. Without one, the replica stops for each snapshot. */
             hook?: string | null;
             /**
              * Format: uint32
-             * @description How many are kept; by default 7.
+             * @description The number of snapshots that are kept; by default 7.
              */
             keep?: number | null;
-            /** @description Whole tokens for that vault's fund. They count against the server's limit. */
+            /** @description Whole tokens for the fund of the service's vault. They count against the server's limit. */
             vault_deposit?: string | null;
             /** @description The indexer of the service's vault, if that has to be created. */
             vault_indexer?: string | null;
@@ -3169,12 +3171,12 @@ export interface components {
             activity: string | null;
             /**
              * Format: uint64
-             * @description The time between two.
+             * @description The seconds between two snapshots.
              */
             every_secs: number;
             /** @description Why the last snapshot or restore has failed, or the vault cannot be used. */
             failure: string | null;
-            /** @description The name of the latest. */
+            /** @description The name of the latest snapshot. */
             latest: string | null;
             /**
              * Format: uint64
@@ -3183,10 +3185,10 @@ export interface components {
             primary: number | null;
             /**
              * Format: uint64
-             * @description When that was taken, in unix seconds.
+             * @description When the latest snapshot was taken, in unix seconds.
              */
             taken_at: number | null;
-            /** @description The name of their vault. */
+            /** @description The name of the vault that stores the snapshots. */
             vault: string;
         };
         /** @description The spending limit, in whole tokens. */
@@ -3204,11 +3206,11 @@ export interface components {
             also: string[];
             /** @description A new API key, which is shown only here. */
             api_key: string | null;
-            /** @description Whether its description or its limits are new. */
+            /** @description Whether the service's description or its limits are new. */
             changed: boolean;
             /** @description One line for each thing in which its description differs from the one before. */
             changes: string[];
-            /** @description The controller that has written this. */
+            /** @description The controller that has written this status. */
             controller: components["schemas"]["ControllerStatus"] | null;
             /**
              * @description What a day costs at present.
@@ -3243,14 +3245,14 @@ export interface components {
             in_flight: number | null;
             /**
              * Format: uint32
-             * @description The largest number of replicas.
+             * @description The maximum number of replicas.
              */
             max: number | null;
             /** @description What the state means, and what to do about it. */
             message: string;
             /**
              * Format: uint32
-             * @description The least number of replicas.
+             * @description The minimum number of replicas.
              */
             min: number | null;
             /** @description The service's name. */
@@ -3296,7 +3298,7 @@ export interface components {
             warnings: string[];
             /**
              * Format: uint64
-             * @description When this was true, in unix seconds.
+             * @description When this status was written, in unix seconds.
              */
             written_at: number;
         };
@@ -3306,12 +3308,12 @@ export interface components {
         StepReceipt: {
             /**
              * Format: uint64
-             * @description Its block.
+             * @description The transaction's block.
              */
             block: number;
             /**
              * Format: uint64
-             * @description The gas that it used.
+             * @description The gas that the transaction used.
              */
             gas: number;
             /** @description The transaction's hash. */
@@ -3327,38 +3329,38 @@ export interface components {
             hook_service?: string | null;
             /** @description The snapshot's name, to which a number is added; by default the lease's. */
             name?: string | null;
-            /** @description The vault that gets it; by default `default`. */
+            /** @description The vault that gets the snapshot; by default `default`. */
             vault?: string | null;
         };
         /** @description A new snapshot. */
         TakenSnapshot: {
             /**
              * Format: uint64
-             * @description The size of its archive.
+             * @description The size of the snapshot's archive in bytes.
              */
             bytes: number;
             /**
              * Format: uint64
-             * @description The lease whose volumes it has.
+             * @description The lease whose volumes were copied.
              */
             lease: number;
             /**
              * Format: uint32
-             * @description Its number among those.
+             * @description The snapshot's number in its series.
              */
             number: number;
-            /** @description The name that it shares with earlier snapshots. */
+            /** @description The name that the snapshot shares with earlier ones. */
             series: string;
-            /** @description Its name with its number, such as `db/3`, by which a new lease starts from it. */
+            /** @description The snapshot's name with its number, such as `db/3`, by which a new lease starts from it. */
             snapshot: string;
             /** @description Whether the workload stood still. Otherwise a hook has run. */
             stopped: boolean;
             /**
              * Format: uint64
-             * @description When it was begun, in Unix seconds.
+             * @description When the snapshot was begun, in Unix seconds.
              */
             taken_at: number;
-            /** @description Its volumes, each as `SERVICE/REPLICA/VOLUME`. */
+            /** @description The snapshot's volumes, each as `SERVICE/REPLICA/VOLUME`. */
             volumes: string[];
             /** @description What the tenant should know of its vault, such as that the fund runs out. */
             warnings: string[];
@@ -3371,14 +3373,14 @@ export interface components {
             error: string | null;
             /**
              * Format: uint8
-             * @description Of the command, if it has ended; 124 after its time limit.
+             * @description The exit code of the command, if it has ended; 124 after its time limit.
              */
             exit_code: number | null;
             /** @description Whether it has the output that ends the job. */
             has_result: boolean;
             /**
              * Format: uint32
-             * @description Who ran it.
+             * @description The provider that ran the attempt.
              */
             provider: number;
             /**
@@ -3389,59 +3391,59 @@ export interface components {
         };
         /** @description A service or a job that needs only its parameters. */
         Template: {
-            /** @description Cores. */
+            /** @description The number of cores, unless the tenant names another. */
             cpus: string;
-            /** @description Disk. */
+            /** @description The size of the disk, unless the tenant names another. */
             disk: string;
-            /** @description A command line. */
+            /** @description An example of a command line that uses the template. */
             example: string;
-            /** @description Unless the tenant names another, as with the sizes. */
+            /** @description The image, unless the tenant names another. */
             image: string;
             /**
-             * @description Whether it ends by itself.
+             * @description Whether the template ends by itself.
              * @default service
              */
             readonly kind: components["schemas"]["TemplateKind"];
-            /** @description Memory. */
+            /** @description The size of the memory, unless the tenant names another. */
             memory: string;
-            /** @description For `--template`. */
+            /** @description The name that `--template` takes. */
             name: string;
             /**
              * @description What the tenant sets.
              * @default []
              */
             parameters: components["schemas"]["TemplateParameter"][];
-            /** @description What it does, and what to know of it. */
+            /** @description What the template does, and what to know of it. */
             summary: string;
-            /** @description For people. */
+            /** @description The template's title for people. */
             title: string;
         };
         /** @description Whether a template ends by itself. */
         TemplateKind: "service" | "job";
         /** @description A value that the tenant sets. */
         TemplateParameter: {
-            /** @description `null` if it has to be set; empty if it may be left out. */
+            /** @description The default value; `null` if the parameter has to be set, and empty if it may be left out. */
             default: string | null;
-            /** @description What it means. */
+            /** @description What the parameter means. */
             help: string;
             /**
-             * @description What it takes.
+             * @description What the parameter takes.
              * @default text
              */
             kind: components["schemas"]["ParameterKind"];
-            /** @description For `--set`. */
+            /** @description The name that `--set` takes. */
             name: string;
         };
         /** @description The counts of one trust tier. */
         TierEligibility: {
             /**
              * Format: uint32
-             * @description Its providers that could bid.
+             * @description Number of the tier's providers that could bid.
              */
             eligible: number;
             /**
              * Format: uint32
-             * @description All of its providers.
+             * @description Number of all providers in the tier.
              */
             registered: number;
             /**
@@ -3492,13 +3494,13 @@ export interface components {
             manifest_hash: string;
             /** @description The price until now. */
             old_rate_per_hour?: components["schemas"]["HourlyRate"];
-            /** @description Why it does not. The lease has the new manifest all the same. */
+            /** @description Why the workload does not run as the new manifest says. The lease has the new manifest all the same. */
             problem?: components["schemas"]["Failure"] | null;
             /** @description The price, before fees. */
             rate_per_hour?: components["schemas"]["HourlyRate"];
             /** @description Whether the workload runs as the new manifest says. */
             ready?: boolean;
-            /** @description Whether it needs other resources. */
+            /** @description Whether the new manifest needs other resources. */
             resources_changed?: boolean;
             /** @description Symbol of the payment token. */
             token?: string;
@@ -3683,7 +3685,7 @@ export interface operations {
     getCosts: {
         parameters: {
             query?: {
-                /** @description Any of `day`, `service` and `name`, with commas between them; by default all three. */
+                /** @description Any of `day`, `service`, `kind` and `name`, with commas between them; by default `day,service,name`. */
                 by?: string;
                 /** @description The first day in UTC, such as `2026-01-31`. By default the period has 30 days. */
                 since?: string;
@@ -4071,7 +4073,7 @@ export interface operations {
     listLeases: {
         parameters: {
             query?: {
-                /** @description Whether it also has those that have ended. */
+                /** @description Whether the list also has entries that have ended. */
                 all?: boolean;
             };
             header?: never;
@@ -4315,7 +4317,7 @@ export interface operations {
     readLeaseFile: {
         parameters: {
             query: {
-                /** @description Its absolute path. */
+                /** @description The absolute path in the container. */
                 path: string;
                 /** @description The replica; by default the first that is ready. */
                 replica?: number;
@@ -4346,7 +4348,7 @@ export interface operations {
     writeLeaseFile: {
         parameters: {
             query: {
-                /** @description Its absolute path. */
+                /** @description The absolute path in the container. */
                 path: string;
                 /** @description The replica; by default the first that is ready. */
                 replica?: number;
@@ -4384,9 +4386,9 @@ export interface operations {
     getLeaseLogs: {
         parameters: {
             query?: {
-                /** @description Only those of this service of the manifest. */
+                /** @description Only lines of this service of the manifest. */
                 service?: string;
-                /** @description Only those from this time on, in Unix seconds. */
+                /** @description Only lines from this time on, in Unix seconds. */
                 since?: number;
                 /** @description Only this number of last lines of each replica; by default 1,000. */
                 tail?: number;
@@ -4415,9 +4417,9 @@ export interface operations {
     streamLeaseLogs: {
         parameters: {
             query?: {
-                /** @description Only those of this service of the manifest. */
+                /** @description Only lines of this service of the manifest. */
                 service?: string;
-                /** @description Only those from this time on, in Unix seconds. */
+                /** @description Only lines from this time on, in Unix seconds. */
                 since?: number;
                 /** @description Only this number of last lines of each replica; by default 1,000. */
                 tail?: number;
@@ -4707,9 +4709,9 @@ export interface operations {
     getMarket: {
         parameters: {
             query?: {
-                /** @description Only those with this GPU model, such as `h100`, or `any`. */
+                /** @description Only providers with this GPU model, such as `h100`, or `any`. */
                 gpu?: string;
-                /** @description Only those of this region. */
+                /** @description Only providers of this region. */
                 region?: string;
             };
             header?: never;
@@ -4761,7 +4763,7 @@ export interface operations {
     listServices: {
         parameters: {
             query?: {
-                /** @description Whether it also has those that have ended. */
+                /** @description Whether the list also has entries that have ended. */
                 all?: boolean;
             };
             header?: never;
@@ -4840,7 +4842,7 @@ export interface operations {
     endService: {
         parameters: {
             query?: {
-                /** @description Whether it gives up what was written since its latest snapshot. */
+                /** @description Whether the service gives up what was written since its latest snapshot. */
                 no_snapshot?: boolean;
             };
             header?: {
@@ -4954,9 +4956,9 @@ export interface operations {
     getServiceLogs: {
         parameters: {
             query?: {
-                /** @description Only those of this service of the manifest. */
+                /** @description Only lines of this service of the manifest. */
                 service?: string;
-                /** @description Only those from this time on, in Unix seconds. */
+                /** @description Only lines from this time on, in Unix seconds. */
                 since?: number;
                 /** @description Only this number of last lines of each replica; by default 1,000. */
                 tail?: number;
@@ -4985,9 +4987,9 @@ export interface operations {
     streamServiceLogs: {
         parameters: {
             query?: {
-                /** @description Only those of this service of the manifest. */
+                /** @description Only lines of this service of the manifest. */
                 service?: string;
-                /** @description Only those from this time on, in Unix seconds. */
+                /** @description Only lines from this time on, in Unix seconds. */
                 since?: number;
                 /** @description Only this number of last lines of each replica; by default 1,000. */
                 tail?: number;

@@ -19,7 +19,7 @@ class ApiKeyRequest(TypedDict):
     """A new API key of a service's gateway."""
 
     label: str
-    """Says whose key it is."""
+    """A label that says whose key it is."""
 
 
 class ApiKeys(TypedDict):
@@ -50,11 +50,11 @@ class ControllerStatus(TypedDict):
     """A running controller."""
 
     hosted: bool
-    """Whether it runs in a lease."""
+    """Whether the controller runs in a lease."""
     ordering: bool
-    """Whether it holds the service's claim. Any other controller only passes on requests."""
+    """Whether the controller holds the service's claim. Any other controller only passes on requests."""
     pid: int
-    """The id of its process."""
+    """The id of the controller's process."""
 
 
 class CostGapRent(TypedDict):
@@ -86,7 +86,7 @@ class CostGapGas(TypedDict):
 
     part: Literal["gas"]
     transactions: int
-    """Their number at most."""
+    """The largest possible number of transactions whose gas is missing."""
 
 
 class CostGapSigners(TypedDict):
@@ -100,7 +100,7 @@ CostGap: TypeAlias = CostGapRent | CostGapFunds | CostGapFundDays | CostGapCalls
 
 
 CostKind: TypeAlias = Literal["lease", "job", "storage", "vpn", "function", "account", "service", "spending_key"]
-"""The kind of thing that was paid for."""
+"""The kind of thing that was paid for. A row's `service` is never `service` or `spending_key`; only its `kind` is."""
 
 
 class CostTotal(TypedDict):
@@ -111,7 +111,7 @@ class CostTotal(TypedDict):
     token: str
     """The token's symbol."""
     total: Amount
-    """Usage and fees."""
+    """The sum of usage and fees in this token."""
     unsettled: Amount
     """The part of the total that leases still lock, since their providers have not collected it."""
     usage: Amount
@@ -122,9 +122,9 @@ class CpuSpeed(TypedDict):
     """A provider's registered speed."""
 
     percent: int
-    """The same in percent of the reference core."""
+    """The speed of one core in percent of the reference core."""
     tasks_per_second: int
-    """Of one core."""
+    """The tasks that one core computes in a second."""
 
 
 class CrashWarning(TypedDict):
@@ -146,39 +146,39 @@ class DeploymentBlocks(TypedDict):
     """The blocks in which a deployment took its steps."""
 
     confirm: int | None
-    """Of the provider's confirmation."""
+    """The block in which the provider confirmed the lease."""
     lease: int | None
-    """Of the match."""
+    """The block in which the order was matched."""
     order: int
-    """Of the order."""
+    """The block in which the order was placed."""
 
 
 class DeploymentSeconds(TypedDict):
     """Time of each step in seconds since the order was placed or resumed."""
 
     confirm: float
-    """Until the provider had confirmed."""
+    """Seconds until the provider had confirmed."""
     lease: float
-    """Until the lease existed."""
+    """Seconds until the lease existed."""
     manifest: float
-    """Until the provider had the manifest."""
+    """Seconds until the provider had the manifest."""
     manifest_to_http: NotRequired[float | None]
-    """From sending the manifest to the first answer of the first URL; absent without URLs."""
+    """Seconds from sending the manifest to the first answer of the first URL; absent without URLs."""
     order: float
-    """Until the order was in a block."""
+    """Seconds until the order was in a block."""
     ready: float
-    """Until every replica served and every URL answered."""
+    """Seconds until every replica served and every URL answered."""
 
 
 class DiskStats(TypedDict):
     """The use of one mount."""
 
     free_bytes: int
-    """What can be added."""
+    """Bytes that can still be written to the mount."""
     path: str
-    """Its path in the replica."""
+    """Path of the mount in the replica."""
     used_bytes: int
-    """Size of its files."""
+    """Bytes that the files in the mount take."""
 
 
 Dollars: TypeAlias = str
@@ -222,29 +222,29 @@ class Executed(TypedDict):
     """A command that has ended. Bytes that are not UTF-8 are replaced."""
 
     exit_code: int
-    """Its exit code."""
+    """The command's exit code."""
     is_truncated: bool
-    """Whether it has written more than that."""
+    """Whether the command has written more than a MiB to one of the streams."""
     stderr: str
-    """The last MiB of its standard error."""
+    """The last MiB of the command's standard error."""
     stdout: str
-    """The last MiB of its standard output."""
+    """The last MiB of the command's standard output."""
 
 
 class ExtendRequest(TypedDict):
     """More time for a lease."""
 
     seconds: Duration
-    """The time to add."""
+    """The time to add, in seconds."""
 
 
 class Failure(TypedDict):
     """A failure and a hint how to fix it."""
 
     code: ErrorKind
-    """Its class."""
+    """The class of the failure, which decides the exit code."""
     hint: NotRequired[str | None]
-    """What to do about it."""
+    """What the user can do about the failure."""
     message: str
     """What failed, and why."""
 
@@ -295,7 +295,7 @@ class FreeGpus(TypedDict):
     """Free GPUs of one model in one region."""
 
     free: int
-    """Their number."""
+    """The number of free GPUs."""
     model: str
     """The model, or `mixed`."""
     region: str
@@ -306,7 +306,7 @@ class GasTokens(TypedDict):
     """Tokens with which an account pays gas, through the market's paymaster."""
 
     amount: str
-    """In whole tokens."""
+    """The amount in whole tokens."""
     token: str
     """The token's symbol."""
 
@@ -315,7 +315,7 @@ class GpuSpeed(TypedDict):
     """Speeds of the slowest of some cards."""
 
     age_seconds: int
-    """Seconds since they were measured."""
+    """Seconds since the speeds were measured."""
     cards: int
     """Cards that were measured together."""
     products_per_second: int
@@ -325,18 +325,18 @@ class GpuSpeed(TypedDict):
     steps_per_second: int
     """Reads at random places of the memory in a second."""
     steps_percent: int | None
-    """The same for the steps."""
+    """The steps in percent of the model's median."""
 
 
 class GpuStats(TypedDict):
     """The use of one card."""
 
     busy_percent: int | None
-    """Share of the time in which it was busy."""
+    """Percentage of the time in which the GPU was busy."""
     memory_bytes: int
-    """Its memory in use."""
+    """Bytes of the GPU's memory that are in use."""
     memory_limit_bytes: int
-    """All its memory."""
+    """Bytes of the GPU's memory in total."""
 
 
 class HealthFinding(TypedDict):
@@ -347,7 +347,7 @@ class HealthFinding(TypedDict):
     deadline: int | None
     """When something is lost unless the tenant acts, in unix seconds."""
     kind: FindingKind
-    """What sort of thing it is about."""
+    """What sort of thing the finding is about."""
     level: int
     """A number that rises when the matter gets worse."""
     may_pass: bool
@@ -357,7 +357,7 @@ class HealthFinding(TypedDict):
     remedy: str
     """What to do, with a command that helps."""
     severity: FindingSeverity
-    """How urgent it is."""
+    """How urgent the finding is."""
     since: int | None
     """When the matter began, in unix seconds, if that is known."""
     text: str
@@ -372,19 +372,19 @@ class JobEventOutput(TypedDict):
     """What the command of a job without an array has written. It need not be a whole line."""
 
     is_stderr: bool
-    """Whether it was written to standard error."""
+    """Whether the text was written to standard error."""
     kind: Literal["output"]
     rank: int
     """The node's number."""
     text: str
-    """Bytes that are not UTF-8 are replaced."""
+    """The text that was written. Bytes that are not UTF-8 are replaced."""
 
 
 class JobEventSkipped(TypedDict):
     """The reader was too slow or too late for some events."""
 
     events: int
-    """Their number."""
+    """The number of events that the reader has missed."""
     kind: Literal["skipped"]
 
 
@@ -392,13 +392,13 @@ class JobLease(TypedDict):
     """An order of a job, and its lease."""
 
     cost: Amount
-    """With fees; while it is open, the most that it can cost."""
+    """The cost with fees; while the lease is open, the most that it can cost."""
     is_open: bool
-    """Whether the job has not closed it."""
+    """Whether the job has not closed the lease yet."""
     lease: int | None
-    """Their number; `null` while it is not known."""
+    """The number of the order and of its lease; `null` while it is not known."""
     provider: int | None
-    """`null` without a match."""
+    """The lease's provider; `null` without a match."""
 
 
 JobState: TypeAlias = Literal["running", "detached", "stopped", "failed", "done"]
@@ -409,28 +409,28 @@ class LastExit(TypedDict):
     """How a process ended."""
 
     at_ms: int
-    """Milliseconds since 1970."""
+    """When the process ended, in milliseconds since 1970."""
     code: int
     """Exit code; 128 + signal when killed."""
     reason: str
-    """Why, in words."""
+    """Why the process ended, in words."""
 
 
 class LeaseEvent(TypedDict):
     """Something that happened to a lease."""
 
     at_ms: int
-    """Milliseconds since 1970."""
+    """When the event happened, in milliseconds since 1970."""
     kind: str
-    """Such as `pulling`, `started`, `ready`, `exited`, `out-of-memory`."""
+    """The kind of event, such as `pulling`, `started`, `ready`, `exited` or `out-of-memory`."""
     message: str
     """A message for people."""
     replica: int | None
-    """The replica, where it concerns one."""
+    """Number of the replica, if the event concerns one."""
     sequence: int
-    """Grows with every event of this provider."""
+    """Sequence number, which grows with every event of this provider."""
     service: str | None
-    """The service, where it concerns one."""
+    """Name of the service, if the event concerns one."""
 
 
 Level: TypeAlias = Literal["waiting", "done", "note", "warning"]
@@ -441,22 +441,22 @@ class LimitHit(TypedDict):
     """A limit that a replica has reached."""
 
     limit: str
-    """`processes` or `disk`. More may be added."""
+    """Which limit was reached: `processes` or `disk`. More may be added."""
     message: str
-    """The replica, the limit, and what to do."""
+    """A message that names the replica and the limit, and says what to do."""
 
 
 class ListPrices(TypedDict):
     """Published prices in dollars an hour. They are only displayed; payments are calculated in integers."""
 
     core: float
-    """Of one core."""
+    """Dollars an hour for one core."""
     gpus: dict[str, float]
-    """Of one GPU, by model."""
+    """Dollars an hour for one GPU, by model."""
     memory_gib: float
-    """Of a GiB of memory."""
+    """Dollars an hour for a GiB of memory."""
     storage_gib: float | None
-    """`null` if it has no price for disk."""
+    """Dollars an hour for a GiB of disk; `null` if the provider has no price for disk."""
 
 
 class ListedRange(TypedDict):
@@ -476,7 +476,7 @@ class ManifestInput(TypedDict):
     attachments: NotRequired[Contents]
     """The contents of files, by the names that the manifest uses."""
     text: str
-    """ICL, Akash SDL or Compose."""
+    """The text of the manifest: ICL, Akash SDL or Compose."""
 
 
 class MoneyWarning(TypedDict):
@@ -494,18 +494,18 @@ class NewApiKey(TypedDict):
     api_key: str
     """The key, which is shown only here."""
     label: str
-    """Says whose key it is."""
+    """The label that says whose key it is."""
 
 
 class OfferedGpus(TypedDict):
     """A provider's GPUs of one model."""
 
     free: int
-    """How many are free."""
+    """Number of free GPUs of this model."""
     model: str
     """The model."""
     total: int
-    """How many it has."""
+    """Number of all GPUs of this model."""
 
 
 class OrderCost(TypedDict):
@@ -527,7 +527,7 @@ class OrderDetails(TypedDict):
     """An order without a lease."""
 
     bids: int
-    """Number of its bids."""
+    """Number of the order's bids."""
     close_block: int
     """The last block that takes bids."""
     lease: None
@@ -554,13 +554,13 @@ class PortStatus(TypedDict):
     """A public port."""
 
     container_port: int
-    """In the container."""
+    """The port on which the container listens."""
     host: str
-    """Where clients connect."""
+    """The host to which clients connect."""
     port: int
-    """The port there."""
+    """The port on `host` to which clients connect."""
     protocol: str
-    """`tcp` or `udp`."""
+    """The port's protocol: `tcp` or `udp`."""
 
 
 class PriceLists(TypedDict):
@@ -569,11 +569,11 @@ class PriceLists(TypedDict):
     asked: int
     """Number of providers that were asked."""
     dollars_per_hour: ListedRange | None
-    """Their prices."""
+    """The range of the published prices, in dollars an hour."""
     silent: int
-    """Those that did not answer."""
+    """Number of providers that did not answer."""
     with_room: int
-    """Those with free capacity and prices."""
+    """Number of providers with free capacity and prices."""
 
 
 class PriceRange(TypedDict):
@@ -593,7 +593,7 @@ class Problem(TypedDict):
     """Why a service does not run."""
 
     code: str
-    """`image_unavailable`, `refused`, `no_answer`, `exited`, `starting` or `not_ready`. More codes may be added."""
+    """The kind of problem: `image_unavailable`, `refused`, `no_answer`, `exited`, `starting` or `not_ready`. More codes may be added."""
     message: str
     """A message with details, such as the registry's error, the port or the last exit."""
 
@@ -617,16 +617,16 @@ class RateRequest(TypedDict):
     """A rating of a lease's provider."""
 
     stars: int
-    """From 0 to 5."""
+    """The number of stars, from 0 to 5."""
 
 
 class RecentBids(TypedDict):
     """Prices by recent bids."""
 
     dollars_in_all: PriceRange
-    """For the whole time."""
+    """The range of the bids in dollars for the whole time."""
     dollars_per_hour: PriceRange
-    """For an hour."""
+    """The range of the bids in dollars an hour."""
 
 
 class RegionCapacity(TypedDict):
@@ -674,7 +674,7 @@ class RenewalStatus(TypedDict):
     due_at: int
     """From when the next renewal is possible, in unix seconds."""
     next_cost: Amount
-    """The most that it costs."""
+    """The most that the next renewal costs."""
     period_seconds: int
     """The time that one renewal adds."""
     state: RenewalState
@@ -687,17 +687,17 @@ class ReplicaLine(TypedDict):
     """A line that a container of a replica has written."""
 
     at_ms: int
-    """Milliseconds since 1970."""
+    """When the line was written, in milliseconds since 1970."""
     lease: int
     """The replica's lease."""
     output: OutputKind
-    """Where it was written."""
+    """Whether the line went to standard output or standard error."""
     replica: int
-    """The replica's number."""
+    """Number of the replica within its service, from 0."""
     service: str
-    """The service."""
+    """Name of the service that wrote the line."""
     text: str
-    """Without the line end; bytes that are not UTF-8 are replaced."""
+    """The line without its end; bytes that are not UTF-8 are replaced."""
 
 
 ReplicaState: TypeAlias = Literal["created", "starting", "ready", "restarting", "exited"]
@@ -712,57 +712,57 @@ class ReplicaStatus(TypedDict):
     index: int
     """Number within the service, from 0."""
     last_exit: LastExit | None
-    """How the run before ended."""
+    """How the container's previous run ended."""
     restarts: int
-    """Starts after the first one."""
+    """Number of restarts of this container."""
     started_at_ms: int | None
     """Start of the present run, milliseconds since 1970."""
     state: ReplicaState
-    """Its state."""
+    """The state of the container."""
 
 
 class ReplicaUsage(TypedDict):
     """A replica's counters, and their rates since the measurement before."""
 
     at_ms: int
-    """When it was measured, milliseconds since 1970."""
+    """When the replica was measured, in milliseconds since 1970."""
     cpu_limit_millicores: int
-    """The rented processors."""
+    """CPU that is rented for the replica, in thousandths of a core."""
     cpu_microseconds: int | None
-    """Processor time so far."""
+    """Processor time since the replica's start, in microseconds."""
     cpu_millicores: int | None
     """Processors in use, in thousandths."""
     disks: list[DiskStats]
-    """Its writable layer at `/`, and its volumes."""
+    """Usage of the replica's writable layer, at `/`, and of its volumes."""
     gpus: list[GpuStats]
-    """Its cards."""
+    """Usage of each of the replica's GPUs."""
     limits_hit: list[LimitHit]
-    """The limits that it has reached."""
+    """The limits that the replica has reached."""
     memory_bytes: int | None
-    """Memory in use, without cached files."""
+    """Bytes of memory in use, without cached files."""
     memory_limit_bytes: int
-    """The rented memory."""
+    """Bytes of memory that are rented for the replica."""
     processes: int | None
-    """Processes and threads."""
+    """Number of processes and threads in the replica."""
     received_bytes: int | None
-    """Network traffic so far."""
+    """Bytes received from the network since the replica's start."""
     received_bytes_per_second: int | None
-    """Network traffic."""
+    """The bytes that the replica receives from the network in a second."""
     replica: int
-    """Its number."""
+    """Number of the replica within its service, from 0."""
     sent_bytes: int | None
-    """Network traffic so far."""
+    """Bytes sent to the network since the replica's start."""
     sent_bytes_per_second: int | None
-    """Network traffic."""
+    """The bytes that the replica sends to the network in a second."""
     service: str
-    """Its service."""
+    """Name of the service."""
 
 
 class Resources(TypedDict):
     """Totals over all services and replicas."""
 
     cpu: int
-    """Millicores."""
+    """Processors in thousandths of a core."""
     endpoints: int
     """Number of ports that are exposed to the outside."""
     gpu_model: str
@@ -772,9 +772,9 @@ class Resources(TypedDict):
     gpus: int
     """Number of GPUs."""
     memory: int
-    """MiB."""
+    """Memory in MiB."""
     storage: int
-    """MiB, ephemeral and persistent together."""
+    """Disk in MiB, ephemeral and persistent together."""
     storage_class: str
     """The fastest class that any volume requires."""
 
@@ -801,7 +801,7 @@ class ResumeRequest(TypedDict):
     budget: NotRequired[Number | None]
     """The most that the job spends with its earlier runs. By default it reserves all that is left of the server's limit."""
     only_fetch: NotRequired[bool]
-    """Whether it only follows the tasks that run already, and fetches their outputs."""
+    """Whether the job only follows the tasks that run already, and fetches their outputs."""
 
 
 class ScaleRequest(TypedDict):
@@ -817,34 +817,34 @@ class ServiceOutage(TypedDict):
     """A time in which no replica served, by the controller's clock."""
 
     since: int
-    """When it began, in unix seconds."""
+    """When the outage began, in unix seconds."""
     until: int
-    """When it ended, in unix seconds."""
+    """When the outage ended, in unix seconds."""
 
 
 class ServiceReplica(TypedDict):
     """An open order or lease of a service."""
 
     ends_at: int | None
-    """The end of its paid time in unix seconds."""
+    """The end of the replica's paid time, in unix seconds."""
     in_flight: int | None
-    """The number of requests that it is answering."""
+    """The number of requests that the replica is answering."""
     is_problem_lasting: bool
-    """Whether its provider names a problem that waiting will hardly mend, such as a missing image."""
+    """Whether the replica's provider names a problem that waiting will hardly mend, such as a missing image."""
     lease: int
     """The number of the order and of its lease."""
     problem: str | None
-    """Why it does not serve."""
+    """Why the replica does not serve."""
     provider: int | None
     """The provider that has won the order."""
     rate_per_hour: str | None
-    """Its price in whole tokens an hour."""
+    """The replica's price, in whole tokens an hour."""
     seconds_left: int | None
     """The paid time that is left by the chain's clock, rounded down to minutes."""
     state: str
-    """What it is doing, or `unknown`."""
+    """What the replica is doing, or `unknown` if no controller probes it."""
     version: str | None
-    """The version that it runs."""
+    """The version that the replica runs."""
 
 
 class ServiceStatus(TypedDict):
@@ -853,25 +853,25 @@ class ServiceStatus(TypedDict):
     crash_warning: NotRequired[CrashWarning | None]
     """Present when the service crashes repeatedly, for which the lease may be closed."""
     desired: int
-    """Replicas asked for."""
+    """Number of replicas that the manifest asks for."""
     ips: list[str]
-    """Leased addresses."""
+    """IP addresses that are leased for the service."""
     last_exit: LastExit | None
-    """How a replica ended last."""
+    """The most recent exit of one of the service's replicas."""
     name: str
-    """Its name."""
+    """Name of the service."""
     ports: list[PortStatus]
     """TCP and UDP ports on the provider's address."""
     problem: NotRequired[Problem | None]
     """Why the service does not run as the manifest requires; absent when it does."""
     ready: int
-    """Replicas that serve."""
+    """Number of replicas that are ready for requests."""
     replicas: list[ReplicaStatus]
-    """One per container."""
+    """The state of each container of the service."""
     restarts: int
-    """Starts after the first one, over all replicas."""
+    """Number of restarts, summed over all replicas."""
     urls: list[str]
-    """Its HTTP and HTTPS URLs."""
+    """The HTTP and HTTPS URLs of the service."""
     volumes_restored_to: NotRequired[int | None]
     """Present for a week after the provider has restored its persistent volumes from a backup: the time of that backup, in unix seconds. What was written later is lost."""
 
@@ -886,9 +886,9 @@ class ServiceSummary(TypedDict):
     last_exit: LastExit | None
     """How a replica ended last."""
     name: str
-    """Its name."""
+    """The service's name."""
     problem: Problem | None
-    """Why it does not run."""
+    """Why the service does not run."""
     ready: int
     """Replicas that are ready."""
     restarts: int
@@ -905,34 +905,34 @@ class Snapshot(TypedDict):
     """A complete snapshot."""
 
     bytes: int
-    """The size of its archive."""
+    """The size of the snapshot's archive in bytes."""
     lease: int
-    """The lease whose volumes it has."""
+    """The lease whose volumes were copied."""
     number: int
-    """Its number among those."""
+    """The snapshot's number in its series."""
     series: str
-    """The name that it shares with earlier snapshots."""
+    """The name that the snapshot shares with earlier ones."""
     snapshot: str
-    """Its name with its number, such as `db/3`, by which a new lease starts from it."""
+    """The snapshot's name with its number, such as `db/3`, by which a new lease starts from it."""
     stopped: bool
     """Whether the workload stood still. Otherwise a hook has run."""
     taken_at: int
-    """When it was begun, in Unix seconds."""
+    """When the snapshot was begun, in Unix seconds."""
     volumes: list[str]
-    """Its volumes, each as `SERVICE/REPLICA/VOLUME`."""
+    """The snapshot's volumes, each as `SERVICE/REPLICA/VOLUME`."""
 
 
 class SnapshotRequest(TypedDict):
     """The snapshots of a service with persistent volumes."""
 
     every: NotRequired[Duration | None]
-    """The seconds between two."""
+    """The seconds between two snapshots."""
     hook: NotRequired[str | None]
     """A line for the image's `sh` that makes the files consistent. Without one, the replica stops for each snapshot."""
     keep: NotRequired[int | None]
-    """How many are kept; by default 7."""
+    """The number of snapshots that are kept; by default 7."""
     vault_deposit: NotRequired[Number | None]
-    """Whole tokens for that vault's fund. They count against the server's limit."""
+    """Whole tokens for the fund of the service's vault. They count against the server's limit."""
     vault_indexer: NotRequired[str | None]
     """The indexer of the service's vault, if that has to be created."""
 
@@ -943,17 +943,17 @@ class SnapshotStatus(TypedDict):
     activity: str | None
     """What the controller is doing with the data."""
     every_secs: int
-    """The time between two."""
+    """The seconds between two snapshots."""
     failure: str | None
     """Why the last snapshot or restore has failed, or the vault cannot be used."""
     latest: str | None
-    """The name of the latest."""
+    """The name of the latest snapshot."""
     primary: int | None
     """The lease that has the service's data."""
     taken_at: int | None
-    """When that was taken, in unix seconds."""
+    """When the latest snapshot was taken, in unix seconds."""
     vault: str
-    """The name of their vault."""
+    """The name of the vault that stores the snapshots."""
 
 
 class Spending(TypedDict):
@@ -971,9 +971,9 @@ class StepReceipt(TypedDict):
     """A transaction that was mined and succeeded."""
 
     block: int
-    """Its block."""
+    """The transaction's block."""
     gas: int
-    """The gas that it used."""
+    """The gas that the transaction used."""
     hash: str
     """The transaction's hash."""
     step: str
@@ -990,28 +990,28 @@ class TakeSnapshotRequest(TypedDict):
     name: NotRequired[str | None]
     """The snapshot's name, to which a number is added; by default the lease's."""
     vault: NotRequired[str | None]
-    """The vault that gets it; by default `default`."""
+    """The vault that gets the snapshot; by default `default`."""
 
 
 class TakenSnapshot(TypedDict):
     """A new snapshot."""
 
     bytes: int
-    """The size of its archive."""
+    """The size of the snapshot's archive in bytes."""
     lease: int
-    """The lease whose volumes it has."""
+    """The lease whose volumes were copied."""
     number: int
-    """Its number among those."""
+    """The snapshot's number in its series."""
     series: str
-    """The name that it shares with earlier snapshots."""
+    """The name that the snapshot shares with earlier ones."""
     snapshot: str
-    """Its name with its number, such as `db/3`, by which a new lease starts from it."""
+    """The snapshot's name with its number, such as `db/3`, by which a new lease starts from it."""
     stopped: bool
     """Whether the workload stood still. Otherwise a hook has run."""
     taken_at: int
-    """When it was begun, in Unix seconds."""
+    """When the snapshot was begun, in Unix seconds."""
     volumes: list[str]
-    """Its volumes, each as `SERVICE/REPLICA/VOLUME`."""
+    """The snapshot's volumes, each as `SERVICE/REPLICA/VOLUME`."""
     warnings: list[str]
     """What the tenant should know of its vault, such as that the fund runs out."""
 
@@ -1024,11 +1024,11 @@ class TaskResult(TypedDict):
     error: str | None
     """Why it failed, if its code does not tell."""
     exit_code: int | None
-    """Of the command, if it has ended; 124 after its time limit."""
+    """The exit code of the command, if it has ended; 124 after its time limit."""
     has_result: bool
     """Whether it has the output that ends the job."""
     provider: int
-    """Who ran it."""
+    """The provider that ran the attempt."""
     task: int
     """The task's number; without an array 0, or the rank of a spread job's node."""
 
@@ -1041,22 +1041,22 @@ class TemplateParameter(TypedDict):
     """A value that the tenant sets."""
 
     default: str | None
-    """`null` if it has to be set; empty if it may be left out."""
+    """The default value; `null` if the parameter has to be set, and empty if it may be left out."""
     help: str
-    """What it means."""
+    """What the parameter means."""
     kind: ParameterKind
-    """What it takes."""
+    """What the parameter takes."""
     name: str
-    """For `--set`."""
+    """The name that `--set` takes."""
 
 
 class TierEligibility(TypedDict):
     """The counts of one trust tier."""
 
     eligible: int
-    """Its providers that could bid."""
+    """Number of the tier's providers that could bid."""
     registered: int
-    """All of its providers."""
+    """Number of all providers in the tier."""
     tier: int
     """The trust tier."""
 
@@ -1097,13 +1097,13 @@ class Updated(TypedDict):
     old_rate_per_hour: NotRequired[HourlyRate]
     """The price until now."""
     problem: NotRequired[Failure | None]
-    """Why it does not. The lease has the new manifest all the same."""
+    """Why the workload does not run as the new manifest says. The lease has the new manifest all the same."""
     rate_per_hour: NotRequired[HourlyRate]
     """The price, before fees."""
     ready: NotRequired[bool]
     """Whether the workload runs as the new manifest says."""
     resources_changed: NotRequired[bool]
-    """Whether it needs other resources."""
+    """Whether the new manifest needs other resources."""
     token: NotRequired[str]
     """Symbol of the payment token."""
     transactions: list[StepReceipt]
@@ -1137,7 +1137,7 @@ class ExecOptions(TypedDict):
     service: NotRequired[str | None]
     """The service of the manifest, if that has several."""
     stdin: NotRequired[str]
-    """Its standard input."""
+    """The command's standard input."""
     timeout: NotRequired[Duration | None]
     """The seconds after which the command is ended; by default 600."""
     user: NotRequired[str | None]
@@ -1148,7 +1148,7 @@ class JobOptions(TypedDict):
     """A command that runs on rented machines and then ends. Times are in seconds, and amounts in whole tokens."""
 
     allow: NotRequired[list[int]]
-    """Only these providers."""
+    """The only providers that may bid."""
     attested: NotRequired[bool]
     """Only attested providers."""
     budget: NotRequired[Number | None]
@@ -1158,17 +1158,17 @@ class JobOptions(TypedDict):
     checkpoint: NotRequired[LocalPath | None]
     """A folder that is saved here at intervals, and that a further attempt gets back."""
     checkpoint_every: NotRequired[Duration | None]
-    """The time between two savings; by default 600."""
+    """The seconds between two saves of the checkpoint; by default 600."""
     cpus: NotRequired[float | None]
     """Cores of each node; by default 1."""
     deny: NotRequired[list[int]]
-    """Not these providers."""
+    """Providers that may not bid."""
     detach: NotRequired[bool]
     """Whether the server leaves the job as soon as its command has started. The job ends with its paid time."""
     directory: NotRequired[LocalPath | None]
     """The folder at which relative paths start; by default the current directory."""
     disk: NotRequired[str | None]
-    """Its disk; by default `2g`."""
+    """Disk of each node; by default `2g`."""
     duration: NotRequired[Duration | None]
     """How long a lease is paid ahead; by default 3600, and a day with `detach` or `renew`."""
     env: NotRequired[Values]
@@ -1180,7 +1180,7 @@ class JobOptions(TypedDict):
     gpu: NotRequired[str | None]
     """A GPU model such as `h100`, several with commas between them, or `any`."""
     gpu_memory: NotRequired[int | None]
-    """The least memory of one GPU in GiB."""
+    """The minimum memory of one GPU in GiB."""
     gpus: NotRequired[int | None]
     """The number of GPUs of each node."""
     include: NotRequired[Words]
@@ -1194,11 +1194,11 @@ class JobOptions(TypedDict):
     keep_going: NotRequired[bool]
     """Whether an array runs all its tasks even if the first ones fail alike."""
     light_nodes: NotRequired[bool]
-    """Light nodes in place of providers' machines."""
+    """Whether to rent light nodes in place of providers' machines."""
     max_rate: NotRequired[Number | None]
     """The highest price of a lease for an hour; by default twice the usual one."""
     memory: NotRequired[str | None]
-    """Its memory, such as `512m`; by default `1g`."""
+    """Memory of each node, such as `512m`; by default `1g`."""
     name: NotRequired[str | None]
     """A name that stands for the job's id."""
     nodes: NotRequired[int | None]
@@ -1206,7 +1206,7 @@ class JobOptions(TypedDict):
     outputs: NotRequired[LocalPath | None]
     """The folder that comes back to this machine, or `iono://BUCKET/KEY` to store it there. By default the command writes into `out`, and the server keeps that."""
     parallel: NotRequired[int | None]
-    """The most leases of an array at a time; by default 4."""
+    """The maximum number of an array's leases at a time; by default 4."""
     parameters: NotRequired[Values]
     """The template's parameters. One that takes a file can name one of `files`."""
     region: NotRequired[str | None]
@@ -1247,15 +1247,15 @@ class LeaseOptions(TypedDict):
     """Containers that run until their lease ends. Times are in seconds, and amounts in whole tokens."""
 
     allow: NotRequired[list[int]]
-    """Only these providers."""
+    """The only providers that may bid."""
     attested: NotRequired[bool]
     """Only attested providers."""
     cpus: NotRequired[float | None]
-    """Its cores."""
+    """Cores for the image or the template."""
     deny: NotRequired[list[int]]
-    """Not these providers."""
+    """Providers that may not bid."""
     disk: NotRequired[str | None]
-    """Its disk, such as `2g`."""
+    """Disk for the image or the template, such as `2g`."""
     duration: NotRequired[Duration | None]
     """The time that is paid for; by default the manifest's, or 3600 without one. With `renew` it is one period."""
     env: NotRequired[Values]
@@ -1263,17 +1263,17 @@ class LeaseOptions(TypedDict):
     file: NotRequired[LocalPath | None]
     """The path of a manifest or a Compose file on this machine, in place of `manifest`."""
     gpu: NotRequired[str | None]
-    """Its GPU model such as `h100`, several with commas between them, or `any`."""
+    """A GPU model such as `h100`, several with commas between them, or `any`."""
     gpus: NotRequired[int | None]
-    """The number of its GPUs."""
+    """The number of GPUs."""
     light_nodes: NotRequired[bool]
-    """Light nodes in place of providers' machines."""
+    """Whether to rent light nodes in place of providers' machines."""
     manifest: NotRequired[ManifestInput | None]
     """What runs, as a manifest."""
     max_rate: NotRequired[Number | None]
     """The highest price for an hour; by default the manifest's, or twice the usual one."""
     memory: NotRequired[str | None]
-    """Its memory, such as `512m`."""
+    """Memory for the image or the template, such as `512m`."""
     name: NotRequired[str | None]
     """The lease's name."""
     parameters: NotRequired[Values]
@@ -1304,19 +1304,19 @@ class ServiceOptions(TypedDict):
     """
 
     allow: NotRequired[list[int]]
-    """Only these providers."""
+    """The only providers that may bid."""
     api_key: NotRequired[bool]
     """Whether visitors need an API key, which the answer then has."""
     cpus: NotRequired[float | None]
-    """Its cores."""
+    """Cores of each replica."""
     daily_limit: NotRequired[Number | None]
-    """The most that it can spend in 24 hours. A new service needs this."""
+    """The most that the service can spend in 24 hours. A new service needs this."""
     deny: NotRequired[list[int]]
-    """Not these providers."""
+    """Providers that may not bid."""
     deposit: NotRequired[Number | None]
-    """The balance to which its spending key is filled; by default enough for three days at the daily limit. All of it counts against the server's limit."""
+    """The balance to which the service's spending key is filled; by default enough for three days at the daily limit. All of it counts against the server's limit."""
     disk: NotRequired[str | None]
-    """Its disk, such as `2g`."""
+    """Disk of each replica, such as `2g`."""
     domain: NotRequired[str | None]
     """A domain to serve by HTTPS. With it you agree to the terms of Let's Encrypt."""
     duration: NotRequired[Duration | None]
@@ -1326,9 +1326,9 @@ class ServiceOptions(TypedDict):
     file: NotRequired[LocalPath | None]
     """The path of a manifest or a Compose file on this machine, in place of `manifest`."""
     gpu: NotRequired[str | None]
-    """Its GPU model such as `h100`, or `any`."""
+    """GPU model of each replica, such as `h100`, or `any`."""
     gpus: NotRequired[int | None]
-    """The number of its GPUs."""
+    """The number of GPUs of each replica."""
     health_path: NotRequired[str | None]
     """The path that a healthy replica answers with 2xx or 3xx."""
     hosted: NotRequired[bool]
@@ -1342,13 +1342,13 @@ class ServiceOptions(TypedDict):
     max_rate: NotRequired[Number | None]
     """The highest price of a replica for an hour."""
     memory: NotRequired[str | None]
-    """Its memory, such as `512m`."""
+    """Memory of each replica, such as `512m`."""
     no_wait: NotRequired[bool]
     """Whether the answer comes without waiting for the replicas."""
     parameters: NotRequired[Values]
     """The template's parameters."""
     port: NotRequired[int | None]
-    """The port in the container that gets them."""
+    """The port in the container that gets the requests."""
     region: NotRequired[str | None]
     """Only providers of this region."""
     replicas: NotRequired[Number | None]
@@ -1367,7 +1367,7 @@ class ServiceOptions(TypedDict):
 
 class CostOptions(TypedDict):
     by: NotRequired[str]
-    """Any of `day`, `service` and `name`, with commas between them; by default all three."""
+    """Any of `day`, `service`, `kind` and `name`, with commas between them; by default `day,service,name`."""
     since: NotRequired[str]
     """The first day in UTC, such as `2026-01-31`. By default the period has 30 days."""
     until: NotRequired[str]
@@ -1376,31 +1376,31 @@ class CostOptions(TypedDict):
 
 class LogOptions(TypedDict):
     service: NotRequired[str]
-    """Only those of this service of the manifest."""
+    """Only lines of this service of the manifest."""
     since: NotRequired[int]
-    """Only those from this time on, in Unix seconds."""
+    """Only lines from this time on, in Unix seconds."""
     tail: NotRequired[int]
     """Only this number of last lines of each replica; by default 1,000."""
 
 
 class MarketOptions(TypedDict):
     gpu: NotRequired[str]
-    """Only those with this GPU model, such as `h100`, or `any`."""
+    """Only providers with this GPU model, such as `h100`, or `any`."""
     region: NotRequired[str]
-    """Only those of this region."""
+    """Only providers of this region."""
 
 
 class Closed(TypedDict):
     """A closed lease."""
 
     cost: Amount | None
-    """All that it has cost: its time, and the match fee. `null` if the chain did not tell."""
+    """All that the lease has cost: its time, and the match fee. `null` if the chain did not tell."""
     deleted_kept_volumes: bool
-    """Whether it had ended before, and the provider has deleted the volumes that it kept."""
+    """Whether the lease had ended before, and the provider has deleted the volumes that it kept."""
     lease: int
     """The lease's number."""
     match_fee: Amount
-    """What its order paid to be matched."""
+    """What the lease's order paid to be matched."""
     refund: Amount
     """What is free in the escrow account again."""
     token: str
@@ -1437,14 +1437,16 @@ class CostRow(TypedDict):
     """Both kinds of gas, in dollars."""
     gas_in_token: Amount | None
     """The gas that was paid in the report's `gas_token`."""
+    kind: CostKind | None
+    """What was paid for, with `service` and `spending_key` told apart. It is `null` if the row has several kinds, or if the rows are grouped neither by service nor by kind."""
     name: str | None
     """The name of the lease, job, vault or function."""
     service: CostKind | None
-    """The kind of thing that was paid for."""
+    """What was paid for. A service's leases count as `lease`, and the gas for a spending key counts as `account`."""
     token: str | None
     """The token's symbol. It and the next three are `null` in a row that has only gas."""
     total: Amount | None
-    """Usage and fees."""
+    """The sum of the row's usage and fees."""
     total_dollars: Dollars
     """Usage, fees and gas, in dollars."""
     usage: Amount | None
@@ -1466,26 +1468,26 @@ class Diagnostic(TypedDict):
     """One problem and its position."""
 
     column: int
-    """Counted from 1, in characters."""
+    """Column of the problem, counted from 1, in characters."""
     line: int
-    """Counted from 1."""
+    """Line of the problem in the file, counted from 1."""
     message: str
     """The problem, and how to fix it."""
     severity: Severity
-    """How serious it is."""
+    """How serious the problem is."""
 
 
 class Eligibility(TypedDict):
     """Counts of providers that could take an order."""
 
     by_tier: list[TierEligibility]
-    """The same by trust tier."""
+    """The numbers of registered and eligible providers in each trust tier."""
     eligible: int
-    """Those that could bid."""
+    """Number of providers that could bid."""
     lacking: dict[str, int]
-    """Number of the others, by the first requirement that they miss."""
+    """Number of providers that could not bid, by the first requirement that they miss."""
     registered: int
-    """All providers."""
+    """Number of all registered providers."""
 
 
 class EndedService(TypedDict):
@@ -1500,7 +1502,7 @@ class EndedService(TypedDict):
     key_revoked: bool
     """Whether the spending key was the service's own. Any other one keeps its signer and its money."""
     name: str
-    """Its name."""
+    """The service's name."""
     returned: str
     """The whole tokens that went back to the owner's account."""
     returned_dollars: Dollars | None
@@ -1524,7 +1526,7 @@ class EtherPrice(TypedDict):
     dollars: Dollars
     """The dollars for one ether."""
     source: EtherPriceSource
-    """Who says so."""
+    """Where the price comes from."""
 
 
 class Extended(TypedDict):
@@ -1548,13 +1550,13 @@ class Funded(TypedDict):
     """What went from the owner's account to a service."""
 
     deposit: str
-    """Whole tokens for its escrow account."""
+    """The whole tokens that went into the service's escrow account."""
     ether: str
-    """Ether for its signer."""
+    """The ether that went to the service's signer for gas."""
     gas_tokens: GasTokens | None
-    """Tokens for its signer's gas, beside the deposit."""
+    """The tokens that went to the service's signer for gas, beside the deposit."""
     total_dollars: Dollars
-    """The most that this has taken in dollars, with the owner's own gas. A host's order and a vault are not in it."""
+    """The most that this has taken in dollars, with the owner's own gas. A vault's deposit is not in it."""
 
 
 class FundsStatus(TypedDict):
@@ -1563,19 +1565,19 @@ class FundsStatus(TypedDict):
     daily_limit: str
     """The most that may be locked in 24 hours."""
     ether: str
-    """The ether that it has for gas."""
+    """The ether that the signer has for gas."""
     free: str
-    """The free balance."""
+    """The free balance of the key's escrow account."""
     gas_tokens: GasTokens | None
-    """The tokens that it has for gas, on a market whose paymaster takes a token."""
+    """The tokens that the signer has for gas, on a market whose paymaster takes a token."""
     is_gas_sponsored: bool
-    """Whether it has no ether, and a sponsor pays its gas."""
+    """Whether the signer has no ether, and a sponsor pays its gas."""
     signer: str | None
     """The account that orders. A revoked key has none."""
     token: str
     """The token's symbol."""
     used: str
-    """What counts against that limit now."""
+    """What counts against the daily limit now."""
 
 
 class GpuCheck(TypedDict):
@@ -1594,9 +1596,9 @@ class JobEventMessage(TypedDict):
 
     kind: Literal["message"]
     level: Level
-    """How to show it."""
+    """The importance of the message, which decides how to show it."""
     text: str
-    """The sentence."""
+    """The text of the message."""
 
 
 class JobEventTaskEnded(TypedDict):
@@ -1604,7 +1606,7 @@ class JobEventTaskEnded(TypedDict):
 
     kind: Literal["task_ended"]
     result: TaskResult
-    """How it has ended."""
+    """How the task has ended."""
 
 
 class LeaseDetails(TypedDict):
@@ -1613,7 +1615,7 @@ class LeaseDetails(TypedDict):
     close_reason: str | None
     """Why the lease was closed."""
     cost: Amount | None
-    """All that it has cost until now: its time, and the match fee. `null` when `spent` is."""
+    """All that the lease has cost until now: its time, and the match fee. `null` when `spent` is."""
     endpoint: str
     """Address of the provider's lease API."""
     ends_at: int | None
@@ -1623,13 +1625,13 @@ class LeaseDetails(TypedDict):
     limits_hit: list[LimitHit]
     """Limits that replicas have reached, such as that of processes."""
     locked: Amount
-    """What it holds for the time that is not settled."""
+    """What the lease holds for the time that is not settled."""
     manifest_hash: str | None
     """Hash of the manifest that the provider has."""
     match_fee: Amount
-    """What its order paid to be matched."""
+    """What the lease's order paid to be matched."""
     paused_reason: str | None
-    """Why it is paused."""
+    """Why the lease is paused."""
     ports: list[PublicPort]
     """Public ports."""
     provider: int
@@ -1641,11 +1643,11 @@ class LeaseDetails(TypedDict):
     seconds_left: int | None
     """Paid time that remains."""
     services: list[ServiceStatus] | None
-    """Its services, if the provider answers."""
+    """The lease's services, if the provider answers."""
     spent: Amount | None
-    """The cost of its time until now, with the payer's fee; exact if its logs take few requests, else but for some of the token's smallest units. `null` for a changed lease on a market of an earlier release, without its logs."""
+    """The cost of the lease's time until now, with the payer's fee; exact if its logs take few requests, else but for some of the token's smallest units. `null` for a changed lease on a market of an earlier release, without its logs."""
     spent_at_end: Amount | None
-    """The same until its end."""
+    """The cost of the lease's time until its end, with the payer's fee."""
     state: str
     """`pending`, `active`, `paused` or `closed`."""
     token: str
@@ -1664,7 +1666,7 @@ class LeaseSummary(TypedDict):
     """An order or lease in a list."""
 
     access: Access
-    """The account's right to it."""
+    """The account's right to the order."""
     close_reason: str | None
     """Why the lease was closed."""
     desired: int | None
@@ -1672,7 +1674,7 @@ class LeaseSummary(TypedDict):
     ends_at: int | None
     """End of the paid time in unix seconds."""
     lease: int | None
-    """The same number, once it is matched."""
+    """The lease's number, which is that of the order; set once the order is matched."""
     name: str | None
     """The manifest's name, else the names of its services."""
     order: int
@@ -1688,7 +1690,7 @@ class LeaseSummary(TypedDict):
     seconds_left: int | None
     """Paid time that remains."""
     services: list[ServiceSummary] | None
-    """Its services, if the provider was asked and answered."""
+    """The lease's services, if the provider was asked and answered."""
     state: str
     """`bidding`, `void`, `cancelled`, `pending`, `active`, `paused` or `closed`."""
     token: str
@@ -1707,35 +1709,35 @@ class LeaseUsage(TypedDict):
     lease: int
     """The lease's number."""
     replicas: list[ReplicaUsage]
-    """Its running replicas."""
+    """The lease's running replicas."""
 
 
 class LogLine(TypedDict):
     """A line that a container wrote."""
 
     at_ms: int
-    """Milliseconds since 1970."""
+    """When the line was written, in milliseconds since 1970."""
     output: OutputKind
-    """Where it was written."""
+    """Whether the line went to standard output or standard error."""
     replica: int
-    """The replica's number."""
+    """Number of the replica within its service, from 0."""
     service: str
-    """The service."""
+    """Name of the service that wrote the line."""
     text: str
-    """Without the line end; bytes that are not UTF-8 are replaced."""
+    """The line without its end; bytes that are not UTF-8 are replaced."""
 
 
 class OfferSummary(TypedDict):
     """A provider's answer as a document."""
 
     dollars_per_hour: ListPrices | None
-    """Its prices, if it publishes them."""
+    """The provider's prices, if it publishes them."""
     features: list[str]
-    """What it serves beyond the first release."""
+    """What the provider serves beyond the first release."""
     free: FreeCapacity
-    """What it has free."""
+    """What the provider has free."""
     gpus: list[OfferedGpus]
-    """Its GPUs."""
+    """The provider's GPUs."""
     keeps_volumes_seconds: int
     """How long persistent volumes stay readable after a lease's end, at most."""
     sandbox: str | None
@@ -1746,11 +1748,11 @@ class PricePeriod(TypedDict):
     """Prices of one unit in a part of the time that was read."""
 
     dollars_per_hour: PriceRange | None
-    """`null` without bids."""
+    """The range of the period's bids in dollars an hour; `null` without bids."""
     since: int
-    """Its start in unix seconds."""
+    """The period's start in unix seconds."""
     until: int
-    """Its end."""
+    """The period's end."""
 
 
 class Quote(TypedDict):
@@ -1765,7 +1767,7 @@ class Quote(TypedDict):
     max_cost: Amount
     """Highest possible bill, without fees."""
     max_dollars_per_hour: float
-    """The same in dollars, for display."""
+    """The highest price that the tenant accepts in dollars an hour, for display."""
     max_rate_per_hour: HourlyRate
     """The highest price that the tenant accepts."""
     min_deposit: Amount
@@ -1794,13 +1796,13 @@ class Rated(TypedDict):
     """A rating of a lease's provider."""
 
     average: float
-    """The provider's average with it."""
+    """The provider's average stars, with this rating."""
     lease: int
     """The lease's number."""
     provider: int
     """The provider's number."""
     stars: int
-    """This rating."""
+    """The stars of this rating."""
     transactions: list[StepReceipt]
     """The transactions that were sent."""
 
@@ -1811,7 +1813,7 @@ class Renewal(TypedDict):
     lease: int
     """The lease's number."""
     renewal: RenewalStatus | None
-    """`null` if it ends with its paid time."""
+    """The lease's renewal; `null` if the lease ends with its paid time."""
 
 
 class Rented(TypedDict):
@@ -1842,17 +1844,17 @@ class Rented(TypedDict):
     rate_per_hour: HourlyRate
     """The price, before fees."""
     renewal: RenewalStatus | None
-    """Its renewal, if the request has asked for one."""
+    """The lease's renewal, if the request has asked for one."""
     seconds: DeploymentSeconds
     """The time of each step."""
     secret: str | None
-    """The password or token that its template has made."""
+    """The password or token that the lease's template has made."""
     token: str
     """Symbol of the payment token."""
     transactions: list[StepReceipt]
     """The transactions that were sent."""
     url: str | None
-    """The page to open: the first URL, with the path and the secret of its template."""
+    """The page to open: the lease's first URL, with the path and the secret of its template."""
     urls: list[str]
     """Public URLs."""
     wallet: int
@@ -1867,7 +1869,7 @@ class Service(TypedDict):
     also: list[str]
     """The other states that apply."""
     controller: ControllerStatus | None
-    """The controller that has written this."""
+    """The controller that has written this status."""
     daily_cost: DailyCost | None
     """What a day costs at present."""
     findings: list[HealthFinding]
@@ -1883,11 +1885,11 @@ class Service(TypedDict):
     in_flight: int | None
     """The number of requests that replicas are answering."""
     max: int | None
-    """The largest number of replicas."""
+    """The maximum number of replicas."""
     message: str
     """What the state means, and what to do about it."""
     min: int | None
-    """The least number of replicas."""
+    """The minimum number of replicas."""
     name: str
     """The service's name."""
     outages: list[ServiceOutage]
@@ -1915,7 +1917,7 @@ class Service(TypedDict):
     warnings: list[str]
     """Those findings that the message does not tell, as sentences."""
     written_at: int
-    """When this was true, in unix seconds."""
+    """When this status was written, in unix seconds."""
 
 
 class StartedService(TypedDict):
@@ -1926,11 +1928,11 @@ class StartedService(TypedDict):
     api_key: str | None
     """A new API key, which is shown only here."""
     changed: bool
-    """Whether its description or its limits are new."""
+    """Whether the service's description or its limits are new."""
     changes: list[str]
     """One line for each thing in which its description differs from the one before."""
     controller: ControllerStatus | None
-    """The controller that has written this."""
+    """The controller that has written this status."""
     daily_cost: DailyCost | None
     """What a day costs at present."""
     findings: list[HealthFinding]
@@ -1948,11 +1950,11 @@ class StartedService(TypedDict):
     in_flight: int | None
     """The number of requests that replicas are answering."""
     max: int | None
-    """The largest number of replicas."""
+    """The maximum number of replicas."""
     message: str
     """What the state means, and what to do about it."""
     min: int | None
-    """The least number of replicas."""
+    """The minimum number of replicas."""
     name: str
     """The service's name."""
     outages: list[ServiceOutage]
@@ -1980,7 +1982,7 @@ class StartedService(TypedDict):
     warnings: list[str]
     """Those findings that the message does not tell, as sentences."""
     written_at: int
-    """When this was true, in unix seconds."""
+    """When this status was written, in unix seconds."""
 
 
 Status: TypeAlias = OrderDetails | LeaseDetails
@@ -1991,25 +1993,25 @@ class Template(TypedDict):
     """A service or a job that needs only its parameters."""
 
     cpus: str
-    """Cores."""
+    """The number of cores, unless the tenant names another."""
     disk: str
-    """Disk."""
+    """The size of the disk, unless the tenant names another."""
     example: str
-    """A command line."""
+    """An example of a command line that uses the template."""
     image: str
-    """Unless the tenant names another, as with the sizes."""
+    """The image, unless the tenant names another."""
     kind: TemplateKind
-    """Whether it ends by itself."""
+    """Whether the template ends by itself."""
     memory: str
-    """Memory."""
+    """The size of the memory, unless the tenant names another."""
     name: str
-    """For `--template`."""
+    """The name that `--template` takes."""
     parameters: list[TemplateParameter]
     """What the tenant sets."""
     summary: str
-    """What it does, and what to know of it."""
+    """What the template does, and what to know of it."""
     title: str
-    """For people."""
+    """The template's title for people."""
 
 
 class WholePrice(TypedDict):
@@ -2051,70 +2053,70 @@ class CostReport(TypedDict):
     totals: list[CostTotal]
     """The sum of the rows for each token."""
     until: Day
-    """The last day."""
+    """The last day of the period."""
 
 
 class Job(TypedDict):
     """A job, with its results and its cost."""
 
     bucket: str | None
-    """Where in a vault they go from there, as `iono://BUCKET/KEY`."""
+    """Where in a vault the outputs are stored, as `iono://BUCKET/KEY`."""
     can_be_left: bool
-    """Whether it runs here, is unattended, and its command has started. It then goes on after the server has ended."""
+    """Whether the job runs here, is unattended, and its command has started. It then goes on after the server has ended."""
     command: list[str]
-    """Its command."""
+    """The job's command."""
     cost: Amount
-    """The sum of their costs."""
+    """The sum of the costs of the job's orders and leases."""
     created: int
-    """Unix seconds."""
+    """When the job was created, in Unix seconds."""
     differing: list[int]
-    """Tasks with other results at the second one."""
+    """The tasks whose result at a second provider differs from the first."""
     done: int
-    """Those that have succeeded."""
+    """The number of tasks that have succeeded."""
     ended: UnfetchedEnd | None
     """Set by `refresh` if its command has ended while no process followed it."""
     error: Failure | None
-    """Why its last run has stopped early. A task that fails is no such error."""
+    """Why the job's last run has stopped early. A task that fails is no such error."""
     failed: list[TaskResult]
-    """Those whose last attempt has failed."""
+    """The results of the tasks whose last attempt has failed."""
     image: str
-    """Its image, as the tenant has named it."""
+    """The job's image, as the tenant has named it."""
     is_array: bool
-    """Whether it has an array."""
+    """Whether the job has an array."""
     is_cost_estimated: bool
     """Whether the chain has not told what a closed lease has cost, so that `cost` is only the most that it can be."""
     is_from_elsewhere: bool
-    """Whether another computer has started it."""
+    """Whether another computer has started the job."""
     job: str
-    """Its id."""
+    """The job's id."""
     leases: list[JobLease]
-    """Its orders and leases."""
+    """The job's orders and leases."""
     name: str | None
-    """The name that stands for its id."""
+    """The name that stands for the job's id."""
     output: str | None
-    """The folder of its outputs."""
+    """The folder of the job's outputs."""
     paid_until: int | None
-    """When the first of its open leases ends unless it is extended, in Unix seconds."""
+    """When the first of the job's open leases ends unless it is extended, in Unix seconds."""
     renews_until: NotRequired[int | None]
-    """Up to when its provider renews its lease, in Unix seconds; `null` if the lease is not going to renew."""
+    """Up to when the job's provider renews its lease, in Unix seconds; `null` if the lease is not going to renew."""
     resolved_image: str
-    """The image that its leases run: with a digest if a registry has told one, or under the name of its upload."""
+    """The image that the job's leases run: with a digest if a registry has told one, or under the name of its upload."""
     result_task: int | None
     """The task that has the output which ends the job."""
     state: JobState
-    """How far it is."""
+    """How far the job is."""
     task_numbers: str | None
     """The numbers of an array's tasks, such as `0-99` or `1,5,7-9:2`."""
     tasks: int
-    """The number of its tasks."""
+    """The number of the job's tasks."""
     token: str
     """Symbol of the payment token."""
     unverified: list[int]
-    """Finished tasks that a second one was to repeat, and has not."""
+    """Finished tasks that a second provider was to repeat, and has not."""
     verified: int
     """The number of tasks with the same results at two providers."""
     warnings: list[str]
-    """The first warnings of its latest run here."""
+    """The first warnings of the job's latest run on this server."""
     whole_price: WholePrice | None
     """The cost with the gas of its leases, at the prices of the job's end. `null` while a lease is open, and if the chain has not told the gas."""
 
@@ -2137,16 +2139,16 @@ class JobsElsewhere(TypedDict):
     failures: list[Failure]
     """An error for each lease that may belong to a job, and whose provider did not tell."""
     jobs: list[Job]
-    """Those with a lease that runs or has kept its outputs, oldest first."""
+    """The jobs of other computers with a lease that runs or has kept its outputs, oldest first."""
 
 
 class Listing(TypedDict):
     """A provider on the market."""
 
     capacity: Resources | None
-    """Its total capacity."""
+    """The provider's total capacity."""
     cpu_speed: CpuSpeed | None
-    """The speed that it has registered for its processors."""
+    """The speed that the provider has registered for its processors."""
     endpoint: str
     """Address of the provider's lease API."""
     free_gpus: int
@@ -2154,17 +2156,17 @@ class Listing(TypedDict):
     free_units: int
     """Free units of capacity."""
     gpu_check: GpuCheck | None
-    """The latest check of its GPUs."""
+    """The latest check of the provider's GPUs."""
     gpu_model: str
-    """Their model, if there is only one."""
+    """The model of the provider's GPUs, if it has only one model."""
     gpus: int
     """Number of all GPUs."""
     hot_key: str
-    """The key that signs its bids and quotes."""
+    """The key that signs the provider's bids and quotes."""
     offer: OfferSummary | None
     """What the provider says."""
     offer_error: str | None
-    """Why it gave no answer."""
+    """Why the provider gave no answer."""
     provider: int
     """The provider's number."""
     rating: float | None
@@ -2172,26 +2174,26 @@ class Listing(TypedDict):
     region: str
     """The provider's region."""
     slashes: int
-    """How often it was slashed."""
+    """How often the provider was slashed."""
     stake_spon: int
-    """Its stake in whole SPON."""
+    """The provider's stake in whole SPON."""
     state: str
     """`open`, or why it may not bid."""
     tiers: Attributes
-    """The tiers that its owner states."""
+    """The tiers that the provider's owner states."""
     total_units: int
     """All units of capacity."""
     trust_tier: int
     """Trust tier, 1 (best) to 7."""
     verified: bool
-    """Whether Slark operators have checked its hardware, which an order can ask for."""
+    """Whether Slark operators have checked the provider's hardware, which an order can ask for."""
 
 
 class Market(TypedDict):
     """Who offers what, and at which prices."""
 
     gpus: list[FreeGpus]
-    """Their free GPUs."""
+    """The free GPUs of the providers that may bid."""
     price_history: list[PricePeriod]
     """Bids for a unit over time."""
     prices: dict[str, PriceRange]
@@ -2199,6 +2201,6 @@ class Market(TypedDict):
     providers: list[Listing]
     """The providers that match the query."""
     regions: list[RegionCapacity]
-    """Free capacity of those that may bid."""
+    """Free capacity of the providers that may bid, by region."""
     unit: str
     """What a unit of capacity is."""
