@@ -14,6 +14,7 @@
 //! # Ok(()) }
 //! ```
 
+mod error;
 mod failpoint;
 mod health;
 mod logs;
@@ -22,9 +23,10 @@ mod process;
 mod server;
 mod shutdown;
 
+pub use error::TelemetryError;
 pub use failpoint::{UnknownFailPoint, check_fail_points, fail_point};
 pub use health::{Check, Health};
-pub use logs::{LogFormat, TelemetryConfig, TelemetryError, init};
+pub use logs::{LogFormat, TelemetryConfig, init};
 pub use otlp::OtlpEndpoint;
 pub use process::{Process, StartError};
 pub use server::serve;

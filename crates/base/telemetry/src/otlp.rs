@@ -20,7 +20,7 @@ use serde::{Deserialize, Serialize};
 use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 
-use crate::logs::TelemetryError;
+use crate::error::TelemetryError;
 
 /// The path at which a collector takes spans, by the specification of OTLP.
 const TRACES_PATH: &str = "/v1/traces";

@@ -1,8 +1,9 @@
 //! The first steps of every daemon.
 
+use crate::error::TelemetryError;
 use crate::failpoint::{UnknownFailPoint, check_fail_points};
 use crate::health::Health;
-use crate::logs::{TelemetryConfig, TelemetryError, init};
+use crate::logs::{TelemetryConfig, init};
 use crate::server::serve;
 use crate::shutdown::Shutdown;
 

@@ -13,8 +13,9 @@ use axum::{Json, Router};
 use iono_time::Periodic;
 use serde_json::json;
 
+use crate::error::TelemetryError;
 use crate::health::Health;
-use crate::logs::{TelemetryConfig, TelemetryError, metrics};
+use crate::logs::{TelemetryConfig, metrics};
 use crate::shutdown::Shutdown;
 
 /// Pause between two drains of the histograms.
