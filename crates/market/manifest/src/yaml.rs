@@ -293,6 +293,12 @@ impl<'de> Deserialize<'de> for RawNode {
             fn visit_u64<E>(self, value: u64) -> Result<RawNode, E> {
                 Ok(RawNode::Literal(value.to_string()))
             }
+            fn visit_i128<E>(self, value: i128) -> Result<RawNode, E> {
+                Ok(RawNode::Literal(value.to_string()))
+            }
+            fn visit_u128<E>(self, value: u128) -> Result<RawNode, E> {
+                Ok(RawNode::Literal(value.to_string()))
+            }
             fn visit_f64<E>(self, value: f64) -> Result<RawNode, E> {
                 Ok(RawNode::Literal(value.to_string()))
             }
