@@ -160,7 +160,7 @@ fn possible_values(description: &str) -> Vec<String> {
 
 /// Reads `[env: IONO_HOME]` or `[env: IONO_HOME=/home/me]`.
 fn environment_variable(description: &str) -> Option<String> {
-    let name = description.split_once("[env: ")?.1.split([']', '=']).next()?;
+    let name = description.split_once("[env:")?.1.split([']', '=']).next()?;
     Some(name.trim().to_owned())
 }
 
