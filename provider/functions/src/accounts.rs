@@ -1,4 +1,10 @@
-//! The accounts of calls that have no reserve on the chain: which calls they may start, and what they owe.
+//! The chain reserves no money for a call over HTTP or for a trigger. So each node keeps its own accounts of these
+//! calls, or it would work for more than their budget can pay.
+//!
+//! A *budget* is the money in `FunctionBook` that pays for a caller's calls, or for a function's triggers. Each
+//! withdrawal begins a new *epoch* of it, and an *account* is a budget in one epoch. The node *admits* a call if the
+//! budget covers it. The call is then *open* until its round has ended and the nodes' earnings are *counted* in the
+//! account's ledger. A caller also signs a *cap*: the most that one node may get for all its calls together.
 
 mod admission;
 mod budget;

@@ -1,5 +1,10 @@
-//! Compares the lease with the definition, gets the runner ready, and joins the version. Afterwards it goes on
-//! checking that the node can serve.
+//! A version of a function starts when all its nodes have *joined* it, each with a transaction. This module decides
+//! whether this node joins, and afterwards goes on checking that it can serve.
+//!
+//! The function's owner writes both the *definition*, which is published and says what the code is, and the manifest of
+//! the node's lease. So the node checks that the lease runs what the definition says, that the *runner* in it has the
+//! code and its files, and that the version's *terms* repay the node's gas. A function's *standing* is what the chain
+//! says about it: flags, which stop the node, and a bond or an attested source, which allow more outbound requests.
 
 mod terms;
 mod work_price;
@@ -110,6 +115,8 @@ impl Joiner {
 
         let state = version.state();
         let joined_with = state.record.nodes[version.me].key;
+        // The node has joined already, or the version has been given an end. The checks below decide only about
+        // joining.
         if joined_with == version.context.key_of_node(joined_with).address() || state.ends_at().is_some() {
             return Ok(());
         }

@@ -4,6 +4,10 @@
 //! - [`totals`] gets the signatures that a settlement needs.
 //! - [`claims`] decides when the node *claims*: its earnings then move to the provider's ledger in the market.
 //! - [`leaving`] keeps it from leaving while a settlement fails.
+//!
+//! Calls without a transaction are only counted, in the ledger of their *account*, which is a budget between two
+//! withdrawals. A *look* is one check of whether an account is due. The *stage* says whether the node still serves, is
+//! ending, or is about to leave the version.
 
 mod claims;
 mod leaving;
@@ -96,6 +100,7 @@ impl Collector {
             }
             let lease_lost_at = (lease_seen_at < now).then_some(lease_seen_at);
             self.save_timers(Timers::new(claims.next_at, lease_lost_at), &progress).await;
+            // A node that leaves deletes its ledgers. So it stays while one of them may still be worth a settlement.
             let has_unfinished_account = progress.values().any(|account| account.is_unfinished);
             let stage = departure.postpone(stage, has_unfinished_account, now);
             if !claims.take_turn(now, stage) {
@@ -200,6 +205,7 @@ impl Collector {
             Decision::Wait(Reason::BudgetOutdated | Reason::JustAttempted) => return Ok(Look::Postponed),
         };
         let one_dollar = version.context.prices.one_dollar(state.info.token)?;
+        // This comes before the comparison with gas, which may need a request to the chain.
         if !rules::exceeds_minimum(facts.due, one_dollar, urgency) {
             return Ok(Look::NotSettled);
         }

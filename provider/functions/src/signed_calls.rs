@@ -1,4 +1,8 @@
 //! Checks a call that has come over HTTP, and starts its round.
+//!
+//! Anybody can send such a call, and can repeat one that it has seen. The checks keep a call from being run and paid
+//! twice, and keep strangers from using up the provider's memory and its requests to the RPC. The caller may ask any
+//! node, which passes the call on, so the same call also arrives from peers.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -67,6 +71,7 @@ impl SignedCalls {
         if !self.is_authentic(&signed) {
             return Err(ApiError::bad_request("version, kind, input or signature do not fit the call"));
         }
+        // A caller that repeats its request gets the outcome of the open round, and pays only once.
         if let Some(outcome) = self.rounds.watch(id) {
             return Ok(outcome);
         }

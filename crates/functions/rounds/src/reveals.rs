@@ -1,4 +1,10 @@
-//! The reveals that a node knows. The set only grows and nodes pass it on, so all honest ones end with the same.
+//! Keeps the *reveals* that a node knows: the messages in which nodes show their answers, after each has bound itself
+//! to one by a hash, its commitment.
+//!
+//! Nodes vote alike only if they know the same reveals, but a liar can send each node another one. So nodes pass all
+//! reveals on, and a node that has signed two different ones is *excluded*: its answer does not count. The same holds
+//! for a *false* reveal, which does not match the commitment that it names. An exclusion is never undone, so all honest
+//! nodes end with the same set, in whatever order the messages arrive.
 
 use alloy::primitives::B256;
 
@@ -57,8 +63,11 @@ impl Reveals {
         let commit = reveal.commit(setup.keys[message.from]);
         let digest = message.body.digest(&setup.domain, call);
         let is_false = commit.commitment != reveal.commitment;
-        // ECDSA has many signatures for one digest.
+        // ECDSA has many signatures for one digest, so the digests are compared: the same reveal with another signature
+        // is not a second one.
         let is_repeated = known.hashes.is_some_and(|first| first.digest == digest);
+        // Two reveals are enough to exclude a node, and keeping more would let it fill this node's memory. A false one
+        // is still taken, since only that can be proven to the judge and slashed.
         if !is_false && (is_repeated || known.messages.len() == 2) {
             return Checked::Other;
         }

@@ -1,4 +1,12 @@
-//! One node's state in one round. Messages may be lost, late or repeated.
+//! The nodes of a function have to agree on a call's result, although some of them may lie, and messages may be lost,
+//! late or repeated. This module holds one node's state in such a *round*.
+//!
+//! A node gets a *salt* from a leader, and sends a *commit*, which is a hash of its answer. It *closes* its list of the
+//! commits that it has received, *reveals* its answer with that list, and *votes* for the report that follows from the
+//! reveals. A report that a *quorum*, more than two thirds of the nodes, has signed is the *outcome*.
+//!
+//! This file takes the messages of others, and `round/steps.rs` decides when the node sends its own.
+//! `docs/concepts/rounds.md` has an example and the attacks.
 
 mod steps;
 
@@ -148,12 +156,15 @@ impl Round {
 
     fn receive_message(&mut self, message: &Signed) {
         let is_reveal = matches!(message.body, Body::Reveal(_));
-        // After a restart, a replay of its own commit would keep this node from getting a salt.
+        // Of its own messages, a node takes back only the reveal that it has stored. After a restart, a replay of its
+        // own commit would keep it from getting a salt, since leaders send none to a node that has committed.
         if message.from >= self.setup.keys.len() || (message.from == self.setup.me && !is_reveal) {
             return;
         }
+        // Reveals are still checked after the end, so that a false one can be proven and its sender slashed.
         if self.outcome.is_some() && !is_reveal {
-            // A node that has not ended repeats its close or its commit. A vote may just be the last one.
+            // A node that has not ended repeats its close or its commit, so these show that it needs the outcome. A
+            // vote does not show that: it may just be the last message of a node that has ended too.
             if matches!(message.body, Body::Close | Body::Commit(_)) {
                 self.behind.insert(message.from);
             }
@@ -188,6 +199,8 @@ impl Round {
             Body::Salt(salt) => self.take_salt(message, salt),
             Body::Complaint { leader, salt, signature } => {
                 let proof = Signed { from: *leader, body: Body::Salt(salt.clone()), signature: *signature };
+                // A complaint needs the leader's own signature of the false salt. Otherwise a liar could have every
+                // honest leader passed over.
                 if !salt.is_true() && proof.is_valid(&self.setup, self.call) {
                     self.false_leaders.insert(*leader);
                 }
@@ -195,10 +208,12 @@ impl Round {
             Body::Commit(commit) => self.take_commit(from, commit.entry()),
             Body::Close => self.closed.insert(from),
             Body::Reveal(reveal) => match self.reveals.add(&self.setup, self.call, message, reveal) {
+                // A node reveals only after its commit and its close, so a reveal stands in for both if they were lost.
                 Checked::Valid(entry) => {
                     self.closed.insert(from);
                     self.take_commit(from, entry);
-                    // After a restart. Nodes that have ended answer the close.
+                    // This node has restarted and got its stored reveal back, so it goes on with the list in there. It
+                    // sends its close again, because nodes that have ended answer a close with the outcome.
                     if from == self.setup.me && self.list.is_none() {
                         self.list = Some(reveal.list.clone());
                         self.broadcast(Body::Close);

@@ -54,6 +54,8 @@ pub fn sign(key: &PrivateKeySigner, digest: B256) -> Signature {
 #[must_use]
 pub fn recover(digest: B256, signature: &Signature) -> Option<Address> {
     let parsed = alloy::primitives::Signature::from_raw_array(&signature.0).ok()?;
+    // A report with one signature that the contract refuses could not be delivered. So a node must not count such a
+    // vote towards its quorum, although the signer could be recovered from it.
     let is_canonical = matches!(signature[64], 27 | 28) && parsed.normalize_s().is_none();
     if !is_canonical {
         return None;

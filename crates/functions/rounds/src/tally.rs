@@ -1,4 +1,10 @@
-//! Steps 9 to 11: the report that follows from a set of reveals.
+//! Derives a call's *report* from the nodes' revealed answers: the result, the bill, and the nodes to pay. These are
+//! steps 9 to 11 of `docs/reference/round-protocol.md`.
+//!
+//! Each node does this by itself and signs what it gets, so the same reveals have to give the same report. A result
+//! needs a *quorum*, more than two thirds of all nodes, whose answers are equal or within the function's tolerance of
+//! their median. A node is paid if it is among them and has committed in time. Each reveal carries the *list* of the
+//! commits that its sender had received before it closed that list, and these lists show who was in time.
 
 use alloy::primitives::{B256, Bytes, keccak256};
 
@@ -35,11 +41,14 @@ pub(crate) fn tally(setup: &Setup, reveals: &[Revealed<'_>], expected: usize) ->
     let nodes = setup.keys.len();
     let tolerance = Tolerance::of(rules.deviation, setup.output.as_ref());
     let TallyResult { status, output, agreeing } = verdict(tolerance, nodes, reveals, expected)?;
+    // The bill follows from the median of what the agreeing nodes have used. Most of a quorum is honest, so a node
+    // cannot raise the bill by overstating its usage.
     let median = |usage: fn(&NodeResult) -> u32| {
         lower_median(agreeing.iter().map(|one| usage(&one.reveal.answer)).collect())
     };
-    // Before the first honest reveal, more honest nodes than this have closed their lists. So a copy is
-    // missing in them.
+    // A node that has copied a reveal must not be paid. A quorum has closed its lists before the first honest reveal,
+    // so the copier's commit is missing from more lists than there may be liars. A commit may be missing from up to
+    // that many, or liars could take an honest node's pay by leaving it off their lists.
     let was_in_time = |one: &&Revealed<'_>| {
         reveals.iter().filter(|other| other.reveal.list[one.node] != one.entry).count() <= tolerated(nodes)
     };
@@ -69,6 +78,7 @@ fn verdict<'a>(
     {
         return Some(near);
     }
+    // This also applies to a function with a tolerance: errors have no median, but a quorum can have the same error.
     let equal = largest_equal_group(reveals);
     if equal.len() >= quorum(nodes) {
         let answer = &equal[0].reveal.answer;
@@ -80,7 +90,8 @@ fn verdict<'a>(
     if expected > 0 && could_reach_quorum {
         return None;
     }
-    // Fewer than a third cannot cause this, so the function does, and its caller pays.
+    // The honest nodes alone are a quorum, so the liars that a function tolerates cannot cause a disagreement. The
+    // function's code is taken to be the cause, and the caller pays all nodes that have committed in time and revealed.
     Some(TallyResult { status: Status::Disagreed, output: Bytes::new(), agreeing: reveals.to_vec() })
 }
 

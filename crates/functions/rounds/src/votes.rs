@@ -1,4 +1,9 @@
-//! The votes that a node knows, and the reports that it has voted for.
+//! Collects *votes*, which are the nodes' signatures of a report, until a quorum has signed a report that this node has
+//! voted for too.
+//!
+//! A node votes again whenever a late reveal changes its report. So one node can have several votes, and a vote can
+//! arrive before this node has come to the same report. Such *foreign* votes are kept, but only a few of each node,
+//! since a liar can sign any number of reports.
 
 use std::collections::VecDeque;
 

@@ -1,5 +1,9 @@
-//! The answer to a round. Only what each part claims is timed, with the hash of its proof. The proofs are long, so each asker
-//! fetches some afterwards, which it draws secretly.
+//! A provider's answer to a round is timed, but its proofs are long, and sending them would count as time of the work.
+//! So the timed answer has only *claims*, and the proofs follow.
+//!
+//! The provider has split the challenged hardware into *parts*. A part's claim says how much work it did, and has the
+//! hash of its proof, so that the proof cannot be made afterwards. Each asker then fetches the proofs of some parts. It
+//! draws them secretly, so the provider cannot know which claims have to be true.
 
 use std::collections::BTreeMap;
 
@@ -78,9 +82,12 @@ pub fn parts_to_verify(parts: &[(Size, Done)]) -> BTreeMap<usize, bool> {
         let weights = WeightedIndex::new(parts.iter().map(weight)).into_iter();
         weights.flat_map(move |weights| weights.sample_iter(rand::rng()).take(draws))
     };
+    // Parts are drawn in proportion to what they contribute. Otherwise a provider could hide one large false claim
+    // among many small true ones.
     let by_tasks = draw(|(_, done)| done.tasks as f64, DRAWS);
     let by_memory = draw(|(size, _)| size.memory_mib.into(), DRAWS);
     let mut drawn: BTreeMap<usize, bool> = by_tasks.chain(by_memory).map(|part| (part, false)).collect();
+    // The proof of a disk takes longest to verify, so only one is drawn.
     drawn.extend(draw(|(size, _)| size.disk_mib.into(), 1).map(|part| (part, true)));
     drawn
 }

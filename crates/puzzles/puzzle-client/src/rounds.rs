@@ -1,5 +1,9 @@
-//! Brings those who ask a provider together in rounds. They join first, and send their nonces only when the round opens. So
-//! nobody's clock runs while the machines still work for others, and nobody can keep them busy alone.
+//! Several operators ask a provider for proofs, and each times the answer. But the machines can work on only one
+//! question at a time, so this module brings the askers together in *rounds*.
+//!
+//! Askers *join* first, and send their *nonces*, the random numbers on which the work depends, only when the round
+//! opens. So nobody's clock runs while the machines still work for others, and nobody can keep them busy alone. A round
+//! has two answers: one to a short walk through memory, which comes at once, and one to the whole work.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -161,6 +165,8 @@ impl Rounds {
             state.progress.truncate(KEPT);
         }
         drop(sender);
+        // An asker's clock runs from its nonce on. So after the first nonce the others get only a short time, or one
+        // that withholds its nonce could make the provider seem slow to the rest.
         let mut end = Instant::now() + NONCE_TIMES.0;
         while let Ok(Some((asker, nonce))) = timeout_at(end, nonces.recv()).await {
             end = end.min(Instant::now() + NONCE_TIMES.1);

@@ -16,6 +16,7 @@ pub(crate) const COLUMNS: u32 = 256;
 /// The number of opened rows that are wrong, or not in the commitment.
 pub(crate) fn count_wrong(puzzle: &Puzzle, work: &TimedWork, nonce: &Key, rows: &[OpenedRow]) -> usize {
     let key = puzzle.key_of(Phase::Products, &work.nonce);
+    // The vector has to be new and secret. A card that knew it could make up wrong products with the right sum.
     let secret: [u64; COLUMNS as usize] = rand::random();
     let combined = combine_columns(&key, &secret);
     let is_right = |(round, row): (u32, u32), opened: &OpenedRow| {

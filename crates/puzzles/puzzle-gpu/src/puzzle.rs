@@ -1,4 +1,10 @@
-//! What a card has to do, and what it shows for it.
+//! Defines what a graphics card has to do to prove its speeds, and what it shows for it. `docs/concepts/gpus.md`
+//! describes the whole check.
+//!
+//! A check has two timed *phases*. In one the card computes *rows* of a product of matrices, and in the other it makes
+//! *walks*, which are chains of reads at random places in its memory. It works in equally large *rounds* until the time
+//! is up, and sends a *commitment*: the amount of work, and the Merkle root of all results. Only then does a nonce
+//! choose the few results that the card has to show in its *opening*, so it cannot compute just those.
 
 use std::time::Duration;
 

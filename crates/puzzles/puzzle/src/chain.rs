@@ -1,4 +1,9 @@
 //! Chains of work that can only be done in order, since each step depends on the results of all before it.
+//!
+//! A *step* is the unit of work: a task for a processor, a few reads of memory, or the read of a block from the disk. A
+//! *segment* is a fixed number of steps. The solver keeps only one hash of each segment, and does a segment again if a
+//! proof has to show one of its steps. `tree.rs` explains how the order is enforced, and `proof.rs` how a chain is
+//! verified.
 
 #[cfg(feature = "solve")]
 mod timed;

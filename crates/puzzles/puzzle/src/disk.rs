@@ -1,4 +1,8 @@
-//! A file full of chunks or extents, and reads of blocks that follow from what was read before.
+//! Proves that a machine has its disk space. It writes a file of data that is slow to make from the puzzle's seed, and
+//! then reads blocks at places that follow from what it has read before.
+//!
+//! The file consists of *pieces*: chunks of 64 KiB in version 1, and extents of 32 MiB from version 2 on. Without the
+//! file, each read costs the making of a whole piece. A verifier pays that price for the few reads that it checks.
 
 #[cfg(feature = "solve")]
 mod write;
@@ -86,7 +90,8 @@ impl Work for Reads<'_> {
     fn verified(&self) -> usize {
         match self.content {
             Content::Chunks(..) => Self::SAMPLES,
-            // Each takes an extent. A machine without the file has to make up most of its steps.
+            // The verifier has to make a whole extent for each read, so it redoes only a few. They are enough, since a
+            // machine without the file has to make up most of its steps.
             Content::Extents(_) => 3,
         }
     }

@@ -1,4 +1,9 @@
-//! Memory full of chunks, and long walks through it: each step reads at places that follow from what the last one read.
+//! Proves that a machine has its memory. It fills the memory with *chunks*, data that is slow to make from the puzzle's
+//! seed, and then *walks* through it.
+//!
+//! Each step of a walk reads at places that follow from what the last one read, so the machine cannot fetch them ahead.
+//! A machine that lacks memory has to make the missing chunks again or read them from a disk, and so does far fewer
+//! steps. A verifier holds no chunks at all, and makes those of the few steps that it checks.
 
 #[cfg(feature = "solve")]
 mod fill;
@@ -82,7 +87,9 @@ impl Work for Walk<'_> {
     const SAMPLES: usize = 24;
 
     fn verified(&self) -> usize {
-        // Each takes 16 chunks. A machine without a tenth of the memory has to make up most of its steps.
+        // A step reads 16 words, and the verifier has to make a chunk for each, so it does not redo all samples. Fewer
+        // are enough: if a tenth of the memory is missing, most steps read a missing word, and would have to be made
+        // up.
         16
     }
 

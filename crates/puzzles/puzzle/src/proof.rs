@@ -1,4 +1,10 @@
-//! Proofs that chains of work were done: the Merkle root of each, and steps that are drawn to be done again.
+//! A verifier has to learn how much work a machine did, without doing all of it again. So the machine commits to all
+//! its results, and shows a few, which it cannot choose.
+//!
+//! Work is done in *chains* of *steps*, and each step's input follows from all earlier results of its chain. Steps are
+//! grouped in *segments*. A proof has the Merkle root and the length of each chain. A hash of these *draws* the steps
+//! that the proof has to show, the *samples*, and the verifier does them again. All work depends on the *salt*, a hash
+//! of the puzzle's seed and the askers' nonces, so none of it can be done in advance.
 
 use rand::seq::index::sample;
 use serde::{Deserialize, Serialize};
@@ -92,6 +98,9 @@ impl Proof {
         let shown = places.iter().zip(&self.samples);
         let inputs: Vec<u64> =
             shown.map(|(place, sample)| self.input_of::<W>(salt, *place, sample)).collect::<Option<_>>()?;
+        // A verifier holds neither the memory nor the file, so it has to make the data of each step anew, which is
+        // slow. It may therefore do only some samples again. It picks them by its own random numbers, so that the
+        // machine cannot know which ones have to be right.
         let verified = if samples == Samples::All { W::SAMPLES } else { work.verified() };
         let mut chosen = sample(&mut rand::rng(), places.len(), verified.min(places.len())).into_iter();
         let is_right = chosen.all(|number| {
@@ -126,6 +135,8 @@ impl Proof {
         }
         let lengths: Vec<u8> = self.lengths.iter().flat_map(|length| length.to_le_bytes()).collect();
         let proven = hash(&[salt, self.roots.as_flattened(), &lengths]);
+        // A cheat could vary its roots until the draw misses all the steps that it has made up. These chunks serve only
+        // to make each such try slow: each one's number comes from the one before.
         let (mut maker, mut chunk) = (ChunkMaker::new("draw", &proven), vec![0; CHUNK_WORDS]);
         for _ in 0..DRAW_CHUNKS {
             maker.make(chunk[0], &mut chunk);

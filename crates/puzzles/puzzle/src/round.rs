@@ -4,6 +4,11 @@
 //!
 //! A round begins with a short walk of all parts, which is answered at once. In the time of the whole round one machine
 //! could load the memory of one part after the other.
+//!
+//! The *task* is all the hardware that a provider is asked to prove. The provider splits it into *parts*, which can be
+//! on different machines. The word *tasks* also names the units of work of a processor core, in which its speed is
+//! registered. A *walk* is a chain of reads at random places in a part's memory. `docs/internals/challenges.md` has an
+//! example.
 
 use std::time::Duration;
 
@@ -76,7 +81,11 @@ impl Pace {
     /// `response` after the nonce was sent.
     #[must_use]
     pub fn missing(self, task: Size, parts: &[(Size, Done)], response: Duration) -> u8 {
+        // The work that is asked grows with the time that the answer took. Otherwise fewer cores could pass by working
+        // for longer.
         let seconds = response.saturating_sub(ALLOWANCE).max(self.work()).as_secs_f64();
+        // The cores of all parts count together. Memory and disk are judged for each part, since quick reads in one
+        // part say nothing about what another one holds.
         let tasks: f64 = parts.iter().map(|(_, done)| done.tasks as f64).sum();
         let is_slow = tasks < f64::from(task.cores_tenths) / 10.0 * f64::from(self.speed) * seconds;
         let of_part = |(size, done): &(Size, Done)| {

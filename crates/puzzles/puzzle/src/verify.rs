@@ -1,4 +1,9 @@
-//! Judges answers.
+//! Judges a machine's answer to a puzzle, in two stages: how much work the answer proves, and whether that is enough
+//! for the hardware that was asked for.
+//!
+//! The first stage gives the `Findings`, and serves both versions of the puzzle. The second stage is here only for
+//! version 1, whose machines have registered no speed. So its minimums are those of slow and busy hardware. `round.rs`
+//! judges version 2, and `docs/internals/challenges.md` explains the protocol.
 
 use std::ops::RangeInclusive;
 use std::time::Duration;
@@ -85,6 +90,7 @@ pub fn verify_samples(
     samples: Samples,
 ) -> Result<Findings, PuzzleError> {
     puzzle.check()?;
+    // Only work that depends on this verifier's nonce is known to have been done after the question.
     if answer.askers.len() > MAX_ASKERS || !answer.is_for(&nonce) {
         return Err(PuzzleError::Nonce);
     }
@@ -128,9 +134,12 @@ pub fn missing(findings: &Findings, response: Duration, round_trip: Duration) ->
     // Who asks while the machine already works for others waits until it has finished, and then for its own work.
     let usual = (GATHER_TIME + 2 * WORK_TIME + DELAY).as_secs_f64();
     let late = response.as_secs_f64() - usual - ROUND_TRIPS * round_trip.min(DELAY).as_secs_f64();
+    // A machine with too little hardware could work for longer and answer late. So the minimums grow with the time by
+    // which the answer is late.
     let seconds = WORK_TIME.as_secs_f64() + late.max(0.0);
     let Size { memory_mib, disk_mib, gpus, .. } = findings.size;
-    // All threads share the cores alike.
+    // The solver has a thread for each chain of tasks, one for the walk through memory and one for the disk. They share
+    // the asked cores alike, so `thread` is the part of a core that each one gets.
     let chains = findings.size.core_chains() as f64;
     let threads = chains + f64::from(memory_mib.min(1) + disk_mib.min(1));
     let thread = (cores(findings.size).max(0.1) / threads).min(1.0);

@@ -66,12 +66,16 @@ impl Application<'_> {
         if !budget.is_caller_allowed {
             return Err(AdmissionError::CallerNotAllowed);
         }
+        // The contract settles only calls of the budget's present epoch, so any other call would be unpaid.
         if budget.record.epoch != self.epoch {
             return Err(AdmissionError::OtherEpoch);
         }
+        // After its notice the payer can withdraw the budget. The time until then is for settling what is owed.
         if budget.has_notice() {
             return Err(AdmissionError::Notice);
         }
+        // The owner can publish a dearer version at any time, and the payer's limit protects its budget from that. For
+        // a call over HTTP there is no request in which the contract could check the limit.
         if matches!(self.source, Source::Signed { .. }) && budget.record.priceLimit < self.version.maxPrice {
             return Err(AdmissionError::PriceAboveLimit);
         }
@@ -79,6 +83,7 @@ impl Application<'_> {
         if !self.can_budget_pay_for(calls) {
             return Err(AdmissionError::BudgetUsedUp);
         }
+        // The contract cuts a node's total down to the cap, so work beyond the cap would be unpaid.
         if let Source::Signed { cap } = self.source {
             let needed = self.cap_needed_for(calls);
             if cap < needed {

@@ -59,6 +59,8 @@ impl Budgets {
         if cache.budgets.len() >= MAX_KEPT {
             cache.budgets.clear();
         }
+        // An event may have changed the budget while it was read. Nothing would remove that outdated copy from the
+        // cache, so it serves this one call only.
         if cache.generation == generation {
             cache.budgets.insert(key, Arc::clone(&budget));
         }
@@ -88,7 +90,8 @@ impl Budgets {
         let is_caller_allowed =
             !needs_permission || book.isAllowed(function, account.caller).block(block).call().await?;
 
-        // A stranger's call without a budget must not cost a request for each node.
+        // Anybody can sign calls with new keys, which have no budget. Such a call must not cost the provider one
+        // request to its RPC for each node.
         let is_blank = record.balance + record.reserved == 0 && record.priceLimit == 0;
         let settled = if is_blank {
             vec![U256::ZERO; state.node_count()]

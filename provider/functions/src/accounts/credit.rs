@@ -1,7 +1,10 @@
-//! Limits the work that a node does for keys that have not paid its version's key fee.
+//! Limits the work that a node does for keys that have not paid its version's *key fee*. That fee comes with a key's
+//! first deposit under each version, and pays each node for the gas of a settlement.
 //!
 //! Such a key is older than the version, and an update should not stop its calls. But a node never collects a sum
 //! that is below the gas of a settlement, so a caller with many old keys would call for free after each update.
+//!
+//! So all such keys share one *credit* at this node: a limit on the sums that are too small to collect.
 
 use std::collections::HashMap;
 
@@ -20,6 +23,7 @@ impl Credit {
     /// Whether a key that owes the fee may call, when this node has `earned` so much from it.
     pub(super) fn grant(&mut self, account: Account, earned: U256, settlement_cost: U256) -> bool {
         self.0.insert(account, earned);
+        // This sum pays for its own settlement, so it needs no credit.
         if earned > settlement_cost {
             return true;
         }

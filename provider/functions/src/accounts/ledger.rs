@@ -1,10 +1,13 @@
-//! What each node has earned from one account by calls without a transaction.
+//! A *ledger* has what each node has earned from one account by calls without a transaction. A node needs the others'
+//! earnings too, since the contract pays only totals that a quorum has signed.
 //!
 //! A node counts the reports that it sees. For what it has missed, it adopts what others vouch for, but only up to a
 //! period whose calls have all ended, so no call counts twice.
 //!
 //! A period is ten minutes, and its number counts from 1970. A call belongs to the period of its own time. Each list
 //! of amounts has one entry for each node, in the smallest unit of the function's token.
+//!
+//! A total is *vouched for* if more nodes state at least that much than may lie, so that an honest node has counted it.
 
 use std::collections::BTreeMap;
 
@@ -101,6 +104,8 @@ impl Ledger {
         };
         let missed: Vec<U256> = (0..self.nodes).map(missed_of).collect();
         if missed.iter().any(|amount| !amount.is_zero()) {
+            // The peers do not say in which periods the missed calls were. In the last period before `period` they are
+            // part of every later comparison, and so are not adopted again.
             self.add(period.saturating_sub(1), &missed);
         }
         self.merge_up_to(period.saturating_sub(KEPT_PERIODS));

@@ -1,4 +1,5 @@
-//! Whether calls pay for a core that the lease does not rent.
+//! A node of WebAssembly may rent only 0.02 cores, and still use a whole core while that is idle. So the price of its
+//! calls has to pay for the core, and this module says how high that price must be.
 
 use alloy::primitives::U256;
 

@@ -1,4 +1,9 @@
 //! A round's transactions: its report, its expiry, its messages, and the proof of a false reveal.
+//!
+//! A node pays the gas of these itself. The contract repays only the one that ends a call, and only within the
+//! version's and the budget's limits. So the nodes take *turns*, in an order that follows from the call's id, and each
+//! checks first that it would be repaid. The *report* is the result that a quorum has signed. A request that gets none
+//! by its deadline is *expired*, which frees the money that it has reserved in its budget.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -119,6 +124,7 @@ impl Delivery {
     async fn expire_when_overdue(&self, call: &Call, deadline: u64) {
         let feed = &self.version.context.feed;
         let id = call.id();
+        // The contract expires a call only after its deadline. Until then another node may still deliver it.
         tokio::select! {
             () = self.version.context.wait_for_block_at(deadline + 1) => {}
             () = feed.wait_until(|_| feed.has_ended(id)) => {}
@@ -218,6 +224,7 @@ impl Delivery {
         let slash =
             IFunctionJudge::slashCall { call: contract::to_call(call), node: U256::from(liar), reveal };
 
+        // The liar will not send the proof against itself, so nobody waits for its turn.
         let all_but_liar = NodeSet(!(1 << liar));
         self.wait_for_turn(id, all_but_liar).await;
         // A signed call's time can be ahead of the newest block.

@@ -1,4 +1,9 @@
-//! What a node does when a round has ended, with an outcome or without one.
+//! Decides how the nodes are paid when a round has ended, with an outcome or without one, and how long the round stays
+//! open afterwards.
+//!
+//! A *request* is made on the chain and has reserved its price there, so a transaction has to end it in any case. A
+//! *signed* call comes over HTTP and gets its answer there, so it is only counted, and settled later with many others.
+//! A *trigger* needs a transaction only if it has something to deliver.
 
 use std::time::Duration;
 

@@ -1,4 +1,8 @@
-//! When a node claims its earnings from `FunctionBook` for its provider, and when it leaves a version.
+//! What a node has earned stays in `FunctionBook` until the node *claims* it for its provider. A claim costs gas, so
+//! this module decides when one is worth it, and when the node leaves its version.
+//!
+//! A node cannot leave as soon as its own work ends: each of its peers needs the signatures of a quorum to settle what
+//! a budget owes it.
 //!
 //! All times are unix seconds.
 
@@ -93,6 +97,7 @@ impl ClaimSchedule {
 
     pub(super) fn note_settlement(&mut self, now: u64, stage: Stage) {
         if stage.is_ending() {
+            // The settlement has added to the earnings, and an ending node does not wait for more to come.
             self.next_at = now;
         }
     }

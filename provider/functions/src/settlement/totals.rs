@@ -1,5 +1,10 @@
 //! How the nodes agree on what one of them has earned from an account. The contract pays only a total that a quorum
 //! has signed, so no node can name its own pay.
+//!
+//! A node's *total* is all that it has earned from the account. Honest nodes can have counted different totals, since
+//! each may have missed calls. So a node asks for the total that it believes, and each peer *votes* by signing as much
+//! of that as it can confirm. The contract needs all signatures on the same number. If the votes differ, the node asks
+//! again for the highest total that a quorum has confirmed.
 
 use std::cmp::Reverse;
 use std::sync::Arc;
@@ -57,6 +62,8 @@ impl Totals {
             earned = self.earned(account, node).await;
         }
         let total = wanted.min(earned.saturating_to());
+        // The contract checks the signature against the key with which this node has joined, even if the provider has
+        // replaced its hot key since.
         let joined_with = self.version.state().record.nodes[self.version.me].key;
         let key = self.version.context.key_of_node(joined_with);
         let signature = sign(key, self.digest(account, node, total));
@@ -67,6 +74,7 @@ impl Totals {
     pub(super) async fn have_own_signed(&self, account: Account) -> Result<SignedTotal> {
         let state = self.version.state();
         let mut wanted: u128 = self.earned(account, self.version.me).await.saturating_to();
+        // A liar can sign less each time that it is asked, so the number of attempts is limited.
         for _ in 0..state.node_count() {
             let votes = self.collect_votes(&state, account, wanted).await;
             match tally(state.node_count(), wanted, votes) {

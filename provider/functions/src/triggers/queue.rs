@@ -1,4 +1,11 @@
-//! The triggers of one function that wait, run, or have just ended. All its versions at a provider share the queue.
+//! A trigger that has fired may have to wait, for cheaper gas or for money in its budget. This queue keeps it
+//! meanwhile, so that it is neither lost nor run twice.
+//!
+//! All versions of a function at a provider share the queue. An entry is one *firing*: a *tick* of a schedule, a log,
+//! or a *draw* by a block's hash. Its *nonce* names it alike at all nodes and in all versions. It is *open* while it
+//! waits or runs. An entry that has ended stays for a while, because *searches* of the chain overlap and would add it
+//! again, and because a re-org can undo its delivery. A *takeover* fetches the logs that waited at the nodes of an
+//! earlier version.
 
 use std::collections::{HashMap, HashSet};
 
@@ -97,7 +104,8 @@ impl Queue {
         let mut open_bytes: usize = self.open().map(|entry| entry.firing.input.len()).sum();
         for firing in firings {
             let nonce = firing.nonce;
-            // A version that has not noticed its end yet also finds what belongs to the next.
+            // A version that has not noticed its end yet also finds what belongs to the next. So an open entry is
+            // replaced when a later version finds the same firing.
             let is_known =
                 |entry: &Entry| entry.end.is_some() || entry.firing.version_number >= firing.version_number;
             if self.entries.get(&nonce).is_some_and(is_known) {
@@ -261,6 +269,8 @@ impl Queue {
                 firing.version == timing.version && report.searched_since <= firing.time
             };
             let ended = reports.iter().flatten().filter(is_done).filter(has_had_it).count();
+            // More peers have ended it than may lie, so an honest one has, and it is not counted as dropped. If instead
+            // peers only lack it, no quorum can run it either, and it is dropped once it is late.
             if ended > tolerated(node_count) {
                 self.finish(*nonce);
             } else if done + without_queue > tolerated(node_count) && timing.is_late(firing) {

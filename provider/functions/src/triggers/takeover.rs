@@ -1,4 +1,5 @@
-//! Gives a provider that is new to a function the logs that waited at the nodes before it.
+//! Logs that have fired a trigger may still wait for their calls when a new version replaces the nodes. A provider that
+//! is new to the function has no queue of them, so it *takes them over*.
 //!
 //! It reads the logs from the chain, so the former nodes cannot invent any. They only say which are still open,
 //! since a call without an output leaves no trace there.
@@ -87,6 +88,7 @@ impl Takeover<'_> {
         // Until then, a log that is open may still get its result from that version.
         let last_deadline = last.record.endsAt + u64::from(last.record.terms.timeout);
         context.wait_for_block_at(last_deadline + 1).await;
+        // A provider that has served that version has these logs already, since its versions share one queue.
         if last.record.nodes.iter().any(|node| node.provider == context.host.host_id.provider.0) {
             return Ok(());
         }
@@ -103,6 +105,8 @@ impl Takeover<'_> {
         };
         let last_block = context.feed.head().confirmed_block(self.confirmations);
         let max_late_blocks = blocks_in(&context.rpc, Duration::from_secs(MAX_WAIT_SECS));
+        // The oldest block is only the word of a former node. No log waits for more than a day, so a liar cannot make
+        // this node search further back.
         let first_block = oldest_block.max(last_block.saturating_sub(max_late_blocks));
 
         let mut search = Search::new(Arc::clone(&self.version), Arc::clone(&self.queue), self.confirmations);
@@ -129,6 +133,7 @@ impl Takeover<'_> {
         for _ in 0..MAX_EARLIER_VERSIONS {
             let record = context.book.versionOf(id).block(block).call().await?;
             let previous = record.previous;
+            // A version that was replaced before its start has had no triggers.
             let has_taken_calls = is_current(&record, record.startsAt);
             let is_oldest = previous.is_zero() || (has_taken_calls && record.startsAt <= oldest_time);
             if has_taken_calls {

@@ -1,4 +1,10 @@
-//! What a node does when its turn comes.
+//! Decides when a node takes each step of a round: lead, commit, close, reveal and vote. The header of `round.rs`
+//! introduces these words.
+//!
+//! A node that waited for all others could be stopped by a single silent one. A node that never waited would leave
+//! slower honest machines off its list, and so unpaid. So a step needs only a quorum, and the rest get until a
+//! deadline. A *wait* is the unit of these deadlines, 2 seconds for a call over HTTP.
+//! `docs/reference/round-protocol.md` lists all timers.
 
 use std::time::Duration;
 
@@ -86,6 +92,8 @@ impl Round {
     }
 
     fn reveal(&mut self, now: Duration) {
+        // Others can copy an answer once it is revealed. So a node reveals only when a quorum has closed: a copier's
+        // commit is then missing from too many lists to be paid.
         if self.list.is_none() || self.closed.count() < quorum(self.nodes()) {
             return;
         }
@@ -93,6 +101,7 @@ impl Round {
         let Some(app_salt) = self.app_salt else { return };
         let Some(answer) = &self.answer else { return };
         let Some(list) = &self.list else { return };
+        // After a restart the stored reveal may be known already. A second, different one would exclude this node.
         if !self.reveals.heard().contains(self.setup.me) {
             let node_salt = salts::own(&self.setup, self.call);
             let Commit { commitment, .. } =
@@ -113,15 +122,19 @@ impl Round {
                 && !self.unreachable.contains(node)
                 && (self.closed.contains(node) || !list[node].is_zero())
         };
-        // Those that close last wait as long as `close` lets them. Their reveals need one more wait.
+        // An early vote would leave honest but slower nodes out of the report, and so unpaid. They may close as late as
+        // the deadline for commits, and their reveals need one more wait to arrive.
         if now < rules.commit_deadline(since) + rules.wait && (0..self.nodes()).any(is_awaited) {
             return;
         }
         if self.tallied.is_none() {
-            // From now on it also repeats the reveals of others, and begins with short pauses again.
+            // Nodes vote alike only if they know the same reveals. So from its first tally on, this node also passes on
+            // the reveals of others, and begins with short pauses again.
             self.repeats = 0;
             self.repeated_at = now;
         }
+        // The tally reports no disagreement while missing reveals could still make a quorum agree. A silent node could
+        // so keep the round open for ever, so in the end no more reveals are expected.
         let is_late = now >= since + rules.run_time + rules.wait * WAITS_FOR_MISSING;
         let expected = if is_late { 0 } else { self.nodes() - heard.count() };
         let input = TallyInput { reveals_version: self.reveals.version, expected };
