@@ -1,4 +1,9 @@
-//! Ends a service. Each step reads the chain first, so an interrupted end can be repeated.
+//! Ends a service: revokes its spending key, saves its data, closes its leases and returns its money. Each step reads
+//! the chain first, so an interrupted end can be repeated.
+//!
+//! This is also the owner's remedy after a theft of the signer, the account with which the controller uses the key. So
+//! it closes all orders of the key, and not only those in the groups under which the key lists the service's replicas
+//! and its host. A key that was not made for this service keeps its signer and its money.
 
 use alloy::primitives::U256;
 use iono_client::spending_keys::GasTokens;
@@ -61,6 +66,8 @@ impl ServiceKey {
         if signers.is_some() && self.key.info().await?.signer.is_some() {
             self.key.revoke().await?;
         }
+        // The last snapshot comes after the revocation, so that no request can write after it, and before the closes,
+        // since it needs the leases.
         save_data.await?;
         let mut closed = self.end_group(groups::replicas(&self.name)).await?;
         closed.extend(self.end_group(groups::host(&self.name)).await?);

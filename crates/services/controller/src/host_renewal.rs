@@ -1,5 +1,8 @@
-//! The renewal of a hosted controller's own lease. It has a last time and a budget, which the controller moves on while
-//! it runs. So the provider of a lost host cannot go on renewing that for ever.
+//! Keeps the lease of a hosted controller, its host, renewing for as long as the controller runs, and not much longer.
+//!
+//! The host's provider renews that lease itself, one period at a time, and is paid from the service's spending key.
+//! Without a bound, the provider of a lost host could go on doing that for ever. So the renewal has a last time and a
+//! budget, which the controller moves on while it runs.
 
 use iono_bindings::LeaseWords;
 use iono_client::leases::existing_lease;

@@ -1,7 +1,10 @@
-//! The manifest with which a lease is updated in place, and how a lease's manifest names its version.
+//! Builds and checks the manifest of an update in place, in which a lease gets a new version of the service and keeps
+//! its volumes.
 //!
-//! A provider restarts each container whose settings change, and the variable with the version is such a setting. So
-//! after an update in place, a container has the version in which it has last changed, and the salt names the lease's.
+//! Each container has the service's version in an environment variable. A provider restarts each container whose
+//! settings change, so a new value everywhere would restart a database whenever the web server beside it changes.
+//! Therefore an unchanged container keeps its old value. The version of the whole lease is then written into the salt,
+//! the otherwise random bytes that are hashed with the manifest.
 
 #[cfg(test)]
 mod tests;

@@ -1,4 +1,8 @@
-//! Chooses the bundlers through which a controller in a lease sends when it has no ether.
+//! Chooses the bundlers through which a controller in a lease, its host, sends transactions when it has no ether.
+//!
+//! A bundler is a server that puts such transactions on the chain, and a paymaster is the contract that pays their gas.
+//! As with RPC endpoints, a lease reaches only public addresses, and its provider can read the URLs. So one that may
+//! hold a key is passed on only if the owner names it.
 
 use iono_client::spending_keys::GasMoney;
 use iono_client::{AddressBook, Error, ErrorKind, Result};

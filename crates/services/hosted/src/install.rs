@@ -1,7 +1,9 @@
-//! Carries out a plan: starts a new host, or brings the running one up to date.
+//! Carries out a plan: starts a new host, which is the lease that runs a service's controller, or brings the running
+//! one up to date.
 //!
-//! A host's provider keeps whatever secret it has seen. So each host has a signer of its own, and a host that was left
-//! half installed is replaced and not continued. A lease is marked as renewing last, when its controller runs.
+//! The controller needs the secret of a signer, the account that may use the service's spending key. A host's provider
+//! keeps whatever secret it has seen. So each host has a signer of its own, and a host that was left half installed is
+//! replaced and not continued. A lease is marked as renewing last, when its controller runs.
 
 use std::fs::File;
 use std::time::{Duration, SystemTime};
@@ -107,6 +109,8 @@ impl Plan {
     ) -> Result<Host> {
         let rental = order::rent(self, service, description, progress).await?;
         let host = Host::new(&self.client, service, rental.lease);
+        // Copying the images takes time, in which another command may have begun a host of its own. So the claim is
+        // checked after it, as the last step before the signer is replaced.
         let filled = async {
             self.send_images(&host, progress).await?;
             rental.require_claim(service).await

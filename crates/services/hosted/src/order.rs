@@ -1,4 +1,8 @@
-//! Rents the lease of a new host.
+//! Rents the lease of a new host, in which a service's controller will run.
+//!
+//! The spending key lists a service's hosts in a group of orders, and takes an order there only under the group's
+//! latest claim, a random id. Each command writes a claim of its own first. So of two commands that start a host at the
+//! same time, only the later one goes on.
 
 use iono_client::keeper::{LeaseKeeper, Workload};
 use iono_client::leases::lease_words;

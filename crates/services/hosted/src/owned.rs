@@ -1,4 +1,9 @@
-//! A host as its owner changes it. That takes the owner's key, which [seals](crate::seal) the description.
+//! Reads and changes the description of a hosted service as its owner. The description is a file in the host, the lease
+//! that runs the controller, where the host's provider can rewrite it.
+//!
+//! So the owner [seals](crate::seal) each description with a hash that takes the owner's key, and believes no other.
+//! The provider could still bring back an older sealed one, for example with an API key that was removed since. So this
+//! machine keeps a copy of the last one that it has seen, and refuses one that was not made from that.
 
 use std::path::PathBuf;
 
@@ -64,6 +69,7 @@ impl OwnedHost {
         manifest: &HostManifest,
         history: &[u64],
     ) -> Result<()> {
+        // The whole file is replaced, so writing now would undo a change that another computer has made since the read.
         if self.seal.open(&self.read_file().await?).is_some_and(|present| present.history != history) {
             let why = format!("another computer has changed {} meanwhile", self.host.service.name);
             return Err(Error::new(ErrorKind::Failed, why).hint("repeat the command"));

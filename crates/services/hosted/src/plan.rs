@@ -1,4 +1,9 @@
 //! Decides what a service's host runs and may cost, and refuses what cannot work. Nothing is paid here.
+//!
+//! The host is the lease in which the controller runs. Its provider renews it by one period at a time, from the
+//! spending key that also pays for the replicas. So the plan names a reserve, the part of the daily limit that the
+//! replicas have to leave for those renewals. It also fits the service's description to a lease, which reaches only
+//! public addresses and whose provider can read all that is in it.
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::ops::RangeInclusive;

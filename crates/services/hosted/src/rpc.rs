@@ -1,4 +1,8 @@
-//! Chooses the RPC endpoints through which a controller in a lease reads the chain.
+//! Chooses the RPC endpoints through which a controller in a lease, its host, reads the chain.
+//!
+//! The owner's own endpoints may not do, for two reasons. A lease reaches only public IPv4 addresses, so it cannot use
+//! a node on the owner's machine or network. And the host's provider can read the URLs, so one that may hold a key is
+//! passed on only if the owner names it.
 
 use std::net::IpAddr;
 

@@ -1,4 +1,8 @@
-//! What `iono service up` finds of an earlier host.
+//! Finds out whether a service's host, the lease that runs its controller, can be kept or has to be replaced.
+//!
+//! A new host has another address, so the owner has to point the service's domain at it again. Therefore a host counts
+//! as lost only if its lease has ended, if the owner has revoked its signer, or if it stays silent for a minute. The
+//! description of a lost host comes from this machine's copy.
 
 use std::time::{Duration, Instant};
 

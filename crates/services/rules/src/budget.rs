@@ -1,7 +1,11 @@
-//! How the daily limit, the escrow account and the money for gas are shared among extensions and orders.
+//! Shares the daily limit, the escrow account and the money for gas among extensions and orders, so that a peak of load
+//! cannot spend what keeps the service alive.
 //!
-//! The replicas within the least number, and at least one, are the service's *base*. Their extensions come first, then
-//! the extensions of the others, then orders. What is spent beyond the base leaves it enough for a day.
+//! An order or an extension locks money, which counts against the spending key's daily limit for up to 25 hours. If
+//! additional replicas used the limit up, no lease could be extended in that time, and all replicas would end.
+//!
+//! So the replicas within the owner's least number, and at least one, are the service's *base*. Their extensions come
+//! first, then the extensions of the others, then orders. What is spent beyond the base leaves it enough for a day.
 
 use std::collections::BTreeSet;
 
@@ -89,6 +93,8 @@ impl<'a> Budget<'a> {
         if self.funds.balance < self.funds.order_deposit {
             shortages.push(State::NoFunds);
         }
+        // An order reserves its highest price at once. It has to leave each running lease one short extension, or a
+        // replica that serves could end for the sake of one that may never start.
         let next_extensions = total_cost(&self.kept, self.late_secs());
         let amount = self.funds.order_reserve.saturating_add(next_extensions);
         shortages.extend(self.shortage(amount, staying < self.base_size()));
@@ -117,6 +123,8 @@ impl<'a> Budget<'a> {
         if is_plenty && member.condition == Condition::Serving {
             return Some(lease_secs);
         }
+        // Money is short, or the replica does not serve and may soon be replaced. So it gets only a short extension,
+        // and gets that late. A shortage is reported already now, while the owner still has time to add money.
         if let Some(shortage) = self.shortage(cost(lease, self.late_secs()), is_base) {
             self.shortages.insert(shortage);
             return None;

@@ -1,4 +1,12 @@
-//! One decision: learn from the observation, plan closes, extensions, updates and an order, and remember the plan.
+//! Makes one decision of a service's controller: which replicas to close, extend or update, and whether to order one.
+//!
+//! A replica is one lease that runs the service. The function `decide` first checks that the controller may act at all.
+//! Then it records in its memory how the replicas have fared, plans the actions, and records the plan too, since steps
+//! such as a drain take several decisions. A replica drains when it gets no new requests and finishes those that it
+//! has.
+//!
+//! The chain takes a service's orders only from the controller that has claimed the service last. An earlier controller
+//! is superseded, and only passes requests on.
 
 use std::collections::BTreeSet;
 
@@ -43,6 +51,7 @@ pub fn decide(settings: &Settings, observation: &Observation, memory: &mut Memor
     }
 
     memory.learn(settings, view, observation.reaches_providers, tick);
+    // Visitors stay away from a service that cannot answer them. A low load in that time must not shrink the service.
     let serving_secs = if is_awaited(&view.replicas, memory) { 0 } else { tick.watched_secs };
     memory.scaler.update(settings, observation.peak_requests, tick.watched_secs, serving_secs);
     let plan = plan(settings, view, observation.last_order, key_secs_left, memory);
@@ -68,6 +77,8 @@ fn plan(
         order::need(settings, &fleet, memory).filter(|_| order::is_due(settings, &fleet, memory, last_order));
     let has_room = order::has_room(settings, &fleet);
 
+    // The order of the next steps matters. Closes come first, so that no money goes to a replica that is leaving.
+    // Extensions come before the order, so that a new replica cannot take what a running one needs.
     let retirement = Retirement::plan(settings, &fleet, need.is_some() && !has_room);
     let mut actions: Vec<Action> =
         retirement.closing.iter().map(|&(replica, reason)| Action::Close { replica, reason }).collect();
@@ -121,6 +132,8 @@ fn remember(plan: &Plan, tick: Tick, memory: &mut Memory) {
         track.recent.is_held = plan.decision.held.contains(id);
     }
     memory.pace.note_completeness(plan.is_complete, tick.watched_secs);
+    // This counts for how long two replicas have shared a provider. An attempt to move one of them starts the count
+    // again, so an attempt that fails is not repeated at once.
     if plan.is_crowded && !plan.is_spreading {
         memory.shared_secs += tick.watched_secs;
     } else {

@@ -1,4 +1,12 @@
-//! A service's replicas as the rules see them: how each is doing, whether it should stay, and which matter most.
+//! Sorts a service's replicas by how much the service needs them, so that the rules for closing, extending and ordering
+//! agree on which ones to keep.
+//!
+//! The fleet is all open orders and leases of the service, and a member is one of them. A member's condition says
+//! whether it serves now. Its flaw is a reason to replace it even if it serves. The target is the number of replicas
+//! that should serve. Members early in the order get money first, and those that serve beyond the target are closed.
+//!
+//! The wanted version is the manifest that the owner has asked for. The fallback is the version to go back to if that
+//! one fails. The controller is partitioned while no replica and no provider answers it.
 
 use std::collections::BTreeSet;
 
@@ -76,6 +84,8 @@ impl<'a> Fleet<'a> {
         }
 
         members.sort_by_key(Member::rank);
+        // Of two sound replicas at one provider, the one that ranks later counts as crowded. That changes its rank, so
+        // the members are sorted before this step and again after it.
         let mut providers = BTreeSet::new();
         for member in members.iter_mut().filter(|member| member.is_sound()) {
             member.is_crowded = !providers.insert(member.replica.provider());
@@ -144,6 +154,8 @@ fn next_version(
         return None;
     }
 
+    // A lease whose new version has failed goes back whether or not it serves. Any other update in place needs a
+    // replica that serves, and is left out if a replacement is on its way already.
     let current = member.replica.version;
     let is_rejected = current == settings.wanted && trial == Trial::Rejected;
     let has_update_failed = member.track.update.is_some_and(|update| update.has_failed);
@@ -164,6 +176,9 @@ impl<'a> Member<'a> {
         version: Option<Version>,
         connectivity: Connectivity,
     ) -> Self {
+        // Two exceptions shape the condition. An update excuses a replica only while its provider answers, since a lost
+        // provider has to be replaced during an update too. And a replica that has served does not count as failed
+        // while the controller is partitioned, since it may be serving unseen.
         let has_provider = replica.lease().is_some_and(|lease| lease.health != Health::Unreachable);
         let condition = if let Some(reason) = track.recent.closing {
             Condition::Closing(reason)

@@ -24,6 +24,8 @@ impl UpdatePlan {
         let mut plan = Self::default();
         for member in &fleet.members {
             if let Some(version) = member.next_version {
+                // An update begins only if the gas also pays for going back, or a failed version would leave the
+                // service down. The way back itself uses the gas that was kept for it.
                 let is_way_back = Some(version) == settings.fallback;
                 if is_way_back || has_gas_for_both_ways {
                     plan.actions.push(Action::Update { replica: member.id(), version });
@@ -43,6 +45,7 @@ impl UpdatePlan {
         }
         // A count of requests tells something only if it was taken after the gateway had stopped sending more.
         let has_drained = member.track.recent.is_held && lease.requests == 0;
+        // A manifest that has failed is sent again only if it is the version that should run or the one to go back to.
         let is_of_use = [fleet.version, settings.fallback].contains(&Some(member.replica.version));
         let is_due = lease.rollout == Rollout::Unsent && member.next_version.is_none();
         if is_due && (is_of_use || !update.has_failed) && (has_drained || update.is_drain_over()) {

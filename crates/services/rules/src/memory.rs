@@ -1,4 +1,12 @@
 //! What a controller remembers between two decisions, and how it learns from an observation.
+//!
+//! One observation cannot tell a short outage from a lost replica, or a bad provider from a bad version. So the memory
+//! has a track with the history of each replica, and this file assigns the blame for each failure. A strike against a
+//! provider sends later orders elsewhere. The trials count the failed starts of the wanted version, until it is
+//! rejected. The pace is the pause before the next order.
+//!
+//! A replica is established once it has served for five minutes. Its loss is worth a new order at once, while an
+//! earlier failure counts as a failed start, and several of those lead to a pause.
 
 mod clock;
 mod connectivity;
@@ -128,6 +136,8 @@ impl Memory {
             // The load may return before the replicas would have been closed, so a lost memory closes none.
             self.scaler.target = u32::try_from(view.replicas.len()).unwrap_or(u32::MAX);
         }
+        // In a service with volumes, nothing serves while a new version starts. If an older version could serve
+        // instead, the new one therefore gets only one try.
         let has_way_back = settings.fallback.is_some()
             || view.replicas.iter().any(|replica| replica.is_serving() && replica.version != settings.wanted);
         self.trials.has_single_try = settings.has_volumes && has_way_back;
@@ -206,6 +216,7 @@ impl Memory {
         let Some(mut track) = self.tracks.remove(&ended.id).or_else(|| is_unseen.then(Track::default)) else {
             return;
         };
+        // The failure was counted when the replica failed, and a close that the controller has decided is no failure.
         if track.has_failed || track.recent.closing.is_some() {
             return;
         }
@@ -247,6 +258,8 @@ impl Memory {
             self.pace.note_failed_start();
         }
         let Some(provider) = failure.provider else { return };
+        // A problem is what the provider has said about the workload, such as a crash. With one, the version may be at
+        // fault. Without one, the provider has not confirmed the lease, has given it up, or does not answer.
         let offence = match failure.problem {
             _ if track.has_served => Offence::LostReplica,
             Some(_) => Offence::FailedVersion(failure.version),

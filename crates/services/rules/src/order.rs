@@ -1,4 +1,12 @@
-//! Whether the controller orders a replica now, and where.
+//! Decides whether the controller orders a replica now, and collects what speaks against providers for that order.
+//!
+//! Each order costs gas, and each match a fee. So `need` says whether the service wants another replica, and `is_due`
+//! holds the order back while an earlier one is undecided or a pause after failures lasts.
+//!
+//! The target is the number of replicas that should serve. The surge is the number of leases that may exist beyond it,
+//! so that a replacement can start before the old replica is closed. The controller is partitioned while no replica and
+//! no provider answers it. In a service with volumes, the primary is the replica that has the data, and a handover
+//! copies that data to a new replica.
 
 use crate::fleet::{Condition, Fleet, Member};
 use crate::memory::{Memory, REMEMBERED_SECS};
@@ -23,6 +31,8 @@ pub(crate) fn need(settings: &Settings, fleet: &Fleet, memory: &Memory) -> Optio
     if fleet.version.is_none() || fleet.target == 0 {
         None
     } else if fleet.connectivity.is_partitioned() {
+        // The controller's own link may be cut, and then all replicas may be well. So it pays for only one new replica,
+        // as a test, however many seem to be missing.
         (fleet.connectivity.is_partitioned_for(settings.times.grace_secs) && starting == 0)
             .then_some(Need::Partitioned)
     } else if fleet.missing() > 0 {

@@ -1,4 +1,11 @@
-//! Which providers may bid for a new replica.
+//! Chooses the providers that may bid for a new replica, so that one outage does not take several replicas, and a
+//! replacement avoids the provider that has just failed.
+//!
+//! A strict ban would leave a service in a small market without any replica. So the providers are sorted into classes,
+//! called fits, and the best class that has a provider may bid. Each void order, which is one that got no bid, admits
+//! one more class.
+//!
+//! An order on the chain can either allow or deny at most eight providers, so the choice has to fit into one such list.
 
 use crate::observation::ProviderId;
 

@@ -1,4 +1,12 @@
-//! Which replicas are drained, and which are closed.
+//! Decides which replicas are drained and which are closed. A lease is billed until its close, but a close cannot be
+//! undone and cuts off the requests that the replica still has.
+//!
+//! So a replica that serves is closed only if the target, the number of replicas that should serve, is met without it.
+//! It drains first: it gets no new requests, and finishes those that it has. A replica that does not answer is closed
+//! only when the controller knows that its own link works.
+//!
+//! A failed replica may return. It is kept until another one serves in its place, or until it has been down for the
+//! abandon time, which bounds the rent that is paid for nothing.
 
 use crate::decision::CloseReason;
 use crate::fleet::{Condition, Flaw, Fleet, Member};
@@ -56,6 +64,8 @@ impl Retirement {
             }
         }
 
+        // The end of a lease would cut its requests off, so a lease that was not extended drains shortly before that.
+        // If all are about to end, none drains, since no replica would be left for the requests.
         let last_secs = times.drain_secs.min(times.lease_secs / LAPSING_PART);
         let is_lapsing = |member: &&Member| member.lease().is_some_and(|lease| lease.secs_left <= last_secs);
         if !serving().take(fleet.target).all(|member| is_lapsing(&member)) {
@@ -64,6 +74,8 @@ impl Retirement {
     }
 
     fn retire_starting(&mut self, fleet: &Fleet, times: &Times) {
+        // A replica that shares its provider with another does not count here. Otherwise the replica that was ordered
+        // to take its place would be closed as surplus.
         let well_placed = fleet.count(|member| member.is_sound() && !member.is_crowded);
         let useful = fleet.target.saturating_sub(well_placed);
         let starting = fleet.members.iter().filter(|member| member.condition == Condition::Starting);
@@ -96,6 +108,8 @@ impl Retirement {
                 waiting.push(member.id());
             }
         }
+        // The service has as many leases as it may have, so a failed replica blocks the order of its own replacement.
+        // One is given up early, unless another close makes room anyway.
         if needs_room
             && self.closing.is_empty()
             && let Some(id) = waiting.pop()

@@ -1,8 +1,14 @@
-//! Volume handover: which replica of a service with volumes has its data, and how that passes to the next one.
+//! Decides which replica of a service with volumes has its data, and how the data passes to the next replica. That is
+//! called a handover.
 //!
-//! Only the **primary** gets requests, and only its volumes go into snapshots. A new replica waits until it has got the
-//! latest snapshot, and is then the **successor**. It becomes the primary when it serves. Meanwhile nobody gets
-//! requests, so the old primary can go on without a loss if the successor never starts.
+//! Volumes exist at one provider only, so two replicas that both took requests would have different data. Therefore
+//! only the **primary** gets requests, and only its volumes are copied into snapshots, which a vault stores. A new
+//! replica waits until it has got the latest snapshot, and is then the **successor**. It becomes the primary when it
+//! serves. Meanwhile nobody gets requests, so the old primary can go on without a loss if the successor never starts.
+//!
+//! The vault also has the **record** of these two roles. The owner can remove it or restore an older one, and a
+//! provider can lie about its lease, so several rules here weigh the record against other evidence. Leases are numbered
+//! in the order of their creation, so a lower number means an older replica.
 
 use std::collections::BTreeSet;
 
@@ -158,10 +164,14 @@ impl Roles {
         let is_primary_back =
             find(self.primary, members).is_some_and(|primary| primary.activity == Activity::Serving);
         match successor.activity {
+            // The successor has an older snapshot, and the primary with the latest writes has returned. The successor
+            // has had no request yet, so calling the handover off loses nothing.
             _ if self.is_lossy && is_primary_back => way_back,
             // A primary is never closed, so one that has failed again must not keep its replacement waiting.
             _ if successor.is_given_up => way_back.filter(|_| self.successor == self.primary),
             Activity::Serving => Some(record_only(self.successor)),
+            // The successor is recorded before it is allowed to start. If it still waits, the handover was interrupted
+            // or its provider has lost the volumes, so the handover is repeated.
             Activity::AwaitingRestore => {
                 Some(Step::HandOver(self.last_snapshot(members, saved)?, successor.id))
             }
@@ -239,6 +249,7 @@ impl Roles {
         let Some(id) = self.primary else { return Some(LastSnapshot::Needless) };
         let Some(primary) = find(self.primary, members) else { return Some(LastSnapshot::Tried(id)) };
         match primary.activity {
+            // A primary waits for volumes only if its provider has lost them.
             Activity::AwaitingRestore => Some(LastSnapshot::Impossible(id)),
             // The close after a handover would delete the only copy of the data, so the primary has until its lease ends.
             Activity::Unreachable if saved.is_none() => None,

@@ -1,4 +1,9 @@
-//! Whether this run of a controller may order. Each run claims its service once, and the latest claim counts.
+//! Decides whether this run of a controller may order. Two controllers of one service, or a restarted one and its last
+//! run, would otherwise both pay for the same missing replica.
+//!
+//! So each run writes a random id, its claim, into the spending key's contract, which takes orders only under the
+//! latest claim. An order of an earlier run is then either on the chain already, or fails. A run that finds its claim
+//! replaced does not take the service back.
 
 use alloy::primitives::B256;
 

@@ -1,4 +1,14 @@
-//! What the controller of a service with volumes knows of its data, and what follows for the gateway and the rules.
+//! Keeps the data of a service with volumes safe while replicas come and go. It schedules snapshots and handovers, and
+//! corrects the general rules, which treat replicas as interchangeable.
+//!
+//! The primary is the one replica that has the data and gets requests. A handover takes a last snapshot of it, the
+//! parting snapshot, and restores that in a new replica, the successor. A vault stores the snapshots and a record of
+//! these roles, which together are the holdings. `volume_handover.rs` in the rules chooses the next step, and
+//! `data_steps.rs` carries it out.
+//!
+//! A snapshot stops the primary, unless the owner has named a hook, a command that prepares the files while it runs. A
+//! handover always stops it. The requests are drained before a stop, and the primary is excused during it: it does not
+//! count as down.
 
 #[cfg(test)]
 mod tests;
@@ -138,6 +148,8 @@ impl Data {
     pub(super) fn observe(&mut self, members: Vec<Member>, start_timeout: Duration) {
         self.members = members;
         self.adopt_unrecorded_primary();
+        // The primary needs time to start again after the step, so the stop lasts until it serves. One that has not
+        // started within the timeout loses its excuse, so that the rules can replace it.
         if let Some(Stop { primary, ended: Some(ended), .. }) = self.stop {
             let is_restarting =
                 self.primary() == Some(primary) && self.activity_of(primary) == Some(Activity::NotServing);
@@ -153,6 +165,8 @@ impl Data {
         if self.task.is_some() {
             return None;
         }
+        // A drain lasts for several calls. Each call ends it and begins it again with its first time if the step is
+        // still due, so requests pass again as soon as it is not.
         let draining_since = self.stop.filter(|stop| stop.ended.is_none()).map(|stop| stop.began);
         let is_excused = self.primary().is_some_and(|primary| self.is_excused(primary));
         self.cancel_drain();
@@ -214,6 +228,8 @@ impl Data {
                 self.setback = None;
                 if matches!(step, Step::Snapshot(_)) {
                     self.snapshot_ended_at = unix_now();
+                    // A snapshot that began before the update was wanted may lack the latest writes, so it does not
+                    // count.
                     if matches!(self.update_snapshot, UpdateSnapshot::WantedSince(since) if since <= task.began)
                     {
                         self.update_snapshot = UpdateSnapshot::Stored;
@@ -297,6 +313,8 @@ impl Data {
     /// Holds back the decided actions that would lose data. A close deletes volumes, so the primary is closed only
     /// after another replica has taken its place.
     pub(super) fn correct_actions(&self, actions: &mut Vec<Action>, is_ordering: bool) {
+        // While a step changes the roles, the known ones may be outdated. Without roles, no replica is closed below,
+        // except when the service has ended.
         let is_changing = matches!(self.running_step(), Some(Step::HandOver(..) | Step::Record(_)));
         let roles = self.roles().filter(|_| !is_changing);
         // Until a silent provider answers, it is not known which replica has the data.
@@ -468,6 +486,7 @@ impl Data {
         let roles = self.roles().filter(|_| self.vault_failure.is_none())?;
         let is_scheduled = self.unsaved_secs() >= self.secs_between_snapshots(settings);
         let is_snapshot_due = (is_scheduled || self.is_snapshot_awaited()) && !self.are_snapshots_postponed;
+        // A corrected record is stored before any other step, since a later controller would go by the vault's.
         let step = if self.is_record_outdated {
             Step::Record(roles)
         } else {

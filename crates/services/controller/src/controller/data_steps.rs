@@ -1,4 +1,9 @@
-//! The slow steps about the data of a service with volumes. Each can be repeated after a kill at any point.
+//! Carries out the slow steps about the data of a service with volumes: a snapshot, a handover, or a new record of the
+//! roles. Each can be repeated after a kill at any point.
+//!
+//! The primary is the replica that has the data. A handover takes a last snapshot of it, the parting snapshot, and
+//! restores that in a new replica, the successor. A vault stores the snapshots and the record of these roles. `data.rs`
+//! says when a step runs.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -135,6 +140,8 @@ impl Work {
         let loss = lost_primary.map(|primary| describe_loss(primary, self.holdings.latest.as_ref()));
         let roles =
             Roles { successor: Some(successor), is_lossy: loss.is_some(), ..self.holdings.stored.roles };
+        // The successor is recorded before it is allowed to start. After a kill in the other order, the next controller
+        // would find a running replica without a role, and close it.
         let losses = self.holdings.stored.losses.after_handover(loss);
         self.holdings.stored = StoredRoles::write(&self.series, roles, losses).await?;
         lease.volumes().await?.finish_restore().await
@@ -168,6 +175,8 @@ impl Work {
             .filter(|latest| latest.lease == primary)
             .map(|latest| latest.number);
         let outdated = before.filter(|_| before == self.job.parting_snapshot);
+        // The new snapshot is stored before the outdated one is removed, so a failure here leaves the latest copy in
+        // place.
         self.take(primary, &Method::Stop).await?;
         self.job.parting_snapshot = self.holdings.latest.as_ref().map(|latest| latest.number);
         if let Some(number) = outdated {

@@ -1,4 +1,7 @@
-//! The replicas in the market that a service has just left. They serve until one in the next market does, and then drain.
+//! Keeps a service answering while it moves to the next market, which is another deployment of the contracts.
+//!
+//! The replicas in the market that it has just left stay in the gateway until one in the next market serves. Then they
+//! drain: they get no new requests, and are dropped after their last one.
 
 use std::time::{Duration, Instant};
 

@@ -1,4 +1,7 @@
-//! The version that should run, and the one to go back to.
+//! Keeps the version that should run, and the fallback, to which the service goes back if that one fails.
+//!
+//! The owner's description has only the latest version. So the controller keeps the last one that has worked, with all
+//! that an order of it needs. That is called a release.
 
 use iono_primitives::Rate;
 use iono_service_rules::{Trial, Version};

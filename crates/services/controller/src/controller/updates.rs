@@ -1,4 +1,9 @@
 //! Carries out the updates in place that the rules decide, and tells the rules which versions a lease takes.
+//!
+//! In such an update, the replica of a service with volumes gets a new version in its own lease, so its data does not
+//! have to move. The update is first staged: the new manifest and its price are agreed on the chain. Then the manifest
+//! is sent to the provider, which replaces the containers. The way back is the update to the fallback, the last version
+//! that has worked.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -38,6 +43,8 @@ impl Controller {
             return;
         };
         let wanted = &self.releases.wanted().workload;
+        // The provider was chosen under the earlier conditions. If the owner has changed them, or no longer admits this
+        // provider, the data has to move to a new lease.
         let may_stay = wanted.manifest.placement == fallback.workload.manifest.placement
             && wanted.admits(lease.provider);
         lease.takes_wanted = may_stay && self.takes(id, wanted);
@@ -59,6 +66,7 @@ impl Controller {
     pub(super) fn stage_update(&mut self, connection: &Arc<Connection>, id: u64, version: Version) {
         let Some(replica) = self.replicas.get(id) else { return };
         let (Some(running), Some(rate)) = (replica.agreed_manifest(), replica.rate()) else { return };
+        // The way back waits for no snapshot, since the failed version may never serve for one.
         let is_ready = if self.releases.is_way_back(version) {
             !self.data.is_handing_over()
         } else {

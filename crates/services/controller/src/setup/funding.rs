@@ -1,4 +1,9 @@
 //! Creates and fills a service's spending key. It pays only what the chain shows to be lacking, so it can be repeated.
+//!
+//! A controller never has the owner's key, so the owner has to give it three things in advance: a daily limit, a
+//! deposit in the key's escrow account, and money for gas for its signer, the account with which it sends transactions.
+//! `Funding::plan` works these out and refuses what cannot suffice before anything is paid. A host is the lease in
+//! which a hosted controller runs, and is paid from the same key.
 
 use alloy::primitives::{Address, U256};
 use iono_client::chain::GasUse;
@@ -77,11 +82,13 @@ impl Funding {
         let state = match &funding.payer.key {
             PayingKey::New => None,
             PayingKey::Own(_, state) => Some(state.clone()),
+            // The owner of a given key sets its limit and fills it, so there is nothing to pay here.
             PayingKey::Given(_, state) => {
                 funding.warning = limit::check(&funding.payer.token, draft, host, state.limits.daily, false)?;
                 return Ok(funding);
             }
         };
+        // The key has one highest rate for all its leases, so that has to admit both a replica and the host.
         let max_rate = draft.description.terms.max_rate.max(host.max_rate);
         let limits = funding.wanted_limits(state.as_ref(), money, max_rate).await?;
         let is_named_now = money.daily_limit.is_some() && !money.inherits_daily_limit;
@@ -92,6 +99,7 @@ impl Funding {
         let free = state.as_ref().map_or(U256::ZERO, |state| state.free);
         funding.deposit = funding.missing_deposit(draft, money, limits.daily, free).await?;
         let funder = funding.payer.client.gas_funder().await?;
+        // Gas may be paid in the token of the deposit, and the same tokens must not be planned for both.
         let funder = funder.after_deposit(&funding.payer.token, funding.deposit)?;
         funding.full_gas = funding.wanted_gas(&funder, &money.gas, host).await?;
         let kept_signer = state.and_then(|state| state.signer).filter(|_| !host.is_new);

@@ -1,4 +1,8 @@
-//! Whether a daily limit lets a service replace a lost replica.
+//! Checks, before anything is paid, whether a daily limit lets a service replace a lost replica.
+//!
+//! An order counts against the limit with its highest price for its whole duration, on top of what the running replicas
+//! have locked. So a limit can be enough to start a service, and too low at its first failure. A hosted service also
+//! leaves a part of the limit to its host, the lease in which its controller runs.
 
 use alloy::primitives::U256;
 use iono_client::chain::GasUse;

@@ -1,5 +1,9 @@
 //! The writes that a service with volumes has lost. They are kept beside its snapshots, so that neither an update nor a
-//! new controller erases them. Only the owner's acknowledgement ends their finding.
+//! new controller erases them.
+//!
+//! Writes are lost when the replica with the data, the primary, is gone, and its successor starts from an older
+//! snapshot. The loss is only pending until the successor takes over, since the primary may still return. After that it
+//! is a finding, which only the owner's acknowledgement ends.
 
 use iono_health::{Finding, Kind, Severity};
 use serde::{Deserialize, Serialize};
@@ -49,6 +53,8 @@ impl Losses {
     #[must_use]
     pub fn settled(mut self, roles: Roles, now: u64) -> Self {
         if let Some(text) = self.pending.take_if(|_| roles.successor.is_none()) {
+            // The owner acknowledges all losses up to a time. A new loss with the same or an earlier time would be
+            // hidden.
             let earliest = self.past.last().map_or(0, |last| last.at.saturating_add(1));
             self.past.push(Loss { at: now.max(earliest), text });
             self.past.drain(..self.past.len().saturating_sub(MAX_KEPT));

@@ -1,4 +1,8 @@
 //! Partition detection: whether the controller can tell a failed replica from a cut link of its own.
+//!
+//! From the controller's side both look the same, and a controller that blamed the replicas would close leases that are
+//! well. So it counts as partitioned while none of its replicas answers, none of their providers does, and no other
+//! provider that it asks. Only time in which it is connected counts against a running replica.
 
 use crate::observation::{Health, Replica};
 

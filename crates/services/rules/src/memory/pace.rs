@@ -1,4 +1,12 @@
-//! The pauses between orders that lead to nothing, each of which costs gas and may cost a match fee.
+//! Pauses between orders that lead to nothing. Each order costs gas and may cost a match fee, so a controller that kept
+//! ordering at once would use up the service's money.
+//!
+//! There are three kinds of setback, each with its own count: a void order got no bid, an unplaced order did not reach
+//! the chain, and a failed start is a replica that failed before it had served for five minutes. After that time a
+//! replica is established. The service is complete while as many sound replicas serve as should.
+//!
+//! Two further pauses hold only in their own case: one while the controller is partitioned, so that nobody answers it,
+//! and one after failed handovers, in which a new replica did not get the volumes of the old one.
 
 use iono_time::{DAY, HOUR, MINUTE};
 use serde::{Deserialize, Serialize};
@@ -105,6 +113,7 @@ impl Pace {
     pub(crate) fn note_match(&mut self) {
         self.void_orders = 0;
         self.unplaced_orders = 0;
+        // A match shows that orders are placed and get bids. It does not show that the new replica will start.
         self.obstacle.take_if(|obstacle| *obstacle != State::StartsFail);
     }
 

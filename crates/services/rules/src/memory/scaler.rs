@@ -1,4 +1,8 @@
-//! How many replicas the load needs: the number rises within seconds, and falls only after minutes.
+//! Autoscaling: sets the target, the number of replicas that should serve, from the number of requests that are in
+//! flight or wait.
+//!
+//! Too few replicas keep visitors waiting, so the target rises within seconds. Each new order costs a match fee and
+//! gas, so the target falls only after minutes, and only to the highest need of that time.
 
 use serde::{Deserialize, Serialize};
 
@@ -34,6 +38,8 @@ impl Scaler {
         self.target = within_range(self.target.max(need.min(1)));
 
         let is_busy = need > self.target;
+        // A quiet second takes one busy second back and does not end the count, so a load with short dips still makes
+        // the service grow.
         if !is_busy {
             self.busy_secs = self.busy_secs.saturating_sub(watched_secs);
         } else if self.was_busy {

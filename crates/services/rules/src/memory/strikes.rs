@@ -1,4 +1,8 @@
-//! The providers that have failed the service lately.
+//! Remembers the providers that have failed the service lately, so that a replacement is not ordered at the provider
+//! that has just lost the replica.
+//!
+//! A strike is one such failure, and is forgotten after six hours. It bans nobody: `placement.rs` only prefers the
+//! providers without one.
 
 use iono_time::HOUR;
 use serde::{Deserialize, Serialize};

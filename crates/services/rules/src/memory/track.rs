@@ -1,4 +1,13 @@
-//! The history of one replica: whether it has started, has failed, or is on its way out.
+//! The history of one replica, from which the controller judges whether it has started, has failed, or is on its way
+//! out.
+//!
+//! A single failed probe must not cost a new lease, so a replica has failed only when it has been down for the grace
+//! time. A timer that began anew at each answer would never catch a replica that keeps coming and going. So each second
+//! of being down adds to a debt, `owed_secs`, which serving pays off slowly. The replica has failed when the debt
+//! reaches its maximum, and has recovered when it is paid.
+//!
+//! Only time in which the controller has watched counts against a replica. The controller is partitioned while no
+//! replica and no provider answers it, and a running lease is not blamed for that time either.
 
 use iono_time::MINUTE;
 use serde::{Deserialize, Serialize};
@@ -173,6 +182,8 @@ impl Track {
         let is_serving = lease.health == Health::Serving;
         let is_unchanged = self.recent.was_serving.replace(is_serving) == Some(is_serving);
         let secs = if is_unchanged { connectivity.connected_secs(watched_secs) } else { 0 };
+        // An update in place stops the containers on purpose, and has time limits of its own. The replica is still
+        // blamed if its provider does not answer.
         let is_excused = self.update.is_some_and(|update| !update.has_failed);
         if is_excused && lease.health != Health::Unreachable {
             return;
@@ -213,12 +224,16 @@ impl Track {
 
     fn count_starting(&mut self, lease: &Lease, secs: u64, times: &Times) {
         self.starting_secs += secs;
+        // A workload without a known problem may be downloading a model, so it gets the whole start time. One that
+        // crashes, or whose provider is silent, is given up much sooner.
         if lease.health != Health::NotServing(Problem::NoAnswer) {
             self.troubled_secs += secs;
         }
         let max_troubled_secs = times.grace_secs.max(1).saturating_mul(GRACE_TIMES_AT_START);
         self.has_failed |= self.starting_secs >= times.start_secs || self.troubled_secs >= max_troubled_secs;
 
+        // In a service with volumes, requests wait while a new version starts. So that version gets only the time of an
+        // update, which counts from when it has its data and its images.
         if matches!(lease.rollout, Rollout::Starting(_) | Rollout::Done) {
             self.launching_secs += secs;
         }

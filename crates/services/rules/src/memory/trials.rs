@@ -1,4 +1,10 @@
-//! Whether a version works, and which one the service should run.
+//! Decides whether the wanted version works, and so whether the service runs it or goes back to the fallback, the last
+//! version that has worked.
+//!
+//! A failed start may be the fault of the version or of the provider, and each further try costs a lease. So a version
+//! is rejected when it has failed with the same problem at two providers, or four times in all. A version begins as
+//! untried, has answered after its first successful probe, and is proven once a replica has served with it for five
+//! minutes. A proven version is never rejected.
 
 use serde::{Deserialize, Serialize};
 
@@ -28,6 +34,8 @@ impl Trials {
         if self.version != Some(settings.wanted) {
             *self = Self { version: Some(settings.wanted), ..Self::default() };
         }
+        // The controller makes the wanted version the fallback when it is proven, so that verdict outlasts a lost
+        // memory.
         if settings.fallback == Some(settings.wanted) {
             self.trial = Trial::Proven;
         }

@@ -1,4 +1,9 @@
-//! The course of one update in place, from the new manifest on the chain until the replica serves again.
+//! Times one update in place, in which a lease gets a new version and keeps its volumes. It lasts from the new manifest
+//! on the chain until the replica serves again.
+//!
+//! Such a service has only one replica, so the gateway holds requests back while the containers are replaced. This file
+//! bounds how long they wait, and decides when the new version has failed. The controller then takes the way back,
+//! which is another update, to the version that has worked before.
 
 use serde::{Deserialize, Serialize};
 
