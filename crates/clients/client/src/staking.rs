@@ -184,6 +184,9 @@ impl Staking {
         amount: AmountOrAll<'_>,
     ) -> Result<Redelegated> {
         let shares = self.own_shares(from, amount).await?;
+        // Unlike a delegation, this sets no minimum of shares. They are bought only after the unbonding time, at the
+        // price of that moment, so a higher price gives fewer shares of the same worth. If the tokens would buy no
+        // share at all, the contract pays them out.
         let call = IStakingManager::redelegateCall {
             from: U256::from(from),
             to: U256::from(to),

@@ -1,6 +1,13 @@
-//! Sends the transactions of an operation: one after the other, with a margin on the gas estimate; waits for each
-//! receipt and explains each refusal. (Daemons use the durable sender of `iono-chain`; here the user can decide
-//! what to do.)
+//! Sends the transactions of a command one after the other, waits for each receipt, and explains each refusal.
+//!
+//! A *step* is one such transaction. It is simulated first, since a refusal in a simulation costs no gas. If the key
+//! lacks the ether and the market has a paymaster, the step goes out as a user operation of ERC-4337 instead; the
+//! module `paymaster` explains those.
+//!
+//! Several processes on a machine may use one key, and two of them must not sign with the same nonce. So they take
+//! *turns*: a turn is a lock on a file in the key's folder.
+//!
+//! Daemons use the durable sender of `iono-chain`. Here a user is present, and can decide what to do after a failure.
 
 use std::fs::File;
 use std::sync::Arc;
@@ -181,6 +188,9 @@ impl Sender {
             }
             return outcome;
         }
+        // The key pays with ether now, but has signed user operations before. One of them may be this very step, and a
+        // transaction does not replace it, since the two have separate nonces. So pending operations are cancelled
+        // first, and the step is refused once if one has already done it.
         if !operations.journal.is_empty() {
             self.cancel_pending(&mut operations).await?;
             operations.check_transaction(step).await?;
@@ -295,6 +305,7 @@ impl Sender {
         // Nobody has an allowance for their own tokens, so this fills a new slot. It is never sent.
         let spon = IERC20::new(self.chain.book.spon, &self.chain.rpc);
         let probe = spon.approve(self.address(), U256::ONE).from(self.address()).estimate_gas().await;
+        // Without the base cost of a transaction, the estimate is about the price of one new slot.
         probe.unwrap_or(0).saturating_sub(BASE_GAS).clamp(GAS_EXTRA / 2, GAS_EXTRA * 10) * 2
     }
 
@@ -388,6 +399,7 @@ impl Sender {
         let gas = match self.chain.rpc.estimate_gas(self.request(&step)).await {
             Ok(gas) => Some(gas),
             Err(error) if first => return Err(self.explain(&step, &error).await),
+            // A dry run has not sent the earlier steps, such as an approval, so a later one may fail only for that.
             Err(_) => None,
         };
         let contract = self.chain.book.name_of(step.to).unwrap_or_else(|| kind_of_receiver(&step)).to_owned();

@@ -34,6 +34,8 @@ pub(crate) async fn seconds_left(client: &Client, lease: u64) -> Result<u64> {
 /// Reads the bill of an order, whose lease has the same number.
 pub(crate) async fn bill(client: &Client, lease: u64) -> Result<Bill> {
     let bill = Box::pin(read_bill(client, lease)).await?;
+    // A node that is adding the block with the close can answer one request from before that block, and another from
+    // after it. A second reading may then give the exact cost.
     if bill.is_final && bill.is_estimated { Box::pin(read_bill(client, lease)).await } else { Ok(bill) }
 }
 
@@ -43,6 +45,8 @@ async fn read_bill(client: &Client, lease: u64) -> Result<Bill> {
         tokio::try_join!(leases::order_words(chain, lease), leases::lease_words(chain, lease), chain.head())?;
     if words.provider == NO_PROVIDER {
         let is_final = matches!(order.order_state(), Some(OrderState::Void | OrderState::Cancelled));
+        // `occupancy` has a bit for each bid. A bid holds its provider's machine, so an order that had one pays a
+        // forfeit even without a lease.
         let has_forfeit = is_final && order.occupancy != 0;
         let cost = if has_forfeit { client.order(lease).forfeit().await?.units } else { U256::ZERO };
         return Ok(Bill { provider: NO_PROVIDER, cost, is_final, is_estimated: false });

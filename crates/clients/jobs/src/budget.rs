@@ -2,6 +2,10 @@
 //!
 //! Amounts are in the token's smallest unit. A job reserves the most that a payment can cost before it sends it, so
 //! what is spent and reserved together never exceeds the budget.
+//!
+//! A lease is kept paid ahead by two times. Its *reserve* is the time for which the job has to outlive its client, and
+//! is no amount of money. The *step* is the rest of the ordered time. The lease is extended by half a step whenever
+//! half a step is left beyond the reserve.
 
 use iono_client::U256;
 

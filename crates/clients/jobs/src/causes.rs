@@ -113,6 +113,8 @@ pub(crate) fn latest_kill(events: &[LeaseEvent], rank: u32) -> Option<Kill> {
         match event.kind.as_str() {
             "out-of-memory" => return Some(Kill { cause: Cause::Memory, is_restarted }),
             "disk-quota" => return Some(Kill { cause: Cause::ContainerDisk, is_restarted }),
+            // The events are read from the newest. A second start is that of the life before, so any older kill has
+            // nothing to do with this run.
             "started" if is_restarted => return None,
             "started" => is_restarted = true,
             _ => {}

@@ -49,6 +49,8 @@ pub(crate) fn check(spec: &JobSpec, settings: &JobSettings) -> Result<()> {
 pub(crate) fn hold_seconds(keep_seconds: u32, volume_bytes: u64) -> u32 {
     let keep_seconds = u64::from(keep_seconds);
     let mut hold_seconds = keep_seconds.saturating_sub(KEPT_OUTPUT_SECONDS);
+    // A large volume is kept for free only for a multiple of the time that its lease ran. Each held second thus keeps
+    // the outputs for itself and for `LARGE_VOLUME_FACTOR` more.
     if volume_bytes > MAX_SMALL_VOLUME_BYTES && keep_seconds > MIN_KEPT_SECONDS {
         hold_seconds = hold_seconds.max(keep_seconds.div_ceil(LARGE_VOLUME_FACTOR + 1));
     }

@@ -1,4 +1,7 @@
 //! What has happened in a job: one JSON document a line, only appended to.
+//!
+//! A job's process can be killed at any moment, while its leases go on and are billed. A later process reads the
+//! journal to learn which leases are open, how much of the budget is spent or reserved, and which tasks are done.
 
 use std::collections::BTreeMap;
 use std::fmt;

@@ -36,7 +36,8 @@ pub(crate) async fn announce_deadlines(context: &Context, index: usize, deployed
     let is_extended = context.options.mode != RunMode::Detach;
     let mut paid_seconds = deployed.duration_seconds;
     let is_paid_once = !is_extended && !job.settings.renews;
-    // The order was shortened to fit the budget at its highest price, and the bid is usually far below that.
+    // The budget had to cover the order at its highest price, so the order was shortened. The winning bid is usually
+    // far lower, and nobody will extend this lease later. So the missing time is bought now.
     if is_paid_once && paid_seconds < job.spec.terms.duration {
         let missing_seconds = job.spec.terms.duration - paid_seconds;
         let added = Box::pin(extend(context, &context.job.rental(index), lease, missing_seconds)).await;

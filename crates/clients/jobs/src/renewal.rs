@@ -1,5 +1,8 @@
 //! Lets the provider renew a job's lease, so that the job needs no program of the tenant for as long as its budget lasts.
 //!
+//! A *rental* is the journal's entry for one order and its lease, with the most that it can cost. A *mark* is an entry
+//! in the contract of the spending key that pays. It lets the provider extend the lease by a period at a time.
+//!
 //! The rental reserves all that is left of the budget before its lease is marked. The spending key's contract then
 //! keeps the renewals within that sum, so the journal is right however many of them happen unseen.
 
@@ -112,7 +115,8 @@ async fn mark(context: &Context, index: usize, id: u64) -> Result<()> {
         return Err(Error::new(ErrorKind::Usage, "another computer has its budget"));
     }
     if is_marked {
-        // A renewal between the reading of the bill and the new mark would exceed the budget.
+        // The old mark is removed first. Otherwise the provider could renew between the reading of the bill and the new
+        // mark. That renewal would be in neither of them, and the job could exceed its budget by it.
         lease.set_renewal(None).await?;
     }
 
@@ -125,7 +129,8 @@ async fn mark(context: &Context, index: usize, id: u64) -> Result<()> {
         seconds: words.end.saturating_sub(now) + u64::from(reserved.seconds),
         budget: Some(context.token.plain(reserved.max_cost)),
     };
-    // The rate has the provider's gas for the ordered time, unless an extension has dropped that since.
+    // A provider spreads its gas over the ordered time, so a period of that length pays for the gas of one renewal.
+    // After an extension the rate may no longer contain that gas, and the client chooses the period.
     let ordered_seconds = context.job.rental(index).seconds;
     let period_seconds = earlier_period.or((words.duration == ordered_seconds).then_some(ordered_seconds));
     let started = lease.start_renewal(&plan, period_seconds).await;

@@ -1,4 +1,9 @@
 //! Starts and ends a job's leases.
+//!
+//! A *rental* is the journal's entry for one order and its lease. It is written with the most that it can cost before
+//! the order is sent, so the budget holds even if the process is killed. That cost is lowered only when the chain shows
+//! a smaller bill. The client's *record* of the order finds it on the chain even if the journal lacks its number, or a
+//! re-org has changed that.
 
 use std::convert::Infallible;
 use std::time::{Duration, Instant};

@@ -1,6 +1,8 @@
-//! Continues an array that another computer has started, on the leases that it has left.
+//! Continues an array of tasks that another computer has started, on the leases that it has left.
 //!
-//! Each run deletes the outputs of the run before it, so only one computer may start runs on a lease.
+//! A *run* is one attempt at a task. Each run deletes the outputs of the run before it, so only one computer may start
+//! runs on a lease. The other computer may only be asleep, and come back. So this one numbers its runs far above the
+//! other's, and writes its first number into each container, whose script then refuses all lower ones.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,8 @@
-//! The highest price of an order whose tenant names none.
+//! Chooses the highest price of an order whose tenant names none, from the prices that providers list.
+//!
+//! The job reserves that price from its budget, so it should be little more than a bid needs. A bid has two parts: the
+//! rent, and the provider's gas for the lease, which is the same sum however short the lease is. They are kept apart
+//! here, since an order that the budget shortens needs a higher rate to pay the same gas.
 
 use iono_client::U256;
 use iono_client::order::ListedPrice;

@@ -1,4 +1,9 @@
 //! What leases have cost. Rent counts on the days on which a lease ran, however late its provider settles.
+//!
+//! A *settlement* pays a provider for the seconds since the last one. Its log has the exact amount, but many RPCs
+//! refuse old logs. The contract's state gives the same sum but for rounding, though not how it is divided among the
+//! days if the price has changed. So the logs are used if they add up to what the state shows. Otherwise the state's
+//! sum is spread evenly over the settled time, and a report of costs names that as a gap.
 
 use std::collections::BTreeMap;
 use std::ops::Range;

@@ -1,4 +1,7 @@
 //! Moves tokens into and out of escrow wallets, and wallets to other owners.
+//!
+//! A *wallet* is what users know as an escrow account: a numbered balance in the contract `Escrow`, from which orders
+//! and leases are paid. Only its *free* part, which no order or lease holds, can be withdrawn.
 
 use alloy::primitives::{Address, U256};
 use iono_bindings::IEscrow;
@@ -314,6 +317,8 @@ pub(crate) async fn deposit_into(
     let id = U256::from(token.id);
     let wallet = U256::from(wallet);
     let permit = allowance::permit_or_approve(chain, sender, token, escrow, amount, sent).await?;
+    // The first release of the contracts has no deposit that checks the wallet's owner. It is recognised by its lack of
+    // a `MarketLens`.
     let step = if chain.book.has_market_lens() {
         match permit {
             Some(SignedPermit { deadline, v, r, s }) => {

@@ -1,7 +1,14 @@
-//! Tells an order that has lost a race against other orders from one that nobody can serve.
+//! Finds out whether an order that got no bid is worth placing again. Each order costs gas, so that is done only if it
+//! has lost a race, and not if nobody can serve it.
 //!
-//! Providers state a race with the dimensions `busy` and `turn`. Those up to 0.4.0 only name the resource that their
-//! bids held. From that a race is inferred, if they have no such lack now and another order had bids at the time.
+//! A bid holds room on its provider's machines until its order is decided. So of several orders at the same time, one
+//! may find all room held, although that is free again moments later. This order has *lost a race*, and the others are
+//! its *rivals*.
+//!
+//! The providers that fit the order are asked why they did not bid. Each reason in an answer has a *dimension*, a word
+//! that names its kind. Two of them state a race: `busy` says that bids held the room, and `turn` that the provider
+//! left the order to others by lot. Providers up to 0.4.0 only name the resource that their bids held. From that a race
+//! is inferred, if they have no such lack now and another order had bids at the time.
 
 #[cfg(test)]
 mod tests;
@@ -244,6 +251,7 @@ fn is_rival(order: &VoidOrder, other: &OrderWords) -> bool {
     // Bids hold room until the match, which comes some blocks after the close.
     let earliest_close = order.block.saturating_sub(window_blocks / 2);
     let latest_close = order.words.close_block + window_blocks;
+    // `occupancy` has a bit for each of an order's bids.
     let has_held_room = other.occupancy != 0 || other.order_state() == Some(OrderState::Matched);
     has_held_room && (earliest_close..=latest_close).contains(&other.close_block)
 }

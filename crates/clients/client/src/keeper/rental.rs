@@ -1,4 +1,10 @@
-//! The orders for one lease, one after the other.
+//! Places the orders for one lease, one after the other, until one of them gets the lease or another is not worth its
+//! gas.
+//!
+//! An order is *void* if it has ended without a match. It is placed again only if it had no bid, and then in two cases:
+//! the providers were busy with other orders, which is called a lost race, or it was a direct order that its one
+//! provider did not take. The next order is sent only when the last is known to be void, so that the tenant does not
+//! pay for two leases.
 
 use std::time::{Duration, Instant};
 
@@ -90,7 +96,8 @@ impl Rental {
 
     /// Sends an order, and returns when it is in a block.
     pub async fn place(&mut self) -> Result<PendingOrder> {
-        // Each order gets the whole time limit. With only a rest of it, the last one would be left open and could be billed.
+        // Each order gets the whole time limit, and not what the earlier ones have left of it. Otherwise the wait for
+        // the last one could end while that is still open, and it could become a lease that is billed.
         let Workload { manifest, options, max_cost, selection, prefers_ready_images } = &self.workload;
         let policy = DirectPolicy {
             bookings: &self.keeper.bookings,
@@ -181,6 +188,8 @@ impl Rental {
             return Ok(None);
         }
         let words = order_words(client.chain(), order.id).await?;
+        // `occupancy` has a bit for each bid. An order with bids pays a forfeit even if it becomes void, so repeating
+        // such orders could cost more than the workload's `max_cost`.
         let is_without_bids = words.order_state() == Some(OrderState::Void) && words.occupancy == 0;
         Ok(is_without_bids.then_some(words))
     }

@@ -1,4 +1,9 @@
 //! Keeps the direct orders of one keeper from competing with each other, and spreads them over providers.
+//!
+//! A direct order names one provider, which is chosen by the room in its published offer. That offer may not show the
+//! keeper's other open orders yet, so orders at the same time would all choose the same room. Each therefore holds a
+//! *booking*, which exists only in this process and counts against the provider's room. A provider has *declined* if it
+//! has let a direct order end without a lease.
 
 #[cfg(test)]
 mod tests;

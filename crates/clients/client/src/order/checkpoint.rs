@@ -1,5 +1,8 @@
 //! Decides whether an order that seemed to fail exists. Its receipt can be false, or from a block that a re-org
 //! replaced, and logs can be late. An order is sent again only when the chain's state rules out the first one.
+//!
+//! That a log is absent proves nothing by itself. But orders are numbered without gaps, so the number of orders before
+//! the sending, the *checkpoint*, and their number now tell which logs there must be.
 
 use std::collections::HashSet;
 use std::time::Duration;

@@ -1,5 +1,10 @@
 //! Turns an auction into a direct order, whose allow list names one provider. That provider accepts it in one
 //! transaction, or is its only bidder if it or the market is too old for that.
+//!
+//! Auctions that run at the same time would all go to the same best provider, and an auction does not know who has the
+//! images ready. So the client chooses by itself. It turns each provider's published offer into the bid that is to be
+//! expected of it, and scores these as the contract would. *Pulls* are the downloads of the images. The lease is billed
+//! while they last, so their time counts as a part of the price.
 
 use std::cmp::Reverse;
 use std::time::Duration;
@@ -93,7 +98,8 @@ pub(super) async fn narrow(
             Destination::AfterOpenOrders | Destination::Auction => return Ok(None),
         };
         draft.allow_only(booking.provider());
-        // Without rivals, nothing else holds a provider to its list.
+        // No other bid competes with that of the chosen provider, so it could ask the order's highest price, whatever
+        // it has listed. That price is therefore lowered to the listed one with its margins.
         if let Some(bid) = bids.iter().find(|bid| bid.candidate.provider == booking.provider()) {
             draft.rate = draft.rate.min(rate_of_dollars(bid.max_dollars_per_hour, draft.token.price));
             if bid.is_preferred {
@@ -130,7 +136,8 @@ async fn expected_bids(
         let Some(offer) = offers.get(&provider.id) else { continue };
         let Some(rent) = offer.estimate(resources) else { continue };
         let gas = per_hour(offer.gas_dollars(), draft.duration);
-        // The margins count for the score too, or a provider would gain by listing its rent as gas.
+        // The margins count for the score too. Gas has the larger margin, so a provider could otherwise list its rent
+        // as gas, get the same score, and be allowed a higher price.
         let with_margins = rent * RENT_MARGIN + gas * GAS_MARGIN;
         let ready = offer.ready_images();
         let with_pulls = with_margins + rent * pulls.share_of_rent(&ready);

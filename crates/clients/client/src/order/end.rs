@@ -1,4 +1,9 @@
-//! Ends an order in any state: it is cancelled, or resolved, or its lease is closed.
+//! Ends an order in any state, so that it holds no money and is not billed.
+//!
+//! The call for that depends on the state. Up to its *close block*, with which bidding ends, an order can be cancelled.
+//! After that it has to be *resolved*: the contract decides it, for which it needs the random *seed* of a later block.
+//! If that gives a lease, the lease is closed. The state can change between a read and the transaction, so a refusal
+//! often means only that the order has to be read again.
 
 use std::time::Duration;
 

@@ -1,4 +1,9 @@
 //! Chooses the escrow account that pays for an order, and explains what it must hold.
+//!
+//! The contracts take an order only if the escrow account's free money covers the largest of three amounts. The
+//! *reserve* is the order's highest price for its whole duration, with fees. The *minimum* is the same for all orders.
+//! The *bracket* grows in steps with the size of the resources. The order takes only its reserve, so a small order may
+//! need a deposit far above its cost, and the messages here say why. The code calls an escrow account a *wallet*.
 
 use alloy::primitives::{Address, U256};
 
@@ -52,7 +57,8 @@ impl Payer {
         let missing = cost.needed().saturating_sub(funds.free);
         if let Self::Key(key) = self {
             key.check_spending(draft.rate, cost.reserve).await?;
-            // A signer could never withdraw its deposit.
+            // Only the owner of a spending key can withdraw from its wallet. A signer that deposited its own tokens
+            // would never get them back.
             if account != key.owner() && !missing.is_zero() {
                 return Err(key.lacks_funds(missing));
             }

@@ -1,4 +1,9 @@
 //! Completes the options of an order that a spending key pays for, or whose lease renews: token, period and highest price.
+//!
+//! An order reserves its highest price for its whole duration, and all of that counts against the key's daily limit
+//! until the order is decided. So the key would refuse an order with a generous highest price, even if the bids would
+//! be far lower. That price is therefore lowered to what the key allows. The limits bind the key's *signer*, who rents
+//! with it. They do not bind its *owner*, except in renewals.
 
 use alloy::primitives::U256;
 use iono_primitives::Rate;

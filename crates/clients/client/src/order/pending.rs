@@ -1,4 +1,8 @@
-//! An order from its block until its workload answers.
+//! Follows an order from the block in which it was placed until its workload answers.
+//!
+//! Orders are numbered as they are mined, so a re-org can give this order's number to a stranger's order. The manifest
+//! has the tenant's secrets, and must not go to the provider of that other lease. So the number is checked before the
+//! manifest is sent, and after a re-org the order is found again by the hash in its saved record.
 
 use std::time::{Duration, Instant};
 

@@ -1,5 +1,11 @@
-//! Places the order: chooses the wallet, deposits missing funds, and needs only one signature if the token has a
-//! permit.
+//! Places an order: finds the providers that may bid, chooses the escrow wallet that pays, deposits what that lacks,
+//! and sends the order.
+//!
+//! If the token has permits, which are approvals by signature, an account's deposit and order are one transaction.
+//!
+//! An order must not be placed twice, and must not be lost when the process dies, since its lease would be billed. So
+//! its *record*, with the manifest and that manifest's salted hash, is saved before it is sent. The random salt makes
+//! the hash unique, and the order is found on the chain by it.
 
 use std::time::{Duration, Instant};
 
@@ -254,6 +260,8 @@ impl PendingOrder {
                 tokio::time::sleep(POLL_INTERVAL * 2_u32.pow(attempts)).await;
             }
             let has_waited = self.wait_for_pending().await?;
+            // A failure does not prove that the order is not placed: the RPC may have forwarded it all the same. It is
+            // sent again only if the chain rules that out, or the tenant would pay for two leases.
             if progress.is_offered
                 && let Some(placed) =
                     start.order_since(self.client.chain(), &self.record, progress.nonce).await?
@@ -261,6 +269,7 @@ impl PendingOrder {
                 return Ok(placed);
             }
             let now = payer.funds(&self.client, &draft.token).await?;
+            // Unless another operation of the key has interfered, the same order would only be refused again.
             if (now == funds && !has_waited && !lacks_allowance) || attempts >= MAX_ATTEMPTS {
                 return Err(failure);
             }

@@ -1,4 +1,7 @@
 //! Orders a lease that renews: chooses its period, and marks it before its provider gets the manifest.
+//!
+//! The *period* is the time that each renewal adds. The *mark* is an entry in the contract of the spending key that
+//! pays. It lets anybody extend the lease from the key's money, within a budget and up to a last time.
 
 use iono_bindings::LeaseWords;
 use iono_manifest::Mode;

@@ -1,4 +1,8 @@
-//! Interrupted deployments: what remains of them, and how they continue.
+//! Continues deployments whose process ended between the order and the running workload.
+//!
+//! Such an order can still become a lease, which is billed although its provider has no manifest. The client saves a
+//! *record* with the manifest before it sends an order. This module finds the order of each unfinished record on the
+//! chain, and goes on with it. A record is removed only when its order has ended or can no longer be mined.
 
 use std::time::Duration;
 
@@ -67,7 +71,8 @@ impl Client {
             }
             record.order = Some(order);
             record.process = Some(std::process::id());
-            // After an update the provider refuses this manifest.
+            // If the lease has another manifest's hash by now, the tenant has updated it. The provider would refuse the
+            // record's manifest, so nothing is left to continue.
             let agreed = terms::load(self.chain(), order).await;
             record.done = agreed.is_ok_and(|terms| terms.manifest_hash != record.hash);
             self.store().save_deployment(&record).await?;
@@ -75,7 +80,8 @@ impl Client {
                 continue;
             }
             self.emit(Event::Resuming { order });
-            // The next order is then no repetition of this one.
+            // If the order was a user operation, the key's journal still has it as one of whose outcome nobody was
+            // told, and the next order could be refused as its repetition. The user has learned of it now.
             self.sender().await?.acknowledge(ORDERING).await?;
             let mut pending = PendingOrder::new(self, record, timeout);
             pending.renewal_plan = self.store().renewal_plan(pending.record.hash).await?;

@@ -1,5 +1,10 @@
 //! Makes the user operation of a step: its limits and fees, the paymaster's data, and the signatures. Everything that can
 //! refuse it without cost happens here, before the key signs it.
+//!
+//! Before the call, a paymaster that is paid in a token takes an *advance*: the price of all the operation's gas
+//! limits. It refunds the unused part afterwards. The bundler names those limits and the fees, and the RPC and the
+//! paymaster name the prices, so each of them could overcharge the key. The bundler's numbers are therefore compared
+//! with the chain's prices, and the advance with `maxCharge` of the address book, which none of them controls.
 
 use alloy::eips::eip7702::SignedAuthorization;
 use alloy::network::TransactionBuilder as _;
@@ -128,6 +133,7 @@ impl Draft<'_> {
 
     async fn sponsored(&self, mut draft: UserOperation, costs: GasCosts) -> Result<Priced> {
         let (_, now) = self.chain.head().await?;
+        // A sponsor caps what it pays for each key on each day, and its day begins at 00:00 UTC.
         let day = u32::try_from(now / DAY).unwrap_or(u32::MAX);
         let sponsor = ISponsor::new(self.paymaster.address, &self.chain.rpc);
         let left_wei = sponsor.leftFor(draft.sender, day).call().await.or_call("cannot read the sponsor")?;
@@ -158,6 +164,8 @@ impl Draft<'_> {
         if held < min_advance {
             return Err(self.too_few_tokens(token, held, usual_cost));
         }
+        // The paymaster can take whatever its allowance covers. The allowance follows from this sum, so the cap keeps
+        // it small even if the RPC or the paymaster lies about prices.
         let highest_cost = usual_cost.saturating_mul(U256::from(MAX_COST_MULTIPLE)).min(max_charge);
         draft.paymaster_data = self.permit_data(token, highest_cost).await?;
         // Circle's paymaster refuses a lower limit, also in an estimate.
@@ -170,7 +178,8 @@ impl Draft<'_> {
         if held < advance {
             return Err(self.too_few_tokens(token, held, advance));
         }
-        // Who sends tokens away by hand may empty the account.
+        // Escrow never pays gas, so a step has to leave the tokens with which the key can later close its leases and
+        // withdraw. A plain transfer is exempt, since a user who sends tokens away may want to empty the account.
         let is_transfer =
             self.step.to == token.asset && self.step.input.starts_with(&IERC20::transferCall::SELECTOR);
         let reserve = if is_transfer { U256::ZERO } else { tariff.reserve(costs) };

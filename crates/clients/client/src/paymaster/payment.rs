@@ -1,4 +1,10 @@
 //! What an account pays its gas with, and how much of that transactions cost.
+//!
+//! An account pays with its ether if it has enough. Otherwise its calls become user operations, and the market's
+//! paymaster pays: for a token at the price of its *tariff*, or for nothing on a testnet.
+//!
+//! Each way has two sums. The *expected* one is what the gas will cost. The *required* one is what the account has to
+//! hold beforehand. It is higher, since a paymaster takes the price of all gas limits in advance and refunds the rest.
 
 use alloy::primitives::{Address, U256};
 use iono_bindings::account_abstraction::{ITokenPaymaster, Paymaster};

@@ -2,6 +2,11 @@
 //!
 //! A key has one operation at a time. A new one takes the nonce of any that is still pending, so only one of them can
 //! happen. A step is signed with a later nonce only when the chain shows what has used the earlier one.
+//!
+//! The EntryPoint, the contract that executes operations, counts their nonces apart from those of the key's
+//! transactions. An operation is *pending* while its nonce is unused, and *decided* afterwards: it has happened, or
+//! never will. The journal keeps each signed operation with its *purpose*, the text that says what its step does. By
+//! that text a repeated command learns that its first attempt has happened after all.
 
 use std::time::Duration;
 
@@ -90,6 +95,8 @@ impl OperationSender<'_> {
                 self.update(|journal| journal.forget_nonce(nonce));
                 return self.receipt(step, &used);
             }
+            // Another operation of the key has used the nonce, so this one can never happen, and the step may be signed
+            // again. The winner stays in the journal, since it may be an earlier attempt at the same step.
             self.update(|journal| journal.forget_replaced(nonce, used.operation));
             *offered = None;
         }
@@ -221,6 +228,8 @@ impl OperationSender<'_> {
         block: u64,
     ) -> Result<NonceUse> {
         let refusal = bundlers.send(operation).await.err();
+        // A refusal does not always mean that nothing is under way. A bundler that gave no answer may have taken the
+        // operation, and one that reports a conflict holds another operation with this nonce.
         let is_on_its_way = refusal.as_ref().is_none_or(BundlerErrors::may_use_nonce);
         let wait = if is_on_its_way { self.timeout } else { WAIT_AFTER_REFUSAL.min(self.timeout) };
         let watching = async {

@@ -1,4 +1,8 @@
-//! The size of a signer's allowance for gas, and transfers of ether.
+//! Decides how much a spending key's signer gets for gas, and transfers ether.
+//!
+//! The *signer* is the account that rents with the key. Escrow never pays gas, so the key's owner sends it a sum of its
+//! own, the *allowance*. That is no allowance of ERC-20: the money is the signer's, outside of the daily limit, and
+//! whoever has the signer's secret can take it.
 
 use alloy::primitives::utils::format_ether;
 use alloy::primitives::{Address, Bytes, U256};

@@ -1,4 +1,8 @@
 //! A spending key's limits, and the prices and periods that fit into them. No I/O.
+//!
+//! The key's contract counts what each order, extension and renewal locks against a daily limit. It keeps these sums by
+//! the hour, so an amount counts for 24 to 25 hours. A renewing lease is extended by one *period* at a time, and
+//! several of its renewals can count at once. If they do not fit the limit together, the lease stops renewing.
 
 use alloy::primitives::aliases::{U40, U80};
 use alloy::primitives::{Address, U256};
@@ -134,6 +138,7 @@ pub(crate) fn max_counted_seconds(period_seconds: u64, whole_seconds: u64) -> u6
 pub(crate) fn default_period(dollars_per_hour: f64, seconds_in_limit: u64, whole_seconds: u64) -> u32 {
     let hours_by_price = (PERIOD_DOLLARS / dollars_per_hour) as u64;
     let by_price = hours_by_price.saturating_mul(HOUR).clamp(DAY, WEEK) / DAY * DAY;
+    // This is `max_counted_seconds` solved for the period, and rounded down to whole hours.
     let by_limit = seconds_in_limit.saturating_sub(COUNTED_SECONDS) / 3 * 2 / HOUR * HOUR;
     let period = by_price.min(by_limit.max(SHORTEST_PERIOD_SECONDS)).min(whole_seconds / 2);
     period.max(1) as u32

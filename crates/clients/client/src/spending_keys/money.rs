@@ -1,4 +1,8 @@
 //! Moves money into and out of the wallets of spending keys.
+//!
+//! A key's wallet is the escrow account from which its signer rents. An owner who withdraws everything must not stop a
+//! signer or a renewal by that. So a key with a signer keeps its money. The exception is the *renewal key*, which the
+//! client makes for the owner's own renewing leases: it keeps only what those may still cost.
 
 use alloy::primitives::{Address, U256};
 use iono_bindings::{IERC20, LeaseWords};

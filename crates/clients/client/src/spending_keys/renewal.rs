@@ -1,4 +1,9 @@
 //! Leases of spending keys that their providers extend, while no program of the tenant runs.
+//!
+//! The key's owner or signer *marks* a lease in the key's contract, with a period, a last time and a budget. From then
+//! on anybody may extend it by a period once less than half of one is left, and its provider does so. Nothing of the
+//! tenant runs that would see a renewal fail, so this module tells beforehand whether the next one will happen, and how
+//! much money the key needs for all of them.
 
 use std::collections::BTreeMap;
 
@@ -130,8 +135,10 @@ impl RenewalState {
         let overdue_at = info.dueAt.saturating_to::<u64>().saturating_add(u64::from(info.renewal.period / 4));
         let is_possible = matches!(info.state, renewal_state::WAITING | renewal_state::DUE);
         match hindrance {
+            // The contract reports the lease of a draining provider as waiting, although it cannot be extended.
             Some(Hindrance::Drains) if is_possible => return Some(Self::ProviderDrains),
-            // The contract has no state of its own for this, and that of an earlier release does not look at it.
+            // The contract reports the lease of an unfit provider as not active. That of an earlier release does not
+            // look at the provider, and reports it as waiting or due.
             Some(Hindrance::Unfit) if is_possible || info.state == renewal_state::NOT_ACTIVE => {
                 return Some(Self::ProviderUnfit);
             }

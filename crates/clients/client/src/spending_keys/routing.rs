@@ -1,4 +1,8 @@
 //! Sends a tenant's call to whoever owns its wallet.
+//!
+//! The market's contracts take a call about an escrow wallet, or about its orders and leases, only from that wallet's
+//! owner. The wallet of a spending key is owned by the key's contract, and not by a person. So such a call goes to that
+//! contract, which checks the caller's rights and passes it on.
 
 use alloy::primitives::Address;
 use alloy::sol_types::SolInterface as _;
