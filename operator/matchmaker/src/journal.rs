@@ -1,6 +1,9 @@
-//! The roots that this operator has signed: one for each closing block, set and anchor, stored before the
-//! signature is sent. Ranking is a pure function, so only a bug could produce a second root, and signing it would
-//! cost the stake.
+//! An operator that signs two results for one order loses half of its stake. This journal prevents that, also across a
+//! crash, by storing each result before its signature is sent.
+//!
+//! A *root* is the hash of the results of all orders with one closing block and one set of operators. Its *anchor* is
+//! the chain data on which those results depend: that block's hash and the seed. Ranking is a pure function, so only a
+//! bug could produce a second root for one anchor.
 
 use alloy::primitives::B256;
 use anyhow::{Result, ensure};
@@ -26,6 +29,8 @@ pub(crate) async fn record_root(store: &SharedStore, results: &Results) -> Resul
     let signing = SignedRoot { close_hash: anchor.close_hash, seed: anchor.seed, root: results.root() };
     if let Some(document) = store.document(NAMESPACE, &key).await? {
         let signed: SignedRoot = document.parse()?;
+        // After a re-org the anchor differs and another root is right. The earlier signature is void then, and cannot
+        // be punished.
         let is_same_chain = (signed.close_hash, signed.seed) == (signing.close_hash, signing.seed);
         let contradicts = is_same_chain && signed.root != signing.root;
         if contradicts {

@@ -250,6 +250,8 @@ impl Operator {
             Ok(signature) => signature,
             Err(error) => return ShareReply::InvalidShare(error.to_string()),
         };
+        // The signature is not verified here. The pool verifies all shares together once they could be a quorum, which
+        // is much cheaper.
         if share.root == task.results.root() {
             return match task.pool.add(share.operator, signature) {
                 AddOutcome::Accepted => ShareReply::Accepted,
@@ -257,6 +259,8 @@ impl Operator {
                 AddOutcome::NotMember => ShareReply::NotMember,
             };
         }
+        // The share has another root than ours. Its sender may be lying, but a proof of that needs the results behind
+        // the root, and a valid signature of it.
         let Some(member) = task.pool.set().member(share.operator) else { return ShareReply::NotMember };
         if share.results.is_empty() {
             return ShareReply::OtherRoot;

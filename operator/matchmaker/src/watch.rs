@@ -1,5 +1,8 @@
-//! Checks every match of a quorum against the stored bids (SP-15). Challenges wrong ones, and has their signers
-//! slashed.
+//! The contract takes a quorum's matches without scoring the bids, so a quorum could give an order to the wrong
+//! provider. This module scores each such order again (SP-15).
+//!
+//! It *challenges* a wrong match, which makes the contract score the stored bids itself, and then has the operators
+//! that signed it slashed.
 
 use std::collections::BTreeSet;
 
@@ -42,6 +45,7 @@ pub(crate) async fn find_wrong_matches(
             batch = Some((log.transaction, responded.data));
         }
         let Ok(matched) = IOrderBook::OrderMatched::decode_log(&log.log) else { continue };
+        // A match without a batch in its transaction was scored by the contract itself, and needs no check.
         let Some((_, batch)) = batch.as_ref().filter(|(transaction, _)| *transaction == log.transaction)
         else {
             continue;
@@ -81,6 +85,8 @@ impl WrongMatch {
     async fn try_challenge(&self, keeper: &Keeper, roster: &Roster) -> Result<()> {
         let (sender, book, order) = (&keeper.sender, &keeper.book, U256::from(self.order.0));
         let (bid, seed, response) = (self.bid, self.seed, self.batch.response);
+        // The challenge has to come before the punishment, because it computes what the tenant is owed from the slashed
+        // stake.
         let call = IMatchTaskManager::challengeCall { order, bid, seed, response };
         let key = format!("challenge:{}", self.order);
         match sender.submit(&key, book.match_task_manager, call.abi_encode().into()).await {
@@ -107,6 +113,7 @@ impl WrongMatch {
     ) -> Option<IMatchTaskManager::punishSignersCall> {
         let (close_block, era) = (self.batch.closeBlock.to(), self.batch.setEra.to());
         let set = roster.set_at(era)?;
+        // A batch lists only the operators that did not sign, so the signers are the rest of the set.
         let silent: BTreeSet<B256> = self.batch.silent.iter().copied().collect();
         let signers = set.members.iter().filter(|member| !silent.contains(&member.key_hash()));
         let domain = Domain { chain_id: book.chain_id, tasks: book.match_task_manager };

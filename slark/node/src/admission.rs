@@ -1,5 +1,8 @@
-//! Decides how much of a request's body is read. A long one needs an operator's signature in the request's head. Nodes
-//! of earlier releases send none, so while they may run, a few long bodies without one are read as well.
+//! A ballot can have more than a megabyte, and anybody can reach a node. So that strangers cannot fill its memory, this
+//! module decides how much of a request's body is read.
+//!
+//! A long body needs an operator's signature in the request's head, which is checked first and covers the body's hash.
+//! Nodes of earlier releases send none, so while they may run, a few long bodies without one are read as well.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -43,6 +46,8 @@ impl Caller {
         let slot = node.slots.find(signed.slot, signed.seed)?;
         let member = slot.set.member(signed.sender).ok_or_else(HandlerError::not_member)?;
         let receiver = node.number().ok_or_else(HandlerError::unknown_slot)?;
+        // The signature covers the receiver and the path, so that an operator cannot replay a request that it has
+        // received to another one.
         let route = Route { domain: &node.deployment.domain, receiver, path: request.uri().path() };
         if !signed.is_valid(&member.key, route) {
             return Err(unauthorised("the request is not signed by its sender for this operator"));
@@ -90,6 +95,8 @@ pub(crate) async fn read_unsigned(
     if open.is_empty() {
         return Err(HandlerError::unknown_slot());
     }
+    // From rules 3 on every node signs its requests, so only a slot under earlier rules justifies a long body without a
+    // signature.
     let limit = open.iter().filter(|slot| !slot.has_rules_3()).map(|slot| needs(slot)).max();
     let limit = limit.ok_or_else(|| unauthorised("a long body needs an operator's signature in the head"))?;
     let peer = request.extensions().get::<ConnectInfo<SocketAddr>>();

@@ -1,5 +1,9 @@
-//! Keeps the operator committed to its secrets: sets the tip of the next hash chain before the present one ends. Only
-//! the operator's owner may do so. If the hot key is another one, the health check says what the owner has to do.
+//! Puzzles and nonces follow from an operator's secrets, which it must not be able to choose during a slot. So it
+//! commits to them in advance, and this task renews that commitment.
+//!
+//! The secrets form a hash chain, whose last hash is its *tip*. The tip in the registry is the *anchor*, and an
+//! operator without one gets no seats. The task sets the tip of the next chain before the present one ends. Only the
+//! operator's owner may do so. If the hot key is another one, the health check says what the owner has to do.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

@@ -1,6 +1,12 @@
-//! Closes eras, applies their records, and claims for those who asked. What is left to do follows from the chain, so any
-//! keeper continues where another one stopped. Each waits a turn longer than the one before it, and while another is at
-//! work; nodes outside the set of operators come last.
+//! Rewards are paid only if somebody sends an era's records to the chain. A *keeper* does that, and any node can be
+//! one.
+//!
+//! It *closes* the era with a summary that a quorum of operators has signed, *applies* the record of each provider and
+//! license with its Merkle proof, and claims rewards for the stakers who asked for that. What is left to do follows
+//! from the chain, so any keeper continues where another one stopped.
+//!
+//! Keepers that work at the same time waste gas. So each waits a turn longer than the one before it, and while another
+//! is at work; nodes outside the set of operators come last.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -67,7 +73,8 @@ impl Keeper {
     }
 
     async fn work(&mut self, wait: &mut Wait) {
-        // Each step is tried, so that one that keeps failing does not stop the others.
+        // Each step is tried, so that one that keeps failing does not stop the others. Records come first, because
+        // those of an era can be applied only until the next one is closed.
         let results = [self.apply(wait).await, self.claim().await, self.close().await];
         wait.note_own(self.progress());
         for error in results.into_iter().filter_map(Result::err) {
@@ -179,6 +186,8 @@ impl Keeper {
     async fn next_batch(&self) -> Result<Option<(usize, Vec<u8>)>> {
         let Some(closed) = self.node.eras.borrow().closed.clone() else { return Ok(None) };
         let (all, applied) = (&closed.records, self.node.state.borrow().ledger.closed.clone());
+        // The derived records lag a little behind the state, and their proofs hold only for the summary that is on the
+        // chain.
         let Some(applied) = applied.filter(|applied| applied.summary == all.summary) else { return Ok(None) };
         let providers = all.providers.iter().filter(|one| !applied.providers.contains(&one.record.provider));
         let call = |(records, proofs)| applyProvidersCall { records, proofs }.abi_encode();

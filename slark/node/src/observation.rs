@@ -1,4 +1,8 @@
-//! What this operator saw of a provider in a slot, and the vote that follows from it.
+//! An operator votes only after a slot is over, and may be restarted meanwhile. So it stores what it has seen of each
+//! provider, and this module turns that into a vote.
+//!
+//! A false vote can cost an honest provider its rewards, so an operator that has seen too little abstains. A *receipt*
+//! is the provider's signature of this operator's nonce, which shows the others that the operator really asked.
 
 use std::collections::BTreeMap;
 
@@ -45,6 +49,8 @@ impl Observation {
         target: &Target,
         is_online: bool,
     ) -> Option<BallotEntry> {
+        // A provider is down only if the heartbeats of all three thirds of the slot went unanswered. A node that did
+        // not run in one of them cannot tell.
         let was_silent = !self.answered && self.silent == (1 << HEARTBEATS) - 1;
         let vote = match (&target.task, self.judgement) {
             _ if was_silent => Vote::Down,
@@ -52,7 +58,8 @@ impl Observation {
             (Some(_), Some(Judgement::Passed)) => Vote::Passed,
             (Some(_), Some(Judgement::Failed { missing })) => Vote::Failed { missing },
             (Some(_), Some(Judgement::Excused)) => Vote::Excused,
-            // It was there, but not when it was asked.
+            // The provider answered other requests in this slot, but not the question. It must not escape a challenge
+            // by going offline for it.
             (Some(task), Some(Judgement::Unreachable)) if self.answered => {
                 Vote::Failed { missing: task.size.resources() }
             }
@@ -65,6 +72,7 @@ impl Observation {
         let receipt = self.answer.clone().or_else(|| self.heartbeat.clone());
         let (response_ms, download, upload) = (self.response_ms, self.download, self.upload);
         let entry = BallotEntry { provider, vote, response_ms, download, upload, receipt };
+        // If the network of this machine was down, every provider looks silent from here.
         (is_online || vote != Vote::Down).then_some(entry)
     }
 

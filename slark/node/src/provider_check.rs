@@ -1,4 +1,9 @@
-//! Requests to one provider in one slot: the operator's secret and its heartbeats. What was seen is stored.
+//! Everything that one operator sends to one provider in a slot goes through this module, which stores what was seen,
+//! so that the vote survives a restart.
+//!
+//! The operator has two secrets for each slot. It sends the first to a challenged provider, whose puzzle depends on it.
+//! The second determines its nonces and the times of its *heartbeats*, the requests for a signed sign of life, so the
+//! provider cannot foresee either.
 
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -140,7 +145,8 @@ impl ProviderCheck {
         let times = heartbeat_times(slots, self.slot.plan.slot, self.secrets.questions, self.provider);
         let length = slots.length();
         for (third, time) in (0..).zip(times) {
-            // After a restart it may be late, but not for a third in which this daemon did not run.
+            // After a restart a heartbeat may be sent late, but not for a third of the slot in which this daemon did
+            // not run.
             let end = slots.start(self.slot.plan.slot) + length * (u64::from(third) + 1) / 3;
             if now() < end.max(time + self.slot.times.turn) {
                 sleep_until(time).await;
@@ -183,7 +189,8 @@ impl ProviderCheck {
             };
             match sent.await {
                 Ok(_) => return self.note(|seen| seen.took_secret = Some(true)).await,
-                // It may see the slot's first block a little later.
+                // The provider may see the first block of the slot a little later than this node, so a refusal is not
+                // final.
                 Err(error) => {
                     tracing::debug!(provider = %self.provider, %error, "did not take the secret");
                     self.note(|seen| seen.took_secret = seen.took_secret.or(Some(false))).await;
@@ -209,6 +216,8 @@ pub(crate) fn provider_client(node: &Node, provider: ProviderId) -> Result<Clien
         .map_or_else(Default::default, |listed| (listed.endpoint.clone(), listed.pins().map(Pin).collect()));
     drop(state);
     let client = Client::new(&endpoint, pins, None)?.once();
+    // A provider registers any endpoint that it likes. It must not be able to direct these requests into the private
+    // network of the operator.
     Ok(if node.allows_private { client } else { client.public_only() })
 }
 

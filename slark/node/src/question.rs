@@ -1,5 +1,13 @@
-//! Asks a provider about its solution. All operators ask at once, so that one machine cannot answer for several
-//! providers.
+//! A provider proves its hardware by answering in time, but an honest one can be restarting or lose its room to a
+//! lease. This module asks one provider until it can be judged.
+//!
+//! All operators ask at once, so that one machine cannot answer for several providers. Before that, the provider
+//! *gathers* the operators' secrets and derives its puzzle from them. A *question* is a nonce that it cannot foresee. A
+//! provider with a registered speed has *terms* and is asked in rounds, and any other gets a single puzzle of version
+//! 1.
+//!
+//! From version 3 of the rules on, only an answer that shows a lack of hardware can cost stake, and being *not ready*
+//! cannot. `docs/internals/challenges.md` has the protocol.
 
 use std::time::{Duration, Instant};
 
@@ -46,7 +54,8 @@ impl<'a> Question<'a> {
         }
         sleep_until(check.times.answers_at.saturating_sub(WARM_UP)).await;
         fail_point("slark.before_question");
-        // What counts if it does not answer any more.
+        // This is the last lack that an answer has shown. It counts unless a later attempt decides otherwise, so that a
+        // provider cannot turn it into a harmless result by answering no more.
         let mut earlier = None;
         let (client, judgement) = loop {
             let client = check.client_with_seat();
@@ -59,6 +68,8 @@ impl<'a> Question<'a> {
                     break (client, earlier.unwrap_or(Judgement::NotReady));
                 }
                 Attempt::Judged(judgement) => break (client, judgement),
+                // The provider is asked again: a machine that was busy for a moment passes later, and one that lacks
+                // hardware never does.
                 Attempt::Lacks(missing) => *earlier.insert(Judgement::Failed { missing }),
                 Attempt::NotReady => Judgement::NotReady,
                 Attempt::Unreachable => Judgement::Unreachable,
@@ -85,7 +96,8 @@ impl<'a> Question<'a> {
             Judgement::NotReady | Judgement::Unreachable if self.has_rules_3() => 0,
             judgement => return judgement,
         };
-        // This node may have been started when the others had asked already.
+        // This node may have been started when the others had asked already. The lack of an answer is then no fault of
+        // the provider, so the node abstains.
         let is_late = times.answers_at > slot.times.answers_at + times.turn;
         if missing == 0 && is_late && !target.terms.is_some_and(|terms| terms.is_overdue) {
             return Judgement::Unclear;
@@ -138,13 +150,15 @@ impl<'a> Question<'a> {
         let took_secret = check.seen().await.took_secret;
         let has_ours = status.secrets.contains_key(operator);
         if status.state == ChallengeState::Gathering && !has_ours && self.has_rules_3() {
-            // It was not there until now, or has lost its records. The next attempt shows whether it took it.
+            // The provider was unreachable until now, or has lost its records. The next attempt shows whether it has
+            // taken the secret.
             let _ = check.request(client.put_secret(slot.plan.slot, *operator, check.secrets.puzzle)).await;
             return Attempt::NotReady;
         }
         let is_right = |(operator, secret): (&u32, &_)| {
             is_right_secret(&slot.network, &slot.plan, target, *operator, *secret)
         };
+        // A provider that leaves out a secret which it has taken, or invents one, could choose its own puzzle.
         if (took_secret == Some(true) && !has_ours) || !status.secrets.iter().all(is_right) {
             return Attempt::Judged(Judgement::NotReady);
         }
@@ -152,7 +166,8 @@ impl<'a> Question<'a> {
             ChallengeState::Failed => {
                 self.on_failure(status.reason.is_some_and(|reason| reason.code == LEASE_FIRST))
             }
-            // It cannot begin. That is its own fault if it did not take the secrets that it was sent.
+            // The provider has too few secrets to begin. That is its own fault if it refused ours, and may otherwise be
+            // that of the other operators.
             ChallengeState::Gathering
                 if !target.are_enough_secrets(&status.secrets) && !self.has_rules_3() =>
             {
@@ -190,7 +205,8 @@ impl<'a> Question<'a> {
     /// The result of an attempt after the provider has reported that it has given up.
     fn on_failure(&self, is_for_lease: bool) -> Attempt {
         if self.has_rules_3() {
-            // This node may see the lease a little later.
+            // The provider says that a lease took its room. This node may see that lease on the chain a little later,
+            // so it asks again instead of denying the excuse.
             let waits = is_for_lease && self.by_rules(Judgement::NotReady) == Judgement::NotReady;
             return if waits { Attempt::NotReady } else { Attempt::Judged(Judgement::NotReady) };
         }

@@ -103,7 +103,8 @@ impl Upkeep {
                 metrics::counter!("iono_slark_keeper_failures_total").increment(1);
                 tracing::warn!(job = job.name, error = format!("{error:#}"), "trying again later");
             }
-            // The state has changed, and a report must not wait for many releases.
+            // Only one transaction is sent in each pass. It changes what is due, and the rest of a report must not wait
+            // behind many releases.
             break;
         }
         Ok(())
@@ -115,6 +116,8 @@ impl Upkeep {
             let results = state.reports.get(slot)?.results.iter().flat_map(ProviderResult::pack).collect();
             let call = IChallengeManager::continueReportCall { slot: U256::from(*slot), results };
             let job = Job::shared(format!("continue:{slot}"), manager, &call);
+            // The journal sends each key once, and a report can need several continuations. So the key includes how far
+            // the report is applied.
             Some(Job { key: format!("{}:{applied}", job.name), ..job })
         };
         state.incomplete.iter().filter_map(job).collect()
@@ -155,7 +158,8 @@ impl Upkeep {
         self.window = Some(window);
         let seizures = &self.node.state.borrow().ledger.seizures;
         let due = seizures.due(time, window).take(MAX_RELEASES);
-        // Only this judge pays insurance its part.
+        // The seizures of `FunctionJudge` are released through that contract, because only it pays the insurance its
+        // part. `Penalties` would burn them whole.
         let insured = book.function_judge.into_iter().flat_map(|judge| {
             let call = |seizure| IFunctionJudge::releaseCall { seizure };
             seizures

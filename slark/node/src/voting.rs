@@ -1,5 +1,11 @@
-//! Routes by which operators exchange ballots and ask for signatures of reports. Those of `/v1` carry whole ballots in
-//! JSON. Those of `/v2`, which all use from rules 3 on, carry compact ballots, and proposals that only name them.
+//! One operator collects the ballots of a slot, but the others must not have to trust its count. These routes take
+//! ballots, and sign a proposed report only after counting its ballots again.
+//!
+//! The time after a slot is divided into *turns*. Each has one *submitter*, which collects ballots, asks for signatures
+//! and sends the report. Its *proposal* says which ballots it has counted.
+//!
+//! The routes of `/v1` carry whole ballots in JSON. Those of `/v2`, which all use from rules 3 on, carry compact
+//! ballots, and proposals that only name them.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -55,7 +61,8 @@ async fn receive_compact_ballot(State(node): State<Arc<Node>>, request: Request)
 async fn take_ballot(node: &Node, ballot: Ballot) -> Reply {
     let slot = node.slots.find(ballot.slot, ballot.seed)?;
     slot.set.member(ballot.operator).ok_or_else(HandlerError::not_member)?;
-    // Other operators would not read it from this one.
+    // The other operators limit the size of a ballot by the seats of its author. They could not fetch a longer one from
+    // this node, and so could not sign a report that counts it.
     if ballot.entries.len() > slot.duties(ballot.operator).providers {
         return Err(HandlerError::bad_body("the ballot has more entries than its operator has providers"));
     }
@@ -120,7 +127,9 @@ async fn receive_list(State(node): State<Arc<Node>>, request: Request) -> Reply<
             "the ballots must be of members, one of each, sorted by operator",
         ));
     }
-    // Seats without a ballot lower their operator's accuracy and earnings.
+    // Seats without a ballot lower their operator's accuracy and earnings, so a submitter could harm a rival by leaving
+    // out its ballot. The check ends after some turns, so that an author who hands its ballot only to some cannot delay
+    // the report for ever.
     if list.turn < COMPLETE_TURNS
         && let Some(author) = find_omitted(&node, slot, &list.ballots).await
     {
@@ -151,6 +160,7 @@ async fn sign(
         let message = "you took our ballot, but do not count it";
         return Err(HandlerError::new(StatusCode::CONFLICT, "ballot_missing", message));
     }
+    // Missing ballots agree with nobody, so a submitter that counted only a few could suppress the results of the slot.
     if !slot.network.has_enough_ballots(&slot.set, &voters) {
         let message =
             "a report needs ballots of more than two thirds of the weight; can others reach your endpoint?";

@@ -1,5 +1,14 @@
-//! What is demanded of a provider with a registered speed, after its earlier results. It cannot get an easier task by
-//! avoiding one: a challenge without a result, and a failed one, come again in each slot with the largest size.
+//! A provider that lacks hardware could dodge a hard challenge and wait for an easy one. This module remembers what
+//! each provider still has to prove, and chooses its next task from that.
+//!
+//! It applies to providers with a registered speed, which the code calls *timed*. In each era one slot is *drawn* for a
+//! provider, its *lot*, and that challenge comes without notice. A *repeat* follows a failure or a challenge without a
+//! result, and asks for the largest size. The provider knows when a repeat comes and could borrow hardware for it, so
+//! it proves less.
+//!
+//! A task is *excused* if a lease takes its capacity during the slot. It then has no result, and is remembered as
+//! *missed*. A *shortfall* is a failure in which an answer showed that hardware is missing, unlike one in which the
+//! provider was only not ready. `docs/internals/challenges.md` lists what is asked again.
 
 use std::time::Duration;
 
@@ -95,6 +104,8 @@ impl Demand {
 impl ListedProvider {
     /// The provider's task in a slot, if it is challenged.
     pub(crate) fn task(&self, slots: &Slots, slot: u64, repeat_bp: u16, draw: &mut Draw) -> Option<Task> {
+        // Any slot can also be drawn with the chance `repeat_bp`. Otherwise a provider would know that it is left alone
+        // for the rest of the era once its lot has come.
         let is_drawn = self.has_lot(slots, slot, draw) || draw.below(10_000) < repeat_bp.into();
         let has_failed = self.unproven() != [0; 2] || self.standing.failures != 0;
         let is_open = has_failed || self.demand.missed.is_some() || self.is_repeated();
@@ -104,6 +115,8 @@ impl ListedProvider {
         // A short lease at the start of each slot must not make the repeat smaller.
         let free = self.capacity.beside(if has_failed { self.room.lasting() } else { self.leased() });
         let percent = |resource: usize| {
+            // Only a drawn challenge with nothing left open has a random size. All others ask for the maximum, so that
+            // avoiding a task never leads to a smaller one.
             let least = if is_open || !is_drawn { MAX_PERCENT } else { MIN_PERCENTS[resource] };
             least + draw.below(MAX_PERCENT - least + 1)
         };
@@ -126,6 +139,8 @@ impl ListedProvider {
     }
 
     fn is_untested(&self, era: u32) -> bool {
+        // A whole era has gone by without a pass for most of the capacity. Leases may hide capacity that does not
+        // exist, so it is tested as soon as they end.
         self.demand.most_proven_in + 1 < era
     }
 
@@ -182,6 +197,7 @@ impl ListedProvider {
         let (era, free) =
             (slots.era(slot), self.capacity.beside(self.room.note_report(block, self.leased())));
         let is_timed = draw.is_some();
+        // A report does not say whose drawn slot this was, so the draw of the plan is repeated here.
         let has_lot = draw.is_some_and(|mut draw| self.has_lot(slots, slot, &mut draw));
         if has_lot {
             self.demand.drawn_in = (era, slot);
@@ -198,6 +214,7 @@ impl ListedProvider {
         self.demand.requested = self.demand.requested.saturating_sub(1);
         self.demand.speed.note_report();
         self.demand.missed.take_if(|missed| missed.era + EXCUSED_ERAS < era);
+        // A provider that was down has shown nothing about its hardware, so its task counts as one without a result.
         let Some(result) = result.filter(|result| result.outcome != Outcome::Down) else {
             if !has_lot && !could_be_excused && !self.is_repeated() {
                 return;
@@ -221,14 +238,20 @@ impl ListedProvider {
             if is_most(result.asked) {
                 self.demand.most_proven_in = era;
             }
+            // A pass settles only the sizes that it covers. Otherwise a provider could lease most of its capacity to
+            // itself, and clear a failure with a small task.
             if self.covers(result.asked, self.unproven()) {
                 (self.demand.unproven, self.demand.is_suspended_for_lack) = ([(0, 0); 2], false);
             }
             self.demand.missed = self.demand.missed.filter(|missed| !self.covers(result.asked, missed.size));
         } else if result.missing != 0 {
             let earlier = self.unproven();
+            // The standing is still that before this report, so this is at least the second failure in a row, which
+            // suspends.
             self.demand.is_suspended_for_lack |= self.standing.failures != 0;
             let Demand { shortfalls, unproven, .. } = &mut self.demand;
+            // Shortfalls lead towards a slash, so each counts only if enough seats have judged it: 5 the first, and 21
+            // the second.
             let counts = SEATS[..2]
                 .get(usize::from(*shortfalls))
                 .is_some_and(|seats| usize::from(result.seats) >= *seats);
@@ -236,7 +259,7 @@ impl ListedProvider {
             for resource in
                 [0, 1].into_iter().filter(|resource| is_timed && result.missing & 1 << resource != 0)
             {
-                // Percentages are rounded up.
+                // The report rounds the asked percentage up. One less is a size that the task certainly had.
                 let failed = part_of(&self.capacity, resource, result.asked[resource].saturating_sub(1));
                 unproven[resource] = (earlier[resource].max(failed), part_of(&self.capacity, resource, 100));
             }

@@ -208,6 +208,8 @@ impl Network {
                 let results = e.results.as_chunks().0.iter().filter_map(ProviderResult::unpack);
                 let results: BTreeMap<_, _> = results.map(|result| (result.provider, result)).collect();
                 let follows = self.latest_report.is_some_and(|latest| latest + 1 == slot);
+                // Every provider is updated, also one that the report does not name: the lack of a result can mean that
+                // its challenge has to be repeated.
                 let mut providers = std::mem::take(&mut self.providers);
                 for (id, provider) in &mut providers {
                     let is_timed =
@@ -219,6 +221,8 @@ impl Network {
                 self.providers = providers;
                 self.latest_report = Some(slot);
             }
+            // The contract emits this event both for a suspension and for a slash. Only that of a suspension has no
+            // amount.
             ManagerEvent::ProviderPunished(e) if e.slashed.is_zero() => {
                 self.update(e.provider, ListedProvider::suspend);
             }

@@ -1,5 +1,10 @@
-//! The plan of a slot: which providers are challenged, what they have to prove, and which operators check them
-//! (SP-41, SP-43, SP-44, SP-46). Everybody computes the same from the contracts' state and the slot's seed.
+//! A provider and its operators must agree on what is checked in a slot, though none of them may choose it. So
+//! everybody computes the same *plan* from the contracts' state and the slot's seed.
+//!
+//! The plan lists each provider that is checked, a *target*, with its *seats*: the operators that were drawn to vote on
+//! it. Every target has to answer heartbeats. One that is *challenged* also gets a *task*, the cores, memory and disk
+//! that it has to prove. Its puzzle depends on *secrets* that those operators send in the slot, so it cannot be solved
+//! in advance (SP-41, SP-43, SP-44, SP-46).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -106,6 +111,8 @@ impl Target {
         let had_room = !was_interrupted && self.task.is_none_or(|task| now.had_room(&task.size, first_block));
         match (had_room, self.terms.is_some_and(|terms| terms.is_overdue)) {
             (true, _) => Vote::Failed { missing },
+            // A provider could arrange a lease for every challenge, so excuses run out. It then counts as not ready,
+            // which never costs stake.
             (false, true) => Vote::Failed { missing: 0 },
             (false, false) => Vote::Excused,
         }
@@ -124,6 +131,8 @@ impl Network {
         let work_time = Duration::from_secs(times.answers_at - times.secrets_until);
         let are_current = self.are_operators_current(era);
         let target = |(id, provider): (ProviderId, &ListedProvider)| {
+            // The draws below take their numbers from one sequence, so their order is part of the protocol. A node that
+            // drew in another order would compute another plan.
             let mut draw = Draw::new(seed, id.0);
             let (failures, tier) = (provider.standing.failures, provider.profile.trust_tier);
             let Some(speed) = self.speed(provider, era) else {
@@ -134,7 +143,8 @@ impl Network {
                 return (id, Target { seats, task, failures, terms: None });
             };
             let task = provider.task(slots, slot, repeat_bp, &mut draw);
-            // All licenses judge a repeat: few operators may hold those of a high tier.
+            // After a failure the seats are drawn from all licenses. Those of a high tier may belong to a few
+            // operators, who would otherwise decide alone about a suspension or a slash.
             let tier =
                 if failures == 0 { electorate.with_several_operators(tier) } else { LOWEST_TRUST_TIER };
             let seats = electorate.draw(&mut draw, provider.seats(), tier);
@@ -171,7 +181,10 @@ fn is_due(provider: &ListedProvider, slots: &Slots, slot: u64, repeat_bp: u16, d
 /// Whether this is the slot of a provider's challenge in its era. Each is equally likely, so that nobody can have hardware
 /// for one hour only.
 pub(crate) fn is_drawn(provider: &ListedProvider, slots: &Slots, slot: u64, draw: &mut Draw) -> bool {
+    // A profile stores 0 for a provider without a rating, which does not count as a bad one.
     let is_badly_rated = (1..GOOD_RATING).contains(&provider.profile.rating);
+    // The chance is one in the number of slots that the era has left, so the last slot is certain if no earlier one was
+    // drawn. A bad rating doubles the chance, which brings the challenge sooner.
     draw.below(SLOTS_PER_ERA - slots.position(slot)) < if is_badly_rated { 2 } else { 1 }
 }
 

@@ -1,5 +1,9 @@
-//! Which operators have proven lately that they are there, and which a ban has excluded; must match
-//! `contracts/src/slark/SilentOperators.sol`.
+//! A report needs more than two thirds of the operators' weight, so operators that have vanished could block every
+//! report. This module tracks who is still there, and who can be removed.
+//!
+//! Every few eras an operator sends a signed *proof* that it is there. One without a proof for too long is *silent*,
+//! and its membership can *lapse*. Apart from that, a ban *excludes* an operator's signature from quorums. The rules
+//! must match `contracts/src/slark/SilentOperators.sol`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -47,6 +51,8 @@ impl Presence {
     /// Whether it is time for the operator's next proof.
     #[must_use]
     pub fn needs_proof(&self, operator: u32, era: u32) -> bool {
+        // The first proof is due sooner, because it also shows that the operator runs a current release. Rules 3 can be
+        // waiting for such proofs.
         self.age(operator, era) >= if self.has_proven(operator) { KEEP_ALIVE_ERAS } else { 1 }
     }
 
@@ -66,6 +72,8 @@ impl Presence {
         let (silent, alive): (Vec<_>, Vec<_>) =
             next.members.iter().partition(|member| self.age(member.operator, era) > SILENT_ERAS);
         let heaviest = silent.iter().max_by_key(|member| member.weight)?;
+        // The contract removes nobody unless more than half of the weight is alive, so that a minority cannot remove a
+        // silent majority.
         let is_majority = alive.iter().map(|member| member.weight).sum::<u128>() * 2 > next.weight();
         let mut alive: Vec<u32> = alive.iter().map(|member| member.operator).collect();
         alive.sort_unstable();

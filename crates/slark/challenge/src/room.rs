@@ -1,4 +1,9 @@
-//! How much room a provider had beside its leases lately. A task that did not fit at some time in its slot is excused.
+//! A lease that begins during a slot can take the capacity that a task was to test. An honest provider must not fail
+//! for that, so a task that did not fit at some time in its slot is *excused*.
+//!
+//! This module keeps the recent history of a provider's *room*, the capacity that no lease holds. It also tells lasting
+//! leases from short ones, by which a provider could make its task smaller. Leased capacity is counted in *sixtieths*
+//! of a unit, which is one core with 4 GiB of memory.
 
 use iono_primitives::Resources;
 use iono_puzzle::Size;
@@ -27,6 +32,8 @@ impl RoomHistory {
     /// Records that the resources `free` were free until `block`.
     pub(crate) fn note_end(&mut self, block: u64, free: Resources) {
         let free = size_of(&free);
+        // A task that fits into this amount also fits into an earlier one that is no smaller, so that one can excuse
+        // nothing more.
         self.earlier.retain(|(_, earlier)| !fits(&free, earlier));
         self.earlier.push((block, free));
         if self.earlier.len() > KEPT {

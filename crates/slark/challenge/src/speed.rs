@@ -1,4 +1,8 @@
-//! The speed that a provider has registered, and the one that it registers after a round.
+//! A provider's processors are judged against the *speed* that it has registered: the number of the puzzle's tasks that
+//! one core does in a second.
+//!
+//! Rewards grow with the speed, but a provider that registers too much fails its challenges. This module tracks the
+//! registered speed, and chooses a safe one from what a provider has measured in a round of a challenge.
 
 use iono_puzzle::MIN_SPEED;
 use serde::{Deserialize, Serialize};
@@ -51,7 +55,11 @@ impl RegisteredSpeed {
 #[must_use]
 pub fn speed_to_register(present: u32, measured: f64, load: f64) -> Option<u32> {
     let most = measured * MARGIN;
+    // A measurement under a light load is too good, because two threads of one core slow each other down once all of
+    // them work.
     let safe = most * (SHARED + (1.0 - SHARED) * load.clamp(0.0, 1.0));
+    // The speed rises only if the cautious estimate is higher, and falls only if the generous one is lower. So a round
+    // under a light load does not undo what one under full load has shown.
     let differs = safe > f64::from(present) * STEP || most * STEP < f64::from(present);
     Some((safe as u32).clamp(MIN_SPEED, MAX_SPEED)).filter(|speed| differs && *speed != present)
 }

@@ -1,5 +1,14 @@
-//! Counts the ballots of a slot (SP-42). An outcome needs more than half of all seats that were drawn at a
-//! provider, so a missing ballot agrees with nobody.
+//! Operators may lie about a provider or stay silent, and a wrong result can cost its stake. This module counts their
+//! votes into the report of a slot, which each of them can recompute (SP-42).
+//!
+//! A *seat* is one vote on one provider, and an operator can be drawn for several. A *ballot* has all of an operator's
+//! votes in the slot. An outcome needs more than half of all seats that were drawn at a provider, so a missing ballot
+//! agrees with nobody.
+//!
+//! A report has two kinds of pass. `Verified` lifts a suspension and verifies the provider anew, while `Passed` changes
+//! nothing for a provider in good standing. Every result but `Passed` is a *consequence*, which costs the contract gas.
+//! The report also says how many of each operator's seats agreed with the majority, which determines its accuracy and
+//! its rewards.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -78,8 +87,9 @@ pub(crate) fn count<'a>(
         let seats: Vec<Option<ValidVote>> =
             target.seats.iter().map(|operator| votes.get(operator).copied()).collect();
         let (is_challenged, listed) = (target.task.is_some(), network.provider(*provider));
-        // A provider without a speed expects more seats after any failure. Only those decide that one with a speed would
-        // have, since the contract slashes for every failure of 61 seats.
+        // The plan gives a provider without a speed more seats after any failure, and the contract slashes for a third
+        // failure that 61 seats have decided. From rules 3 on, only answers that show a lack may cost stake. So only as
+        // many seats decide as a provider with a speed would have.
         let current = listed.filter(|_| plan.rules >= SPEED_RULES);
         let deciding = current.map_or(seats.len(), |listed| listed.seats().min(seats.len()));
         let decision = TallyDecision::of(&seats[..deciding], is_challenged);
@@ -149,11 +159,13 @@ impl TallyDecision {
     /// What the report says; `None` when it says nothing.
     fn outcome(self, provider: &ListedProvider, is_challenged: bool) -> Option<Outcome> {
         match self {
+            // Reports leave out the providers that only had to answer heartbeats and did, which are most of them.
             Self::Passed if !is_challenged => None,
             Self::Passed if provider.is_clean() => Some(Outcome::Passed),
             Self::Passed => Some(Outcome::Verified),
             Self::Failed => Some(Outcome::Failed),
-            // Nobody pays it, and it is suspended already.
+            // Downtime stops the billing of leases and leads to a suspension. This provider has no leases and is
+            // suspended already, so the result would change nothing.
             Self::Down if provider.standing.suspended && !provider.has_leases() => None,
             Self::Down => Some(Outcome::Down),
             Self::Excused => None,
@@ -169,6 +181,8 @@ fn limit(
     listed: &ListedProvider,
     votes: &BTreeMap<u32, ValidVote>,
 ) -> Option<ProviderResult> {
+    // The contract lifts a suspension only for `Verified`. A provider that was suspended for a lack of hardware must
+    // not get that by passing a smaller task than it failed.
     if result.outcome == Outcome::Verified && listed.standing.suspended && !listed.lifts_suspension(&result) {
         return Some(ProviderResult { outcome: Outcome::Passed, ..result });
     }
@@ -180,9 +194,12 @@ fn limit(
             |vote: &ValidVote| matches!(vote.entry.vote, Vote::Failed { missing } if missing & bit != 0);
         let held = |operator: &u32| seats.iter().filter(|seat| *seat == operator).count();
         let counted = votes.iter().filter(|(_, vote)| has_found(vote)).map(|(operator, _)| held(operator));
+        // A failure before 61 seats can cost stake. Two operators then count for 30 seats at most, which is no
+        // majority, however many seats they have drawn.
         let most = if seats.len() < SEATS[2] { usize::MAX } else { MAX_SEATS_FOR_SLASH };
         counted.map(|held| held.min(most)).sum::<usize>() * 2 > seats.len()
     };
+    // The bits stand for processors, memory, disk and GPUs. A majority has to find the same one missing.
     let missing = [1, 2, 4, 8].into_iter().filter(is_found).sum();
     (missing != 0 || seats.len() < SEATS[2]).then_some(ProviderResult { missing, ..result })
 }

@@ -1,5 +1,9 @@
-//! Which votes of a slot count. A provider signs each receipt for one operator's nonce, so nobody can copy the
-//! ballot of another.
+//! An operator earns by agreeing with the majority, so it could copy another's votes instead of checking providers.
+//! This module decides which votes of a slot count.
+//!
+//! A vote for a provider needs a *receipt*: the provider's signature of a nonce that only this operator asked. The
+//! nonces follow from a secret to which the operator has committed on the chain, and which its ballot reveals. A
+//! receipt's `content` is zero for a heartbeat, and otherwise the hash of the answer to a challenge.
 
 use std::collections::BTreeMap;
 
@@ -38,6 +42,8 @@ impl<'a> ValidBallots<'a> {
     ) -> Self {
         let mut valid: BTreeMap<u32, (&Ballot, Option<B256>)> = BTreeMap::new();
         for ballot in ballots.iter().filter(|ballot| (ballot.slot, ballot.seed) == (plan.slot, plan.seed)) {
+            // Every operator has to get the same report from the same ballots, so the choice between two of one author
+            // must not depend on their order.
             let is_first =
                 valid.get(&ballot.operator).is_none_or(|(other, _)| ballot.signature < other.signature);
             let operator = network.operators.operator(ballot.operator);
@@ -63,7 +69,10 @@ impl<'a> ValidBallots<'a> {
         });
         let is_answer = entry.receipt.as_ref().is_some_and(|receipt| !receipt.content.is_zero());
         let counts = match entry.vote {
+            // A receipt for a heartbeat says nothing about hardware, so a challenged provider passes only with one for
+            // an answer.
             Vote::Passed => is_signed && is_answer == is_challenged,
+            // The other votes need no receipt, since a provider could escape them by refusing to sign.
             Vote::Failed { .. } | Vote::Excused => is_challenged,
             Vote::Down => true,
         };

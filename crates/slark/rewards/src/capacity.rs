@@ -1,4 +1,7 @@
-//! How much of a provider's capacity earns (SP-5, SP-49). Amounts are thousandths of units.
+//! Rewards are paid for capacity, so a provider gains by making its machines look larger. This module measures capacity
+//! so that splitting or hiding it gains nothing (SP-5, SP-49).
+//!
+//! A *unit* is one core of the reference speed with 4 GiB of memory. Amounts are thousandths of units.
 
 use iono_bindings::{EraRules, ProviderEra};
 use iono_challenge::{ListedProvider, MIN_SPEED, Network, REFERENCE_SPEED, SPEED_RULES};
@@ -40,8 +43,11 @@ pub(crate) fn add_leased(rules: &EraRules, record: ProviderEra, leased: u32) -> 
         let capacity = record.capacity.saturating_add(added);
         ProviderEra { capacity, attributes: with_compute(record.attributes, capacity), ..record.clone() }
     };
+    // The bonus already returns a part of the fees, so only the rest may come back as a reward for leased capacity.
+    // Otherwise renting from oneself would pay.
     let limit = math::liveness(rules, &record) + record.fees.saturating_sub(math::bonus(rules, &record));
-    // The reward grows with the capacity, by steps where the compute tier changes.
+    // The reward grows with the capacity, but jumps where the compute tier changes. So the largest capacity within the
+    // limit is found by bisection.
     let (mut paid, mut unpaid) = (0, u64::from(leased) + 1);
     while unpaid - paid > 1 {
         let middle = u64::midpoint(paid, unpaid);

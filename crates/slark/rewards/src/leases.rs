@@ -1,5 +1,9 @@
-//! What leases paid, how they ended, which ones ran in a slot, and which have downtime to settle, from the logs of
-//! `LeaseBook` and `PaymentTokens`.
+//! A provider's bonus, tier and penalties depend on its leases: on their fees, on how they ended, and on which ones ran
+//! while it was down. This module derives that from the logs.
+//!
+//! Leases are paid in several tokens and rewards in SPON, so amounts are converted by the prices of `PaymentTokens`.
+//! The module also finds the leases with downtime that is not settled yet, since a settlement returns that time's price
+//! to the tenant.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -146,6 +150,7 @@ impl Leases {
                     Running { lease: *id, seconds: seconds as u32, price, on_light_node: words.fizz != 0 };
                 activity.entry(words.provider).or_default().running.push(running);
             }
+            // A closed lease is kept while it may still pay fees, or has run beyond this slot.
             !*is_closed || words.settled_to.min(slot.end) < words.end
         });
         activity

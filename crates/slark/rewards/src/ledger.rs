@@ -1,5 +1,11 @@
-//! Derives the records of eras from the contracts' logs. Logs have no times, so an event belongs to the slot of the
-//! next report. An era's records therefore never change after its last report, and all operators get the same.
+//! An era's rewards and penalties follow from *records*, one for each provider and license, on which a quorum of
+//! operators has to agree. This module derives them from the contracts' logs.
+//!
+//! Logs have no times, so an event belongs to the slot of the next report. An era's records therefore never change
+//! after its last report, and all operators get the same. A slot with a report is called an *hour*.
+//!
+//! An era is *closed* when the signed summary of its records is on the chain, and the records are then *applied* in
+//! batches. A report with too many consequences for one transaction is *continued* in further ones.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -232,6 +238,9 @@ impl Ledger {
         let providers = network.providers().filter_map(|(id, listed)| {
             let activity = activity.remove(&id.0).unwrap_or_default();
             let history = self.providers.entry(id.0).or_default();
+            // The task of a provider without a speed counts leases in whole units or in sixtieths, depending on its
+            // version. After a recent announcement either may have been used, so the smaller tested capacity is
+            // assumed.
             let is_exact = are_current && !history.has_announced.contains(&true);
             let leased = leased.get(&id.0).copied().unwrap_or(0);
             let testable = match network.speed(listed, era) {
@@ -254,6 +263,8 @@ impl Ledger {
         for (slot, hour) in std::mem::replace(&mut self.hours, kept) {
             let closed = self.closed.as_ref().filter(|closed| slot <= closed.summary.lastSlot);
             for (id, hour) in hour.providers.iter().filter(|(_, hour)| hour.slash.seized != 0) {
+                // Tenants are compensated through the record that names their leases. If that record was never applied,
+                // they would lose their claim together with this hour.
                 if self.has_rules_2 && closed.is_none_or(|closed| !closed.providers.contains(id)) {
                     self.providers.entry(*id).or_default().carried.add(hour.slash.clone());
                 }

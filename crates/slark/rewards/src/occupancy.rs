@@ -1,5 +1,8 @@
-//! How much capacity leases held when a slot began, which is when its tasks were drawn. Logs have no times, but those
-//! of `LeaseBook` say when each lease took and freed its capacity.
+//! A challenge tests only capacity that no lease holds, and only tested capacity earns in full. So rewards need to know
+//! how much was leased when a slot began, which is when its tasks were drawn.
+//!
+//! Logs have no times, but the events of `LeaseBook` say when each lease took and freed its capacity. Amounts are
+//! *sixtieths* of a unit, which is one core with 4 GiB of memory.
 
 use std::collections::BTreeMap;
 
@@ -40,6 +43,8 @@ impl Occupancy {
             Event::LeaseConfirmed(e) => self.last_settled = self.last_settled.max(e.start.saturating_to()),
             Event::LeaseSettled(e) => self.last_settled = self.last_settled.max(e.settledTo.saturating_to()),
             Event::LeaseUpdated(e) => {
+                // The event of an update has no time. The contract settles the lease first, so the latest settlement
+                // gives it.
                 let Some(before) = self.free(e.lease, self.last_settled) else { return };
                 // CPU, memory and storage only: the rest is the tenant's text.
                 let sizes = Resources::from_word(e.spec.resources & (U256::MAX >> 160_usize));
@@ -69,6 +74,8 @@ impl Occupancy {
         let words = LeaseWords::read(packed);
         let unused: u32 = (packed[1] >> UNUSED_SHIFT).to();
         let sixtieths = (u32::from(words.units) * SIXTIETHS).saturating_sub(unused);
+        // Until a lease is confirmed, its `end` is the deadline for that. So it was created one confirmation window
+        // earlier.
         let from = words.end.saturating_sub(self.confirm_window);
         self.free(lease, from);
         self.open.insert(lease, Held { provider: words.provider, sixtieths, from });

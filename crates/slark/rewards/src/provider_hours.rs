@@ -1,4 +1,13 @@
-//! What each reported slot means for a provider, and the record of its era (SP-5, SP-49, SP-50).
+//! The contracts pay and penalise a provider from one *record* for each era, since they cannot go through every slot.
+//! This module derives that record (SP-5, SP-49, SP-50).
+//!
+//! Each reported slot becomes an *hour* of the provider, whatever its real length, and a record sums an era's hours.
+//! Most rules keep a provider from earning for capacity that it does not have. *Tested* capacity was free during a
+//! challenge that the provider passed, and earns in full. The rest is called *leased* here, and earns at most the fees
+//! that the provider's leases have paid.
+//!
+//! A *harm* is the time for which a lease ran on a provider that was failing its challenges. Its tenant is compensated
+//! for it if the provider's stake is seized. `docs/reference/reward-rules.md` has the rules.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -123,12 +132,13 @@ impl ProviderHistory {
         let outcome = result.map(|result| result.outcome);
         let has_passed = matches!(outcome, Some(Outcome::Passed | Outcome::Verified));
         let (standing, profile, has_rules_2) = (listed.standing, listed.profile, network.has_rules_2());
-        // From the third failure on, tenants do not pay.
+        // From the third failure in a row on, `ChallengeManager` records a failed slot as downtime, for which tenants
+        // do not pay.
         let is_down = outcome == Some(Outcome::Down)
             || (has_rules_2 && outcome == Some(Outcome::Failed) && standing.failures == 3);
         if has_passed {
             self.passed = result.map(|result| (*result, registered));
-            // What it has registered since the task was drawn does not count.
+            // Capacity that the provider has added since the task was drawn was not tested, so it is subtracted.
             self.tested = capacity::of(&testable, speed).saturating_sub(now - registered);
             if listed.was_drawn_in(slot) {
                 self.tested_without_notice = Some(self.tested);
@@ -136,6 +146,8 @@ impl ProviderHistory {
             self.passed_in = slot;
             self.harmed.clear();
         } else if outcome == Some(Outcome::Failed) && !is_down {
+            // Tenants have paid for this slot although the provider failed it. It is remembered for their compensation,
+            // in case further failures lead to a slash.
             for running in activity.running.iter().filter(|running| !running.on_light_node) {
                 let (seconds, price) = self.harmed.entry(running.lease).or_default();
                 (*seconds, *price) = (seconds.saturating_add(running.seconds), *price + running.price);
@@ -150,6 +162,8 @@ impl ProviderHistory {
         self.was_available = is_up && !has_expired && standing.verified && takes_orders && !is_outdated;
         let is_deployed_down = is_down && !activity.running.is_empty();
         let all = self.passed.map_or(0, |(_, proven)| proven.min(registered));
+        // The provider can borrow hardware for an announced challenge. So no more earns in full than its latest pass
+        // without notice has shown, and nothing if it has since failed or avoided such challenges.
         let most = self.tested_without_notice.filter(|_| network.speed(listed, era).is_some());
         let most = if listed.has_missed_drawn_challenge() { 0 } else { most.unwrap_or(u32::MAX) };
         let tested = self.tested.min(most);
@@ -187,7 +201,7 @@ impl ProviderHistory {
     fn attributes(&self, capacity: u32) -> u16 {
         let mut tiers = Attributes::read(self.attested.into());
         let Some((result, _)) = self.passed else { return tiers.packed() as u16 };
-        // A result has the speeds as the operators see them.
+        // A result has the speeds as the operators see them, so its upload is the provider's download and the reverse.
         tiers.connectivity = tiers.connectivity.max(Some(Connectivity::of(result.upload, result.download)));
         capacity::with_compute(tiers.packed() as u16, capacity)
     }

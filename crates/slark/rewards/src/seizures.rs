@@ -1,4 +1,9 @@
-//! Seized stake that waits for its release, from the logs of `Arbiter` and `Penalties` (SP-51).
+//! Slashed stake is held for a time before anybody gets it, and then somebody has to send its release. This module
+//! finds the releases that are due, from the logs of `Arbiter` and `Penalties` (SP-51).
+//!
+//! A *seizure* is one such amount, and its *judge* is whoever governance has allowed to seize it. Its *claims* name the
+//! reporter of the fault and the *harms*, the leases whose tenants are compensated. `Penalties` stores only the hash of
+//! the claims, so a release has to repeat them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -66,6 +71,7 @@ impl Seizures {
                 reporter: *reporter,
                 harms: harms.clone(),
             }),
+            // `Penalties` burns a seizure without claims, and allows that only after twice the holding time.
             None => (time >= held.release_at.saturating_add(window)).then(|| releaseCall {
                 seizure,
                 reporter: Address::ZERO,
