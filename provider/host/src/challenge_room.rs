@@ -1,6 +1,10 @@
-//! The room of a challenge. It is taken from what leases leave free, and a lease that needs it goes first: bids do
-//! not see it, and before a lease's containers start, the challenge ends if both do not fit. Only where that would cost
-//! rewards, no lease is taken meanwhile.
+//! Shares the free hardware between new leases and a challenge, in which Slark operators have the provider fill most of
+//! it to prove that it exists.
+//!
+//! The room of a challenge is taken from what leases leave free, and a lease that needs it goes first: bids do not see
+//! it, and before a lease's containers start, the challenge ends if both do not fit. One challenge without a result
+//! costs nothing, but the next could cost rewards, and a rival could spoil it with a short lease. So that challenge
+//! goes first, and no lease begins or grows meanwhile.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -124,6 +128,8 @@ impl ChallengeRoom {
     /// Why no lease should get another size by a quote that is valid in this time.
     #[must_use]
     pub fn blocks_quote(&self, now: u64, expiry: u64) -> Option<&'static str> {
+        // A tenant can use a quote until it expires, without asking again. So none is given that would still be valid
+        // when such a challenge may begin, nor until that slot's plan tells whether it does.
         let is_near = |start: &u64| (now.saturating_sub(PLAN_DELAY)..=expiry).contains(start);
         let may_begin = self.possible_starts.lock().iter().any(is_near);
         self.blocker().or(may_begin.then_some("a challenge that goes first may be about to begin"))

@@ -1,4 +1,8 @@
-//! Settles leases and cashes out the ledgers: on a schedule in the daemon, at once for `provider cash-out`.
+//! Collects the provider's earnings: on a schedule in the daemon, and at once for `provider cash-out`.
+//!
+//! That takes two steps. A settlement moves the pay for a lease's past seconds to the provider's ledger in `Escrow`,
+//! and a cash-out sends the ledger of one token to the provider. Each costs gas, so the schedule leaves out sums below
+//! the owner's minimums.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -87,6 +91,8 @@ async fn run_due(node: &HostNode, sender: &Sender) -> Result<(), SettlementError
     let mut last_runs = stored.as_ref().map(iono_database::Document::parse).transpose()?.unwrap_or(fresh);
     let before = last_runs;
     let mut settled_in = 0;
+    // The time of the last run is part of each transaction's idempotency key, and is stored only at the end. So a run
+    // that is repeated after a crash continues the same transactions.
     if now.saturating_sub(last_runs.settled) >= config.money.settle_every.0.as_secs() {
         let leases = worth_settling(node, config.money.min_settle).await?;
         settled_in = settle(sender, &node.reader, &leases, last_runs.settled).await?;
@@ -112,6 +118,7 @@ async fn worth_settling(node: &HostNode, minimum: Dollars) -> Result<Vec<LeaseId
     // The contract keeps a lease's last seconds back for refunds, so they do not count towards the minimum.
     let until = view.head.timestamp.saturating_sub(holdback);
     let leases: Vec<Lease> = node.market().leases().values().cloned().collect();
+    // A lease with downtime that is not given back yet is left out, since no pause can reach into settled time.
     let worth = |lease: &Lease| {
         let facts = lease.facts.as_ref().filter(|_| lease.may_be_settled(unix_now()))?;
         let token = view.tokens.get(usize::from(facts.words.token))?;

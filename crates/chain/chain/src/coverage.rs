@@ -1,5 +1,9 @@
-//! Records which contracts' logs a store has, and finds the block from which it lacks some: an address book can gain a
-//! contract after its deployment, and an earlier release may have continued the store without it.
+//! Finds out whether a follower's store lacks old logs, and after which block the chain has to be read again.
+//!
+//! A follower continues after its cursor, the last block that it has stored. That is enough only if it has always
+//! followed the same contracts. But an address book can gain a contract after its deployment, and an earlier release
+//! may have continued the store without it. So the store has a record of the contracts whose logs it has, and up to
+//! which block.
 
 use alloy::primitives::Address;
 use iono_database::{BlockRef, Change, LogQuery, SharedStore, StoreError};
@@ -109,7 +113,8 @@ impl Coverage {
         if let Some(document) = self.store.document(NAMESPACE, KEY).await? {
             let record: Record = document.parse()?;
             added.retain(|contract| !record.contracts.contains(contract));
-            // Blocks that were skipped are needed now.
+            // A follower can skip the old blocks that the contracts do not list as having logs for it. If the store has
+            // skipped more of them than this follower may, the chain is read again from the start.
             let has_skipped = record.listed_until > fetcher.listed.until();
             return Ok((added, if has_skipped { 0 } else { record.through }));
         }

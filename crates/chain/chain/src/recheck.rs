@@ -1,5 +1,10 @@
 //! Reads the logs of recent blocks again, at growing depths. A load-balanced endpoint returns no logs for a block
 //! that the node behind it has not indexed yet, and a lease that starts with such a log must not be lost.
+//!
+//! The depth of a block is its distance from the head, and the cursor is the last block that the follower has stored.
+//! If a second read shows that the store is wrong, the follower rolls back to before that block, as after a re-org. A
+//! fast chain has several blocks a second. A follower may rest there while its daemon is idle, after which many blocks
+//! are due at once.
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -94,6 +99,8 @@ impl Recheck {
             }
             let from = *next;
             let due = head.saturating_sub(depth).min(cursor);
+            // Blocks are collected until they are worth a request, so that not every new block causes one for each
+            // depth.
             if due < from + min_batch(&self.heads, depth, fetcher.longest_range()) + slack {
                 continue;
             }

@@ -1,4 +1,7 @@
 //! Finds out whether a re-org has removed stored blocks, and which.
+//!
+//! The cursor is the last block that the follower has stored. A public endpoint has several nodes behind it, some of
+//! them late, so a block that is missing proves no re-org. Only another hash at the same number does.
 
 use std::cmp::Ordering;
 

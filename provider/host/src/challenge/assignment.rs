@@ -1,4 +1,11 @@
-//! This provider's part in a slot's plan, and the rules by which operators are admitted.
+//! What one slot of Slark's checks asks of this provider, and which operators may send it requests in that slot.
+//!
+//! Everybody computes the same plan for a slot from the chain. It draws the seats at this provider: only an operator
+//! with a seat checks it, so nobody else can keep its machines busy. If the provider is challenged, the plan also has
+//! its task, the amount of hardware to prove.
+//!
+//! The puzzle depends on a secret from each of these operators. An operator commits to its secrets on chain beforehand,
+//! with an anchor, and a secret is accepted only if it matches that anchor.
 
 use std::collections::BTreeMap;
 

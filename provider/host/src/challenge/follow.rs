@@ -1,5 +1,8 @@
-//! Follows the contracts of challenges and begins each slot when its plan is known. The plan follows from all logs
-//! before the slot's first block.
+//! Follows the contracts of challenges, so that the provider knows in each slot whether it is checked, and by whom.
+//!
+//! A slot is the period of one plan of checks. Nobody sends that plan: the provider computes it as the Slark operators
+//! do, from all logs before the slot's first block and from that block's random seed. A snapshot of the state saves it
+//! from applying all logs again after a restart.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -126,6 +129,8 @@ impl ChainFollower {
                 changes.extend(self.snapshots.roll_back(*to).await?);
                 self.follower.commit(update, &changes).await?;
                 self.first_blocks.clear();
+                // The plan rests on the slot's first block and those before it. If a re-org has removed one of them,
+                // the slot is planned again.
                 if self.before.take_if(|before| before.next > *to).is_some() {
                     self.planned = None;
                 }
@@ -207,7 +212,7 @@ impl ChainFollower {
             challenges.set_current(None);
             return Ok(());
         };
-        // After most re-orgs the plan is the same.
+        // After most re-orgs the plan is the same, and the work on its challenge goes on.
         if challenges.current().is_some_and(|current| current.assignment == assignment) {
             return Ok(());
         }

@@ -1,4 +1,9 @@
-//! Verifies the proofs of light nodes before operators get them: a wrong one would cost this provider's stake.
+//! Verifies the proofs of light nodes before Slark operators get them, since a wrong one would cost this provider's
+//! stake.
+//!
+//! A provider splits the task of a challenge into parts, and some of them run on light nodes, which are other people's
+//! machines. In each round of questions a part gives two proofs: one of a walk through its memory, and one of its
+//! processors' work. A light node with a wrong proof is called a liar.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -36,6 +41,7 @@ impl PartChecks {
         let [walk, work] =
             [&progress.walks, &progress.work].map(|answer| answer.as_ref()?.proofs.get(part).cloned());
         let proofs = PartProof { walk: walk?, work: work? };
+        // A part without a light node runs on the provider's own machines, which it trusts.
         let Some(light_node) = light_node else { return Some(proofs) };
         let (texts, nonces): (_, Vec<_>) = (proofs.clone(), progress.nonces.values().copied().collect());
         let verify = move || {
@@ -45,11 +51,12 @@ impl PartChecks {
             };
             is_right(&texts.walk) && is_right(&texts.work)
         };
+        // Several operators can ask for the same part of a round, and they share one verification.
         let verified = Arc::clone(self.verified.lock().entry((round, part)).or_default());
         if *verified.get_or_init(async || tokio::task::spawn_blocking(verify).await.unwrap_or(false)).await {
             return Some(proofs);
         }
-        // The first one ends this solution.
+        // Only the first liar is kept, since it already ends this solution and has the task split again.
         let _ = self.liar.set(light_node);
         None
     }

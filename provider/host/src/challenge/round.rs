@@ -1,4 +1,12 @@
-//! Has the solved parts of a task answer the operators' rounds.
+//! Answers the rounds in which Slark operators time this provider's hardware.
+//!
+//! The task of a challenge is split into parts, each of which has filled the memory of one machine or light node. In a
+//! round, each operator sends a random nonce. Every part then makes a short walk through its memory, which is passed on
+//! at once to show that all the memory is filled at the same time. After that it works for a fixed time, to show its
+//! processors.
+//!
+//! The provider's stake answers for all parts. So it holds light nodes to limits of its own, and ends the solution with
+//! an `Interruption` if one of them is too slow or lies. The task is then split again.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -147,7 +155,8 @@ impl Challenges {
         let done: Vec<(Size, Done)> =
             parts.iter().zip(&answers).map(|(part, answer)| (part.puzzle.size, answer.claimed())).collect();
         let is_short = terms.pace.missing(task, &done, Duration::ZERO) != 0;
-        // Without a walk the cores seem faster.
+        // A task without memory needs no walk, so its cores seem faster than they are. Such a round may lower the
+        // registered speed, but not raise it.
         self.note_speed(slot, terms, parts, &answers, !is_short && task.memory_mib > 0);
         // A new lease may have taken the cores of a part while others are free, and light nodes are other people's machines.
         // Neither must cost stake, so the task is split again.

@@ -1,4 +1,9 @@
-//! The present slot: accepted secrets, and progress of the challenge.
+//! The state of the present slot, the period in which a fixed set of Slark operators checks this provider.
+//!
+//! In most slots they only ask for signs of life. In a challenge the provider also has to solve a puzzle that needs its
+//! free hardware. So that it cannot do that in advance, the puzzle depends on a secret from each operator. This module
+//! collects the secrets until all have come or their time is over, and then tracks whether there is a solution about
+//! which the operators can ask. The secrets are stored, so that a restart arrives at the same puzzle.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -75,6 +80,8 @@ impl ActiveSlot {
         self.assignment.check_secret(operator, secret)?;
         let mut record = self.record.lock().await;
         let known = record.as_mut().ok_or_else(|| self.not_challenged())?;
+        // An operator repeats its secret until it is acknowledged, so a known one is accepted even after the puzzle is
+        // determined.
         if known.secrets.contains_key(&operator) {
             return Ok(());
         }

@@ -1,4 +1,8 @@
-//! The work on a slot's challenge: from the operators' secrets to the removal of the container.
+//! Does the work of a slot's challenge: waits for the operators' secrets, takes room beside the leases, has a container
+//! solve the puzzle, and removes it when the time for questions is over.
+//!
+//! This file has the simpler puzzle in one container, which a provider gets if it has registered no speed for its
+//! cores. A provider with a speed has terms by which its work is timed, and the module `parts` splits its task.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};

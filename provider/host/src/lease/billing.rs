@@ -1,10 +1,16 @@
-//! When a lease is paused, resumed or given up: a pure function of its snapshot.
+//! The chain bills a lease by the second, whether its workload runs or not. This module decides when the provider
+//! pauses, resumes or gives up a lease. It is a pure function of the lease's snapshot.
 //!
-//! `LeaseBook` gives back the time between the start of a pause and its end, and lets a pause start in the past. So
-//! one mechanism serves both cases: a lease is paused as far back as its tenant is owed, and it is resumed as soon as
-//! the tenant has to pay again. After an outage that is over, that is at once. A debt that is too long for one pause
-//! takes several, since the contract refunds each in full even if they overlap. The module `refund` takes the debts
-//! that no pause can give back.
+//! The debt is the downtime that the chain has billed, which the module `downtime` counts. `LeaseBook` gives back the
+//! time between the start of a pause and its end, and lets a pause start in the past. So one mechanism serves a present
+//! outage and a past one: a lease is paused as far back as its tenant is owed, and it is resumed as soon as the tenant
+//! has to pay again. After an outage that is over, that is at once. A debt that is too long for one pause takes
+//! several, since the contract refunds each in full even if they overlap. The module `refund` takes the debts that no
+//! pause can give back.
+//!
+//! To give a lease up is to close it for a reason that blames the tenant. The contract refuses that early in a lease,
+//! and takes stake for it if the lease has earned nothing. An arbiter is the contract that pauses a lease for proven
+//! downtime.
 
 use iono_primitives::{CloseReason, LeaseState};
 
@@ -29,10 +35,13 @@ pub fn next_action(now: &LeaseSnapshot, timeouts: Timeouts) -> Option<LeaseActio
     // A killed workload does not come back. Its close only waits until the tenant can fetch what it has left.
     let awaits_repair =
         if now.was_killed { verdict(now) == BillingDecision::ProviderFault } else { is_free(now, timeouts) };
+    // During an arbiter's pause, the contract lets the provider neither resume the lease nor blame its tenant.
     if !is_open || now.paused_by_arbiter || awaits_repair {
         return None;
     }
     match close_reason(now, timeouts) {
+        // If the close would be refused or cost stake, the lease is resumed instead. It then earns the few seconds that
+        // make a later close free of a penalty.
         Some(reason) if now.closes_without_penalty && !awaits_upload(now, reason, timeouts) => {
             Some(LeaseAction::Close { reason })
         }
@@ -64,7 +73,8 @@ fn needs_another_pause(now: &LeaseSnapshot) -> bool {
 /// Whether the tenant is owed enough for the gas of a pause.
 fn is_pause_due(now: &LeaseSnapshot, timeouts: Timeouts) -> bool {
     let owes_enough = now.downtime.owed_seconds >= timeouts.pause.as_secs().max(1);
-    // Only a pause makes the tenant's client send the manifest again.
+    // A lost manifest has to come from the tenant again, and its client sends it only when it sees a pause. So that
+    // pause does not wait until enough is owed.
     now.state == LeaseState::Active && (owes_enough || has_lost_manifest(now))
 }
 
@@ -87,7 +97,8 @@ fn debt_start(now: &LeaseSnapshot, timeouts: Timeouts) -> u64 {
     let latest = now.chain_now.min(now.end);
     let wanted =
         if could_never_serve(now, timeouts) { 0 } else { latest.saturating_sub(now.downtime.owed_seconds) };
-    // The contract would give back the seconds of earlier pauses a second time.
+    // The unbilled seconds were given back by earlier pauses and refunds. The contract does not check for an overlap,
+    // so a pause that began earlier than this would give back more than was billed.
     let earliest = now.settled_to + now.unbilled_seconds;
     wanted.max(earliest).min(latest).max(now.settled_to)
 }
@@ -100,7 +111,8 @@ fn could_never_serve(now: &LeaseSnapshot, timeouts: Timeouts) -> bool {
         Some(failing) => matches!(failing.cause, Machine | Card | Engine | Unexplained),
         None => verdict(now) == BillingDecision::ProviderFault,
     };
-    // Otherwise a tenant could keep a machine waiting for hours, and then take the time back.
+    // Only a young lease gets all its time back. Otherwise a tenant could hold a machine for hours without starting
+    // anything, and get all of those hours back when the first start fails.
     let is_young = now.chain_now.saturating_sub(now.start) <= timeouts.doubtful.as_secs() / 2;
     let has_lost_records = now.records_since > now.start;
     // After the loss of the database, only the copy of the count knows that the workload has run.

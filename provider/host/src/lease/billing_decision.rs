@@ -1,5 +1,10 @@
-//! Who pays for the present moment of a lease. A tenant never pays while the provider cannot run its workload, and
-//! it must not be able to bring that about.
+//! Decides who pays for the present moment of a lease. A tenant must not pay while the provider cannot run its
+//! workload, but it must not get a machine for free by feigning such a fault either.
+//!
+//! Some faults could come from either side: a registry that is down may be the tenant's own. These are called doubtful,
+//! and are free only within an allowance of time, which the module `downtime` counts. A lease is held while its tenant
+//! keeps the workload from starting, for a snapshot or a restore of its volumes. A workload is killed if it runs only
+//! once and was ended from outside, as by a reboot.
 
 use super::next::{FailureCause, LeaseSnapshot, ManifestState};
 use super::workload::WorkloadState;
@@ -23,12 +28,15 @@ pub fn verdict(now: &LeaseSnapshot) -> BillingDecision {
     if now.host_is_down || now.workload.is_none() || has_lost_manifest(now) {
         return BillingDecision::ProviderFault;
     }
-    // No start is tried meanwhile, so a tenant could otherwise make a fault last.
+    // No start is tried while a lease is held, so an earlier failure would never clear. If that stayed free, a tenant
+    // could make a short fault last by holding its lease.
     if now.is_held {
         return BillingDecision::Billed;
     }
     if now.was_killed {
-        // The contract takes stake for closing a lease that has earned nothing.
+        // A killed workload does not run again, so its lease is to be closed. The contract takes stake for closing a
+        // lease that has earned nothing, so the lease is billed until its close is free. It is also billed while other
+        // processes of it run, since a process can feign a kill by its exit code.
         return if now.closes_without_penalty && !now.has_processes {
             BillingDecision::Doubtful
         } else {

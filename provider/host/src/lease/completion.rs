@@ -1,4 +1,7 @@
-//! Workloads that run once: when they have ended.
+//! Tells how far a workload that runs only once has come, from the exit codes of its replicas.
+//!
+//! Such a workload is not restarted, and its lease can be closed as completed when it has ended. So an end of its own,
+//! good or bad, has to be told from a kill by a shutdown or a crash of the machine, after which its work is not done.
 
 use iono_manifest::{LeaseManifest, Service};
 use iono_runtime::{ExitReason, ObservedLease, Replica, ReplicaState};

@@ -1,5 +1,13 @@
-//! Counts the seconds that the chain bills although the tenant must not pay for them. The count needs no chain, so
-//! an outage is given back later if nothing could be sent at the time.
+//! Counts the seconds that the chain bills although the tenant must not pay for them. The count needs no chain, so an
+//! outage is given back later if nothing could be sent at the time.
+//!
+//! Each pass of the reconciler adds the time since the last one. Seconds are owed until a pause or a refund gives them
+//! back. Those that the present pause does not cover are deferred, and are owed again when it ends. Seconds of a fault
+//! that the tenant could have caused are also doubtful: a lease gets only an allowance of them, which a day without
+//! downtime renews.
+//!
+//! No pass sees the time in which the machine was suspended or no daemon ran, so `count_sleep` and `count_absence` add
+//! it afterwards.
 
 use iono_primitives::LeaseState;
 use iono_runtime::{ObservedLease, Replica, ReplicaState};
@@ -45,6 +53,8 @@ pub fn count(now: &LeaseSnapshot, seconds: u64, timeouts: Timeouts) -> Downtime 
     }
     let verdict = verdict(now);
     let seconds = before_end(now, seconds);
+    // An outage lasts from the last process to the next. So the time of a start is kept aside: it becomes downtime if
+    // the start ends in a fault, and stays billed otherwise.
     let since_last_served = std::mem::take(&mut downtime.starting_seconds) + seconds;
     downtime.has_run |= now.has_processes;
     downtime.is_down = is_free(now, timeouts);
@@ -56,18 +66,22 @@ pub fn count(now: &LeaseSnapshot, seconds: u64, timeouts: Timeouts) -> Downtime 
             downtime.doubtful_seconds += since_last_served;
         }
     } else if verdict == BillingDecision::Starting {
-        // A tenant's own registry can draw out a pull for hours before it fails.
+        // A tenant's own registry can draw out a pull for hours before it fails, so only a limited part of a start can
+        // become downtime.
         downtime.starting_seconds = since_last_served.min(timeouts.doubtful.as_secs() / 2);
     } else if now.host_now.saturating_sub(downtime.last_down_at) >= DAY {
         downtime.doubtful_seconds = 0;
         downtime.doubtful_pauses = 0;
     }
+    // A killed workload is billed until the contract allows its close, and that wait is refunded afterwards. A tenant
+    // whose other processes compute meanwhile gets none of it back.
     if now.has_processes {
         downtime.killed_seconds = 0;
     } else if now.was_killed && !downtime.is_down && now.state == LeaseState::Active {
         downtime.killed_seconds += seconds;
     }
     if now.state == LeaseState::Paused {
+        // The first pass that sees a pause clears the owed seconds below, so only that pass finds any.
         let is_new_pause = now.downtime.owed_seconds > 0;
         let may_be_provoked = verdict != BillingDecision::ProviderFault
             && downtime.doubtful_seconds >= timeouts.pause.as_secs();
@@ -172,6 +186,7 @@ pub fn count_absence(
 ) -> Downtime {
     let mut downtime = now.downtime;
     let left_at = downtime.counted_at;
+    // The lease was never counted, so nothing tells since when the daemon was away.
     if left_at == 0 {
         return downtime;
     }

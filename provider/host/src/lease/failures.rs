@@ -1,4 +1,8 @@
-//! Why a workload did not start: what is stored of the error, and what it means beside the host's present faults.
+//! Decides whose fault it is that a workload does not start, on which it depends whether its tenant pays.
+//!
+//! An engine's error does not tell a broken machine from a wrong command. So after a failed start the host starts a
+//! trial container of its own: if that fails too, the machine is at fault. The error is stored with the lease. `cause`
+//! judges it anew in each pass, together with the host's present faults.
 
 use iono_primitives::LeaseId;
 use iono_runtime::RuntimeError;
@@ -24,6 +28,7 @@ pub(super) async fn record(node: &HostNode, lease: LeaseId, error: &StepError) {
         };
     let mut failure = classify(error, trial, unix_now());
     node.market().change_lease(lease, |lease| {
+        // A repeated failure keeps the time of the first one, since the timeouts that close a lease count from it.
         let is_same = |old: &&WorkloadFailure| old.kind == failure.kind && old.detail == failure.detail;
         if let Some(old) = lease.failure.as_ref().filter(is_same) {
             failure.since = old.since;

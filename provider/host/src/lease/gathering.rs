@@ -2,6 +2,10 @@
 //!
 //! A pause and its end cost far more gas than a reboot's minutes of a small lease are worth. So such downtime waits for
 //! the next pause that is needed anyway, or for one refund after the lease's end.
+//!
+//! The waiting seconds are called gathered. A refund after the end can come only from money that is not settled yet.
+//! The contract leaves a lease's last seconds, the holdback, out of a settlement, so that limits how much may be
+//! gathered.
 
 use iono_primitives::LeaseState;
 
@@ -23,7 +27,8 @@ pub(super) struct GatheringTerms {
 pub(super) fn gather(now: &LeaseSnapshot, terms: GatheringTerms, timeouts: Timeouts) -> Downtime {
     let downtime = now.downtime;
     let seconds = downtime.owed_seconds + downtime.gathered_seconds;
-    // The other half is left for the downtime that is not gathered, and for a late refund.
+    // Only half of the holdback is used. The other half is left for the downtime that is not gathered, and for a late
+    // refund.
     let is_covered = seconds <= terms.holdback_seconds / 2;
     let may_wait = terms.is_maintenance && terms.is_below_gas && is_covered;
     let needs_pause = downtime.owed_seconds >= timeouts.pause.as_secs().max(1);

@@ -174,12 +174,14 @@ pub fn next(now: &LeaseSnapshot) -> Step {
             Some(WorkloadState::Nothing) | None => Step::Idle,
             Some(_) => Step::Remove,
         },
+        // While a lease is pending, its end is the deadline for the confirmation.
         LeaseState::Pending if now.chain_now <= now.end => Step::Confirm,
         LeaseState::Pending => Step::Expire { remove: true },
         LeaseState::Active | LeaseState::Paused if now.chain_now >= now.end => {
             Step::Expire { remove: now.host_now >= now.end }
         }
-        // It must not run twice, and it has not done its work. The module `billing` gives it up.
+        // A workload that runs once was ended from outside. It must not run twice, and must not count as completed,
+        // since it has not done its work. The module `billing` gives its lease up.
         _ if now.was_killed => Step::Idle,
         // The time to fetch the results must not run out while the tenant cannot reach them.
         _ if now.has_completed && (now.paused_by_arbiter || now.host_is_down) => Step::Idle,

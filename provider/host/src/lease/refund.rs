@@ -1,7 +1,9 @@
-//! Which downtime is refunded by naming its time, since a pause cannot give it back: a pure function of a lease's
-//! snapshot.
+//! Decides which downtime is refunded by naming its time to `LeaseBook`, because a pause cannot give it back. It is a
+//! pure function of a lease's snapshot.
 //!
-//! A pause needs an open lease, cannot begin in settled time, and always reaches up to the present.
+//! The usual way to give back billed downtime, the debt, is a pause that is dated back. But a pause needs an open
+//! lease, cannot begin in settled time, and always reaches up to the present. So a refund is needed if the lease is
+//! closed, if somebody has settled the downtime, or if the downtime ended long ago.
 
 use iono_primitives::LeaseState;
 
@@ -15,11 +17,15 @@ const MAX_PAUSE_DELAY_SECONDS: u64 = 300;
 /// The count in which a debt that no pause can give back has become a refund. This process has watched the lease
 /// without a break since `watched_since`, by this machine's clock.
 pub(super) fn plan(now: &LeaseSnapshot, watched_since: u64, timeouts: Timeouts) -> Downtime {
+    // The planned refund may have been sent already. It has to stay the same, so that a restart repeats exactly that
+    // call, which the contract pays only once.
     if now.downtime.refund.is_some() {
         return now.downtime;
     }
-    // After the restore of an old backup, time that was served and settled looks like an absence.
+    // After the restore of an old backup, time that was served and settled looks like an absence of the daemon. So
+    // settled time is refunded only if this process has seen the downtime itself.
     let earliest = now.settled_to.min(chain_time(now, watched_since)).max(now.start);
+    // A refund costs gas, so it has the same minimum as a pause.
     let min_seconds = timeouts.pause.as_secs().max(1);
     match now.state {
         LeaseState::Active => plan_while_active(now, earliest, min_seconds),
@@ -40,7 +46,8 @@ fn plan_while_active(now: &LeaseSnapshot, earliest: u64, min_seconds: u64) -> Do
 
     let is_settled = refund.from + min_seconds <= now.settled_to;
     let is_late = refund.to + MAX_PAUSE_DELAY_SECONDS < billed_to;
-    // While an earlier refund is made up for, a pause cannot be dated back.
+    // A refund of settled time is paid as later seconds for free. Until those are over, there is no billed time into
+    // which a pause could be dated back.
     let is_prepaid = now.settled_to + now.unbilled_seconds > billed_to;
     let needs_refund = is_settled || (!now.downtime.is_down && (is_late || is_prepaid));
     if !needs_refund || refund.seconds() < min_seconds {
@@ -54,6 +61,8 @@ fn debt_at_close(now: &LeaseSnapshot) -> Refund {
     let billed_to = now.paused_since;
     let owed = owed_range(now);
     let owed = Refund { to: owed.to.min(billed_to), ..owed };
+    // The count does not say when these seconds were. If there are any, the refund names a range of the whole debt's
+    // length that ends with the billing.
     let undated_seconds = now.downtime.deferred_seconds + now.downtime.killed_seconds;
     if undated_seconds == 0 {
         return owed;

@@ -1,5 +1,9 @@
 //! Handles every open order: decides, reserves capacity, bids. Each step starts from the stored state, so a restart
 //! continues where the daemon stopped. While a script prices an order, its capacity is reserved without a decision.
+//!
+//! A bid that wins binds the provider: it loses stake if it does not confirm the lease. So the reservation is stored
+//! before the bid is sent. A keeper is whoever has the contract resolve an order, usually a matchmaker. If none does,
+//! the provider asks who would win: it resolves the order itself if it has won, and otherwise counts its bid as lost.
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -206,7 +210,8 @@ impl BidEngine {
     /// Sends the bid for a reserved order and records the result.
     async fn send_bid(&self, order: OrderId, rate: Rate) {
         let Some(tracked) = self.node.market().orders().get(&order).cloned() else { return };
-        // After a re-org another order can have the same number; the salted hash differs.
+        // The sender sends only one transaction for each key. After a re-org another order can have the same number, so
+        // the key also has the manifest's salted hash, which differs.
         let key = format!("bid:{order}:{}", hex::encode(&tracked.order.spec.manifest_hash[..8]));
         let direct_rate = super::direct::rate_for_accepting(&self.node, &tracked, rate).await;
         let rate = U80::from(rate.0);

@@ -1,5 +1,13 @@
-//! Connects the market state with the rule by which providers spread over orders ([`iono_bidding`]). No I/O, and nothing is
-//! stored: after a restart, the chances are learned again and the budget for lost bids is whole.
+//! Chooses on which of the orders that it could serve the provider bids. A bid costs gas and reserves a machine, so
+//! providers draw lots instead of all bidding on the same order.
+//!
+//! The rule is in [`iono_bidding`], and this module connects it with the market state. An order is first assessed:
+//! could the provider serve it with its present room, and at which rate? The rule then chooses among those orders, by
+//! chances that it learns from earlier auctions. Lost bids have a daily budget, beyond which the provider bids less
+//! often.
+//!
+//! There is no I/O, and nothing is stored: after a restart, the chances are learned again and the budget for lost bids
+//! is whole.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::time::Duration;
@@ -209,6 +217,7 @@ impl Selection {
                 let winning_score = self.terms(words)?.static_score(bids.of(provider)?);
                 Some(AuctionResult::Matched { bids: bids.count(), winning_score })
             }
+            // An order that ended while it still took bids was cancelled, so its lack of bids shows nothing.
             Outcome::Ended { block } if block > words.close_block && bids.count() == 0 => {
                 Some(AuctionResult::Void)
             }

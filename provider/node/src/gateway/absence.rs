@@ -1,4 +1,8 @@
-//! Since when a light node counts as absent, and how far the pause of its lease reaches back (SP-36).
+//! A light node that is out of reach serves nobody, so its gateway pauses its leases (SP-36). This module decides since
+//! when the light node counts as absent, and how far that pause reaches back.
+//!
+//! The gateway keeps storing a note of the time while a light node is connected. If one does not connect after the
+//! gateway's start, the last note tells since when its tenants were not served.
 
 use std::time::Duration;
 
@@ -31,7 +35,8 @@ pub(super) struct Evidence {
 /// Since when the light node is out of reach, if it is.
 pub(super) fn lost_since(evidence: Evidence) -> Option<u64> {
     let Evidence { connection, started_at, connected_at, settled_to } = evidence;
-    // A gateway settles only while its note is fresh. So a note from before the settled time may come from a backup.
+    // A gateway settles a lease only while its note is fresh. So a note from before the settled time may come from an
+    // old backup, and a pause from then on would give back time that was served.
     let is_last_note =
         (1..started_at).contains(&connected_at) && connected_at + NOTE_TOLERANCE_SECONDS >= settled_to;
     match connection {

@@ -1,6 +1,11 @@
 //! Renews the leases that a spending key has marked, on this provider's machines and on its light nodes. Anybody may
 //! send a renewal, and the provider does, since it earns by it.
 //!
+//! A spending key is a contract that owns a tenant's escrow account, or wallet. Its mark on a lease allows extensions
+//! by one period at a time, each of which is due when half a period is left. The provider pays the gas, so it renews
+//! only where the rent is worth that. It also renews only a lease that it serves at present, so that the tenant gets
+//! what it pays for.
+//!
 //! The chain is asked once whether a lease belongs to a key, and after that only about the leases that do.
 
 mod rules;
@@ -236,11 +241,15 @@ async fn renew(
     let Due { lease, end, next } = due;
     let key = format!("renew:{lease}:{end}");
     let sent = send(sender, &key, contract, ISpendingKeys::renewCall { lease: (*lease).into() }).await;
+    // The sender answers a known key with its stored outcome. The next attempt has the same key, since the lease's end
+    // is unchanged, so the failure has to be forgotten.
     if let Err(SendError::Reverted(_)) = &sent {
         sender.forget(&key).await?;
     }
     let mined = sent?;
     let new_end = reader.at_or_after(mined.block).lease_words(*lease).await?.end;
+    // The renewal was judged worth its gas for a certain time, but the tenant can change its mark before the
+    // transaction is mined. That counts as a failure, so that the next attempt waits.
     if new_end < end + next.secs.saturating_to::<u64>() {
         return Err(RenewError::Shortened);
     }

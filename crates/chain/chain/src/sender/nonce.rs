@@ -43,7 +43,9 @@ pub async fn transaction_with_nonce(
     if !used(head).await? {
         return Ok(None);
     }
-    // Usually a new block has it. Old ones are asked only if necessary: some nodes lack their state.
+    // Nodes cannot be asked for a transaction by its nonce, so this searches for the block in which the account's count
+    // of transactions passed it. That is usually a new block, and some nodes lack the state of old ones. So the search
+    // goes back in growing steps, and then bisects.
     let (mut last, mut back) = (head, 1);
     let mut unused = loop {
         let block = head.saturating_sub(back);

@@ -2,6 +2,10 @@
 //! intent: queued → sent → mined → final, or back after a re-org or when another transaction of the key used its
 //! nonce. A step is written to the journal before it is carried out, so that after a crash in between it is
 //! repeated with the same nonce.
+//!
+//! An intent is a call that a caller wants made once, and the journal is the table of intents in the store. An intent
+//! is queued until it is signed with a nonce, and final when its block is too deep for a re-org. A stray transaction is
+//! one that another program has sent with the same key.
 
 mod mined;
 mod queued;

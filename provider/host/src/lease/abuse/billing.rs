@@ -1,8 +1,12 @@
-//! When a lease whose network is cut is paused and closed: a pure function of its words on chain.
+//! A provider's owner can cut the network of a lease for abuse. This module decides when such a lease is paused, so
+//! that its tenant does not pay, and when it is closed without a loss of stake.
 //!
-//! `LeaseBook` takes no stake for a close as `PolicyViolation` if the lease is older than the fault delay, and has earned
-//! at least the token's smallest unit since its last update. So the pause leaves that unit billed. The close is sent only
-//! for a paused lease, since a tenant could update an active one just before it, with a quote that it has kept.
+//! `LeaseBook` takes no stake for a close as `PolicyViolation` if the lease has earned at least the token's smallest
+//! unit since its last update. So the pause leaves that unit billed. The contract also refuses that close during the
+//! fault delay, a fixed time after the lease's start.
+//!
+//! The close is sent only for a paused lease. A tenant could update an active one just before it, with a quote that it
+//! has kept, and the lease would then count as having earned nothing.
 
 #[cfg(test)]
 mod tests;
@@ -54,7 +58,8 @@ impl CutLease<'_> {
 
     fn pause(&self, rules: CloseRules) -> Option<LeaseAction> {
         let unserved_since = self.chain_now.saturating_sub(self.cut_seconds().max(self.owed_seconds));
-        // A pause that began much earlier would make the end due at once.
+        // The lease is closed once its pause is as old as the longest safe pause. So the pause is dated back by at most
+        // half of that, or the end could be due at once.
         let earliest_safe = self.chain_now.saturating_sub(safe_pause_seconds(rules) / 2);
         let since = unserved_since.max(earliest_safe).max(self.earns_at());
         (since <= self.chain_now).then_some(LeaseAction::Pause { since })
@@ -69,7 +74,8 @@ impl CutLease<'_> {
 
     fn end(&self, rules: CloseRules) -> Option<LeaseAction> {
         if self.words.stopped_at < self.earns_at() {
-            // The next pause leaves the missing unit billed.
+            // This pause began before the lease had earned a unit, so a close would cost stake. The lease is resumed,
+            // and the next pause leaves the missing unit billed.
             return Some(LeaseAction::Resume);
         }
         let start = self.words.end.saturating_sub(self.words.duration.into());

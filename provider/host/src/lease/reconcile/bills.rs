@@ -1,5 +1,10 @@
 //! Keeps the bill of each lease right: counts its downtime, and pauses, resumes or closes it. This runs beside the
 //! lease's other steps, since a start may hang for long, and a repair must not wait for a transaction.
+//!
+//! The decisions are pure functions in the modules `downtime`, `billing`, `refund` and `gathering`. This file gives
+//! them their inputs, stores the count, and holds a transaction back while it would rest on outdated facts. The facts
+//! of a lease are its state as last read from the chain, and its debt is the downtime that was billed and is not given
+//! back yet.
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -62,7 +67,9 @@ impl Reconciler {
         };
         let last_pass_at = self.progress().entry(lease.id).or_default().counted_at.replace(this_pass);
         let copy = self.count_file.found(lease.id);
-        // The copy has only open leases. Without it, an old database would take a served lease for an abandoned one.
+        // The copy of the counts has only open leases, so a closed lease that is in it was closed while no daemon ran.
+        // For any other closed lease, the count may come from an old backup, and the time that was served since would
+        // pass for the daemon's absence.
         let was_left_open = now.state != LeaseState::Closed || copy.is_some();
         if last_pass_at.is_none() && was_left_open {
             now.downtime = downtime::last_count(now, copy);
@@ -100,10 +107,12 @@ impl Reconciler {
     /// Turns a debt that no pause can give back into a refund, in `now` and in the market state.
     pub(super) fn plan_refund(&self, lease: &Lease, now: &mut LeaseSnapshot) {
         let Some(rules) = self.close_rules.get() else { return };
+        // A pause that is on its way gives back the same debt, so no refund is planned beside it.
         if !now.downtime.has_debt() || self.is_changing(lease) {
             return;
         }
-        // A gateway pauses the leases of an absent light node, which would refund the same time again.
+        // A light node sends no refunds. Its gateway pauses its leases while it is absent, so a refund could give back
+        // the same time again.
         if rules.has_refunds && !self.node.is_light_node() {
             self.gather_downtime(lease, now, rules.holdback_seconds);
             let watched_since = self.progress().get(&lease.id).and_then(|progress| progress.watched_since);
@@ -161,7 +170,8 @@ impl Reconciler {
     /// Remembers whether the lease shows that this machine is broken.
     pub(super) fn note_breakage(&self, lease: &Lease, now: &LeaseSnapshot) {
         let engine_fails = now.failing.is_some_and(|failing| failing.cause == FailureCause::Engine);
-        // Without the present manifest nothing is tried, so its tenant could keep the provider from bidding.
+        // A broken machine stops all bids. Without the present manifest no start is tried, so the failure would never
+        // clear, and one tenant could keep the provider from bidding.
         let is_retried = now.manifest == ManifestState::Current && !now.has_completed;
         let failure = lease.failure.as_ref().filter(|_| engine_fails && is_retried && !now.has_processes);
         // The reason for not bidding is public, and an error about one service may quote its command.
@@ -194,11 +204,13 @@ impl Reconciler {
             if !self.can_date_pause(lease.id, now) {
                 return;
             }
-            // What this pause leaves over is known from the count alone.
+            // The debt can be longer than what was counted, and one pause may not cover it. A later pass computes the
+            // rest from the count alone, so the count gets the whole debt first.
             let owed_seconds = billing::debt_seconds(now, self.timeouts()).max(now.downtime.owed_seconds);
             self.node.market().change_lease(lease.id, |lease| lease.downtime.owed_seconds = owed_seconds);
         }
-        // If the gas sufficed for the pause alone, a workload that runs would be free from then on.
+        // A pause for past downtime has to be followed by a resume at once. If the hot key's gas sufficed for the pause
+        // alone, a workload that runs would be free from then on. So that pause waits until the key can send again.
         let only_gives_back = matches!(action, LeaseAction::Pause { .. }) && !now.downtime.is_down;
         if only_gives_back && now.chain_now < now.end && self.node.view().send_blocker.is_some() {
             return;
@@ -234,8 +246,11 @@ impl Reconciler {
     }
 
     fn can_date_pause(&self, lease: LeaseId, now: &LeaseSnapshot) -> bool {
+        // Without the market's longest pause, this one might be dated back so far that anybody could close the lease at
+        // the cost of the provider's stake. That is not possible after the lease's end.
         let knows_limit = self.close_rules.get().is_some() || now.chain_now >= now.end;
-        // From a block of before the machine's sleep, the pause would reach back twice as far.
+        // A pause is dated back from the newest known block. If that block is from before the machine's sleep, the
+        // pause would cover the sleep and as much time again before it. So the chain has to be read after waking.
         let woke_at = self.progress().get(&lease).and_then(|progress| progress.woke_at);
         let view = self.node.view();
         let has_newest_block = view.caught_up && view.head.timestamp == now.chain_now;
@@ -243,7 +258,8 @@ impl Reconciler {
     }
 
     async fn change_billing(self: Arc<Self>, lease: LeaseId, facts: LeaseFacts, action: LeaseAction) {
-        // Otherwise a crash after the end of a pause would find its seconds still owed.
+        // The count is stored before anything is sent. Otherwise, after a crash that follows a resume, the stored count
+        // would still owe the seconds that the pause has given back.
         self.save().await;
         let sent = actions::send(&self.node, lease, &facts, action).await;
         if sent.is_ok() && matches!(action, LeaseAction::Refund { .. }) {

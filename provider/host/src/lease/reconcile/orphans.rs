@@ -1,4 +1,8 @@
-//! Workloads and leases that have no counterpart on chain.
+//! Handles orphans: workloads in the engine of which the daemon has no record, as after the loss of its database, and
+//! recorded leases that the chain does not have, as after a re-org.
+//!
+//! A removal deletes the tenant's volumes. So a workload is removed only when the chain shows that this host does not
+//! owe it, and never because something could not be read.
 
 use std::sync::Arc;
 

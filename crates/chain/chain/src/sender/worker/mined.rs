@@ -1,4 +1,8 @@
-//! Follows mined intents until they are final. Their receipts are read again at growing depths, and after a re-org.
+//! Follows mined intents until they are final, since a re-org can still remove their transactions, which then have to
+//! be sent again.
+//!
+//! Their receipts are read again at growing depths, and at once when a follower of the chain has rolled back. Depths
+//! count in standard blocks, each of which stands for several blocks of a fast chain.
 
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
@@ -42,6 +46,8 @@ impl FinalityChecks {
     fn is_due(&self, key: &str, block: u64, head: u64, scale: BlockScale) -> bool {
         let shortest = scale.blocks(1);
         let longest = scale.blocks(MAX_UNCHECKED_BLOCKS);
+        // The next check comes after as many blocks as the transaction was deep at the last one, so the depth doubles
+        // until the longest interval is reached.
         let next = |checked: &u64| checked + checked.saturating_sub(block).clamp(shortest, longest);
         self.heads.get(key).is_none_or(|checked| head >= next(checked))
     }
@@ -98,6 +104,8 @@ impl Worker {
                 self.write(intent, IntentState::Sent, intent.nonce, &job).await?;
                 continue;
             };
+            // After a re-org the transaction can be in another block, where it may also have reverted. So its receipt
+            // is judged like a new one.
             if job.mined.as_ref().map(|mined| Some(mined.block_hash)) != Some(receipt.block_hash) {
                 self.record_mined(intent, job, &receipt).await?;
             } else if self.is_final(receipt.block_number.unwrap_or(u64::MAX), head) {

@@ -1,4 +1,9 @@
-//! Sends queued intents: simulates them, assigns nonces, writes that to the journal and broadcasts.
+//! Sends queued intents, the calls that have no transaction yet: simulates them, assigns nonces, writes that to the
+//! journal and broadcasts.
+//!
+//! The simulation gives the gas limit, and ends a call that would revert before it costs gas. The journal is written
+//! before the broadcast, so that a restart knows every transaction that may be on its way. If the account cannot pay, a
+//! daemon's intent stays queued until ether arrives. A command's intent fails instead, since a person waits for it.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -65,6 +70,8 @@ impl Worker {
 
     async fn simulate(&self, intent: &Intent) -> Result<Simulation, TickError> {
         let job = Job::from_intent(intent)?;
+        // A queued intent has a nonce only if its broadcast was refused. Another endpoint may have accepted that
+        // transaction all the same, and a new one would then make the call twice.
         for attempt in job.attempts.iter().filter(|_| intent.nonce.is_some()) {
             if self.account.is_known(attempt).await? {
                 return Ok(Simulation::AlreadySent);
@@ -122,7 +129,9 @@ impl Worker {
         nonces: &Nonces,
     ) -> Result<Signed<'a>, TickError> {
         let margin = estimate.saturating_mul(self.config.gas_margin_percent) / 100;
-        // Somebody may make a guarded call succeed in each estimate, and fail in the block.
+        // The contracts tolerate the failure of some inner calls, the guarded ones, but only if those had a large fixed
+        // amount of gas. Somebody may make such a call succeed in each estimate, and fail in the block. So a
+        // transaction that has run out of gas once gets that amount on top.
         let gas = gas_limit(estimate, margin + if job.ran_out_of_gas { GUARDED_GAS } else { 0 });
         let nonce = self.next_nonce(nonces);
         job.attempts.clear();

@@ -1,4 +1,8 @@
 //! Follows sent intents until they are mined: raises their fee, sends them again, or queues them anew.
+//!
+//! An intent is a call that must be made only once. All its attempts have the same nonce, so at most one of them is
+//! mined, and repeating them is safe. A new nonce is safe only when the old one has not made the call: because a stray
+//! transaction, which another program sent with this key, has used it, or because the attempt ran out of gas.
 
 use std::time::{Duration, Instant};
 
@@ -53,6 +57,8 @@ impl Worker {
             return self.record_mined(intent, job, &receipt).await;
         }
         let Some(nonce) = intent.nonce else { return self.requeue(intent, job).await };
+        // The nonce is used, but there is no receipt. That does not prove a stray transaction: the attempt may have
+        // been mined just now, or the node that was asked for the receipt may be behind.
         if nonces.latest > nonce {
             if !self.is_nonce_lost(intent, &job, nonce).await? {
                 return Ok(());
