@@ -124,6 +124,8 @@ impl Rounds {
 
         if !is_audit_round {
             outcome = outcome.and(managed.payments.count_late_audits(&visits, head.number).await);
+            // A holder that is back may refuse reads until it has the rent for its absence, which only an audit round
+            // pays.
             if schedule::has_any_returned(&were_silent, &visits) {
                 self.schedule.make_audits_due();
             }
@@ -139,6 +141,8 @@ impl Rounds {
             outcome = outcome.and(managed.payments.settle_traffic(&states).await);
         }
 
+        // An index that was read from the journal does not know where earlier repairs have moved the pieces. Until it
+        // has read the holders' lists, repairs and releases would go by copies that are not there.
         if !vault.members.providers_where(Member::holds_up_repairs).is_empty() {
             return outcome;
         }

@@ -49,6 +49,8 @@ async fn release_copies_of(vault: &Vault, surplus_piece: SurplusPiece) -> Result
     let size = Size::of(&vault.descriptor());
     let found = surplus(&vault.members.all(), &holders, wanted_copies as usize, size, unix_now());
     let Some(Surplus { kept, released }) = found else { return Ok(()) };
+    // The index may not know yet that a copy is lost. Without these proofs, the released copies could be the last good
+    // ones.
     for provider in kept {
         let random_byte = rand::random_range(0..piece.size);
         if vault.members.holder(provider)?.audit(piece, random_byte).await.is_err() {
@@ -73,6 +75,8 @@ async fn release_copy(
     if !is_temporary {
         vault.index.unused.note_released(provider, root).await?;
     }
+    // A holder deletes a temporary piece at once, so the index drops that copy only when the holder has confirmed it.
+    // Other copies stay in the index, since they are kept and billed for 30 more days.
     let is_confirmed = holder.release(&[root]).await.is_ok();
     if is_temporary && is_confirmed {
         vault.index.copies.remove(provider, root).await?;

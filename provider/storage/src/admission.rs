@@ -1,5 +1,9 @@
 //! Which vaults, writes, reads and receipts the holder accepts. No I/O. Signatures and the caller's key are checked
 //! before these rules.
+//!
+//! A holder is paid only for pieces that a commit names, and for bytes that a receipt covers. Most of these rules limit
+//! what it does for free until then. A *grant* is the signed permission to upload one piece, and lists the holders that
+//! pass it on from one to the next. An *allowance* is a number of bytes that are sent without a receipt.
 
 use std::ops::Range;
 

@@ -1,4 +1,8 @@
 //! Takes a vault or its new descriptor, and tells a vault's state.
+//!
+//! The *descriptor* is the owner's signed record of the vault's key, indexer, redundancy and highest prices. Anybody
+//! can send one, so the holder checks it against the fund's owner on the chain, and takes a new vault only if a channel
+//! reserves money for it.
 
 use std::time::Instant;
 
@@ -37,7 +41,8 @@ pub(crate) async fn attach(
             if !descriptor.continues(known.descriptor()) {
                 return Err(Code::Invalid.because("a vault keeps its key and its redundancy"));
             }
-            // An indexer that begins with the vault pays no more than the debt that it is told.
+            // A new indexer attaches each holder first, and pays no more than the debt in this answer. So the rent is
+            // counted up to now.
             let read_at = Instant::now();
             let view = parts.market.fund(id).await?;
             ledger.count(id, &view, read_at, None).await?;

@@ -1,4 +1,10 @@
-//! Everything that deletes. [`UnusedPiece::fate`] is the rule for pieces.
+//! Everything by which a holder deletes: unused pieces, vaults that do not pay, and the remains of interrupted uploads.
+//! [`UnusedPiece::fate`] is the rule for pieces.
+//!
+//! A piece is *unused* if a commit has freed it, the indexer has released it, or no commit names it. The holder notes
+//! when it first finds a piece unused, and keeps it for some days from then. A piece that has earned rent then goes in
+//! two steps. It first *expires*, and is no longer billed. Its file goes only when its rent is paid, since a new
+//! indexer pays only for data that it is shown.
 
 use alloy::primitives::B256;
 use iono_storage_api::{Code, FundView, ServiceError, database};
@@ -27,7 +33,8 @@ pub(crate) async fn remove_expired(parts: &Parts, vault: B256, view: &FundView) 
     let Vault { account, prices, billed_bytes, .. } = Vault::load(&parts.database, vault).await?;
     let settled_until = account.settled_until(prices.storage, billed_bytes, view);
     let mut writing = database::write(&parts.database).await?;
-    // The lock may be from before an upgrade, or have come at the same time as a commit.
+    // While the owner has locked the vault, its freed pieces are pinned, and must not be deleted. That is done when the
+    // lock arrives, and again here: the lock may be from before an upgrade, or have come at the same time as a commit.
     pins::pin_if_locked(&mut writing, vault).await?;
     sqlx::query(
         "UPDATE pieces SET unused_since = ?
@@ -178,6 +185,7 @@ pub(crate) async fn remove_interrupted(parts: &Parts) -> Result<(), ServiceError
             .bind(&upload.root[..])
             .fetch_optional(&parts.database)
             .await?;
+        // An upload that got as far as its row is complete, and its piece stays.
         if row.is_none() {
             parts.files.remove(upload.vault, upload.root)?;
         }

@@ -1,4 +1,9 @@
 //! The holder's copy of a vault's journal. No commit is ever replaced.
+//!
+//! The *journal* is the chain of the vault's signed commits, each of which names the slices that it adds and frees.
+//! From it the holder knows which pieces to bill and which to delete, without the indexer's word. Its signature for a
+//! commit and the pieces is called *custody*. A write is acknowledged on the strength of such signatures, so the holder
+//! gives one only after the commit is on its disk.
 
 mod promises;
 pub(crate) mod snapshots;
@@ -118,11 +123,13 @@ async fn store(
                     Code::Behind.because(format_args!("the journal ends with commit {}", present.number))
                 );
             }
+            // The same commit can arrive again, as when the answer to it was lost. That is no conflict.
             Place::Taken if contains(writing, vault, next.head).await? => {}
             Place::Taken => return Err(Code::Conflict.because("the journal has another commit there")),
         }
     }
-    // A skipped commit may have named a promised piece, which only the whole snapshot shows.
+    // A holder that has begun anew at a snapshot has skipped commits, and one of those may have named a promised piece.
+    // Only the whole snapshot shows that, so no promise ends before the holder has it.
     if snapshots::resolve_doubts(writing, vault, present).await? {
         promises::end_decided(writing, vault, present).await?;
     }

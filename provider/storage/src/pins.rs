@@ -1,6 +1,10 @@
 //! Keeps the freed pieces of a locked vault in use. [`iono_storage_rules::pins`] says why.
 //!
 //! A piece is pinned if it is freed in the table `named_pieces`, and not in the table `pieces`.
+//!
+//! A thief may have removed data before the owner *locks* the vault, and freed pieces are deleted after seven days.
+//! *Pinning* stops that until the lock ends. The table `named_pieces` has what the journal says, and `pieces` has what
+//! the holder does with its files.
 
 use alloy::primitives::B256;
 use iono_storage_api::{ServiceError, database};

@@ -1,4 +1,8 @@
-//! The receipts that readers have signed. The indexer reads them, and pays for their bytes.
+//! Traffic is paid only as far as its reader has signed for it, so the holder keeps these *receipts* until the indexer
+//! reads them.
+//!
+//! A reader counts its bytes in *sessions* of ten minutes. Each receipt states the total of one session so far, so only
+//! the highest one is kept.
 
 use alloy::primitives::B256;
 use iono_storage_api::database::{self, integer};

@@ -1,4 +1,8 @@
 //! Keeps the vaults' accounts: reads the chain, applies the rules of [`Account`], and saves and redeems what they say.
+//!
+//! To *count* is to bring an account up to the chain's present time. Both the holder's periodic round and each arriving
+//! payment do that, at the same time and with readings of the chain of different ages. This module keeps an older
+//! reading from undoing a payment, and a payment from being taken for a vault that is being deleted.
 
 use std::collections::HashMap;
 use std::sync::Arc;

@@ -1,6 +1,8 @@
-//! Keeps the undo time that a vault's owner has signed, so that clients and a new indexer can learn it.
+//! A thief with a vault's keys could remove all its data. The *undo time*, which the owner signs, is the time for which
+//! removed data can still be brought back.
 //!
-//! The indexer enforces that time. So a vault that has one may not go around its indexer.
+//! The holder keeps that record, so that clients and a new indexer can learn it. But it is the indexer that enforces
+//! the time, by refusing commits that free data too early. So a vault that has one may not go around its indexer.
 
 use iono_storage_api::server::Caller;
 use iono_storage_api::{Code, ServiceError, database};

@@ -1,4 +1,12 @@
-//! When a holder deletes a piece. Without the vault's own word, a lasting piece stays for 30 days at least.
+//! A holder cannot keep unused pieces for good, but a deletion cannot be undone. So the time for which a piece stays
+//! depends on who says that it is not needed.
+//!
+//! The vault *frees* a piece by a signed commit, and it then stays for seven days. The indexer can only *release* a
+//! copy, which stays for 30 days, since an indexer could lie. A *temporary* slice, such as the copy for a link, has no
+//! such protection.
+//!
+//! An uploaded piece that no commit names stays for seven days, unless the holder has *promised* to keep it for a
+//! commit that is on its way.
 
 use iono_vault::{GRACE, RETENTION};
 

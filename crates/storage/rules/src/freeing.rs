@@ -1,4 +1,8 @@
 //! Decides which slices a commit may name, adds and frees. Holders bill an added slice, and delete a freed one.
+//!
+//! A *slice* is a unit of stored data, which several small objects can share. So it is freed only when its last object
+//! goes, and no commit may put an object into a slice that is on its way to deletion. The *growth* of a slice is the
+//! change that a commit makes to its used bytes, and is negative for a removal.
 
 use iono_vault::Commit;
 

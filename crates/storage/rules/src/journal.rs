@@ -1,4 +1,13 @@
-//! Decides where a commit belongs, and whether the holders' journals can be trusted.
+//! Every holder has a copy of the vault's journal, but any of them may be behind, have lost its disk, or lie. These
+//! rules tell from their answers which journal is right, and whether it is complete.
+//!
+//! A journal's *head* is the number and hash of its last commit, which a holder *announces* without proof. A commit is
+//! *acknowledged* once enough holders have signed for it: a majority, and at least the vault's *write quorum*. No
+//! acknowledged commit may be lost, so a reader has to hear so many holders that the others cannot be a write quorum.
+//!
+//! Two journals have *forked* if they have different commits with the same number. That happens when an indexer has
+//! given a commit to too few holders, and its successor has continued without it. A *rollback* is the loss of commits
+//! that this machine has seen.
 
 use std::cmp::Reverse;
 
@@ -76,8 +85,9 @@ pub struct CatchUp {
 impl CatchUp {
     /// How many holders have to give their journal, so that those who are left out cannot be a write quorum.
     pub fn needed_journals(self) -> usize {
-        // Three lost holders must not stop the vault for good. But for a standby that has just taken over, the silent
-        // ones may be all that have the last acknowledged commit.
+        // Silent holders are left out where that is allowed, or three that are lost for good would stop the vault. It
+        // is not allowed for a standby that has just taken over: the silent ones may be all that have the last
+        // acknowledged commit.
         let expected = if self.may_skip_silent { self.members - self.silent } else { self.members };
         (expected + 1).saturating_sub(self.write_quorum).max(1)
     }

@@ -1,4 +1,11 @@
-//! When a vault gets a [`Snapshot`], who reads from it, and when the commits before it are deleted.
+//! A journal only grows, and a new machine would have to replay all of it. A [`Snapshot`] is a run of commits that
+//! state all slices and objects again, so that a reader can begin there.
+//!
+//! These rules say when one is written, and when the journal is *trimmed*, which deletes the commits before it. The
+//! snapshot's *base* is the last of those commits, and the *origin* is the snapshot at which a trimmed journal begins.
+//!
+//! A *rollback* is the vault's signed record that it has accepted the loss of its last commits. A snapshot from before
+//! that may belong to the lost commits, and must not displace what has been written since.
 
 use std::cmp::Reverse;
 

@@ -1,4 +1,9 @@
-//! When a fund's standby takes over from its manager, and what each of them does before. All times are the chain's.
+//! Nothing is repaired or paid while a vault's indexer, the *manager* of its fund, is away. So the owner can name a
+//! second indexer, the *standby*, which the contract lets take over.
+//!
+//! It may do so when the manager has given no sign of life on the chain for three days, or has paid no holder within
+//! three days of the standby's *request for rent*. These rules say when each of the two acts. All times are the
+//! chain's.
 
 use alloy::primitives::{Address, U256};
 use iono_storage_api::{FundView, TokenUnits};

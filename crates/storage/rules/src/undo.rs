@@ -38,6 +38,8 @@ pub fn earliest_time(time: UndoTime, unix_now: u64) -> u64 {
     // Nothing is deleted after a lock.
     let end = locked_at(time).map_or(unix_now, |locked_at| locked_at.min(unix_now));
     let promised = end.saturating_sub(time.seconds()).max(time.kept_since);
+    // Whatever the record promises, holders keep a freed slice for seven days, so the vault reaches back at least that
+    // far.
     promised.min(end.saturating_sub(RETENTION))
 }
 

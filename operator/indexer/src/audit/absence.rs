@@ -1,5 +1,8 @@
 //! Has a holder that was away show the copies that have become unused since its last audit. It bills them for its whole
 //! absence, since it may not have heard that they are unused.
+//!
+//! It could have deleted them instead, and would be paid for nothing. So it proves samples of them, in *pages* of many
+//! copies each. If one sample fails, every page is checked, and the missing copies lose their rent.
 
 use alloy::primitives::B256;
 use iono_storage_api::{PAGE_ITEMS, ServiceError};
@@ -23,6 +26,8 @@ pub(super) async fn check(subject: Subject<'_>) -> Result<AuditResult, ServiceEr
     }
     // A holder knows the questions of a repeated audit, and could have kept just those copies.
     let subject = Subject { questions: Questions::from_seed(B256::random(), 0), ..subject };
+    // A page that the holder has left unanswered comes first, with the same sample. Otherwise it could stall until a
+    // sample has only copies that it has kept.
     let unanswered = vault.index.unused.open_pages.lock().unanswered(provider);
     if let Some(Page { pieces, questions }) = unanswered {
         match check_page(Subject { questions, ..subject }, pieces).await? {

@@ -1,4 +1,11 @@
 //! One attempt at an audit: compares a holder's list of pieces with the index, and verifies random blocks and a commit.
+//!
+//! The *index* is the indexer's record of which holder has which piece. Rent and repairs go by it, so an audit also
+//! corrects it: a copy that the holder lacks is removed, and one that it lists and proves is added.
+//!
+//! An index that was read from the journal knows only the first holders of each piece. It then takes *inventory*: it
+//! reads the holder's whole list, over several audits if need be, and copies that are missing from that list fail no
+//! audit.
 
 use std::collections::BTreeSet;
 
@@ -84,7 +91,9 @@ impl<'a> Attempt<'a> {
         }
         let counts = vault.index.copies.count(provider).await?;
         let member = vault.members.get(provider).unwrap_or_default();
-        // At a holder that lacks commits, a copy that they name could cancel out one that the index does not know.
+        // A list can have millions of pieces, so it is not read if its length is what the index expects. That shows
+        // nothing at a holder that lacks commits: a copy that they name could cancel out one that the index does not
+        // know.
         let has_whole_journal = state.head == vault.index.commits.head().await?;
         let has_same_count = has_whole_journal && integer(state.pieces) == counts.copies_at_holder;
         if has_same_count && !member.is_taking_inventory() {
@@ -108,7 +117,9 @@ impl<'a> Attempt<'a> {
                 }
             };
             let difference = vault.index.copies.compare(provider, after, &page, last_commit).await?;
-            // The owner can end a lock at the holders alone. This one then rightly lists no pinned copies.
+            // While a vault is locked, its freed pieces are pinned, and holders list them as in use. The owner can end
+            // the lock at the holders alone, without the indexer. This holder then rightly lists none of them, so the
+            // two first exchange their records of the lock, and the audit is repeated.
             if !difference.lost.is_empty() && undo::may_disagree(vault, provider, undo_time).await {
                 undo::spread(vault, &[provider]).await?;
                 result = result.max(AuditResult::Unanswered);
@@ -177,6 +188,7 @@ impl<'a> Attempt<'a> {
             for (piece, answer) in pieces.iter().zip(&answers) {
                 result = result.max(*answer);
                 if *answer == AuditResult::Failed {
+                    // One lost piece suggests more, and each one that is found can be repaired.
                     wanted_samples += 1;
                     vault.index.copies.remove(provider, piece.root).await?;
                 }

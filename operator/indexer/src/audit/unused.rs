@@ -1,4 +1,9 @@
-//! Finds out which freed and released pieces a holder still keeps, and so is paid for. The journal alone does not tell.
+//! A holder keeps and bills a piece for some days after a commit has freed it or an indexer has released it. This
+//! module finds out which of these *unused* copies it still has, and so is paid for.
+//!
+//! The journal alone does not tell: it has no releases, and does not say when a holder learned of a commit. So the
+//! asked, and has to prove samples of what it lists. Its list is taken only by an index that has not counted its rent
+//! yet, and once for each new commit. Otherwise it could renew the paid days of a copy again and again.
 
 use std::time::{Duration, Instant};
 
@@ -52,6 +57,7 @@ pub(super) async fn follow_freeing(
     }
     vault.members.update(provider, |member| member.notes.freed_checked_commit = last_commit).await?;
     vault.index.unused.restart_freed_after(provider, checked_commit).await?;
+    // The list is read only if the holder bills more than the index explains.
     if state.bytes <= vault.index.unused.billed_bytes(provider, state.counted_at).await? {
         return Ok(AuditResult::Passed);
     }
@@ -79,6 +85,7 @@ async fn forget_deleted(subject: Subject<'_>) -> Result<AuditResult, ServiceErro
             // A holder may delete a freed piece, so this is no failure of the audit.
             AuditResult::Failed => {
                 subject.vault.index.unused.forget_freed_up_to(subject.provider, copy).await?;
+                // The proofs have to pass in a row, so the count begins anew with the copies that are left.
                 question = 0;
             }
         }

@@ -1,4 +1,7 @@
 //! The indexer's own pay, through a channel like a holder's.
+//!
+//! The *fee* has three parts: one for the setup, a percentage of what the holders earn, and a fixed amount for each
+//! month. The indexer signs the vouchers of this channel itself, so `signed` is what it can redeem.
 
 use std::sync::Arc;
 

@@ -1,4 +1,7 @@
 //! Reserves money for the holders, and sends each a statement with a voucher for what it has earned.
+//!
+//! A holder that calls the vault unpaid may refuse commits without failing its audit. It could use that excuse for
+//! good, so the indexer checks here that the complaint ends with the full payment.
 
 use alloy::primitives::aliases::U160;
 use iono_storage_api::{Code, FundView, ServiceError};
@@ -33,10 +36,13 @@ pub(super) async fn pay_all(
             reserve: reserve(member, view),
         });
     }
+    // All channels are raised in one step before anybody is paid, so that scarce money is shared among them.
     let mut outcome = Channels::of(vault).raise_low(view, &payees).await;
     members.retain(|provider, _| states.contains_key(provider));
     for (provider, mut member) in members {
         let is_up_to_date = up_to_date.contains(&provider);
+        // What the owner has paid beyond the indexer's count is taken for earned only when all rent and traffic are
+        // counted. Before that it may be the pay for rent that still waits, which would then be earned twice.
         if is_up_to_date {
             member.account.accept_owners_payments(view);
         }

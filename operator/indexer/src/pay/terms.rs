@@ -42,6 +42,8 @@ pub(crate) async fn learn(vault: &Vault, states: &States, view: &FundView) -> Re
             payment =
                 ProvenPayment { total: U256::from(voucher.total), traffic: U256::from(voucher.traffic) };
         }
+        // This indexer is going to end the channels of the former one. The holder may be away during the notice and
+        // would lose its last voucher, so the indexer redeems that for it now.
         if !member.has_taken_vault()
             && let Some(voucher) = &state.voucher
             && let Some(channel) = view.channel(&voucher.key)

@@ -1,5 +1,9 @@
 //! What a holder earns by sending data. Only bytes for which a reader has signed a receipt are paid, and the holder's
 //! own report is compared with them. [`credit`] and [`share_with_others`] are the rules.
+//!
+//! A reader counts its bytes in *sessions* of ten minutes, and each receipt states the total of one session so far. So
+//! the indexer remembers what it has paid of each session, and pays only the increase. It does that once in a *cycle*,
+//! ten minutes by default.
 
 use std::collections::BTreeMap;
 
@@ -62,10 +66,14 @@ fn credit(
     traffic.proven = Some(proven_bytes);
     traffic.reported = evidence.reported_bytes;
 
+    // Sessions that can get no further receipt are settled, so that the database can forget them. One whose receipt
+    // this cycle has not read stays open, or it would never be paid.
     let ended_before = unix_now - MAX_SESSION_AGE_SECONDS;
     let settled_before = evidence.read_until.map_or(ended_before, |read_until| read_until.min(ended_before));
     traffic.paid_before = traffic.paid_before.max(settled_before);
 
+    // An excess is no mismatch while unread receipts may explain it, or while it is within what a holder sends before
+    // it asks for a receipt.
     let has_read_all = evidence.read_until.is_none();
     if has_read_all && evidence.reported_bytes > proven_bytes.saturating_add(UNRECEIPTED_BYTES) {
         traffic.mismatches = traffic.mismatches.saturating_add(1);

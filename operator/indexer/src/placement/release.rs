@@ -28,6 +28,7 @@ pub(crate) async fn release_holders(
         if awaits_payment(member, member.account.is_paid(view), view.now) {
             continue;
         }
+        // The holder may not be back before the notice ends, and would lose the voucher that it has not redeemed.
         if member.is_silent {
             Channels::of(vault).redeem_for(view, provider, &member.account).await?;
         }

@@ -1,4 +1,9 @@
-//! Keeps uploaded pieces for a commit that is on its way, however long that takes.
+//! A holder deletes an uploaded piece that no commit names within seven days. But a commit can wait longer in an
+//! indexer that is down, and then free the data that this piece replaces.
+//!
+//! So before a client sends a commit, holders *promise* to keep its pieces until their journal has a commit with that
+//! number, however long that takes. The promise is then *decided*: either that commit names the pieces, or theirs can
+//! no longer be appended.
 
 use alloy::primitives::B256;
 use iono_storage_api::database::integer;
@@ -47,6 +52,8 @@ pub(super) async fn make(
         .fetch_optional(&mut *writing)
         .await?;
         let Some(promised_until) = promised_until else { continue };
+        // Zero stands for a piece without a promise. Only such a piece adds to the promised ones, so the limit does not
+        // keep an earlier promise from being repeated.
         if promised_until == 0 && is_at_limit {
             return Err(Code::Full.because("too many pieces wait for other commits"));
         }

@@ -1,7 +1,12 @@
-//! When a holder is audited, and what its answers are worth.
+//! An *audit* has a holder prove random parts of its data. A missing answer may be the fault of the link, so it is not
+//! judged like a wrong one. These rules say when to audit, and what answers are worth.
 //!
-//! Each audit round makes every holder owe an audit. One that gets no answer stays open, and the following rounds repeat
-//! it with the same questions. A late answer can pass, so it saves the holder's health. Its rent waits for fresh questions.
+//! Each audit round makes every holder owe an audit. One that gets no answer stays open, and the following rounds
+//! repeat it with the same questions. A late answer can pass, so it saves the holder's health. Its rent waits for fresh
+//! questions.
+//!
+//! Before the questions, the indexer *pushes* the commits that the holder lacks. Refusing them fails the audit, unless
+//! the holder is excused because the vault is unpaid.
 
 use iono_storage_api::{Code, ServiceError};
 use iono_vault::Head;
@@ -17,6 +22,8 @@ const COPIES_PER_TOLERATED_LOSS: u64 = 100_000;
 /// Whether a holder that has answered this round's heartbeat is audited now.
 pub fn is_audit_due(member: &Member, is_audit_round: bool, unix_now: u64) -> bool {
     let is_pausing = member.notes.open_audit.is_some_and(|audit| unix_now < audit.pause_ends_at);
+    // A slow attempt holds up the audits of all holders, so a pause follows an unanswered one. It applies only to a
+    // holder whose copies no longer count, and only between audit rounds.
     member.owes_audit && (is_audit_round || member.health().counts() || !is_pausing)
 }
 
@@ -69,6 +76,7 @@ impl Push {
     /// The end of the journal that the holder is asked about. Only a refusal excuses a short journal: a holder that does
     /// not answer is asked about all of it.
     pub fn head_to_audit(self, indexers_head: Head, holders_head: Head) -> Head {
+        // A forked holder has other commits through no fault of its own. The empty head has it asked for none.
         if self == Self::Forked {
             return Head::default();
         }

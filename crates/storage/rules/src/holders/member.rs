@@ -1,4 +1,9 @@
 //! What the indexer knows of one holder of a vault, and the rules for that holder's health.
+//!
+//! Its health decides whether a holder *counts*, which means that its copies are relied on. The copies of one that does
+//! not count are made anew at other holders. A short outage must not cause that, so a holder that misses an answer is
+//! only *unreachable*, and still counts until it has been away for long enough to be *silent*. Wrong answers are
+//! treated apart from missing ones: they give penalty points, and too many make the holder *failed*.
 
 use std::collections::BTreeMap;
 
@@ -220,8 +225,10 @@ impl Member {
     /// Notes an answer to a heartbeat.
     pub(super) fn note_heartbeat(&mut self, free_bytes: u64) {
         self.free_bytes = free_bytes - free_bytes % FREE_BYTES_STEP;
+        // A holder that drains states that it has no room. One that has room again no longer wants to leave.
         self.notes.is_draining &= self.is_full();
-        // Otherwise a holder without the data could keep its place by answering heartbeats alone.
+        // A heartbeat ends a silence only if no audit is due. Otherwise a holder without the data could keep its place
+        // by answering heartbeats alone.
         if !self.owes_audit {
             self.end_silence();
         }
@@ -272,7 +279,8 @@ impl Member {
         let is_list_read = self.notes.listed_until.is_zero();
         let audits_left = self.notes.inventory_audits_left.saturating_sub(1);
         self.notes.inventory_audits_left = if is_list_read { 0 } else { audits_left };
-        // Otherwise a holder could stall until the next audit round, and fail two audits for the points of one.
+        // If another audit round has begun while this audit was open, the holder owes that one's audit too. Otherwise
+        // it could stall until the next round, and fail two audits for the points of one.
         self.owes_audit = is_overtaken || self.is_taking_inventory();
         self.notes.is_excuse_ended = false;
         self.end_silence();

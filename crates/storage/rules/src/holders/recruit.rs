@@ -1,4 +1,8 @@
-//! Which providers may become holders, and how likely each is to be chosen (SB-2).
+//! Anybody can offer storage, so always choosing the cheapest would give all copies to whoever asks for nothing. A
+//! vault's holders are therefore drawn at random (SB-2).
+//!
+//! These rules say which providers may take part, and how likely each is to be chosen. A low cost, much free space and
+//! a good uptime raise the chance. Each holder that the vault has in the same region lowers it.
 
 use alloy::primitives::U256;
 use iono_storage_api::{FundView, Offer};

@@ -1,4 +1,8 @@
-//! Decides which holders get notice. Nobody does before healthy holders have the journal and every copy.
+//! Ending the pay of a holder too early can lose the last copy of a piece or a commit. These rules decide which holders
+//! are *released*, which the indexer does by giving notice on their channels.
+//!
+//! Nobody is released before healthy holders have the journal and every copy. Those that have the whole journal are the
+//! *successors*.
 
 use std::ops::Range;
 
@@ -25,7 +29,8 @@ pub fn to_release(
     let mut successors: Vec<&Member> =
         with_journal.filter_map(|visit| members.get(&visit.provider)).collect();
     successors.retain(|member| member.health() == HolderHealth::Healthy);
-    // So many could have acknowledged a commit that this indexer has never seen, and have its only pieces.
+    // An unheard member had the vault before this indexer, and has never answered it. If there are as many as a write
+    // quorum, they could have acknowledged a commit that this indexer has never seen, and have its only pieces.
     let unheard = members.values().filter(|member| member.is_unheard()).count();
     if !is_data_safe || successors.len() < size.needed || unheard >= size.write_quorum {
         return Vec::new();
@@ -33,8 +38,8 @@ pub fn to_release(
     let may_go = |provider: &u32| may_go(&members[provider], &successors, size, unix_now);
     let mut released: Vec<u32> = members.keys().copied().filter(may_go).collect();
 
-    // Of those that have raised their prices, one goes for each replacement. The next indexer would not know of the
-    // raise, and would release the replacement instead.
+    // Of those that have raised their prices, one goes for each replacement, without waiting until all are replaced. If
+    // both stayed, the next indexer would not know of the raise, and would release the replacement, which came later.
     let has_raised_prices =
         |member: &Member| member.health() == HolderHealth::Leaving && member.needs_replacement();
     let waiting: Vec<u32> = visits
@@ -67,7 +72,8 @@ fn may_go(member: &Member, successors: &[&Member], size: Size, unix_now: u64) ->
         HolderHealth::Silent => is_replaced && !member.is_awaited(),
         HolderHealth::Failed => is_replaced || member.has_closed_channel,
         HolderHealth::Leaving if member.is_too_expensive || member.notes.is_draining => true,
-        // It can take no commit, so it would go on billing the pieces that the vault frees.
+        // A forked holder has a commit that the journal lacks, and never replaces one. So it can take no further
+        // commit, and would go on billing the pieces that the vault frees.
         HolderHealth::Leaving if member.notes.is_forked => true,
         HolderHealth::Leaving if member.is_full() || member.needs_replacement() => is_replaced,
         // A stand-in stays for a while, or holders that come and go would use up one provider after the other.

@@ -1,4 +1,8 @@
-//! Decides how many copies a piece lacks, who gets them, and which copies are too many.
+//! A vault has to replace lost copies, and should not pay for more than it needs. These rules decide how many copies a
+//! piece lacks, who gets them, and which copies are too many.
+//!
+//! A copy *counts* only at a holder that is healthy or briefly unreachable. A holder is *steady* if it has not been
+//! silent for a week.
 
 use std::cmp::Reverse;
 
@@ -64,7 +68,8 @@ pub fn surplus(
     size: Size,
     unix_now: u64,
 ) -> Option<Surplus> {
-    // A holder has come back to its stand-in, and the next review has yet to say who stays.
+    // More holders count than the vault wants, as when one has come back and its stand-in is still there. Until the
+    // next review of the roster says who stays, the kept copy could be at the one that has to go.
     if members.values().filter(|member| member.health().counts()).count() > size.wanted {
         return None;
     }

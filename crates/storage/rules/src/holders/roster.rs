@@ -1,4 +1,12 @@
-//! Decides which members are too many, and how many are missing.
+//! Holders fail, fill up, leave and come back, while a vault has to keep enough of them for its writes and pay for no
+//! more. These rules decide which are too many, and how many are missing.
+//!
+//! A *member* is the indexer's record of one holder. A vault *needs* some holders for a write, and *wants* spare ones
+//! besides. A *stand-in* is added for a silent holder when the others are too few. A *surplus* member no longer counts,
+//! so its pieces are copied to others before it is released.
+//!
+//! *Seniority* is the order in which the members came. It is read from the fund's channels on the chain, so the next
+//! indexer finds the same order.
 
 use std::cmp::Reverse;
 
@@ -89,7 +97,9 @@ pub fn is_void(member: &Member, has_channel: bool) -> bool {
 
 /// Sets `is_surplus` of each member, and returns how many holders are to be added.
 pub fn review(members: &mut MemberMap, size: Size) -> usize {
-    // A commit needs a majority of all holders, and silent or forked ones sign none.
+    // A commit needs the signatures of a majority of all holders. Silent ones sign none, and neither do forked ones,
+    // whose journal has a commit that the vault's lacks. To outnumber them, the vault may need more holders than it
+    // otherwise wants.
     let cannot_sign =
         |member: &&Member| (member.is_silent || member.notes.is_forked) && !member.has_closed_channel;
     let signers = signers_to_outnumber(members.values().filter(cannot_sign).count());

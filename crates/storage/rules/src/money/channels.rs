@@ -1,4 +1,12 @@
-//! How much a channel reserves, and when it ends. No I/O.
+//! A holder can rely only on money that the owner cannot withdraw, so a *channel* reserves a part of the fund for it.
+//! These rules say how much, and when a channel ends. No I/O.
+//!
+//! To *raise* a channel is to reserve more in it. That takes a transaction, so a raise covers weeks of rent. The fund's
+//! *manager* is the vault's present indexer. A channel is *lasting* until it is closed or gets *notice*, after which
+//! its payee has three days to redeem its last voucher.
+//!
+//! The channels are also the chain's only list of a vault's holders. So a new indexer must not end those of the former
+//! one all at once.
 
 use alloy::primitives::aliases::{U96, U160};
 use alloy::primitives::{Address, U256};
@@ -50,6 +58,7 @@ impl Reserve {
             return TokenUnits::ZERO;
         }
         let missing = view.units(earned + self.target).saturating_sub(limit);
+        // A smaller raise would not be worth its gas.
         missing.max(view.cents(MIN_RESERVE_CENTS))
     }
 }
@@ -131,6 +140,8 @@ pub fn ending(
         let is_over = channel.closesAt <= U256::from(view.now);
         return if is_over { Ending::Close } else { Ending::Keep };
     }
+    // The manager gives notice on its own channels when it releases a holder. The rest of this function is about
+    // channels that somebody else signs for, such as a former indexer.
     if channel.signer == manager {
         return Ending::Keep;
     }

@@ -1,7 +1,12 @@
-//! The debts that an indexer believes when it is new to a vault, or has lost its database.
+//! An indexer that is new to a vault, or has lost its database, does not know how much rent is unpaid. It has to ask
+//! the holders, and they could exaggerate.
 //!
 //! Vouchers prove what has been paid. For the rest it has the holders' word, which it believes as far as most of them
-//! agree, or as far as a statement of the former indexer bears it out.
+//! agree. A holder that was cut off has really waited longer than the others. It proves that by its last *statement*,
+//! the account that the former indexer signed with a payment.
+//!
+//! No debt is taken over as an amount. It is turned into the time since which the holder is unpaid, and the usual rule
+//! of rent then pays for that time.
 
 use alloy::primitives::U256;
 use iono_storage_api::{FundView, PreciseAmount, Statement, TokenUnits};
@@ -91,6 +96,8 @@ pub fn begin_account(
         && let Some(proven_since) = proven_unpaid_since(account, arrears, statement, view)
         && proven_since < earliest
     {
+        // The holder could show an old statement, keep a later voucher, and redeem that after it has been paid again
+        // for the same time. Once the old channel is closed, the chain shows all that it will ever pay.
         let mut channels = view.channels_of(arrears.provider);
         if channels.any(|channel| !channel.closed && Some(channel.key.salt) != account.salt) {
             return Beginning::AwaitsEndOfOldChannel;
@@ -117,6 +124,8 @@ fn proven_unpaid_since(
     let mut paid = TokenUnits::ZERO;
     for channel in view.channels_of(arrears.provider).filter(|channel| channel.key.salt >= key.salt) {
         let mut total = channel.paid;
+        // The statement's voucher counts as paid only while it can be redeemed. If the holder was away until its
+        // channel closed, that money is still owed.
         if channel.key == *key && !channel.closed {
             total = total.max(U256::from(statement.voucher.total));
         }

@@ -1,8 +1,15 @@
-//! The holder's billing: what a vault owes and has paid, when it counts as unpaid, and when a voucher is redeemed. No
-//! I/O. All times are the chain's.
+//! A holder must not work for nothing, nor delete a vault that pays. This is its own account of a vault: what is owed
+//! and paid, when the vault is unpaid, and when a voucher is redeemed.
 //!
-//! The holder's own count is provisional. Each [`Statement`] of the indexer replaces it, unless that gives less than the
-//! [rule of rent](super::rent) does. So both sides have the same total.
+//! The holder and the indexer count the bytes at different moments, so their totals would drift apart. The holder's own
+//! count is therefore provisional. Each [`Statement`], which is the indexer's signed account, replaces it, unless that
+//! gives less than the [rule of rent](super::rent) does. So both sides have the same total.
+//!
+//! Rent is *open* until a statement has dealt with it. The holder insists only on the *provable* part, for which it can
+//! show data. What a statement lacks of that is *waived* up to a limit, and stays a debt beyond it. The *credit* is the
+//! debt that the holder tolerates before it calls the vault unpaid.
+//!
+//! There is no I/O here. All times are the chain's.
 
 use alloy::primitives::U256;
 use iono_storage_api::{Bill, FundView, PreciseAmount, SignedStatement, Statement, TokenUnits};
@@ -223,6 +230,8 @@ impl Account {
         self.is_in_arrears = self.lacks_more_than(credit);
         self.lacks_channel = view.channels_of(provider).all(|channel| channel.closed);
 
+        // Only time between two counts that both find the vault unpaid brings its deletion nearer. Before the first of
+        // them, it may have been paid until a moment ago.
         if !self.is_unpaid() {
             self.deletion_clock_seconds = 0;
         } else if was_unpaid {
@@ -268,7 +277,8 @@ impl Account {
         let kept = usage.holding_for(self.counted_at.saturating_sub(agreement.until));
         agreement.open_rent += rent;
         agreement.total_rent += rent;
-        // Only rounds let pieces expire. Without them the bill may be too high, so the indexer's count decides.
+        // Pieces expire only in the holder's rounds. One that has missed rounds may have billed pieces that should have
+        // expired, so it does not insist on this rent, and the indexer's count decides.
         let certain_rent = if usage.has_missed_rounds { PreciseAmount::ZERO } else { rent };
         agreement.provable_rent = kept.due(agreement.provable_rent + certain_rent, view);
     }
@@ -290,6 +300,7 @@ impl Account {
         let own_count = self.owed.saturating_sub(later);
         let insisted = own_count.saturating_sub(rent.unprovable_earlier);
 
+        // A statement covers only its own channel, while the holder's totals cover the vault's whole life.
         let paid_by_other_channels = self.paid.saturating_sub(view.precise(self.paid_through(channel)));
         let stated = paid_by_other_channels.saturating_add(statement.earned);
         // A false statement can neither take back rent that is paid, nor put the vault into debt.

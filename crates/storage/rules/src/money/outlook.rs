@@ -52,6 +52,7 @@ pub struct Danger {
 #[must_use]
 pub fn danger(creditors: &[Creditor], view: &FundView) -> Option<Danger> {
     let fund = &view.fund;
+    // Reserved money counts too, since it pays future rent, but not the part that holders have earned already.
     let mut money = fund.free + fund.reserved;
     let mut daily_rent = PreciseAmount::ZERO;
     // These amounts come from the holders' own word, and a false one must not wrap around and hide the danger.
@@ -63,6 +64,8 @@ pub fn danger(creditors: &[Creditor], view: &FundView) -> Option<Danger> {
     let announced = creditors.iter().filter_map(|creditor| creditor.deletes_at).min();
     let is_unpaid = announced.is_some();
     let is_limit_below_rent = U256::from(fund.settings.dailyLimit) < view.units(daily_rent);
+    // A holder waits for money, and the indexer can reserve no more: the fund has none free, or today's limit is used
+    // up.
     let is_stuck = is_unpaid && reservable(view).is_zero();
     let min_holders = usize::from(*Descriptor::REPLICAS.start());
     let has_too_few_channels = (1..min_holders).contains(&view.providers().len());

@@ -4,6 +4,13 @@
 //! holder bills only the time in which it was at work; see [`Presence`].
 //!
 //! Neither side can tell whose fault a missing answer is. So rent waits while audits are unanswered, and is not lost.
+//!
+//! The indexer cannot take a bill on trust, and its own index does not tell when the holder was at work. So it adds up
+//! the bytes that the holder should have, times the seconds for which it has had them. The price of these
+//! *byte-seconds* is the most that a bill can get. Rent *waits* from the time up to which it was last counted until the
+//! next passed audit.
+//!
+//! A holder is *inherited* if it had the vault before this indexer, and has proven nothing to it yet.
 
 use iono_storage_api::{Bill, FundView, PreciseAmount};
 use iono_time::DAY;
@@ -113,6 +120,8 @@ impl Presence {
         self.note(bytes, unix_now);
         self.noted_seconds = 0;
         let free_seconds = std::mem::take(&mut self.free_seconds);
+        // This record does not outlast a restart, so the first count cannot know how long the holder was stopped. A
+        // short gap is taken for a mere restart, and a longer one is not billed at all.
         let was_stopped = !self.has_counted && seconds > self.max_gap_seconds;
         self.has_counted = true;
         if was_stopped { 0 } else { seconds.saturating_sub(free_seconds) }
@@ -199,8 +208,12 @@ pub fn accrue(account: &mut Account, period: &Period, view: &FundView) -> Accrua
     let Some(counted_at) = account.counted_at else { return unpaid(earlier) };
     let waiting = Waiting::since(counted_at, period, view);
     match &period.finding {
+        // The index may lack some copies of an inherited holder. Adding up its time now, at too small a size, would cut
+        // the rent that it can prove later.
         Finding::Away | Finding::Unproven if earlier.is_inherited() => unpaid(earlier),
-        // It may have pieces of which the indexer learns only at its return, so its time is not added up yet.
+        // A holder that is away may have pieces of which the indexer learns only at its return, so its time is not
+        // added up yet. Once its data shrinks, the next arm does add it up, or the whole absence would be paid at the
+        // former size.
         Finding::Away if period.indexed_bytes >= earlier.bytes => {
             unpaid(Measure { bytes: period.indexed_bytes, ..earlier })
         }
@@ -270,7 +283,8 @@ impl<'a> Waiting<'a> {
         }
         let postponed = self.holding_after_now(asked.until).due(asked.rent - rent, view);
         measure.billed_rent = claim.bill.as_ref().map(|bill| bill.total_rent.saturating_sub(postponed));
-        // A size of zero would let the holder list its unused copies anew, as to a new indexer.
+        // The size stays above zero, because zero marks a holder whose rent this index has never counted. The indexer
+        // lets such a holder list its unused copies, and the time for which they are paid would begin anew.
         measure.bytes = measure.bytes.min(claim.bytes.max(1));
         Accrual { rent, measure }
     }
@@ -313,7 +327,8 @@ impl Asked {
     fn of(claim: &Claim, account: &Account, period: &Period, view: &FundView) -> Self {
         let unknown_debt = account.uncounted(claim.debt, view);
         match &claim.bill {
-            // A bill leaves out what another indexer has counted and not paid.
+            // A bill has only the rent after the last statement. A former indexer may have stated rent and not paid it,
+            // which shows only in the holder's whole debt.
             Some(_) if period.earlier.is_inherited() => Self { rent: unknown_debt, until: claim.counted_at },
             Some(bill) => {
                 // The total of a holder that has lost its disk begins anew, and all its open rent is then new.
@@ -321,7 +336,8 @@ impl Asked {
                     period.earlier.billed_rent.and_then(|billed| bill.total_rent.checked_sub(billed));
                 Self { rent: increase.unwrap_or(bill.rent), until: bill.counted_at }
             }
-            // The debt alone can be too low, since such a holder takes its share of others' traffic for rent.
+            // A holder of 0.3.0 gives no bill, and its debt alone can be too low. It also gets a share of the pay for
+            // other holders' traffic, and takes that money for rent.
             None => {
                 let seconds = view.now.saturating_sub(account.counted_at.unwrap_or(view.now));
                 let kept =

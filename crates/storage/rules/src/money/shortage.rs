@@ -1,4 +1,7 @@
-//! Shares the money that the indexer may reserve among the channels that need it. Their order does not matter.
+//! The fund or its daily limit can be too small for all channels. If they were served in turn, the last holders would
+//! get nothing, so these rules share the money whatever the order.
+//!
+//! A channel's *debt* is what its payee has earned beyond the channel's limit. Its *reserve* is money for future rent.
 
 use alloy::primitives::U256;
 use iono_storage_api::{FundView, PreciseAmount, TokenUnits};
@@ -42,6 +45,7 @@ pub fn share(budget: TokenUnits, wanted: &[TokenUnits]) -> Vec<TokenUnits> {
     let mut left = budget.min(still_wanted);
     let mut parts = Vec::new();
     for &amount in wanted {
+        // Each part is taken from what is left, so that rounding down leaves nothing of the budget unused.
         let part = (left * amount).checked_div(still_wanted).unwrap_or(U256::ZERO);
         left -= part;
         still_wanted -= amount;

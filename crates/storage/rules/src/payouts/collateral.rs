@@ -1,4 +1,8 @@
-//! A vault's collateral: a month's rent for each holder's bytes at the nominal price stays reserved in its channel (SB-7).
+//! Besides what a holder has earned, its channel has to hold *collateral*: a month's rent for its bytes (SB-7). These
+//! rules find the channels that lack it, and how much to reserve for them.
+//!
+//! The rent is reckoned at the *nominal price*, a reference price that governance publishes on the chain, and not at
+//! the holder's own. While the fund is too small for the collateral, uploads stop, but rent, reads and removals go on.
 
 use alloy::primitives::U256;
 use iono_storage_api::{FundView, TokenUnits, is_lasting};
@@ -61,6 +65,7 @@ fn raises_for(gaps: &[Gap], budget: TokenUnits, min_raise: TokenUnits) -> Vec<To
         let needed_unspent = gap.channel.limit - gap.channel.paid + gap.missing;
         wanted.push(min_raise.max(gap.missing + needed_unspent / U256::from(10)));
     }
+    // A part below the minimum is not worth the gas of a transaction, so its channel waits.
     let parts = share(budget, &wanted).into_iter();
     parts.map(|part| if part < min_raise { TokenUnits::ZERO } else { part }).collect()
 }

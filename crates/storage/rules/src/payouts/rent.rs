@@ -1,4 +1,9 @@
-//! What a visit means for a holder's rent.
+//! A holder is paid only for data that it proves. These rules turn a *visit*, which is what one round has found of a
+//! holder, into changes of its rent.
+//!
+//! A copy is *unused* once a commit has freed it or the indexer has released it. The holder still keeps and bills it
+//! for some days, its *retention*. These days begin only when the holder can know of it, so a holder that was away
+//! bills such copies for longer, and has to show that it still has them.
 
 use iono_storage_api::{FundView, PreciseAmount};
 
@@ -44,12 +49,14 @@ pub fn apply(member: &mut Member, indexed_bytes: u64, finding: Finding, view: &F
 ///
 /// It takes a passed audit. Otherwise the copies could leave the index before the holder [has shown](must_show_unused) them.
 pub fn begins_retention(member: &Member, visit: Option<&Visit>, view: &FundView) -> bool {
+    // A holder without the journal does not know what has been freed. Its retention begins all the same if nothing
+    // excuses that, or it could refuse commits and bill the freed copies for good.
     let is_earning = member.has_taken_vault() && member.account.has_begun();
     let passed = visit.filter(|visit| visit.verdict == Some(AuditResult::Passed));
-    // The link to a holder that has just been paid can break before the commits follow. If it refuses them again instead,
-    // it fails its next audit.
+    // One excuse is that the holder has only just been paid: an unpaid one refuses commits, and the link can break
+    // before they are sent again. If it refuses them again instead, it fails its next audit.
     let awaits_commits = member.notes.is_excuse_ended && !member.has_failed_an_audit_lately();
-    // The link can also break before the payment arrives.
+    // The other excuse is that it lacks its money, also if the voucher was signed and has not arrived.
     let has_its_money = member.account.is_paid(view) && !awaits_voucher(member, view.now);
     let could_have_journal = has_its_money && !awaits_commits;
     is_earning && passed.is_some_and(|visit| visit.has_journal || could_have_journal)

@@ -1,4 +1,9 @@
-//! The prices at which a holder is paid, and the time from which it earns.
+//! A holder could win its place by a low offer and then ask for more, or tell a new indexer of a false debt. These
+//! rules fix its *terms*: its prices, and the time from which it earns.
+//!
+//! The *ceiling* is the highest price that the vault's owner pays. A holder's *history* is what it says about its
+//! unpaid rent. The indexer asks for that when it begins the holder's account, and again after payments that it does
+//! not know.
 
 use iono_storage_api::{FundView, Statement, TokenUnits};
 use iono_usage::Channel;
@@ -45,6 +50,8 @@ pub fn needs_history(member: &Member) -> bool {
 
 /// Brings a holder's record up to its answer. `ceiling` is the owner's.
 pub fn learn(member: &mut Member, answer: &TermsResponse, ceiling: Prices, view: &FundView, unix_now: u64) {
+    // The holder may have a higher voucher than the indexer knows of, as when the owner has paid it directly. A voucher
+    // states a total, so the next one has to continue from there.
     member.account.signed = member.account.signed.max(answer.payment.total);
     if needs_history(member) {
         let beginning = answer.history.as_ref().map(|history| {
