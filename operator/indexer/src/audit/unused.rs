@@ -2,8 +2,8 @@
 //! module finds out which of these *unused* copies it still has, and so is paid for.
 //!
 //! The journal alone does not tell: it has no releases, and does not say when a holder learned of a commit. So the
-//! asked, and has to prove samples of what it lists. Its list is taken only by an index that has not counted its rent
-//! yet, and once for each new commit. Otherwise it could renew the paid days of a copy again and again.
+//! holder is asked, and has to prove samples of what it lists. Its list is taken only by an index that has not counted
+//! its rent yet, and once for each new commit. Otherwise it could renew the paid days of a copy again and again.
 
 use std::time::{Duration, Instant};
 
