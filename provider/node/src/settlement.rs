@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use alloy::primitives::U256;
-use iono_bindings::{IEscrow, ILeaseBook, TokenWord};
+use iono_bindings::{IEscrow, ILeaseBook, LeaseWords, TokenWord};
 use iono_chain::{SendError, Sender};
 use iono_database::{Change, StoreError};
 use iono_primitives::money::format_decimal;
@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 use tokio_util::sync::CancellationToken;
 
 use crate::transactor::send;
-use iono_host::market::lease::{Lease, LeaseFacts};
+use iono_host::market::lease::Lease;
 use iono_host::market::reader::{ChainReader, ReadError};
 use iono_host::node::HostNode;
 use iono_host::spans;
@@ -122,17 +122,18 @@ async fn worth_settling(node: &HostNode, minimum: Dollars) -> Result<Vec<LeaseId
     let worth = |lease: &Lease| {
         let facts = lease.facts.as_ref().filter(|_| lease.may_be_settled(unix_now()))?;
         let token = view.tokens.get(usize::from(facts.words.token))?;
-        is_worth_settling(facts, token, until, minimum).then_some(lease.id)
+        is_worth_settling(&facts.words, token, until, minimum).then_some(lease.id)
     };
     Ok(leases.iter().filter_map(worth).collect())
 }
 
-fn is_worth_settling(facts: &LeaseFacts, token: &TokenWord, until: u64, minimum: Dollars) -> bool {
-    let words = &facts.words;
+fn is_worth_settling(words: &LeaseWords, token: &TokenWord, until: u64, minimum: Dollars) -> bool {
     match words.lease_state() {
         Some(LeaseState::Closed) => words.payable_seconds() > 0 && until > words.settled_to,
         Some(LeaseState::Active | LeaseState::Paused) => {
-            let seconds = until.min(words.end).saturating_sub(words.settled_to);
+            // The contract settles a paused lease only up to its pause.
+            let billed_to = if words.stopped_at == 0 { words.end } else { words.stopped_at };
+            let seconds = until.min(billed_to).saturating_sub(words.settled_to);
             let earned = words.rate().gross(seconds, words.decimals);
             !earned.is_zero() && dollars(earned, token) >= minimum
         }
@@ -223,6 +224,26 @@ async fn cash_out(
 #[allow(clippy::unwrap_used)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_time_after_a_pause_is_not_worth_settling() {
+        let token = TokenWord { price: 100_000_000, decimals: 18, ..TokenWord::default() };
+        let running = LeaseWords {
+            state: LeaseState::Active.code(),
+            // One dollar a second.
+            rate: 1_000_000_000_000_000_000,
+            decimals: 18,
+            settled_to: 100,
+            end: 1_000,
+            ..LeaseWords::default()
+        };
+        let paused_at = |stopped_at| LeaseWords { state: LeaseState::Paused.code(), stopped_at, ..running };
+        let minimum = Dollars::parse("50").unwrap();
+
+        assert!(is_worth_settling(&running, &token, 500, minimum));
+        assert!(is_worth_settling(&paused_at(200), &token, 500, minimum));
+        assert!(!is_worth_settling(&paused_at(100), &token, 500, minimum));
+    }
 
     #[test]
     fn an_amount_is_worth_its_price() {
