@@ -321,9 +321,9 @@ impl PendingOrder {
         }
         Err(Error::new(
             ErrorKind::NoMatch,
-            "a re-organisation of the chain took the order away; nothing was paid",
+            "a re-organisation of the chain took the order away; nothing is paid unless it is mined again",
         )
-        .hint("deploy again"))
+        .hint("try `iono deploy --resume` first, so that you do not pay for two leases; if it finds no order, deploy again"))
     }
 
     pub(super) fn elapsed_seconds(&self) -> f64 {
