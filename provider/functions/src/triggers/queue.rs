@@ -113,8 +113,11 @@ impl Queue {
             }
             let bytes = firing.input.len();
             let is_too_long = firing.cause != Cause::Tick && bytes > MAX_CHAIN_BYTES;
-            self.entries
-                .insert(nonce, Entry { firing, lost_results: 0, output_bytes: 0, end: None, running: None });
+            let entry = Entry { firing, lost_results: 0, output_bytes: 0, end: None, running: None };
+            if let Some(replaced) = self.entries.insert(nonce, entry) {
+                open_count -= 1;
+                open_bytes -= replaced.firing.input.len();
+            }
             self.unsaved.insert(nonce);
             if is_too_long {
                 self.give_up(nonce, DropReason::TooLong, now);

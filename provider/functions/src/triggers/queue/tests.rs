@@ -82,6 +82,14 @@ fn a_log_that_two_versions_find_belongs_to_the_later() {
 }
 
 #[test]
+fn a_log_that_passes_to_a_later_version_keeps_its_place_in_a_full_queue() {
+    let mut queue = queue_of(logs(MAX_OPEN as u64));
+    queue.add(vec![Firing { version_number: 2, ..Firing::example(0) }], NOW);
+    assert_eq!(dropped(&queue, DropReason::QueueFull), 0);
+    assert_eq!(queue.open().count(), MAX_OPEN);
+}
+
+#[test]
 fn a_new_version_knows_that_a_young_log_is_left_to_the_one_before() {
     let next = Timing { version: B256::repeat_byte(2), ..Timing::example(NOW) };
     let mut queue = queue_of(logs(1));
