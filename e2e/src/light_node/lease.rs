@@ -6,7 +6,7 @@ use alloy::eips::BlockId;
 use alloy::primitives::U256;
 use alloy::providers::Provider as _;
 use anyhow::{Context, Result, ensure};
-use iono_bindings::ILeaseBook;
+use iono_bindings::{ILeaseBook, IPaymentTokens, TermsWord};
 use iono_primitives::{LeaseId, LeaseState};
 use iono_testkit::{events, eventually};
 
@@ -21,6 +21,9 @@ const TEST_TIMEOUT: Duration = Duration::from_secs(90);
 const LEASE_SHARE_PERCENT: &str = "80";
 /// SPON that the owner of a light node delegates to the provider.
 const MIN_DELEGATION_SPON: &str = "10";
+/// Blocks in which the light node's order takes bids. A light node has a quarter of that time to answer its gateway.
+/// With the usual five blocks that is one second, which a machine that also compiles can miss.
+const BID_BLOCKS: u8 = 20;
 
 /// A lease that a light node serves.
 pub struct LightNodeLease {
@@ -79,7 +82,10 @@ impl LightNodeLease {
         let nonce = format!("light-{fizz}");
         let changes = [("hello-ionosphere", nonce.as_str()), ("mode: provider", "mode: fizz")];
         let manifest = examples::adapt(network.dir(), "hello", &nonce, &changes)?;
+        let usual_bid_blocks = bid_blocks(network).await?;
+        network.set_bid_blocks(BID_BLOCKS).await?;
         let deployed = tenant.json(&["deploy", &manifest, "--token", "1", "--duration", "8h"]).await;
+        network.set_bid_blocks(usual_bid_blocks).await?;
         let deployed = deployed.with_context(|| node.logs())?;
         let (lease, url) = (number(&deployed, "/lease")?, text(&deployed, "/urls/0")?);
         let (http_status, body) = http::curl(&url).await?;
@@ -185,4 +191,10 @@ pub(super) async fn next_block_time(network: &Network) -> Result<u64> {
 pub(super) async fn chain_time(network: &Network) -> Result<u64> {
     let block = network.anvil.provider().get_block(BlockId::latest()).await?;
     Ok(block.context("no block")?.header.timestamp)
+}
+
+/// For how many blocks new orders take bids.
+async fn bid_blocks(network: &Network) -> Result<u8> {
+    let tokens = IPaymentTokens::new(network.book.payment_tokens, network.anvil.provider());
+    Ok(TermsWord::read([tokens.termsWord().call().await?]).bid_blocks)
 }
