@@ -113,15 +113,15 @@ impl HelpPage {
             }
             entry.describe(name, &argument, interface);
         }
-        // Options that all commands of a program share are listed once, for the program itself.
-        let inherited = |entry: &&HelpEntry| common.is_none_or(|common| !common.options.contains(entry));
-        for entry in self.options.iter().filter(inherited) {
+        // The records name some of a program's global options for each of its commands, so all are listed for each.
+        for entry in &self.options {
+            let is_global = common.is_some_and(|common| common.options.contains(entry));
             let value = if entry.usage.contains(['<', '[']) { " <value>" } else { "" };
             let tokens = entry.usage.split(|c: char| c.is_whitespace() || c == ',' || c == '=');
             for flag in tokens.filter(|token| token.starts_with('-')) {
                 let flag = flag.trim_end_matches(['.', '[']);
                 entry.describe(name, &format!("{flag}{value}"), interface);
-                if is_required(&self.usage, flag) {
+                if !is_global && is_required(&self.usage, flag) {
                     interface.add_requirement(name, flag);
                 }
             }
