@@ -26,16 +26,17 @@ const OF_SIGNATURE: [&str; 8] = [
     "x-amz-signedheaders",
 ];
 
-/// Adds the headers that the query stands for. One that the request has itself stays as it is.
+/// Adds the headers that the query stands for, and returns their names.
+/// A header that the request has itself stays as it is.
 ///
 /// Call it after `signed_headers::check`, which would take them for headers that are not signed.
-pub(crate) fn restore_headers<B>(request: &mut Request<B>) -> S3Result {
+pub(crate) fn restore_headers<B>(request: &mut Request<B>) -> S3Result<Vec<String>> {
     let mut hoisted = headers_in(request.uri().query().unwrap_or_default())?;
     remove_checksum_of_missing_body(&mut hoisted);
     for (name, value) in &hoisted {
         request.headers_mut().entry(name).or_insert_with(|| value.clone());
     }
-    Ok(())
+    Ok(hoisted.keys().map(ToString::to_string).collect())
 }
 
 fn headers_in(query: &str) -> S3Result<HeaderMap> {

@@ -163,18 +163,24 @@ async fn merge_until(vault: &Arc<Vault>, end: Instant) -> iono_client::Result<()
 
 /// Adds S3 to a router, for all requests that it has no route for.
 fn with_s3(router: Router, keys: Keys) -> Router {
-    let vault = Arc::clone(&keys.vault);
+    router.fallback(move |request: Request| answer(keys.clone(), request))
+}
+
+/// The library's service for one request. It refuses headers that a signature does not list, except for the `hoisted`
+/// ones, which the signature covers as parameters of the query.
+fn s3_service(keys: Keys, hoisted: Vec<String>) -> S3Service {
     let mut config = S3Config::default();
+    config.unsigned_amz_header_allowlist = hoisted;
     config.xml_max_body_size = MAX_XML_BYTES;
-    let mut builder = S3ServiceBuilder::new(Operations { vault: Arc::clone(&vault) });
+    let mut builder = S3ServiceBuilder::new(Operations { vault: Arc::clone(&keys.vault) });
     builder.set_config(Arc::new(StaticConfigProvider::new(Arc::new(config))));
     builder.set_auth(keys.clone());
     builder.set_access(keys);
-    let s3 = builder.build();
-    router.fallback(move |request: Request| answer(Arc::clone(&vault), s3.clone(), request))
+    builder.build()
 }
 
-async fn answer(vault: Arc<Vault>, s3: S3Service, request: Request) -> Response {
+async fn answer(keys: Keys, request: Request) -> Response {
+    let vault = Arc::clone(&keys.vault);
     let mut response = if request.method() == Method::OPTIONS {
         let agreed = match PageRequest::of_preflight(&request) {
             Ok(page) => page.agree(&vault).await,
@@ -183,7 +189,7 @@ async fn answer(vault: Arc<Vault>, s3: S3Service, request: Request) -> Response 
         agreed.map_or_else(refusal, IntoResponse::into_response)
     } else {
         let page = PageRequest::of(&request);
-        let mut response = carry_out(s3, request).await;
+        let mut response = carry_out(keys, request).await;
         if let Some(page) = page {
             response.headers_mut().extend(page.permission(&vault).await.unwrap_or_default());
         }
@@ -199,7 +205,7 @@ async fn answer(vault: Arc<Vault>, s3: S3Service, request: Request) -> Response 
     response
 }
 
-async fn carry_out(mut s3: S3Service, mut request: Request) -> Response {
+async fn carry_out(keys: Keys, mut request: Request) -> Response {
     let method = request.method().clone();
     if let Some(correction) = region::correction(request.headers()) {
         return correction;
@@ -208,9 +214,10 @@ async fn carry_out(mut s3: S3Service, mut request: Request) -> Response {
     {
         return refusal(error);
     }
-    if let Err(error) = hoisted::restore_headers(&mut request) {
-        return refusal(error);
-    }
+    let mut s3 = match hoisted::restore_headers(&mut request) {
+        Ok(hoisted) => s3_service(keys, hoisted),
+        Err(error) => return refusal(error),
+    };
     // The library would keep a form in memory, before it looks at the signature.
     if method == Method::POST && is_form(request.headers()) {
         return refusal(s3_error!(NotImplemented, "uploads by forms are not supported"));

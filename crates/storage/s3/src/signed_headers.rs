@@ -1,6 +1,7 @@
-//! Refuses headers that a request's signature does not cover, as S3 does and the library does not.
+//! Refuses headers that a request's signature does not cover, as S3 does.
 //!
-//! Whoever has a presigned URL could otherwise add `x-amz-copy-source` to it, and so read any object.
+//! Whoever has a presigned URL could otherwise add `x-amz-copy-source` to it, and so read any object. The library has
+//! such a check too, but it runs later, and has to exempt the headers that were restored from the query.
 
 use axum::http::{Request, header};
 use s3s::{S3Result, s3_error};
