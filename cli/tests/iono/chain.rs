@@ -87,7 +87,7 @@ async fn an_order_removed_by_a_reorg_costs_nothing() {
     let message: Vec<String> = lines.map_while(Result::ok).collect();
     let (code, message) = (child.wait().unwrap().code(), message.join("\n"));
     assert_eq!(code, Some(11), "{message}");
-    assert!(message.contains("re-organisation") && message.contains("nothing was paid"), "{message}");
+    assert!(message.contains("re-organisation") && message.contains("--resume` first"), "{message}");
     assert_eq!(ann.json(&["wallets"])[0]["balances"][0]["free"], "20");
     assert_eq!(ann.json(&["deploy", "--resume"]).as_array().unwrap().len(), 0);
 

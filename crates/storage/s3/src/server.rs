@@ -170,6 +170,8 @@ fn with_s3(router: Router, keys: Keys) -> Router {
 /// ones, which the signature covers as parameters of the query.
 fn s3_service(keys: Keys, hoisted: Vec<String>) -> S3Service {
     let mut config = S3Config::default();
+    // boto3 still signs presigned URLs by version 2.
+    config.enable_sig_v2 = true;
     config.unsigned_amz_header_allowlist = hoisted;
     config.xml_max_body_size = MAX_XML_BYTES;
     let mut builder = S3ServiceBuilder::new(Operations { vault: Arc::clone(&keys.vault) });
