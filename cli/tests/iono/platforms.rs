@@ -122,11 +122,11 @@ async fn a_ready_image_outweighs_a_slightly_higher_price() {
     let devnet = quick_market().await;
     let image = format!("{}:large", start_registry().await);
     let priced = |gpu_prices, features| Behaviour { gpu_prices, ..bidding(features) };
-    // The pull takes five minutes, which is 4% of the two hours.
+    // The pull takes five minutes, which is 4% of the two hours. Only the bidder ends the bidding, so it is never late.
     let _pulls =
-        FakeProvider::start(&devnet, 1, Behaviour { bid: None, ..priced(&[("l40s", "1")], &[]) }).await;
+        FakeProvider::start(&devnet, 1, Behaviour { gpu_prices: &[("l40s", "1")], ..idle(&[]) }).await;
     let _ready = FakeProvider::start(&devnet, 3, priced(&[("l40s", "1.02")], having_ready(&image))).await;
-    let too_dear = Behaviour { bid: None, ..priced(&[("l40s", "1.06")], having_ready(&image)) };
+    let too_dear = Behaviour { gpu_prices: &[("l40s", "1.06")], ..idle(having_ready(&image)) };
     let _too_dear = FakeProvider::start(&devnet, 5, too_dear).await;
     let ann = Person::funded(&devnet);
     assert!(ann.run(&["provider", "show", "2"]).stdout.contains(&image));
