@@ -2,6 +2,7 @@
 
 import { createHash } from "node:crypto";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
+// package.json holds jco at 1.15. With the WASI shim of jco 1.43, `componentize` cannot read function.wit.
 import { componentize } from "@bytecodealliance/componentize-js";
 import { build } from "esbuild";
 
