@@ -5,7 +5,7 @@ use std::time::Duration;
 use iono_client::time::{format_span, format_timestamp};
 use iono_client::{Error, ErrorKind, Result};
 use iono_devnet::{Conditions, Devnet, Health, Progress, StartOptions, Summary};
-use iono_time::Periodic;
+use iono_tasks::Periodic;
 use serde_json::json;
 
 use crate::args::Global;

@@ -14,7 +14,7 @@ use iono_daemon::data_folder::AcceptedLoss;
 use iono_daemon::settings::Settings as _;
 use iono_database::{SharedStore, StoreError};
 use iono_storage_api::{Dialer, HolderHealth, Market, SliceCount, server};
-use iono_time::Periodic;
+use iono_tasks::Periodic;
 use iono_vault::{Endpoint, SigningKey};
 use serde::Serialize;
 use tokio::sync::Semaphore;

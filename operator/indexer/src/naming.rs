@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use anyhow::{Result, bail};
+use iono_tasks::Periodic;
 use iono_telemetry::Check;
-use iono_time::Periodic;
 use iono_vault::Endpoint;
 use sqlx::AnyPool;
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use iono_daemon::peers::{PeerResponse, Peers, is_temporary};
 use iono_quorum::{ShareResult, SignedShare};
-use iono_time::Backoff;
+use iono_tasks::Backoff;
 use tokio::time::Instant;
 
 /// How long sending one share is retried; afterwards the next aggregator gets it.

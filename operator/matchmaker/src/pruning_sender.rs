@@ -9,7 +9,7 @@ use std::time::Duration;
 use alloy::primitives::{Address, Bytes};
 use iono_chain::{MinedTransaction, SendError, Sender};
 use iono_database::{IntentState, SharedStore, StoreError};
-use iono_time::Periodic;
+use iono_tasks::Periodic;
 use tokio::sync::Mutex;
 use tokio_util::sync::CancellationToken;
 

@@ -10,7 +10,7 @@ use iono_bindings::{AddressBook, IOperatorRegistry, IStakingManager};
 use iono_bls::PublicKey;
 use iono_chain::Rpc;
 use iono_database::{Change, Document, SharedStore};
-use iono_time::Periodic;
+use iono_tasks::Periodic;
 use tokio_util::sync::CancellationToken;
 
 use crate::pruning_sender::PruningSender;

@@ -11,8 +11,8 @@ use std::time::Duration;
 use anyhow::{Context as _, Result, bail};
 use clap::{Args, Subcommand};
 use iono_primitives::LeaseId;
+use iono_tasks::Periodic;
 use iono_telemetry::{Process, TelemetryConfig};
-use iono_time::Periodic;
 use iono_traffic::{
     Attachment, Chain, Counters, Firewall, GuardedLease, LeaseDirectory, NodeState, Recorder, Retention,
 };

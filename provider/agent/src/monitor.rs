@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 
 use anyhow::Result;
 use iono_hardware::{AddressCheck, Benchmark, Condition, MachineInfo, Report, SystemRoot, is_mount_point};
+use iono_tasks::Periodic;
 use iono_telemetry::Check;
-use iono_time::Periodic;
 use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
 

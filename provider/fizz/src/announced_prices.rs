@@ -11,7 +11,7 @@ use iono_host::market::stale_light_nodes::StaleLightNodes;
 use iono_host::node::HostNode;
 use iono_host::pricing::AnnouncedPrices;
 use iono_host::startup::DAEMON_NAMESPACE;
-use iono_time::Periodic;
+use iono_tasks::Periodic;
 use serde::{Deserialize, Serialize};
 use tokio_util::sync::CancellationToken;
 

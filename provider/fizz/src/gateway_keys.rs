@@ -9,7 +9,7 @@ use iono_host::config::Gateway;
 use iono_host::market::reader::{ChainReader, ReadError};
 use iono_host::startup::DAEMON_NAMESPACE;
 use iono_identity::Pin;
-use iono_time::{Backoff, Periodic};
+use iono_tasks::{Backoff, Periodic};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 

@@ -12,7 +12,7 @@ use iono_bindings::IFunctionBook::IFunctionBookEvents as Event;
 use iono_database::Change;
 use iono_host::runner_source::RunnerSource;
 use iono_primitives::{LeaseId, LeaseState};
-use iono_time::Periodic;
+use iono_tasks::Periodic;
 use parking_lot::RwLock;
 use tokio::task::JoinSet;
 

@@ -18,8 +18,8 @@ use iono_files::{Evidence, FolderError, MarkedFolder};
 use iono_identity::ServerIdentity;
 use iono_router::{AddressLeases, PortLeases};
 use iono_runtime::{RuntimeError, Service, VolumeKind, Workload};
+use iono_tasks::Periodic;
 use iono_telemetry::Shutdown;
-use iono_time::Periodic;
 use nix::errno::Errno;
 use nix::unistd::{AccessFlags, access};
 

@@ -7,8 +7,9 @@ use std::time::{Duration, Instant};
 
 use iono_chain::{ChainError, Follower, MAX_REST, Update};
 use iono_primitives::TokenId;
+use iono_tasks::Backoff;
 use iono_telemetry::Check;
-use iono_time::{Backoff, unix_now};
+use iono_time::unix_now;
 use tokio_util::sync::CancellationToken;
 
 use crate::earnings;

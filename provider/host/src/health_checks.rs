@@ -7,8 +7,9 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use iono_runtime::{Capabilities, Limit, ProblemKind, RuntimeError};
+use iono_tasks::Periodic;
 use iono_telemetry::Check;
-use iono_time::{Periodic, unix_now};
+use iono_time::unix_now;
 use nix::sys::statvfs::statvfs;
 use tokio_util::sync::CancellationToken;
 

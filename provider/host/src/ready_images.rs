@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use iono_lease_api::ReadyImage;
 use iono_primitives::LeaseState;
 use iono_runtime::RuntimeError;
-use iono_time::Periodic;
+use iono_tasks::Periodic;
 use tokio_util::sync::CancellationToken;
 
 use crate::check_result::{CheckResult, failed, passed};

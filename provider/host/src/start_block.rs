@@ -8,7 +8,7 @@ use anyhow::Result;
 use iono_bindings::LeaseWords;
 use iono_database::{Change, SharedStore};
 use iono_primitives::LeaseState;
-use iono_time::Backoff;
+use iono_tasks::Backoff;
 use tokio_util::sync::CancellationToken;
 
 use crate::market::host_id::HostId;

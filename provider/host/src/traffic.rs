@@ -6,8 +6,9 @@ use std::time::Duration;
 use iono_primitives::LeaseState;
 use iono_runtime::traffic::{TrafficPolicy, TrafficReport};
 use iono_runtime::{EventKind, RuntimeError};
+use iono_tasks::Periodic;
 use iono_telemetry::Check;
-use iono_time::{Periodic, unix_now};
+use iono_time::unix_now;
 use iono_traffic_limits::TrafficLimits;
 use tokio_util::sync::CancellationToken;
 

@@ -30,8 +30,8 @@ use iono_lease_api::{ChallengeService, FunctionService, LightNodes, Server};
 use iono_primitives::ProviderId;
 use iono_router::{AddressLeases, PortLeases, Router, RouterConfig, SocketStore};
 use iono_runtime::EventKind;
+use iono_tasks::Backoff;
 use iono_telemetry::{Check, Health, Process, Shutdown};
-use iono_time::Backoff;
 
 use crate::abuse::AbuseDesk;
 use crate::acme::Issuer;

@@ -7,7 +7,8 @@ use alloy::primitives::U256;
 use iono_bindings::{FeedReading, IPriceFeeds};
 use iono_chain::Sender;
 use iono_host::node::HostNode;
-use iono_time::{HOUR, Periodic};
+use iono_tasks::Periodic;
+use iono_time::HOUR;
 use tokio_util::sync::CancellationToken;
 
 use crate::transactor::send_again;

@@ -9,8 +9,8 @@ use iono_host::config::Config;
 use iono_host::market::reader::ChainReader;
 use iono_host::startup::DAEMON_NAMESPACE;
 use iono_primitives::ProviderId;
+use iono_tasks::Backoff;
 use iono_telemetry::Check;
-use iono_time::Backoff;
 use tokio_util::sync::CancellationToken;
 
 use crate::hot_key;

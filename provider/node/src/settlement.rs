@@ -13,8 +13,9 @@ use iono_chain::{SendError, Sender};
 use iono_database::{Change, StoreError};
 use iono_primitives::money::format_decimal;
 use iono_primitives::{LeaseId, LeaseState, ProviderId, TokenId};
+use iono_tasks::Periodic;
 use iono_telemetry::fail_point;
-use iono_time::{Periodic, unix_now};
+use iono_time::unix_now;
 use serde::{Deserialize, Serialize};
 use tokio_util::sync::CancellationToken;
 

@@ -11,7 +11,7 @@ use iono_bindings::{IStakingManager, ProfileWord};
 use iono_chain::{SendError, Sender};
 use iono_host::market::reader::ReadError;
 use iono_host::node::HostNode;
-use iono_time::Periodic;
+use iono_tasks::Periodic;
 use tokio_util::sync::CancellationToken;
 
 /// Minimum time and number of blocks between two comparisons of profile and stake.

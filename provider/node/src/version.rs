@@ -10,7 +10,7 @@ use anyhow::Result;
 use iono_bindings::{AddressBook, IProviderRegistry, IRewardRules, ISlarkRegistry, revert_from_call};
 use iono_chain::Sender;
 use iono_primitives::ProviderId;
-use iono_time::Periodic;
+use iono_tasks::Periodic;
 use tokio_util::sync::CancellationToken;
 
 /// The version of this software. It grows by one with each release; docs/reference/compatibility.md lists them.

@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use alloy::primitives::B256;
 use iono_storage_api::{ServiceError, database};
-use iono_time::{HOUR, Periodic};
+use iono_tasks::Periodic;
+use iono_time::HOUR;
 use iono_vault::Piece;
 use sqlx::SqlitePool;
 use tracing::Instrument as _;

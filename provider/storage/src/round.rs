@@ -8,8 +8,8 @@ use alloy::primitives::B256;
 use anyhow::{Context as _, Result};
 use iono_storage_api::FundView;
 use iono_storage_rules::money::ledger::Account;
+use iono_tasks::Periodic;
 use iono_telemetry::Check;
-use iono_time::Periodic;
 use tracing::Instrument as _;
 
 use crate::drain::{Size, Stage};

@@ -9,7 +9,8 @@ use alloy::primitives::B256;
 use iono_storage_api::database::{hash, integer};
 use iono_storage_api::{Code, PAGE_ITEMS, ServiceError};
 use iono_storage_rules::scrub::next_step;
-use iono_time::{MINUTE, Periodic, unix_now};
+use iono_tasks::Periodic;
+use iono_time::{MINUTE, unix_now};
 use iono_vault::Piece;
 use tracing::Instrument as _;
 

@@ -8,8 +8,8 @@ use iono_daemon::Daemon;
 use iono_daemon::settings::Settings as _;
 use iono_metered::{Dialer, Market, server};
 use iono_records::SigningKey;
+use iono_tasks::Periodic;
 use iono_telemetry::Check;
-use iono_time::Periodic;
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 
 use crate::config::Config;

@@ -15,8 +15,8 @@ use anyhow::Result;
 use iono_bindings::ISlarkRegistry;
 use iono_challenge::SLOTS_PER_ERA;
 use iono_slots::now;
+use iono_tasks::Periodic;
 use iono_telemetry::{Check, fail_point};
-use iono_time::Periodic;
 use tokio_util::sync::CancellationToken;
 
 use crate::node::Node;

@@ -6,7 +6,7 @@ use alloy::primitives::Bytes;
 use anyhow::Result;
 use iono_challenge::{Ballot, SlotPlan};
 use iono_daemon::peers::{PeerResponse, is_temporary};
-use iono_time::Backoff;
+use iono_tasks::Backoff;
 
 use crate::node::Node;
 use crate::observation::load_observations;

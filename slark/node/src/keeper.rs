@@ -22,8 +22,8 @@ use iono_challenge::SLOTS_PER_ERA;
 use iono_database::LogQuery;
 use iono_rewards::Proven;
 use iono_slots::now;
+use iono_tasks::Periodic;
 use iono_telemetry::fail_point;
-use iono_time::Periodic;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 

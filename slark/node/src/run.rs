@@ -12,8 +12,8 @@ use iono_daemon::peers::Peers;
 use iono_daemon::settings::Settings as _;
 use iono_rewards::Ledger;
 use iono_slots::{Deployment, FirstBlocks, RestTimer};
+use iono_tasks::Backoff;
 use iono_telemetry::fail_point;
-use iono_time::Backoff;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 

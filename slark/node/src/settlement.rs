@@ -10,8 +10,8 @@ use anyhow::Result;
 use iono_bindings::ILeaseBook;
 use iono_primitives::LeaseId;
 use iono_slots::now;
+use iono_tasks::Periodic;
 use iono_telemetry::fail_point;
-use iono_time::Periodic;
 use tokio_util::sync::CancellationToken;
 
 use crate::node::Node;

@@ -10,7 +10,7 @@ use iono_bindings::Quorum;
 use iono_bls::Signature;
 use iono_daemon::peers::{PeerResponse, is_temporary};
 use iono_quorum::{OperatorSet, SharePool};
-use iono_time::Backoff;
+use iono_tasks::Backoff;
 
 use crate::node::Node;
 use crate::proposal::ReportShare;

@@ -12,7 +12,7 @@ use anyhow::Result;
 use iono_bindings::{IArbiter, IChallengeManager, IFunctionJudge, ISlarkRegistry};
 use iono_challenge::{ProviderResult, keep_alive_digest};
 use iono_slots::now;
-use iono_time::Periodic;
+use iono_tasks::Periodic;
 use tokio_util::sync::CancellationToken;
 
 use crate::node::Node;

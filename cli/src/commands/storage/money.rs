@@ -5,7 +5,8 @@ use std::time::Duration;
 use alloy::primitives::B256;
 use iono_client::{Error, ErrorKind, Result};
 use iono_storage::{Alarm, Vault};
-use iono_time::{HOUR, Periodic};
+use iono_tasks::Periodic;
+use iono_time::HOUR;
 
 use crate::context::Context;
 use crate::output::{Output, Report};

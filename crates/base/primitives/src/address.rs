@@ -1,6 +1,6 @@
 //! Parses addresses that people type or paste. Mixed letter case is a checksum (EIP-55) that reveals typos.
 
-use alloy::primitives::Address;
+use alloy_primitives::Address;
 
 /// Why a text is not a valid address.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]

@@ -4,7 +4,7 @@
 
 use std::fmt;
 
-use alloy::primitives::U256;
+use alloy_primitives::U256;
 use serde::{Deserialize, Serialize};
 
 /// An amount in a token's smallest unit.

@@ -4,7 +4,7 @@
 use std::fmt;
 use std::str::FromStr;
 
-use alloy::primitives::U256;
+use alloy_primitives::U256;
 use serde::{Deserialize, Serialize};
 
 /// Storage classes, slowest first (SP-5).

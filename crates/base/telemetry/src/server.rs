@@ -10,7 +10,7 @@ use axum::http::StatusCode;
 use axum::response::IntoResponse;
 use axum::routing::get;
 use axum::{Json, Router};
-use iono_time::Periodic;
+use iono_tasks::Periodic;
 use serde_json::json;
 
 use crate::error::TelemetryError;

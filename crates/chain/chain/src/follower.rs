@@ -8,8 +8,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use iono_database::{Batch, BlockRef, Change, LogQuery, SharedStore, StoredLog};
+use iono_tasks::{Backoff, Retries};
 use iono_telemetry::fail_point;
-use iono_time::{Backoff, Retries};
 
 use crate::backlog::{Backlog, BacklogTracker, EndpointLimits};
 use crate::coverage::{Coverage, Restart};

@@ -15,7 +15,7 @@ use alloy::rpc::types::Filter;
 use alloy::transports::{TransportError, TransportErrorKind};
 use futures::future::try_join_all;
 use iono_database::StoredLog;
-use iono_time::Backoff;
+use iono_tasks::Backoff;
 use serde_json::Value;
 use tokio::sync::broadcast::error::RecvError;
 use tokio::sync::{Notify, watch};

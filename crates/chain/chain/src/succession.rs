@@ -10,7 +10,8 @@ use iono_bindings::create3::address_of;
 use iono_bindings::successions::ISuccessions::Successor;
 use iono_bindings::successions::{self, IAccessManaged, ISuccessions};
 use iono_bindings::{AddressBook, IPaymentTokens};
-use iono_time::{HOUR, Periodic};
+use iono_tasks::Periodic;
+use iono_time::HOUR;
 use serde::Serialize;
 
 /// The time between two reads of a program that keeps running. A notice lasts at least 14 days.

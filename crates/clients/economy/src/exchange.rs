@@ -12,7 +12,8 @@ use iono_client::spon::Spon;
 use iono_client::token::Token;
 use iono_client::tx::{Step, StepReceipt};
 use iono_client::{Amount, Error, ErrorKind, Result};
-use iono_time::{Backoff, HOUR, MINUTE};
+use iono_tasks::Backoff;
+use iono_time::{HOUR, MINUTE};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

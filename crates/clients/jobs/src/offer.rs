@@ -8,7 +8,7 @@ use iono_client::token::Token;
 use iono_client::whole_price::WholePrice;
 use iono_client::{Client, Error, ErrorKind, HourlyRate, Manifest, OrderOptions, Result};
 use iono_primitives::GpuModel;
-use iono_time::Backoff;
+use iono_tasks::Backoff;
 
 use crate::budget::OrderPrice;
 use crate::context::Context;

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use iono_client::{Client, Error, ErrorContext as _, ErrorKind, Lease, Result};
-use iono_time::Backoff;
+use iono_tasks::Backoff;
 
 use crate::description::Description;
 use crate::event::{Observer, Stream};

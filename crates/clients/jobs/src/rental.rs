@@ -14,7 +14,7 @@ use iono_client::order::Unfinished;
 use iono_client::store::DeploymentRecord;
 use iono_client::{Client, Error, ErrorKind, OrderOptions, Result};
 use iono_primitives::CloseReason;
-use iono_time::Backoff;
+use iono_tasks::Backoff;
 
 use crate::billing::{self, Bill};
 use crate::context::Context;
@@ -23,8 +23,7 @@ use crate::job::Job;
 use crate::journal::NO_PROVIDER;
 use crate::label::labelled_spec;
 use crate::manifest::manifest;
-use crate::payment;
-use crate::{inputs, renewal};
+use crate::{inputs, payment, renewal};
 
 /// How long an order may take to be mined and decided, so that it can be ended.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(180);

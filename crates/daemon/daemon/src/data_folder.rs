@@ -14,8 +14,8 @@ use alloy::providers::Provider as _;
 use anyhow::{Context as _, Result, bail, ensure};
 use iono_chain::{Rpc, Sender};
 use iono_files::{Evidence, FolderError, FolderState, MarkedFolder};
+use iono_tasks::Periodic;
 use iono_telemetry::{Check, Health};
-use iono_time::Periodic;
 use serde::Serialize;
 
 use crate::settings::Settings;

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use anyhow::Result;
 use iono_chain::{ChainError, Follower, Update};
+use iono_tasks::Backoff;
 use iono_telemetry::{Check, Shutdown};
-use iono_time::Backoff;
 
 /// The wait after an update has failed.
 const RETRY: Backoff = Backoff::constant(Duration::from_secs(2));

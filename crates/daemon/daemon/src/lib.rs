@@ -20,7 +20,7 @@
 //! use clap::Parser;
 //! use iono_daemon::Daemon;
 //! use iono_daemon::program::{self, Options};
-//! use iono_time::Periodic;
+//! use iono_tasks::Periodic;
 //!
 //! iono_daemon::daemon_settings! {
 //!     name: "reporter",

@@ -4,8 +4,8 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail, ensure};
+use iono_tasks::Periodic;
 use iono_telemetry::Check;
-use iono_time::Periodic;
 use serde_json::Value;
 
 use crate::peers::{MAX_ANSWER_BYTES, PeerResponse, Peers};

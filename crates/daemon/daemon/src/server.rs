@@ -14,8 +14,8 @@ use axum::{Extension, Router};
 use governor::{DefaultKeyedRateLimiter, Quota};
 use iono_http::{Connection, ConnectionLimits, ErrorResponse, Http1, Protocol, Server, WhenFull};
 use iono_net::client_of;
+use iono_tasks::Periodic;
 use iono_telemetry::Shutdown;
-use iono_time::Periodic;
 use tokio::net::TcpListener;
 use tower_http::timeout::TimeoutLayer;
 

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use alloy::rpc::types::Header;
 use iono_client::{Error, ErrorKind, Result};
-use iono_time::Periodic;
+use iono_tasks::Periodic;
 use serde::Serialize;
 
 use crate::base_fee::BaseFee;

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result, files};
-use iono_time::Periodic;
+use iono_tasks::Periodic;
 
 use crate::base_fee::BaseFee;
 use crate::conditions::{self, Conditions};

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use iono_time::Periodic;
+use iono_tasks::Periodic;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde::{Deserialize, Serialize};

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use futures::future::{join_all, try_join_all};
 use iono_client::{ErrorContext as _, ErrorKind, Result};
-use iono_time::{Backoff, Periodic};
+use iono_tasks::{Backoff, Periodic};
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 

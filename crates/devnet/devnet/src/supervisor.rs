@@ -9,7 +9,7 @@ use iono_bindings::{AddressBook, IPaymentTokens, TermsWord};
 use iono_client::{Error, ErrorKind, Result};
 use iono_presets::deviations::BID_BLOCKS;
 use iono_presets::{Program, deployment};
-use iono_time::Periodic;
+use iono_tasks::Periodic;
 use tokio_util::sync::CancellationToken;
 
 use crate::chain::{Anvil, Miner, Rpc};

@@ -14,7 +14,7 @@ use iono_client::{Error, ErrorKind, PrivateKeySigner, Result};
 use iono_lease_api::ClientError;
 use iono_rounds::{Outcome, recover, tolerated};
 use iono_runner_api::MAX_BYTES;
-use iono_time::Backoff;
+use iono_tasks::Backoff;
 
 use self::session::Session;
 use self::spending::Granted;

@@ -9,7 +9,7 @@ use iono_client::tx::StepReceipt;
 use iono_client::whole_price::WholePrice;
 use iono_client::{Error, ErrorKind, Result};
 use iono_rounds::{NodeSet, Status};
-use iono_time::Backoff;
+use iono_tasks::Backoff;
 
 use crate::budget::Spender;
 use crate::function::{Function, Version};

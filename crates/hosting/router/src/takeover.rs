@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use iono_time::Periodic;
+use iono_tasks::Periodic;
 use tokio::sync::Semaphore;
 use tokio::time::Instant;
 

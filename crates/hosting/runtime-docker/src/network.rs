@@ -11,8 +11,8 @@ use bollard::models::{Ipam, IpamConfig, Network, NetworkCreateRequest};
 use bollard::query_parameters::{ListNetworksOptions, ListNetworksOptionsBuilder};
 use iono_primitives::LeaseId;
 use iono_runtime::RuntimeError;
+use iono_tasks::Backoff;
 use iono_telemetry::fail_point;
-use iono_time::Backoff;
 use parking_lot::Mutex;
 
 use crate::config::{DockerConfig, Egress};

@@ -15,7 +15,7 @@ use std::time::Duration;
 
 use iono_primitives::LeaseId;
 use iono_runtime::RuntimeError;
-use iono_time::Periodic;
+use iono_tasks::Periodic;
 use k8s_openapi::NamespaceResourceScope;
 use k8s_openapi::api::core::v1::Namespace;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;

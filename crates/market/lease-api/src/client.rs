@@ -25,7 +25,7 @@ use http::{Method, Request, Response, Uri, header};
 use hyper_util::rt::{TokioExecutor, TokioTimer};
 use iono_identity::{ClientIdentity, Pin, client_config};
 use iono_primitives::{LeaseId, LightNodeId, OrderId};
-use iono_time::Backoff;
+use iono_tasks::Backoff;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use url::Url;

@@ -7,7 +7,7 @@ use std::time::Duration;
 use axum_server::Handle;
 use hyper_util::rt::TokioTimer;
 use iono_identity::{Authenticator, IdentityError, ServerIdentity, server_config};
-use iono_time::Periodic;
+use iono_tasks::Periodic;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;

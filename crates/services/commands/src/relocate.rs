@@ -15,7 +15,7 @@ use iono_controller::{
 };
 use iono_hosted::HostOptions;
 use iono_storage::{Access, InitOptions};
-use iono_time::Periodic;
+use iono_tasks::Periodic;
 use serde::Serialize;
 
 use crate::tenant::Tenant;

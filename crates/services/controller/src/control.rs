@@ -6,7 +6,8 @@ use async_trait::async_trait;
 use iono_client::time::format_span;
 use iono_client::{Error, ErrorKind, Result};
 use iono_service_rules::{ReplicaState, State as RuleState, Version};
-use iono_time::{MINUTE, Periodic};
+use iono_tasks::Periodic;
+use iono_time::MINUTE;
 
 use crate::description::Description;
 use crate::status::{State, Status};

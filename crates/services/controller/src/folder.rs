@@ -7,7 +7,8 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result, files};
-use iono_time::{Backoff, unix_now};
+use iono_tasks::Backoff;
+use iono_time::unix_now;
 
 use crate::control::Control;
 use crate::description::Description;

@@ -8,7 +8,7 @@ use futures::StreamExt as _;
 use futures::stream::{BoxStream, SelectAll};
 use iono_client::lease::{LogLine, LogQuery};
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
-use iono_time::Periodic;
+use iono_tasks::Periodic;
 use schemars::JsonSchema;
 use serde::Serialize;
 use tokio::io::{AsyncReadExt as _, AsyncSeekExt as _};

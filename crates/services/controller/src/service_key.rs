@@ -6,7 +6,7 @@ use std::time::Duration;
 use alloy::primitives::B256;
 use iono_client::spending_keys::SpendingKey;
 use iono_client::{Client, Error, ErrorKind, Result};
-use iono_time::Backoff;
+use iono_tasks::Backoff;
 
 use crate::groups;
 use crate::orders::{self, Order};

@@ -8,7 +8,7 @@ use http::{HeaderMap, Method, Request, Response, StatusCode, Uri};
 use http_body_util::BodyExt as _;
 use hyper::body::{Body as _, Incoming};
 use iono_proxy::body::{BodyError, root_cause};
-use iono_time::Periodic;
+use iono_tasks::Periodic;
 
 use crate::delivery_error::DeliveryError;
 use crate::member::Member;

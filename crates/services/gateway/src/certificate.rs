@@ -7,7 +7,8 @@ use std::time::Duration;
 use aws_lc_rs::digest::{SHA256, digest};
 use iono_acme::{Orders, renewal_time};
 use iono_proxy::tls::{Certificate, Certificates};
-use iono_time::{Periodic, unix_now};
+use iono_tasks::Periodic;
+use iono_time::unix_now;
 use metrics::gauge;
 use parking_lot::Mutex;
 

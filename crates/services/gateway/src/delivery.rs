@@ -7,7 +7,7 @@ use std::task::Poll;
 use std::time::Duration;
 
 use http::Response;
-use iono_time::{Backoff, Retries};
+use iono_tasks::{Backoff, Retries};
 use metrics::counter;
 use tokio::time::{Instant, sleep_until};
 

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use iono_time::Periodic;
+use iono_tasks::Periodic;
 use metrics::gauge;
 
 use crate::health::Health;

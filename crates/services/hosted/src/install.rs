@@ -15,7 +15,8 @@ use iono_controller::folder::{IMAGES_FOLDER, SIGNER_FILE};
 use iono_controller::{
     Description, HOST_RENEWAL_SECS, ServiceKey, SignerSecret, Signers, groups, renew_host_for,
 };
-use iono_time::{Backoff, DAY};
+use iono_tasks::Backoff;
+use iono_time::DAY;
 
 use crate::host::{self, Host};
 use crate::owned::OwnedHost;

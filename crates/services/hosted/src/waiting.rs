@@ -9,7 +9,7 @@ use iono_client::{ErrorContext as _, ErrorKind, Result, files};
 use iono_controller::Folder;
 use iono_controller::folder::DESCRIPTION_FILE;
 use iono_http::{ConnectionLimits, Http1, Protocol, Server};
-use iono_time::Periodic;
+use iono_tasks::Periodic;
 use tokio::net::TcpListener;
 
 use crate::manifest::PORT;

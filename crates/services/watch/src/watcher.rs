@@ -7,8 +7,9 @@ use std::time::Duration;
 use iono_client::chain::RpcCost;
 use iono_client::{Address, AddressBook, Client, ErrorContext as _, ErrorKind, Result};
 use iono_health::{Change, Finding, Timing};
+use iono_tasks::Periodic;
 use iono_telemetry::{Health, Shutdown, TelemetryConfig};
-use iono_time::{MINUTE, Periodic, unix_now};
+use iono_time::{MINUTE, unix_now};
 
 use crate::delivery::Destinations;
 use crate::findings;

@@ -12,7 +12,7 @@ use axum::{Extension, Router};
 use futures::future::{BoxFuture, join};
 use iono_http::{Connection, ConnectionLimits, Http1, Protocol, Server, WhenFull};
 use iono_storage::{Vault, now};
-use iono_time::Periodic;
+use iono_tasks::Periodic;
 use s3s::config::{S3Config, StaticConfigProvider};
 use s3s::service::{S3Service, S3ServiceBuilder};
 use s3s::{S3Error, s3_error};

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result, files};
-use iono_time::Periodic;
+use iono_tasks::Periodic;
 use parking_lot::Mutex;
 use rustls::ServerConfig;
 use rustls::crypto::aws_lc_rs;

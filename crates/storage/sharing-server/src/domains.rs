@@ -16,7 +16,7 @@ use futures::future::try_join_all;
 use futures::{StreamExt as _, stream};
 use iono_sharing::{DnsState, DomainName, DomainOverview, DomainStatus, SiteDomain};
 use iono_storage_api::{Code, ServiceError};
-use iono_time::Periodic;
+use iono_tasks::Periodic;
 use tokio::net::TcpListener;
 use tokio::sync::Notify;
 

@@ -10,7 +10,7 @@ use bytes::Bytes;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use iono_sharing::{Content, Id, Link, LinkStatus, Origins, Overview, Site, SiteName};
 use iono_storage_api::{Code, ServiceError};
-use iono_time::Periodic;
+use iono_tasks::Periodic;
 use iono_vault::PROOF_BLOCK_BYTES;
 use sqlx::AnyPool;
 use tokio::sync::Notify;

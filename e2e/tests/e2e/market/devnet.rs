@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use iono_e2e::Iono;
+use iono_tasks::Backoff;
 use iono_testkit::guide::Guide;
-use iono_time::{Backoff, DAY, HOUR, unix_now};
+use iono_time::{DAY, HOUR, unix_now};
 use serde_json::Value;
 
 const PAGE: &str = "docs/guides/devnet.md";

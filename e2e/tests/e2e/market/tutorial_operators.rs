@@ -8,9 +8,9 @@ use iono_bindings::AddressBook;
 use iono_e2e::engine::Engine;
 use iono_e2e::guide_machine::ProviderObjects;
 use iono_e2e::{examples, hello};
+use iono_tasks::Backoff;
 use iono_testkit::guide::Guide;
 use iono_testkit::{Anvil, free_port};
-use iono_time::Backoff;
 
 /// The most commands that may lie between a funded key and the first URL on a new testnet.
 const MAX_COMMANDS: usize = 15;

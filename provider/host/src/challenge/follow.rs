@@ -16,7 +16,7 @@ use iono_chain::{Follower, Update};
 use iono_challenge::{Network, ProviderResult};
 use iono_database::{Change, StoreError, StoredLog};
 use iono_slots::{Deployment, FirstBlocks, RestTimer, Snapshots, now, read_seed, sleep_until};
-use iono_time::Backoff;
+use iono_tasks::Backoff;
 
 use super::Challenges;
 use super::assignment::Assignment;

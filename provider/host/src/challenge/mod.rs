@@ -43,7 +43,7 @@ use iono_chain::{Follower, Rpc};
 use iono_database::SharedStore;
 use iono_runtime::Runtime;
 use iono_slots::{Deployment, now};
-use iono_time::Backoff;
+use iono_tasks::Backoff;
 use parking_lot::RwLock;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;

@@ -13,8 +13,8 @@ use iono_puzzle::Puzzle;
 use iono_puzzle_client::{connect, solve};
 use iono_runtime::Runtime;
 use iono_slots::{now, sleep_until};
+use iono_tasks::Backoff;
 use iono_telemetry::fail_point;
-use iono_time::Backoff;
 
 use super::Challenges;
 use super::container::{self, RunnerSource};

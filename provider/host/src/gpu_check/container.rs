@@ -12,7 +12,7 @@ use iono_primitives::{GpuModel, LeaseId};
 use iono_puzzle_gpu::RUNNER_PORT;
 use iono_puzzle_gpu::client::{CardTask, REPLY_TIMEOUT, RemoteCard, RunnerError};
 use iono_runtime::{EndpointUpdater, Port, Protocol, PullPolicy, Runtime, Service, ServiceLimits, Workload};
-use iono_time::Backoff;
+use iono_tasks::Backoff;
 use parking_lot::Mutex;
 use tokio::io::BufReader;
 use tokio::net::TcpStream;

@@ -6,7 +6,7 @@ use std::time::Duration;
 use iono_database::{Change, Document, StoreError};
 use iono_primitives::LeaseId;
 use iono_runtime::RuntimeError;
-use iono_time::Periodic;
+use iono_tasks::Periodic;
 
 use crate::faults::{FailedTrial, Subject};
 use crate::node::HostNode;

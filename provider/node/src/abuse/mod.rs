@@ -17,7 +17,7 @@ use anyhow::{Context as _, Result};
 use iono_host::market::lease::Lease;
 use iono_host::node::HostNode;
 use iono_primitives::{LeaseId, LeaseState};
-use iono_time::Periodic;
+use iono_tasks::Periodic;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;

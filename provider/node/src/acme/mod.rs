@@ -17,7 +17,8 @@ use iono_host::node::HostNode;
 use iono_primitives::LeaseId;
 use iono_router::Certificate;
 use iono_runtime::EventKind;
-use iono_time::{Periodic, unix_now};
+use iono_tasks::Periodic;
+use iono_time::unix_now;
 use tokio_util::sync::CancellationToken;
 
 use crate::gateway::Gateway;

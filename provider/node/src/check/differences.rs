@@ -8,7 +8,7 @@ use iono_client::token::Tokens;
 use iono_host::config::Engine;
 use iono_host::node::HostNode;
 use iono_primitives::Attributes;
-use iono_time::Periodic;
+use iono_tasks::Periodic;
 
 use super::registry;
 use crate::tokens;

@@ -10,7 +10,7 @@ use iono_host::faults::Subject;
 use iono_host::market::reader::ReadError;
 use iono_host::node::HostNode;
 use iono_identity::Pin;
-use iono_time::Periodic;
+use iono_tasks::Periodic;
 use tokio_util::sync::CancellationToken;
 
 use super::registry::{self, problem};

@@ -15,7 +15,7 @@ use iono_host::market::reader::{ChainReader, ReadError};
 use iono_host::market::stale_light_nodes::StaleLightNodes;
 use iono_identity::Pin;
 use iono_primitives::{LightNodeId, ProviderId};
-use iono_time::Periodic;
+use iono_tasks::Periodic;
 use parking_lot::RwLock;
 
 use super::Gateway;

@@ -14,7 +14,8 @@ use iono_host::market::reader::CloseRules;
 use iono_host::spans;
 use iono_host::transactor::LeaseAction;
 use iono_primitives::{LeaseState, LightNodeId};
-use iono_time::{Periodic, unix_now};
+use iono_tasks::Periodic;
+use iono_time::unix_now;
 use tracing::Instrument as _;
 
 use super::Gateway;

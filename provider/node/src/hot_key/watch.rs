@@ -10,8 +10,8 @@ use std::time::Duration;
 use alloy::primitives::Address;
 use anyhow::Result;
 use iono_host::node::HostNode;
+use iono_tasks::Periodic;
 use iono_telemetry::Shutdown;
-use iono_time::Periodic;
 
 use super::{HotKeys, open_file};
 

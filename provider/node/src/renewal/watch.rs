@@ -3,7 +3,8 @@
 use std::time::{Duration, Instant};
 
 use iono_bindings::RenewalInfo;
-use iono_time::{Backoff, DAY, Retries};
+use iono_tasks::{Backoff, Retries};
+use iono_time::DAY;
 
 /// The backoff after a renewal that may have cost gas. A tenant can make a renewal fail in its block, at the provider's
 /// cost. So each further attempt waits twice as long.

@@ -10,7 +10,7 @@ use iono_bindings::{IMeasurements, Quorum};
 use iono_daemon::peers::{PeerResponse, is_temporary};
 use iono_measurements::{Ballot, Report};
 use iono_slots::{now, sleep_until};
-use iono_time::Backoff;
+use iono_tasks::Backoff;
 
 use super::api::{BALLOTS, REPORTS};
 use super::round::Round;

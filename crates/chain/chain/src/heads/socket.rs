@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use alloy::providers::{Provider, ProviderBuilder, WsConnect};
 use iono_database::BlockRef;
-use iono_time::Backoff;
+use iono_tasks::Backoff;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use url::Url;

@@ -20,8 +20,8 @@ use alloy::transports::TransportError;
 use futures::future::{OptionFuture, try_join_all};
 use iono_bindings::DecodedRevert;
 use iono_database::{Intent, IntentState, StoreError};
+use iono_tasks::Backoff;
 use iono_telemetry::{Check, Health};
-use iono_time::Backoff;
 
 use super::Shared;
 use super::account::{Account, Nonces};

@@ -11,7 +11,7 @@ use alloy::providers::ext::AnvilApi as _;
 use alloy::rpc::types::TransactionRequest;
 use alloy::sol_types::SolCall as _;
 use iono_bindings::{IDevDollar, IERC20, IFaucet};
-use iono_time::Backoff;
+use iono_tasks::Backoff;
 use serde::Serialize;
 
 use crate::amount::Amount;

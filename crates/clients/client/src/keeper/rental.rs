@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use alloy::primitives::U256;
 use iono_bindings::OrderWords;
 use iono_primitives::OrderState;
-use iono_time::Backoff;
+use iono_tasks::Backoff;
 
 use super::race::{self, LostRace, VoidOrder};
 use super::{LeaseKeeper, Selection, Workload};

@@ -13,7 +13,7 @@ use alloy::consensus::{Transaction as _, TxEnvelope};
 use alloy::primitives::{Address, B256};
 use alloy::providers::Provider as _;
 use iono_chain::transaction_with_nonce;
-use iono_time::Backoff;
+use iono_tasks::Backoff;
 use tokio::time::Instant;
 
 use crate::chain::Chain;

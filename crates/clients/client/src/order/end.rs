@@ -12,7 +12,7 @@ use alloy::primitives::U256;
 use iono_bindings::IOrderBook::OrderBook_NotOpen;
 use iono_bindings::{IOrderBook, OrderWords};
 use iono_primitives::{LeaseState, OrderState};
-use iono_time::Backoff;
+use iono_tasks::Backoff;
 
 use super::{Cancelled, Order};
 use crate::amount::Amount;

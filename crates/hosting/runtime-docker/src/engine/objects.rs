@@ -14,7 +14,7 @@ use bollard::query_parameters::{
 };
 use iono_primitives::LeaseId;
 use iono_runtime::RuntimeError;
-use iono_time::Backoff;
+use iono_tasks::Backoff;
 
 use super::labels::{Container, kind_filter};
 use super::{Engine, http_status, ignore_missing, to_runtime_error};

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use bollard::query_parameters::RestartContainerOptionsBuilder;
 use iono_runtime::{EventKind, Live, RuntimeError, now};
-use iono_time::Periodic;
+use iono_tasks::Periodic;
 use tokio_util::sync::{CancellationToken, DropGuard};
 use tracing::Instrument as _;
 

@@ -7,20 +7,19 @@ use std::time::Duration;
 use iono_primitives::LeaseId;
 use iono_runtime::RuntimeError;
 use iono_runtime::isolation::VISIBLE_GPUS;
-use iono_time::Periodic;
+use iono_tasks::Periodic;
 use k8s_openapi::api::core::v1::Pod;
 use kube::api::{Api, DeleteParams, ListParams, PostParams};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tokio::time::Instant;
 
-use crate::KubernetesConfig;
 use crate::cluster::Cluster;
 use crate::cluster::requests::{api_call, ignore_not_found};
 use crate::names::{background_label, key};
-use crate::own_pod;
 use crate::pod_status::{condition, name_of, phase, pull_error, start_error};
 use crate::scheduling::affinity;
+use crate::{KubernetesConfig, own_pod};
 
 /// Time for one pod, which includes pulling its image.
 const TIMEOUT: Duration = Duration::from_secs(60);

@@ -10,7 +10,7 @@ use futures::future::BoxFuture;
 use futures::{FutureExt, StreamExt};
 use iono_primitives::LeaseId;
 use iono_runtime::error::with_causes;
-use iono_time::Backoff;
+use iono_tasks::Backoff;
 use k8s_openapi::api::core::v1::{Container, Node, Pod, PodSpec, PodStatus};
 use kube::api::Api;
 use kube::runtime::WatchStreamExt;

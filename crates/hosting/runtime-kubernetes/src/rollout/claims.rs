@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use iono_primitives::LeaseId;
 use iono_runtime::{RuntimeError, VolumeKind, Workload};
-use iono_time::Backoff;
+use iono_tasks::Backoff;
 use k8s_openapi::api::core::v1::PersistentVolumeClaim;
 use kube::api::{Api, DeleteParams};
 use serde_json::{Value, json};

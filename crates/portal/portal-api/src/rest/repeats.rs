@@ -14,7 +14,8 @@ use axum::http::request::Parts;
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result, files};
-use iono_time::{DAY, HOUR, Periodic};
+use iono_tasks::Periodic;
+use iono_time::{DAY, HOUR};
 use serde::{Deserialize, Serialize};
 
 use super::description::{KEY_HEADER, MAX_KEY_BYTES};

@@ -22,7 +22,8 @@ use iono_service_rules::health::{self, SNAPSHOT_FAILED};
 use iono_service_rules::volume_handover::{Activity, LastSnapshot, Member, Roles, Step};
 use iono_service_rules::{self as rules, Action, CloseReason, Health, Phase, Problem};
 use iono_snapshots::declared_volumes;
-use iono_time::{Backoff, HOUR, MINUTE, Retries, unix_now};
+use iono_tasks::{Backoff, Retries};
+use iono_time::{HOUR, MINUTE, unix_now};
 
 use super::data_steps::{DataOutcome, Holdings};
 use crate::description::{Description, Snapshots};

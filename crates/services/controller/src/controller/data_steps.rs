@@ -15,7 +15,8 @@ use iono_client::{Client, Error, ErrorKind, Result};
 use iono_service_rules::volume_handover::{LastSnapshot, Roles, Step};
 use iono_snapshots::{Method, Series, Snapshot, TakeError, restore, take};
 use iono_storage::{Alarm, CredentialAccess, Vault, Writer};
-use iono_time::{Backoff, unix_now};
+use iono_tasks::Backoff;
+use iono_time::unix_now;
 use tracing::Instrument as _;
 
 use super::lease_span;

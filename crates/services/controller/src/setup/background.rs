@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_service_rules::State as RuleState;
-use iono_time::Backoff;
+use iono_tasks::Backoff;
 use tokio::process::Command;
 
 use crate::control::Control as _;

@@ -10,7 +10,7 @@ use http_body_util::BodyExt as _;
 use hyper::client::conn::http2;
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use iono_gateway::{Access, AuthoritySettings, CertificateSource, Gateway, GatewayConfig, Https, KeyHash};
-use iono_time::Backoff;
+use iono_tasks::Backoff;
 use reqwest::{Certificate, Client, redirect};
 use tokio::net::TcpStream;
 use tokio::process::{Child, Command};

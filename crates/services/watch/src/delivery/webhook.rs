@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
-use iono_time::Backoff;
+use iono_tasks::Backoff;
 use reqwest::StatusCode;
 use reqwest::header::RETRY_AFTER;
 use reqwest::redirect::Policy;

@@ -5,7 +5,7 @@ use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
 use iono_primitives::LeaseId;
-use iono_time::{Backoff, Retries};
+use iono_tasks::{Backoff, Retries};
 
 use crate::lease::downtime::EndingPause;
 

@@ -3,7 +3,7 @@ use tokio::time::timeout;
 use super::*;
 
 /// A pause that no test waits for.
-const ENDLESS: Duration = Duration::from_secs(crate::DAY);
+const ENDLESS: Duration = Duration::from_hours(24);
 const MOMENT: Duration = Duration::from_millis(10);
 
 #[tokio::test]

@@ -13,7 +13,7 @@ use tokio_util::sync::CancellationToken;
 /// # use std::time::Duration;
 /// # async fn collect_rent() {}
 /// # async fn example(shutdown: tokio_util::sync::CancellationToken) {
-/// let mut rounds = iono_time::Periodic::starting_now(Duration::from_secs(60)).until(&shutdown);
+/// let mut rounds = iono_tasks::Periodic::starting_now(Duration::from_secs(60)).until(&shutdown);
 /// while rounds.next().await {
 ///     collect_rent().await;
 /// }

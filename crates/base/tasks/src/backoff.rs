@@ -13,7 +13,7 @@ use tokio_util::sync::CancellationToken;
 /// ```no_run
 /// # use std::io::{Error, ErrorKind};
 /// # use std::time::Duration;
-/// use iono_time::Backoff;
+/// use iono_tasks::Backoff;
 ///
 /// const RETRY: Backoff = Backoff::doubling(Duration::from_secs(1), Duration::from_secs(30)).attempts(5);
 ///

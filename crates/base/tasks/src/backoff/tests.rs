@@ -44,7 +44,7 @@ async fn only_transient_errors_are_tried_again() {
 #[tokio::test]
 async fn the_shutdown_ends_a_wait() {
     let shutdown = CancellationToken::new();
-    let mut retries = Backoff::constant(Duration::from_secs(crate::DAY)).start().until(&shutdown);
+    let mut retries = Backoff::constant(Duration::from_hours(24)).start().until(&shutdown);
     let (tries_again, ()) = tokio::join!(retries.wait(), async { shutdown.cancel() });
     assert!(!tries_again);
 }
