@@ -4,13 +4,13 @@ use std::path::Path;
 
 use alloy::primitives::{Address, U256};
 use anyhow::{Context as _, Result, ensure};
-use iono_client::staking::StakingPools;
 use iono_daemon::program::Options;
 use iono_daemon::settings::Settings as _;
 use iono_operators::matching;
 use iono_operators::sets::OperatorKind;
 use iono_setup::operator::Operator;
 use iono_setup::{Costs, Draft, Payment, Program, Report, Setup, SetupArgs, network};
+use iono_staking::staking::StakingPools;
 
 use crate::config::{Config, OperatorConfig};
 
@@ -61,9 +61,9 @@ async fn join_quorum(
     hot_key: Address,
     stake: &str,
 ) -> Result<()> {
-    let spon = setup.client().tokens().await?.by_id(0)?.clone();
+    let spon = setup.transactor().tokens().await?.by_id(0)?.clone();
     let wanted = spon.parse(stake).context("--stake")?;
-    let least = matching::min_weight(setup.client().chain()).await?;
+    let least = matching::min_weight(setup.transactor().chain()).await?;
     ensure!(wanted >= least, "--stake is too low: an operator needs {}", spon.show(least));
     let Some(key_file) = &config.key else {
         ask_for_key_settings(setup);
@@ -75,7 +75,7 @@ async fn join_quorum(
     }
     let operator = Operator::find(setup, OperatorKind::Matching, secret, config.listen.port()).await?;
     let staked = match operator.number() {
-        Some(number) => StakingPools::of_operators(setup.client().chain()).counted(number).await?,
+        Some(number) => StakingPools::of_operators(setup.transactor().chain()).counted(number).await?,
         None => U256::ZERO,
     };
     let missing = wanted.saturating_sub(staked);
@@ -90,7 +90,7 @@ async fn join_quorum(
     }
     let number = operator.register(setup).await?;
     if !missing.is_zero() {
-        matching::stake(setup.client(), number, &spon.plain(missing)).await?;
+        matching::stake(setup.transactor(), number, &spon.plain(missing)).await?;
         setup.done(&format!("staked {}", spon.show(missing)));
     }
     setup.report.add_fact("stake", spon.show(staked + missing));

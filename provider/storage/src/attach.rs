@@ -33,7 +33,7 @@ pub(crate) async fn attach(
     parts.wait_for_chain_turn().await;
     let usage_book = parts.market.usage().await?;
     let fund = usage_book.fund(id).await?;
-    let (_block_number, now) = parts.market.client().await?.chain().head().await?;
+    let (_block_number, now) = parts.market.transactor().await?.chain().head().await?;
     request.descriptor.verify(id, fund.owner, parts.market.book)?;
 
     match Vault::load(&parts.database, id).await {

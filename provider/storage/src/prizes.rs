@@ -9,7 +9,7 @@ use crate::parts::Parts;
 
 /// Takes one step towards a prize in the token of this fund.
 pub(crate) async fn collect(parts: &Parts, view: &FundView) -> Result<()> {
-    let Some(pool) = parts.market.client().await?.chain().book.traffic_pool else { return Ok(()) };
+    let Some(pool) = parts.market.transactor().await?.chain().book.traffic_pool else { return Ok(()) };
     let Some(calldata) = next_call(parts, pool, view).await? else { return Ok(()) };
     let intent = format!("pool:{}", alloy::hex::encode(&calldata));
     parts.sender.submit_again(&intent, pool, calldata).await?;
@@ -18,7 +18,7 @@ pub(crate) async fn collect(parts: &Parts, view: &FundView) -> Result<()> {
 
 /// A prize takes three calls: the provider enters the board, the cycle is closed, and the provider claims.
 async fn next_call(parts: &Parts, pool: Address, view: &FundView) -> Result<Option<Bytes>> {
-    let chain = parts.market.client().await?.chain();
+    let chain = parts.market.transactor().await?.chain();
     let pool = ITrafficPool::new(pool, &chain.rpc);
     let token = U256::from(view.token.id);
     let provider = U256::from(parts.settings.provider);

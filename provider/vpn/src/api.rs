@@ -183,7 +183,7 @@ impl Api {
             return Err(Code::Forbidden.because("the terms are those of another user or another exit"));
         }
         self.wait_for_turn(caller, id).await;
-        let client = self.exit.market.client().await?;
+        let client = self.exit.market.transactor().await?;
         let book = self.exit.market.usage().await?;
         // The time is read first, so that the channel is at least as new.
         let (_, block_time) = client.chain().head().await?;

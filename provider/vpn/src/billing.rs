@@ -81,7 +81,7 @@ async fn settle(exit: &Exit, passes: &[Arc<Pass>]) -> Result<()> {
     // next round, since its last bytes may not be counted yet.
     exit.apply_to_tunnels().await;
 
-    let tokens = exit.market.client().await?.tokens().await?;
+    let tokens = exit.market.transactor().await?.tokens().await?;
     let mut due = Vec::new();
     for one in observed {
         let calls = calls_for(exit, &one, &tokens)?;
@@ -112,7 +112,7 @@ async fn send_batch(exit: &Exit, batch: &[Due]) -> Result<()> {
 
 /// Reads the channels of the passes, and updates their records.
 async fn observe(exit: &Exit, passes: &[Arc<Pass>]) -> Result<Vec<Observed>> {
-    let chain = exit.market.client().await?.chain();
+    let chain = exit.market.transactor().await?.chain();
     let calls =
         passes.iter().map(|pass| IUsageBook::channelOfCall { key: pass.terms.channel(pass.id) }).collect();
     // The time is read first, so that the channels are at least as new.

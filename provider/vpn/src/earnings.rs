@@ -107,7 +107,7 @@ pub(crate) async fn read(config: &Config) -> Result<Earnings> {
     let market = Market::for_daemon(config.chain(), &dialer)?;
     // The store is read first, so that it knows no redemption which the snapshot lacks.
     let stored = store.all_passes().await?;
-    let client = market.client().await?.snapshot().await?;
+    let client = market.transactor().await?.snapshot().await?;
     let rows = with_channels(stored, &market, client.chain()).await?;
 
     let mut tokens = Vec::new();

@@ -18,7 +18,7 @@ pub(crate) async fn ledger(chain: &Chain, account: Address, token: &Token) -> Re
 
 /// Pays out the earnings in each token, and names the exit's provider where rewards need that.
 pub(crate) async fn pay_out(exit: &Exit) -> Result<()> {
-    let client = exit.market.client().await?;
+    let client = exit.market.transactor().await?;
     // A token that refuses must not hold up the others. The first failure is returned.
     let mut outcome = name_provider(exit, client.chain()).await;
     for token in client.tokens().await?.0 {

@@ -5,13 +5,13 @@ mod licenses;
 use alloy::primitives::{Address, B256, U256};
 use anyhow::Result;
 use iono_challenge::Anchor;
-use iono_client::Client;
 use iono_daemon::program::Options;
 use iono_daemon::settings::Settings as _;
 use iono_operators::sets::OperatorKind;
 use iono_setup::operator::Operator;
 use iono_setup::{Program, Report, Setup, SetupArgs, network};
 use iono_slots::Deployment;
+use iono_transactor::Transactor;
 
 use self::licenses::LicensePlan;
 use crate::args::LicenseArgs;
@@ -45,7 +45,7 @@ async fn register(setup: &mut Setup, config: &Config, hot_key: Address, wanted: 
     let operator = Operator::find(setup, OperatorKind::Slark, secret, listen.port()).await?;
     let licenses = LicensePlan::read(setup, operator.number(), wanted).await?;
     let secrets = Secrets::load(config.open_store().await?).await?;
-    let tip = tip_to_commit(setup.client(), operator.number(), &secrets).await?;
+    let tip = tip_to_commit(setup.transactor(), operator.number(), &secrets).await?;
 
     let mut costs = licenses.costs(setup).await?;
     costs.transactions += operator.missing_transactions() + u64::from(tip.is_some());
@@ -55,7 +55,7 @@ async fn register(setup: &mut Setup, config: &Config, hot_key: Address, wanted: 
     let number = operator.register(setup).await?;
     // The commitment comes before the seat, since a member without one cannot check anybody.
     if let Some(tip) = tip {
-        iono_operators::slark::set_anchor(setup.client(), number, tip).await?;
+        iono_operators::slark::set_anchor(setup.transactor(), number, tip).await?;
         setup.done("committed to the secrets of the next half year");
     }
     licenses.carry_out(setup, number, costs.payment.as_ref()).await?;
@@ -63,10 +63,14 @@ async fn register(setup: &mut Setup, config: &Config, hot_key: Address, wanted: 
 }
 
 /// The tip of the secrets to which the owner has to commit; `None` while the registry has the node's newest ones.
-async fn tip_to_commit(client: &Client, operator: Option<u32>, secrets: &Secrets) -> Result<Option<B256>> {
-    let chain = client.chain();
+async fn tip_to_commit(
+    transactor: &Transactor,
+    operator: Option<u32>,
+    secrets: &Secrets,
+) -> Result<Option<B256>> {
+    let chain = transactor.chain();
     let slots = Deployment::read(chain.book.clone(), &chain.rpc).await?.slots;
-    let registry = iono_client::slark::registry(chain)?;
+    let registry = iono_reader::slark::registry(chain)?;
     let next_era = registry.currentEra().call().await? + U256::ONE;
 
     let mut anchor = None;

@@ -13,6 +13,7 @@ pub mod quantity;
 pub mod reason;
 pub mod region;
 pub mod resources;
+pub mod size;
 
 pub use address::parse_address;
 pub use attributes::Attributes;

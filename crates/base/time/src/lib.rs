@@ -10,6 +10,7 @@
 //! The contracts and the released interfaces count plain seconds. [`DAY`] and the other numbers are for those.
 
 mod clock;
+pub mod format;
 pub mod seconds;
 mod timestamp;
 

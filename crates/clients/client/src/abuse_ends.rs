@@ -9,17 +9,17 @@ use alloy::eips::BlockId;
 use alloy::primitives::U256;
 use iono_bindings::ILeaseBook::{changesOfCall, paidSecondsCall};
 use iono_bindings::LeaseWords;
+use iono_error::Result;
 use iono_lease_api::Problem;
 use iono_primitives::CloseReason;
+use iono_reader::chain::Chain;
+use iono_reader::false_ends::BASE_TRUST_CENTS;
+use iono_reader::token::{DOLLAR, Tokens};
 use iono_time::{DAY, unix_now};
 use serde::Serialize;
 
-use crate::chain::Chain;
-use crate::error::Result;
-use crate::false_ends::BASE_TRUST_CENTS;
 use crate::lease::LeaseDetails;
 use crate::leases::{billed_until, many_lease_words, order_count};
-use crate::token::{DOLLAR, Tokens};
 
 /// Number of the market's newest orders whose leases are looked at. They are read from the state in one request, which
 /// works also on an RPC that gives few blocks of logs.

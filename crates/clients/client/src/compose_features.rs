@@ -3,11 +3,11 @@
 
 use std::collections::BTreeSet;
 
+use iono_error::Result;
 use iono_lease_api::Hosting;
 use iono_manifest::{ComposeBehaviour, Deployment};
 
 use crate::client::Client;
-use crate::error::Result;
 use crate::event::Event;
 use crate::remote::RemoteLease;
 

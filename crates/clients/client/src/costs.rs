@@ -17,6 +17,8 @@ mod report;
 mod window;
 
 use alloy::primitives::B256;
+use iono_error::{Error, ErrorKind, Result};
+use iono_transactor::dollar_rates::DollarRates;
 
 pub use self::day::Day;
 pub use self::ledger::{Gap, Service};
@@ -25,8 +27,6 @@ use self::own_logs::Payer;
 pub use self::rent::LeaseBill;
 pub use self::report::{CostDollars, CostReport, CostRow, CostTotal, Grouping};
 use crate::client::Client;
-use crate::dollar_rates::DollarRates;
-use crate::error::{Error, ErrorKind, Result};
 
 /// Where a period begins.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -8,6 +8,7 @@ use std::fs::File;
 use std::process::{ExitStatus, Stdio};
 
 use futures::{Stream, StreamExt as _, stream};
+use iono_error::{Error, ErrorContext as _, ErrorKind, Result};
 use serde_json::Value;
 use tokio::io::{AsyncBufReadExt as _, AsyncRead, AsyncReadExt as _, BufReader};
 use tokio::process::{Child, Command};
@@ -15,7 +16,6 @@ use tokio_util::io::SyncIoBridge;
 
 pub(crate) use self::export::{BlobSizes, Configuration, Export, RecentExports};
 pub(crate) use self::links::follow_links;
-use crate::error::{Error, ErrorContext as _, ErrorKind, Result};
 
 /// How many of Docker's last lines an error shows.
 const SHOWN_LINES: usize = 40;

@@ -3,17 +3,18 @@
 use alloy::primitives::aliases::{U24, U48, U80};
 use alloy::primitives::{B256, U256};
 use iono_bindings::{OrderWords, Spec, Terms, TermsWord, TokenWord, order_flags};
+use iono_error::{Error, ErrorKind, Result};
 use iono_manifest::{Deployment, OrderPlan};
 use iono_matching::{ScoringTerms, Weights};
 use iono_primitives::{Group, Rate, Region, Resources};
+use iono_reader::amount::HourlyRate;
+use iono_reader::chain::{CallContext, Chain};
+use iono_reader::providers;
+use iono_reader::providers::Provider;
+use iono_reader::token::{DOLLAR, Token, Tokens};
 
-use crate::amount::HourlyRate;
-use crate::chain::{CallContext, Chain};
-use crate::error::{Error, ErrorKind, Result};
 use crate::event::Event;
 use crate::funds::holdings::lock_of;
-use crate::providers::{self, Provider};
-use crate::token::{DOLLAR, Token, Tokens};
 
 /// Duration of a lease when neither manifest nor options name one: a day.
 pub(crate) const DEFAULT_DURATION: u32 = iono_time::DAY as u32;

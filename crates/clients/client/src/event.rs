@@ -1,5 +1,6 @@
 //! Progress of operations.
 
+mod account;
 mod brief;
 mod details;
 mod sentence;
@@ -8,18 +9,18 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use alloy::primitives::{Address, B256};
+use iono_error::Error;
 use iono_lease_api::{Problem, ServiceStatus};
 use iono_manifest::Diagnostic;
 use iono_primitives::CloseReason;
+use iono_reader::amount::{Amount, HourlyRate};
+use iono_reader::spon::Spon;
+use iono_reader::whole_price::WholePrice;
 use schemars::JsonSchema;
 use serde::Serialize;
 
 pub use self::details::{OrderCost, Unfinished};
 pub(crate) use self::details::{describe_problem, format_finding};
-use crate::amount::{Amount, HourlyRate};
-use crate::error::Error;
-use crate::spon::Spon;
-use crate::whole_price::WholePrice;
 
 /// What happens while an operation runs. It is displayed as a sentence with all details; [`Event::brief`] leaves them
 /// out.

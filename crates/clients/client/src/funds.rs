@@ -13,6 +13,10 @@ use alloy::primitives::{Address, U256};
 use futures::future::try_join_all;
 use iono_bindings::IEscrow;
 use iono_bindings::IMarketLens::walletsOfCall;
+use iono_error::{Error, ErrorKind, Result};
+use iono_reader::amount::Amount;
+use iono_reader::chain::{CallContext, Chain, Matches};
+use iono_reader::token::{Token, ether};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -21,11 +25,7 @@ pub use self::escrow::{DepositTarget, Deposited, Transferred, Withdrawn};
 pub(crate) use self::escrow::{deposit_into, owner_of};
 pub use self::faucet::Funded;
 pub use self::send::TokensSent;
-use crate::amount::Amount;
-use crate::chain::{CallContext, Chain, Matches};
 use crate::client::Client;
-use crate::error::{Error, ErrorKind, Result};
-use crate::token::{Token, ether};
 
 /// What an account holds outside of escrow.
 #[derive(Debug, Clone, Serialize, JsonSchema)]

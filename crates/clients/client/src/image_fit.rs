@@ -9,18 +9,18 @@ mod vendor;
 
 use std::collections::BTreeMap;
 
+use iono_error::{Error, ErrorKind, Result};
 use iono_lease_api::Hosting;
 use iono_manifest::Mode;
 use iono_primitives::GpuModel;
 use iono_primitives::platform::Platform;
+use iono_primitives::size::format_bytes;
 
 use self::vendor::Vendor;
 use crate::client::Client;
-use crate::error::{Error, ErrorKind, Result};
 use crate::event::Event;
 use crate::manifest::Manifest;
 use crate::offers::{Offers, ProviderOffer};
-use crate::size::format_bytes;
 
 /// The processors for which providers' programs are built.
 const PROVIDER_ARCHITECTURES: [&str; 2] = ["amd64", "arm64"];

@@ -12,10 +12,10 @@ mod race;
 mod rental;
 
 use alloy::primitives::U256;
+use iono_error::Result;
 
 pub use self::rental::Rental;
 use crate::client::Client;
-use crate::error::Result;
 use crate::manifest::Manifest;
 use crate::order::{Bookings, Deployed, OrderOptions};
 

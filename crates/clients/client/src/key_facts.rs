@@ -3,9 +3,8 @@
 use std::collections::BTreeMap;
 
 use alloy::primitives::{Address, B256};
+use iono_reader::token::Token;
 use parking_lot::Mutex;
-
-use crate::token::Token;
 
 /// What never changes about a spending key.
 #[derive(Debug, Clone)]

@@ -38,10 +38,13 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use alloy::primitives::U256;
 use iono_bindings::LeaseWords;
+use iono_error::{Error, ErrorKind, Result};
 pub use iono_lease_api::{
     AccessEntry, EventQuery, FilePath, Hosting, LeaseAccesses, LeaseEvent, LeaseStatus, LogLine, LogQuery,
     Notice, ServiceStatus, ShellInput, ShellOutput, ShellRequest, ShellSession, TtySize,
 };
+use iono_reader::token::Token;
+use iono_transactor::tx::{Step, StepReceipt};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -63,14 +66,11 @@ pub use self::update::{Change, Updated};
 pub use self::usage::{LeaseUsage, ReplicaUsage};
 pub use self::volumes::{Volumes, awaits_restore};
 use crate::client::Client;
-use crate::error::{Error, ErrorKind, Result};
 use crate::event::Event;
 use crate::leases::existing_lease;
 pub use crate::name::check_name;
 use crate::remote::{Permission, RemoteContext, RemoteLease};
 pub use crate::restorer::Restorer;
-use crate::token::Token;
-use crate::tx::{Step, StepReceipt};
 
 /// Is asked before a payment, with the most that it can cost in the token's smallest unit. An error stops the payment.
 pub type Approval<'a> = &'a (dyn Fn(&Token, U256) -> Result<()> + Sync);

@@ -7,12 +7,12 @@ use alloy::primitives::U256;
 use iono_bindings::ILeaseBook::{LeaseSettled, changesOfCall, changesOfReturn, leaseWordsCall};
 use iono_bindings::IOrderBook::orderWordsCall;
 use iono_bindings::{LeaseWords, OrderWords};
+use iono_error::{Error, ErrorKind, Result};
 use iono_lease_api::MoneyWarning;
 use iono_primitives::{LeaseId, LeaseState};
+use iono_reader::chain::{CallContext, Chain, History, Limit, LogQuery, creation_blocks, filter, topic};
 
 pub(crate) use self::search::orders_to_read;
-use crate::chain::{CallContext, Chain, History, Limit, LogQuery, creation_blocks, filter, topic};
-use crate::error::{Error, ErrorKind, Result};
 
 /// Ranges of logs that the exact cost of a lease may take.
 pub(crate) const MAX_SETTLEMENT_RANGES: u64 = 8;

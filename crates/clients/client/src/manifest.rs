@@ -7,18 +7,18 @@ use std::path::{Component, Path, PathBuf};
 use std::time::Duration;
 
 use alloy::primitives::B256;
+use iono_error::{Error, ErrorKind, Result};
 use iono_lease_api::{RESTORE_VARIABLE, SaltedManifest};
 use iono_manifest::{
     Addition, Build, BuildBase, Diagnostics, FileKind, LeaseManifest, MAX_FILE_BYTES, MAX_TEXT_BYTES, Mode,
     Project, PullPolicy, Secret, Severity, Surroundings, UNBUILT_IMAGE,
 };
 pub use iono_manifest::{Deployment, Diagnostic, EnvFile};
+use iono_private_files as files;
 
 pub use self::prepared::{Placement, PreparedManifest};
 use crate::client::Client;
-use crate::error::{Error, ErrorKind, Result};
 use crate::event::{Event, format_finding};
-use crate::files;
 
 /// What findings call a manifest that is not from a file.
 const TEXT_NAME: &str = "deploy.yaml";

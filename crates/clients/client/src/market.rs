@@ -8,25 +8,25 @@ mod quote;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use iono_error::Result;
 use iono_matching::eligibility::in_region;
 use iono_primitives::attributes::VERIFIED_SHIFT;
 use iono_primitives::{GpuModel, Region};
+use iono_reader::chain::Limit;
+use iono_reader::cpu_speeds::CpuSpeed;
+use iono_reader::measurements::{GpuCheck, Measurements};
+use iono_reader::providers::{Provider, ProviderSummary};
 use schemars::JsonSchema;
 use serde::Serialize;
 
 pub use self::check::{ManifestCheck, ManifestCost, ManifestSummary, ServiceImage};
 pub use self::eligibility::{Eligibility, TierEligibility};
 pub use self::quote::{ListedRange, PriceLists, Quote, QuoteOptions, QuoteWithGas, RecentBids};
-use crate::chain::Limit;
 use crate::client::Client;
-use crate::cpu_speeds::CpuSpeed;
-use crate::error::Result;
 use crate::event::Event;
-use crate::measurements::{GpuCheck, Measurements};
 use crate::offers::{self, OfferSummary, Offers, ProviderOffer};
 use crate::prices::{BidPrices, gpu_label};
 pub use crate::prices::{PastBid, PastBids, PricePeriod, PriceRange, format_dollars};
-use crate::providers::{Provider, ProviderSummary};
 
 /// Number of past blocks whose bids count as recent, unless an option sets it. On a fast chain each stands for two seconds,
 /// so they are at least eight hours everywhere, and 28 hours on Base.

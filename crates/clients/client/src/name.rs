@@ -1,6 +1,6 @@
 //! The names that tenants give to leases and spending keys.
 
-use crate::error::{Error, ErrorKind, Result};
+use iono_error::{Error, ErrorKind, Result};
 
 const MAX_NAME_BYTES: usize = 63;
 

@@ -3,12 +3,12 @@
 use std::time::{Duration, Instant};
 
 use futures::future::try_join_all;
+use iono_error::{Error, ErrorKind, Result};
 use iono_lease_api::Hosting;
 pub use iono_lease_api::{NetworkPeer, NetworkRequest, NetworkStatus, ReplicaAddress};
 use serde::Serialize;
 
 use crate::client::Client;
-use crate::error::{Error, ErrorKind, Result};
 use crate::lease::Lease;
 use crate::remote::{Permission, RemoteContext as _, RemoteLease};
 

@@ -5,16 +5,17 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures::{StreamExt as _, stream};
+use iono_error::Result;
 use iono_lease_api::{Capacity, GpuCount, Hosting, PriceList, ProviderEarnings, ProviderInfo, ReadyImage};
 use iono_primitives::money::parse_decimal;
 use iono_primitives::platform::Platform;
 use iono_primitives::{GpuModel, Resources};
+use iono_reader::provider_api::query_provider;
+use iono_reader::providers::Provider;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use crate::error::Result;
 use crate::prices::{format_dollars, gpu_label};
-use crate::providers::Provider;
 use crate::remote;
 
 /// Limit for a provider's answer, where no option sets it.
@@ -108,11 +109,11 @@ pub async fn fetch<'p>(providers: impl IntoIterator<Item = &'p Provider>, timeou
 
 /// Asks a provider what it has earned and spent in its last days. The error says why there is no answer.
 pub async fn earnings(provider: &Provider, timeout: Duration) -> Result<ProviderEarnings, String> {
-    remote::query_provider(provider, timeout, |api| async move { api.earnings().await }).await
+    query_provider(provider, timeout, |api| async move { api.earnings().await }).await
 }
 
 async fn ask(provider: &Provider, timeout: Duration) -> (u32, Result<ProviderOffer, String>) {
-    let answer = remote::query_provider(provider, timeout, |api| async move { api.provider().await });
+    let answer = query_provider(provider, timeout, |api| async move { api.provider().await });
     (provider.id, answer.await.map(|info| ProviderOffer::read(&info)))
 }
 

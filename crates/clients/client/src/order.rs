@@ -25,6 +25,8 @@ mod start;
 
 use alloy::primitives::U256;
 use iono_bindings::IOrderBook;
+use iono_error::Result;
+use iono_transactor::tx::{Step, StepReceipt};
 use serde::Serialize;
 
 pub use self::bids::{Bids, DecliningProvider, ScoredBid};
@@ -37,9 +39,7 @@ pub use self::place::OrderOptions;
 pub use self::room::SuitableProvider;
 use crate::client::Client;
 pub use crate::draft::{Price, ProviderFilter};
-use crate::error::Result;
 pub use crate::event::{OrderCost, Unfinished};
-use crate::tx::{Step, StepReceipt};
 
 /// A handle of an order. Its lease has the same number.
 #[derive(Debug, Clone)]

@@ -6,16 +6,16 @@ mod recent_orders;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
+use iono_error::Result;
 use iono_primitives::{GpuModel, Rate, Resources, SIXTIETHS};
+use iono_reader::chain::Chain;
+use iono_reader::token::Tokens;
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use self::recent_orders::RecentOrders;
-use crate::chain::Chain;
 use crate::client::Client;
-use crate::error::Result;
 use crate::event::Event;
-use crate::token::Tokens;
 
 /// Number of periods by which prices over time are shown.
 const PERIODS: u64 = 24;

@@ -4,9 +4,8 @@
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
+use iono_error::{ErrorContext, ErrorKind, Result};
 use url::{Host, Url};
-
-use crate::error::{ErrorContext, ErrorKind, Result};
 
 const TIMEOUT: Duration = Duration::from_secs(3);
 

@@ -2,26 +2,25 @@
 //! authorised by the wallet. There is no trust on first use.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use alloy::primitives::U256;
 use iono_bindings::LeaseWords;
+use iono_error::{Error, ErrorCode, ErrorContext, ErrorKind, Result};
 use iono_identity::client::LIFETIME;
 use iono_identity::{ClientIdentity, Domain, IdentityRequest, Pin, UnsignedIdentity};
 use iono_lease_api::{Client as ApiClient, ClientError, Hosting};
 use iono_primitives::{LeaseId, LightNodeId, WalletId};
+use iono_reader::chain::{CallContext, Chain};
+use iono_reader::provider_api::{provider_client, services_of};
+use iono_reader::providers::Provider;
+use iono_staking::light_nodes;
 use iono_time::machine_unix_now;
 
-use crate::chain::{CallContext, Chain};
 use crate::client::Client;
-use crate::error::{Error, ErrorCode, ErrorContext, ErrorKind, Result};
 use crate::leases::existing_lease;
-use crate::light_nodes;
-use crate::providers::Provider;
 
 /// Number of providers that are queried at the same time.
 pub(crate) const CONCURRENT_REQUESTS: usize = 64;
-const SERVICES_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The right to a lease that an operation needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -97,23 +96,8 @@ impl RemoteLease {
 impl Client {
     /// Asks a provider for its services besides leases: `KEY@HOST:PORT` by name.
     pub async fn services_of(&self, provider: &Provider) -> Result<BTreeMap<String, String>> {
-        let ask = async |api: iono_lease_api::Client| {
-            if self.is_public_only() { api.public_only() } else { api }.provider().await
-        };
-        let info = query_provider(provider, SERVICES_TIMEOUT, ask).await;
-        info.map(|info| info.services).map_err(|why| {
-            Error::new(ErrorKind::Provider, format!("provider {} does not answer: {why}", provider.id))
-        })
+        services_of(provider, self.is_public_only()).await
     }
-}
-
-/// A client for a provider's lease API; without an identity it can use public routes only.
-fn provider_client(provider: &Provider, identity: Option<&ClientIdentity>) -> Result<ApiClient> {
-    let pins = provider.pins().into_iter().map(Pin).collect();
-    ApiClient::new(&provider.record.endpoint, pins, identity).or_fail(
-        ErrorKind::Provider,
-        format_args!("provider {} has an endpoint that cannot be used", provider.id),
-    )
 }
 
 /// A client for a light node's lease API. The provider forwards the connection without decrypting it.
@@ -129,23 +113,6 @@ async fn light_node_client(
         ErrorKind::Provider,
         format_args!("provider {} has an endpoint that cannot be used", provider.id),
     )
-}
-
-/// Sends one public request to a provider, without retries and for at most `timeout`; the error says why there is
-/// no answer.
-pub(crate) async fn query_provider<T, F: Future<Output = Result<T, ClientError>>>(
-    provider: &Provider,
-    timeout: Duration,
-    query: impl FnOnce(ApiClient) -> F,
-) -> std::result::Result<T, String> {
-    let answer = async {
-        let client = provider_client(provider, None).map_err(|failure| failure.message)?;
-        query(client.once()).await.map_err(|error| error.to_string())
-    };
-    match tokio::time::timeout(timeout, answer).await {
-        Ok(answer) => answer,
-        Err(_) => Err(format!("no answer within {}", humantime::format_duration(timeout))),
-    }
 }
 
 /// Makes or reuses the client certificate for a wallet's leases.

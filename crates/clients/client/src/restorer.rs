@@ -1,8 +1,7 @@
 //! The step of a deployment between its manifest and its first start.
 
 use async_trait::async_trait;
-
-use crate::error::Result;
+use iono_error::Result;
 
 /// Fills the volumes of new leases whose manifests are [restored from](crate::Manifest::restored_from) somewhere.
 #[async_trait]

@@ -9,21 +9,21 @@ use std::collections::{BTreeMap, BTreeSet};
 use alloy::primitives::U256;
 use iono_bindings::IRewardRules::attestedCall;
 use iono_bindings::Stage;
+use iono_error::{Error, ErrorKind, Result};
 use iono_manifest::{Deployment, Mode};
 use iono_primitives::Attributes;
 use iono_primitives::attributes::ORDINAL;
+use iono_reader::chain::Chain;
+use iono_reader::false_ends::FalseEnds;
+use iono_reader::measurements::Measurements;
+use iono_reader::providers;
 
 use crate::abuse_ends::AbuseEnds;
-use crate::chain::Chain;
 use crate::client::Client;
 use crate::draft::ProviderFilter;
-use crate::error::{Error, ErrorKind, Result};
 use crate::event::Event;
-use crate::false_ends::FalseEnds;
 use crate::image_fit::{LeftOut, Misfit};
 use crate::manifest::Manifest;
-use crate::measurements::Measurements;
-use crate::providers;
 
 /// What speaks against a provider.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

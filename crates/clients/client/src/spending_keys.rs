@@ -21,7 +21,12 @@ mod routing;
 use alloy::primitives::{Address, U256};
 use iono_bindings::ILeaseAccess::{DelegateSet, walletDelegatesCall};
 use iono_bindings::{ISpendingKey, KeyInfo};
+pub use iono_error::KeyRefusal;
+use iono_error::Result;
 use iono_primitives::Rate;
+use iono_reader::chain::{CallContext as _, Chain};
+use iono_reader::token::Token;
+use iono_transactor::tx::{Step, StepReceipt};
 
 pub use self::batch::KeyBatch;
 pub use self::credential::Credential;
@@ -34,16 +39,11 @@ pub use self::gas_money::{GasMoney, GasTokens, describe_gas};
 pub use self::groups::{Group, HOST_GROUP_PREFIX, REPLICAS_GROUP_PREFIX, group_id, group_name};
 pub use self::limits::{KeyState, Limits};
 pub use self::money::{KeptFunds, WithdrawnAll};
-pub use self::refusal::KeyRefusal;
 pub use self::renewal::{RenewalState, RenewalStatus, RenewalTerms};
 pub(crate) use self::routing::route;
-use crate::chain::{CallContext as _, Chain};
 use crate::client::Client;
-use crate::error::Result;
 use crate::key_facts::KeyFacts;
 pub use crate::renewal_plan::RenewalPlan;
-use crate::token::Token;
-use crate::tx::{Step, StepReceipt};
 
 /// A handle of a spending key. It acts as the account of the client that gave it.
 #[derive(Debug, Clone)]

@@ -6,12 +6,12 @@ mod record;
 
 use alloy::primitives::B256;
 use async_trait::async_trait;
+use iono_error::Result;
 pub use iono_identity::ClientIdentity;
 
 pub use self::directory::DirectoryStore;
 pub use self::memory::MemoryStore;
 pub use self::record::DeploymentRecord;
-use crate::error::Result;
 use crate::renewal_plan::RenewalPlan;
 
 /// A client's state. All of it is secret: manifests contain the workload's secrets, and certificates their keys.

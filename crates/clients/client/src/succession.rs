@@ -3,13 +3,15 @@
 use std::path::Path;
 use std::time::Duration;
 
-pub use iono_chain::succession::{READ_INTERVAL, Succession, SuccessionStatus, spon_of_market};
+use iono_error::{Error, ErrorKind, Result};
+use iono_private_files as files;
+use iono_reader::amount::{Amount, AmountOrAll};
+pub use iono_reader::succession::{READ_INTERVAL, Succession, SuccessionStatus, spon_of_market};
+use iono_transactor::tx::StepReceipt;
 use serde::Serialize;
 
-use crate::chain::{CallContext as _, Chain};
+use crate::Client;
 use crate::funds::{DepositTarget, free_balance, wallets_of};
-use crate::tx::StepReceipt;
-use crate::{Amount, AmountOrAll, Client, Error, ErrorKind, Result, files};
 
 /// The free money of an escrow account after a move.
 #[derive(Debug, Clone, Default, Serialize)]
@@ -33,25 +35,6 @@ pub struct MovedBalance {
     pub amount: Amount,
     /// The escrow account in the next market that has the money now.
     pub wallet: u64,
-}
-
-impl Chain {
-    /// The successor that this market's governance has named, if any.
-    pub async fn succession(&self) -> Result<Option<Succession>> {
-        Succession::read(&self.rpc, &self.book).await.or_call("cannot read the market's successor")
-    }
-
-    /// The successor, if it is verified and has the authority over SPON. Nothing moves before that.
-    pub async fn open_succession(&self) -> Result<Succession> {
-        match self.succession().await? {
-            Some(succession) if succession.status == SuccessionStatus::Open => Ok(succession),
-            Some(succession) => {
-                Err(Error::new(ErrorKind::Refused, format!("nothing can move: {succession}")))
-            }
-            None => Err(Error::new(ErrorKind::NotFound, "this market has no successor")
-                .hint("if you have moved already, this is the next market")),
-        }
-    }
 }
 
 impl Client {

@@ -8,10 +8,10 @@ use alloy::providers::{Provider as _, ProviderBuilder};
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use iono_bindings::create3::address_of;
 use iono_bindings::{AddressBook, IStages, Stage};
-use iono_client::chain::{CONCURRENT_READS, CallContext as _, Chain, redacted};
-use iono_client::succession::spon_of_market;
-use iono_client::token::Tokens;
-use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_error::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_reader::chain::{CONCURRENT_READS, CallContext as _, Chain, redacted};
+use iono_reader::succession::spon_of_market;
+use iono_reader::token::Tokens;
 use serde_json::{Map, Value, json};
 use url::Url;
 

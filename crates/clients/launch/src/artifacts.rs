@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use alloy::primitives::{Address, Bytes};
-use iono_client::{Error, ErrorContext as _, ErrorKind, Result, files};
+use iono_error::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_private_files as files;
 use serde::Deserialize;
 
 use crate::standard_json::Metadata;

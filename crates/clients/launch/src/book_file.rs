@@ -3,7 +3,8 @@
 use std::path::Path;
 
 use iono_bindings::AddressBook;
-use iono_client::{ErrorContext as _, ErrorKind, Result, files};
+use iono_error::{ErrorContext as _, ErrorKind, Result};
+use iono_private_files as files;
 use serde::Serialize;
 use serde_json::Value;
 

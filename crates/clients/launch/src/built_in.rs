@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use flate2::read::GzDecoder;
-use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_error::{Error, ErrorContext as _, ErrorKind, Result};
 use serde::Deserialize;
 use serde_json::Value;
 

@@ -9,10 +9,10 @@ use std::time::Duration;
 use iono_bindings::create3::address_of;
 use iono_bindings::successions::IAccessManaged;
 use iono_bindings::{IERC20, IGuardian, ILeaseBook, IMintLimit, TermsWord};
-use iono_client::chain::{CallContext as _, Chain};
-use iono_client::spon::Spon;
-use iono_client::token::Tokens;
-use iono_client::{ErrorKind, Result};
+use iono_error::{ErrorKind, Result};
+use iono_reader::chain::{CallContext as _, Chain};
+use iono_reader::spon::Spon;
+use iono_reader::token::Tokens;
 use serde::Serialize;
 
 use self::challenges::{judges, licenses, speeds};

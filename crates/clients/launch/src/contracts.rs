@@ -6,7 +6,8 @@ mod tests;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
-use iono_client::{Error, ErrorContext as _, ErrorKind, Result, files};
+use iono_error::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_private_files as files;
 
 use crate::artifacts::{Artifact, contracts_of};
 use crate::built_in::BuiltIn;

@@ -13,10 +13,11 @@ use alloy::sol_types::SolCall as _;
 use iono_bindings::AddressBook;
 use iono_bindings::create3::{FACTORY, address_of};
 use iono_chain::{GasCosts, GasPrice, GasUse};
-use iono_client::chain::Chain;
-use iono_client::token::ether;
-use iono_client::tx::Step;
-use iono_client::{Client, Error, ErrorContext as _, ErrorKind, Result};
+use iono_error::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_reader::chain::Chain;
+use iono_reader::token::ether;
+use iono_transactor::Transactor;
+use iono_transactor::tx::Step;
 use serde::Serialize;
 
 use crate::addresses::{deployed, names};
@@ -76,7 +77,7 @@ pub struct Cost {
 
 /// A deployment that is planned, and not sent yet.
 pub struct Deployment<'a> {
-    client: &'a Client,
+    transactor: &'a Transactor,
     contracts: &'a Contracts,
     out: PathBuf,
     simulation: Simulation,
@@ -94,9 +95,9 @@ pub struct Deployment<'a> {
 impl<'a> Deployment<'a> {
     /// Checks the chain and finds what is missing. The client's account is the deployer, and its book that of
     /// [`book_for_launch`](crate::book_for_launch).
-    pub async fn plan(client: &'a Client, options: Options<'a>) -> Result<Self> {
-        let chain = client.chain();
-        let deployer = client.address().await?;
+    pub async fn plan(transactor: &'a Transactor, options: Options<'a>) -> Result<Self> {
+        let chain = transactor.chain();
+        let deployer = transactor.address().await?;
         let origin = chain.book.deployer.unwrap_or(deployer);
         let (mut parameters, first_state) = parameters_of(&options, chain, deployer, origin).await?;
         preflight::check_chain(chain).await?;
@@ -137,7 +138,7 @@ impl<'a> Deployment<'a> {
         warnings.extend(foundation_warning.map(str::to_owned));
         warnings.extend(parameters::consequences(&parameters, &simulation.used, phase));
         Ok(Self {
-            client,
+            transactor,
             contracts: options.contracts,
             out: options.out.to_owned(),
             simulation,
@@ -163,7 +164,7 @@ impl<'a> Deployment<'a> {
 
     /// Sends the transactions, and writes the address book. `progress` gets a line before each.
     pub async fn send(&self, progress: impl Fn(&str)) -> Result<AddressBook> {
-        let sender = self.client.sender().await?;
+        let sender = self.transactor.sender().await?;
         let Cost { transactions, wei, balance, .. } = self.cost;
         if balance < wei {
             let has = format_ether(balance);
@@ -200,7 +201,7 @@ impl<'a> Deployment<'a> {
 
     /// Adds what the script does not know: the start block, and the paymaster that an earlier book names.
     async fn completed_book(&self) -> AddressBook {
-        let chain = self.client.chain();
+        let chain = self.transactor.chain();
         let mut book = self.book().clone();
         let in_logs = iono_slots::find_start_block(&chain.rpc, &chain.logs, &book).await.ok().flatten();
         let earlier_book = AddressBook::load(&self.out).ok().filter(|other| other.is_same_market(&book));

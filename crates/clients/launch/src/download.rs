@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_error::{Error, ErrorContext as _, ErrorKind, Result};
 use url::Url;
 
 /// Largest address book or network file. One with all contracts has about 4 KiB.

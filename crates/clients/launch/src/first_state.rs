@@ -11,10 +11,10 @@ use alloy::primitives::{Address, Bytes, U256};
 use alloy::sol_types::SolValue as _;
 use iono_bindings::create3::address_of;
 use iono_bindings::{IERC20, Stage};
-use iono_client::Result;
-use iono_client::chain::Chain;
-use iono_client::governance::PRICE_DECIMALS;
-use iono_client::spon::Spon;
+use iono_error::Result;
+use iono_reader::chain::Chain;
+use iono_reader::spon::Spon;
+use iono_staking::governance::PRICE_DECIMALS;
 
 use crate::plan::{self, Faucet, LICENSE_TIERS, Plan, account, address, wrong};
 use crate::predecessor;

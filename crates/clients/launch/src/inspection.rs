@@ -11,9 +11,9 @@ use futures::{StreamExt as _, TryStreamExt as _, stream};
 use iono_bindings::AddressBook;
 use iono_bindings::account_abstraction::{ACCOUNT_CODE, ENTRY_POINT, Paymaster};
 use iono_bindings::create3::address_of;
-use iono_client::chain::{CONCURRENT_READS, Chain};
-use iono_client::token::{Token, Tokens};
-use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_error::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_reader::chain::{CONCURRENT_READS, Chain};
+use iono_reader::token::{Token, Tokens};
 use serde::Serialize;
 use url::Url;
 

@@ -9,7 +9,7 @@
 //!
 //! use iono_launch::{Contracts, Deployment, Options, Plan};
 //!
-//! # async fn launch(client: &iono_client::Client) -> iono_client::Result<()> {
+//! # async fn launch(transactor: &iono_transactor::Transactor) -> iono_error::Result<()> {
 //! let plan = Plan::read(Path::new("network.toml"))?;
 //! let contracts = Contracts::find(None)?;
 //! let out = Path::new("addresses.json");

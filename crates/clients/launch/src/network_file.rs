@@ -5,8 +5,8 @@
 mod tests;
 
 use iono_bindings::AddressBook;
-use iono_client::chain::redacted;
-use iono_client::{Error, ErrorKind};
+use iono_error::{Error, ErrorKind};
+use iono_reader::chain::redacted;
 use serde::{Deserialize, Serialize};
 use url::{Host, Url};
 

@@ -2,8 +2,9 @@
 
 use std::path::PathBuf;
 
-use iono_client::chain::redacted;
-use iono_client::{Error, ErrorContext as _, ErrorKind, Result, files};
+use iono_error::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_private_files as files;
+use iono_reader::chain::redacted;
 use reqwest::redirect::Policy;
 use url::Url;
 
@@ -37,12 +38,12 @@ pub async fn find_network(typed: &str) -> Result<NetworkFile> {
 }
 
 async fn download_file(url: &Url, provenance: Provenance) -> Result<Vec<u8>> {
-    let client = match provenance {
+    let transactor = match provenance {
         // A proxy or a redirect would let another machine answer, perhaps without HTTPS.
         Provenance::ThisMachine => iono_http::client_builder().no_proxy().redirect(Policy::none()),
         Provenance::Elsewhere => iono_http::client_builder(),
     };
-    download(client, url, &format!("cannot get a network file from {}", redacted(url))).await
+    download(transactor, url, &format!("cannot get a network file from {}", redacted(url))).await
 }
 
 /// A bare word is always a name, so that a file in the current folder can never pass for a well-known network.

@@ -9,7 +9,7 @@ mod tests;
 use std::collections::BTreeMap;
 
 use alloy::primitives::Address;
-use iono_client::Result;
+use iono_error::Result;
 use toml::Value;
 
 pub(crate) use self::review::{

@@ -9,9 +9,10 @@ use std::path::Path;
 
 use alloy::primitives::{Address, address};
 use iono_bindings::account_abstraction::{ITokenPaymaster, Paymaster};
-use iono_client::chain::{CallContext as _, Chain};
-use iono_client::token::Tokens;
-use iono_client::{Error, ErrorContext as _, ErrorKind, Result, files};
+use iono_error::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_private_files as files;
+use iono_reader::chain::{CallContext as _, Chain};
+use iono_reader::token::Tokens;
 use serde_json::{Map, Value, json};
 use url::Url;
 

@@ -7,9 +7,10 @@ use std::path::Path;
 
 use alloy::primitives::{Address, U256};
 use iono_bindings::Stage;
-use iono_client::{Error, ErrorKind, Result, files};
+use iono_error::{Error, ErrorKind, Result};
 use iono_primitives::money::parse_decimal;
 use iono_primitives::parse_address;
+use iono_private_files as files;
 use serde::Deserialize;
 
 const EXAMPLE: &str = include_str!("../../../../deploy/network.toml");

@@ -3,9 +3,9 @@
 use alloy::primitives::Address;
 use iono_bindings::create3::address_of;
 use iono_bindings::successions::IAccessManaged;
-use iono_client::Result;
-use iono_client::chain::{CallContext as _, Chain};
-use iono_client::succession::spon_of_market;
+use iono_error::Result;
+use iono_reader::chain::{CallContext as _, Chain};
+use iono_reader::succession::spon_of_market;
 
 use crate::plan::{Plan, Supply, address, wrong};
 

@@ -6,8 +6,8 @@ use alloy::network::TransactionBuilder as _;
 use alloy::primitives::{Address, Bytes, U256, address, hex};
 use alloy::providers::Provider as _;
 use alloy::rpc::types::TransactionRequest;
-use iono_client::chain::Chain;
-use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_error::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_reader::chain::Chain;
 use tokio::time::Instant;
 
 use crate::parameters::MAX_BID_BLOCKS;

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use alloy::primitives::Address;
 use iono_bindings::{IAccessManager, IGuardian};
-use iono_client::Result;
-use iono_client::chain::{CallContext as _, Chain};
-use iono_client::governance::ROLES;
+use iono_error::Result;
+use iono_reader::chain::{CallContext as _, Chain};
+use iono_staking::governance::ROLES;
 use serde::Serialize;
 
 // The numbers of roles, which are also their places in `ROLES` and in what `read` returns.

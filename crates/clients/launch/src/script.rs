@@ -1,10 +1,9 @@
 //! Has the Foundry script simulate what is missing of a deployment. Forge gets no key, and sends nothing.
 
 use alloy::primitives::{Address, Bytes, U64};
-use iono_bindings::AddressBook;
-use iono_bindings::StagePart;
-use iono_client::chain::{Chain, load_book, redacted};
-use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_bindings::{AddressBook, StagePart};
+use iono_error::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_reader::chain::{Chain, load_book, redacted};
 use serde::Deserialize;
 
 use crate::contracts::Contracts;

@@ -6,11 +6,12 @@ mod tests;
 
 use alloy::primitives::{Address, Bytes, U256, keccak256};
 use iono_bindings::{IStages, Stage, StageAnnouncement, StagePart, pending_announcements};
-use iono_client::chain::{CallContext as _, Chain};
-use iono_client::governance::one_line;
-use iono_client::time::format_span;
-use iono_client::tx::{Step, StepReceipt};
-use iono_client::{Client, Error, ErrorKind, Result};
+use iono_error::{Error, ErrorKind, Result};
+use iono_reader::chain::{CallContext as _, Chain};
+use iono_staking::governance::one_line;
+use iono_time::format::format_span;
+use iono_transactor::Transactor;
+use iono_transactor::tx::{Step, StepReceipt};
 use serde::Serialize;
 
 use crate::addresses::deployed;
@@ -86,12 +87,12 @@ pub async fn list(chain: &Chain, contracts: &Contracts) -> Result<MarketStages> 
 /// Begins the notice for a stage or for the [`OPTIONAL_PARTS`], with the parameters of a plan or of the environment. The
 /// client's account has to govern.
 pub async fn announce(
-    client: &Client,
+    transactor: &Transactor,
     contracts: &Contracts,
     stage: &str,
     plan: Option<&Plan>,
 ) -> Result<Notice> {
-    let chain = client.chain();
+    let chain = transactor.chain();
     let parts = rehearse(chain, contracts, stage, plan).await?;
     let mut transactions = Vec::new();
     let pending = pending(chain).await?;
@@ -105,7 +106,7 @@ pub async fn announce(
     if pending.iter().all(|(_, earlier)| earlier.stage != stage) {
         let call = IStages::announceCall { stage: stage.to_owned(), parts };
         let step = Step::new("announce_stage", format!("announce {stage}"), stages_of(chain)?, &call);
-        transactions.push(client.send(step).await?);
+        transactions.push(transactor.send(step).await?);
     }
     let (_, announcement) = newest(chain, stage).await?.ok_or_else(|| not_announced(stage))?;
     Ok(Notice { announced: describe(&announcement, contracts), transactions })
@@ -113,8 +114,12 @@ pub async fn announce(
 
 /// Deploys what is left of an announced stage. Anybody may do that after the notice. A stage that the market has needs no
 /// transaction.
-pub async fn install(client: &Client, contracts: &Contracts, stage: &str) -> Result<Vec<StepReceipt>> {
-    let chain = client.chain();
+pub async fn install(
+    transactor: &Transactor,
+    contracts: &Contracts,
+    stage: &str,
+) -> Result<Vec<StepReceipt>> {
+    let chain = transactor.chain();
     let Some((number, announcement)) = newest(chain, stage).await? else {
         let is_present = Stage::named(stage).is_some_and(|stage| !chain.book.lacks(stage));
         return if is_present { Ok(Vec::new()) } else { Err(not_announced(stage)) };
@@ -136,12 +141,12 @@ pub async fn install(client: &Client, contracts: &Contracts, stage: &str) -> Res
         let call = IStages::installCall { number: U256::from(number), initCode: code };
         steps.push(Step::new("install", format!("deploy {name}"), stages_of(chain)?, &call));
     }
-    send_in_order(client, steps).await
+    send_in_order(transactor, steps).await
 }
 
 /// Withdraws the announcements of a stage. The client's account has to govern.
-pub async fn cancel(client: &Client, stage: &str) -> Result<Vec<StepReceipt>> {
-    let chain = client.chain();
+pub async fn cancel(transactor: &Transactor, stage: &str) -> Result<Vec<StepReceipt>> {
+    let chain = transactor.chain();
     let mut steps = Vec::new();
     for (number, announcement) in pending(chain).await? {
         if one_line(&announcement.stage) == stage {
@@ -154,11 +159,11 @@ pub async fn cancel(client: &Client, stage: &str) -> Result<Vec<StepReceipt>> {
         let why = format!("`{stage}` is not announced");
         return Err(Error::new(ErrorKind::NotFound, why).hint("`iono admin stage list` shows what is"));
     }
-    send_in_order(client, steps).await
+    send_in_order(transactor, steps).await
 }
 
-async fn send_in_order(client: &Client, steps: Vec<Step>) -> Result<Vec<StepReceipt>> {
-    let sender = client.sender().await?;
+async fn send_in_order(transactor: &Transactor, steps: Vec<Step>) -> Result<Vec<StepReceipt>> {
+    let sender = transactor.sender().await?;
     let mut transactions = Vec::new();
     // Each step is simulated only after the one before, on which it depends.
     for step in steps {

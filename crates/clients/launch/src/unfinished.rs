@@ -4,7 +4,7 @@
 use std::path::{Path, PathBuf};
 
 use iono_bindings::AddressBook;
-use iono_client::{Error, ErrorKind, Result};
+use iono_error::{Error, ErrorKind, Result};
 
 use crate::book_file::write_book;
 

@@ -4,8 +4,8 @@
 mod tests;
 
 use alloy::primitives::U256;
-use iono_client::governance::PRICE_DECIMALS;
 use iono_primitives::money::{format_decimal, parse_decimal};
+use iono_staking::governance::PRICE_DECIMALS;
 use iono_time::{DAY, HOUR, MINUTE, YEAR};
 use toml::Value;
 

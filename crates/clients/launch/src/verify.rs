@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use alloy::primitives::{Address, Bytes};
 use alloy::providers::Provider as _;
 use iono_bindings::create3::address_of;
-use iono_client::chain::Chain;
-use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_error::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_reader::chain::Chain;
 use serde::Serialize;
 
 use crate::addresses::{STAGES, deployed, key_of, names};

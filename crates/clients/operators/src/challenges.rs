@@ -4,9 +4,10 @@ use alloy::primitives::U256;
 use iono_bindings::IChallengeManager::SlotReported;
 pub use iono_challenge::Outcome;
 use iono_challenge::{OperatorVotes, ProviderResult, SLOTS_PER_ERA};
-use iono_client::chain::{CallContext as _, Chain};
-use iono_client::{Result, slark};
+use iono_error::Result;
 use iono_primitives::ProviderId;
+use iono_reader::chain::{CallContext as _, Chain};
+use iono_reader::slark;
 use serde::Serialize;
 
 /// Number of eras whose reports are read, the present one included.

@@ -4,11 +4,13 @@ mod fees;
 
 use alloy::primitives::{Address, B256, U256, keccak256};
 use iono_bindings::{IOperatorRegistry, Stage};
-use iono_client::chain::{CallContext as _, Chain};
-use iono_client::spon::Spon;
-use iono_client::staking::{Staked, StakingPools, UnbondingRequest};
-use iono_client::tx::{Step, StepReceipt};
-use iono_client::{Client, Error, ErrorKind, Result};
+use iono_error::{Error, ErrorKind, Result};
+use iono_reader::chain::{CallContext as _, Chain};
+use iono_reader::spon::Spon;
+use iono_staking::staking::Staking;
+use iono_staking::staking::{Staked, StakingPools, UnbondingRequest};
+use iono_transactor::Transactor;
+use iono_transactor::tx::{Step, StepReceipt};
 use serde::Serialize;
 
 pub use self::fees::{Claimed, Payment, Performance, claim};
@@ -72,8 +74,8 @@ pub struct Status {
 }
 
 /// Reads the sets of the present era and the next.
-pub async fn members(client: &Client) -> Result<Members> {
-    let membership = OperatorSets::of(client, OperatorKind::Matching)?.membership().await?;
+pub async fn members(transactor: &Transactor) -> Result<Members> {
+    let membership = OperatorSets::of(transactor, OperatorKind::Matching)?.membership().await?;
     let mut operators = Vec::new();
     for (number, operator) in membership.roster.operators() {
         let weights = membership.weights(number);
@@ -93,10 +95,10 @@ pub async fn members(client: &Client) -> Result<Members> {
 }
 
 /// Reads all about one operator.
-pub async fn status(client: &Client, number: u32) -> Result<Status> {
-    let sets = OperatorSets::of(client, OperatorKind::Matching)?;
-    let chain = client.chain();
-    let tokens = client.tokens().await?;
+pub async fn status(transactor: &Transactor, number: u32) -> Result<Status> {
+    let sets = OperatorSets::of(transactor, OperatorKind::Matching)?;
+    let chain = transactor.chain();
+    let tokens = transactor.tokens().await?;
     let membership = sets.membership().await?;
     let operator = membership.operator(number)?;
     let owner = owner_of(chain, number).await?;
@@ -155,22 +157,22 @@ pub async fn min_weight(chain: &Chain) -> Result<U256> {
 }
 
 /// Stakes whole SPON for an operator of the client's account.
-pub async fn stake(client: &Client, operator: u32, amount: &str) -> Result<Staked> {
+pub async fn stake(transactor: &Transactor, operator: u32, amount: &str) -> Result<Staked> {
     // The staking contract checks the owner too, but its error would mention a provider.
-    let owner = owner_of(client.chain(), operator).await?;
-    let account = client.address().await?;
+    let owner = owner_of(transactor.chain(), operator).await?;
+    let account = transactor.address().await?;
     if owner != account {
         return Err(Error::new(ErrorKind::Refused, format!("{account} does not own operator {operator}"))
             .hint(format_args!("{owner} does: use its key")));
     }
-    client.operator_staking().add(operator, amount).await
+    Staking::with_operators(transactor).add(operator, amount).await
 }
 
 /// Lets the registry read an operator's restaked value anew.
-pub async fn sync(client: &Client, operator: u32) -> Result<StepReceipt> {
-    let registry = client.chain().book.operator_registry;
+pub async fn sync(transactor: &Transactor, operator: u32) -> Result<StepReceipt> {
+    let registry = transactor.chain().book.operator_registry;
     let call = IOperatorRegistry::syncCall { operator: U256::from(operator) };
-    client.send(Step::new("sync", format!("sync operator {operator}"), registry, &call)).await
+    transactor.send(Step::new("sync", format!("sync operator {operator}"), registry, &call)).await
 }
 
 async fn owner_of(chain: &Chain, operator: u32) -> Result<Address> {

@@ -5,10 +5,12 @@ use std::collections::BTreeMap;
 use alloy::primitives::{Address, U256};
 use futures::future::try_join_all;
 use iono_bindings::{IEscrow, IProviderAccount, IProviderRegistry, ProviderRecord};
-use iono_client::chain::{CallContext as _, Chain};
-use iono_client::token::Tokens;
-use iono_client::tx::{Step, StepReceipt};
-use iono_client::{Amount, Client, Result};
+use iono_error::Result;
+use iono_reader::amount::Amount;
+use iono_reader::chain::{CallContext as _, Chain};
+use iono_reader::token::Tokens;
+use iono_transactor::Transactor;
+use iono_transactor::tx::{Step, StepReceipt};
 use serde::Serialize;
 
 /// Who owns a provider, and where its money is.
@@ -76,10 +78,10 @@ pub async fn holdings(chain: &Chain, provider: u32) -> Result<Holdings> {
 }
 
 /// Proposes a provider, which the client's account will own. Unless governance approves each one, that registers it.
-pub async fn propose(client: &Client, record: ProviderRecord) -> Result<StepReceipt> {
+pub async fn propose(transactor: &Transactor, record: ProviderRecord) -> Result<StepReceipt> {
     let call = IProviderRegistry::proposeCall { record };
-    client
-        .send(Step::new("propose", "propose the provider", client.chain().book.provider_registry, &call))
+    transactor
+        .send(Step::new("propose", "propose the provider", transactor.chain().book.provider_registry, &call))
         .await
 }
 
@@ -101,46 +103,52 @@ pub async fn open_proposal(chain: &Chain, owner: Address, hot_key: Address) -> R
 }
 
 /// Replaces a provider's record.
-pub async fn set_record(client: &Client, provider: u32, record: ProviderRecord) -> Result<StepReceipt> {
+pub async fn set_record(
+    transactor: &Transactor,
+    provider: u32,
+    record: ProviderRecord,
+) -> Result<StepReceipt> {
     let call = IProviderRegistry::setRecordCall { provider: U256::from(provider), record };
     let doing = format!("change the record of provider {provider}");
-    client.send(Step::new("set_record", doing, client.chain().book.provider_registry, &call)).await
+    transactor.send(Step::new("set_record", doing, transactor.chain().book.provider_registry, &call)).await
 }
 
 /// Moves a provider down to a trust tier that asks for less stake.
-pub async fn lower_trust_tier(client: &Client, provider: u32, tier: u8) -> Result<StepReceipt> {
+pub async fn lower_trust_tier(transactor: &Transactor, provider: u32, tier: u8) -> Result<StepReceipt> {
     let call =
         IProviderRegistry::lowerTrustTierCall { provider: U256::from(provider), tier: U256::from(tier) };
     let doing = format!("move provider {provider} down to tier {tier}");
-    client.send(Step::new("lower_trust_tier", doing, client.chain().book.provider_registry, &call)).await
+    transactor
+        .send(Step::new("lower_trust_tier", doing, transactor.chain().book.provider_registry, &call))
+        .await
 }
 
 /// Lets a provider take no new leases, or take them again.
-pub async fn set_draining(client: &Client, provider: u32, draining: bool) -> Result<StepReceipt> {
+pub async fn set_draining(transactor: &Transactor, provider: u32, draining: bool) -> Result<StepReceipt> {
     let call = IProviderRegistry::setDrainingCall { provider: U256::from(provider), draining };
     let doing = format!("change provider {provider}");
-    client.send(Step::new("set_draining", doing, client.chain().book.provider_registry, &call)).await
+    transactor.send(Step::new("set_draining", doing, transactor.chain().book.provider_registry, &call)).await
 }
 
 /// Names who gets a provider's earnings.
-pub async fn set_payout(client: &Client, provider: u32, payout: Address) -> Result<StepReceipt> {
+pub async fn set_payout(transactor: &Transactor, provider: u32, payout: Address) -> Result<StepReceipt> {
     let call = IEscrow::setPayoutCall { provider: U256::from(provider), payout };
     let doing = format!("set the payout of provider {provider}");
-    client.send(Step::new("set_payout", doing, client.chain().book.escrow, &call)).await
+    transactor.send(Step::new("set_payout", doing, transactor.chain().book.escrow, &call)).await
 }
 
 /// Takes all of a token out of a provider's contract, for `to` or else for the client's account.
 pub async fn sweep(
-    client: &Client,
+    transactor: &Transactor,
     provider: u32,
     token: Option<&str>,
     to: Option<Address>,
 ) -> Result<Swept> {
-    let tokens = client.tokens().await?;
-    let token = client.pick_token(&tokens, token)?;
-    let sender = client.sender().await?;
+    let tokens = transactor.tokens().await?;
+    let token = transactor.pick_token(&tokens, token)?;
+    let sender = transactor.sender().await?;
     let to = to.unwrap_or_else(|| sender.address());
-    let account = account_of(client.chain(), provider).await?;
+    let account = account_of(transactor.chain(), provider).await?;
     let call = IProviderAccount::sweepCall { asset: token.asset, to };
     let doing = format!("sweep the account of provider {provider}");
     let receipt = sender.send_last(Step::new("sweep", doing, account, &call)).await?;

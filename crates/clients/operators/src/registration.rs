@@ -6,9 +6,9 @@ mod tests;
 use alloy::primitives::{Address, Bytes, U256, keccak256};
 use iono_bindings::{IOperatorRegistry, IOperatorSets};
 use iono_bls::{PublicKey, SecretKey};
-use iono_client::chain::CallContext as _;
-use iono_client::tx::{Step, StepReceipt};
-use iono_client::{Error, ErrorKind, Result};
+use iono_error::{Error, ErrorKind, Result};
+use iono_reader::chain::CallContext as _;
+use iono_transactor::tx::{Step, StepReceipt};
 use serde::Serialize;
 use url::Url;
 
@@ -118,7 +118,7 @@ pub async fn register(sets: &OperatorSets<'_>, secret: &SecretKey) -> Result<Reg
             .hint("each operator needs a key of its own: `iono operator key`"));
     }
 
-    let sender = sets.client.sender().await?;
+    let sender = sets.transactor.sender().await?;
     let owner = sender.address();
     let digest = sets.contract.possessionDigest(owner, key.clone()).call().await;
     let digest = digest.or_call("cannot read what the key is to sign")?;
@@ -135,5 +135,5 @@ pub async fn register(sets: &OperatorSets<'_>, secret: &SecretKey) -> Result<Reg
 /// Tells other operators where an operator's daemon answers.
 pub async fn announce(sets: &OperatorSets<'_>, operator: u32, endpoint: &Endpoint) -> Result<StepReceipt> {
     let call = IOperatorSets::announceCall { operator: U256::from(operator), url: endpoint.0.clone() };
-    sets.client.send(Step::new("announce", "announce the endpoint", sets.address(), &call)).await
+    sets.transactor.send(Step::new("announce", "announce the endpoint", sets.address(), &call)).await
 }

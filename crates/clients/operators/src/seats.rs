@@ -2,9 +2,9 @@
 
 use alloy::primitives::{Address, U256};
 use iono_bindings::IOperatorSets::{self, OperatorRegistry_NotMember};
-use iono_client::tx::{Step, StepReceipt};
-use iono_client::{Error, ErrorKind, Result};
+use iono_error::{Error, ErrorKind, Result};
 use iono_quorum::OperatorSet;
+use iono_transactor::tx::{Step, StepReceipt};
 use serde::Serialize;
 
 use crate::sets::{OperatorKind, OperatorSets};
@@ -35,7 +35,7 @@ pub struct Left {
 
 /// Takes a free seat, or that of the member `evict`.
 pub async fn enter(sets: &OperatorSets<'_>, operator: u32, evict: Option<u32>) -> Result<Entered> {
-    let sender = sets.client.sender().await?;
+    let sender = sets.transactor.sender().await?;
     check_seats(sets, sender.address(), operator, evict).await?;
     let call = IOperatorSets::enterCall { operator: U256::from(operator), evicted: evicted_number(evict) };
     let step = Step::new("enter", format!("enter operator {operator}"), sets.address(), &call);
@@ -53,7 +53,7 @@ pub async fn enter(sets: &OperatorSets<'_>, operator: u32, evict: Option<u32>) -
 pub async fn exit(sets: &OperatorSets<'_>, operator: u32) -> Result<Left> {
     let call = IOperatorSets::exitCall { operator: U256::from(operator) };
     let step = Step::new("exit", format!("exit operator {operator}"), sets.address(), &call);
-    let receipt = sets.client.send(step).await?;
+    let receipt = sets.transactor.send(step).await?;
     let event = receipt.event::<IOperatorSets::OperatorLeft>().ok_or_else(missing_event)?;
     Ok(Left { operator, from_era: event.fromEra.saturating_to(), transactions: vec![receipt] })
 }

@@ -8,10 +8,12 @@ use alloy::primitives::{Address, U256};
 use alloy::providers::DynProvider;
 use iono_bindings::IOperatorSets::{self, IOperatorSetsInstance};
 use iono_bindings::Stage;
-use iono_client::chain::{CallContext as _, Chain};
-use iono_client::spon::Spon;
-use iono_client::{Client, Error, ErrorKind, Result, slark};
+use iono_error::{Error, ErrorKind, Result};
 use iono_quorum::{Operator, OperatorSet, Roster};
+use iono_reader::chain::{CallContext as _, Chain};
+use iono_reader::slark;
+use iono_reader::spon::Spon;
+use iono_transactor::Transactor;
 
 /// The work of an operator. Each kind has its own registry and group of commands.
 #[derive(Debug, Clone, Copy)]
@@ -59,15 +61,15 @@ pub struct Weights {
 
 /// A registry of operators.
 pub struct OperatorSets<'a> {
-    pub(crate) client: &'a Client,
+    pub(crate) transactor: &'a Transactor,
     pub(crate) kind: OperatorKind,
     pub(crate) contract: IOperatorSetsInstance<DynProvider>,
 }
 
 impl<'a> OperatorSets<'a> {
     /// Fails if the market has no operators of this kind.
-    pub fn of(client: &'a Client, kind: OperatorKind) -> Result<Self> {
-        let chain = client.chain();
+    pub fn of(transactor: &'a Transactor, kind: OperatorKind) -> Result<Self> {
+        let chain = transactor.chain();
         let address = match kind {
             OperatorKind::Matching => {
                 chain.book.require(Stage::Quorum)?;
@@ -75,11 +77,11 @@ impl<'a> OperatorSets<'a> {
             }
             OperatorKind::Slark => *slark::registry(chain)?.address(),
         };
-        Ok(Self { client, kind, contract: IOperatorSets::new(address, chain.rpc.clone()) })
+        Ok(Self { transactor, kind, contract: IOperatorSets::new(address, chain.rpc.clone()) })
     }
 
     pub(crate) fn chain(&self) -> &'a Chain {
-        self.client.chain()
+        self.transactor.chain()
     }
 
     pub(crate) fn address(&self) -> Address {

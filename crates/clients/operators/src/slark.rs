@@ -7,11 +7,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use alloy::primitives::{Address, B256, U256, keccak256};
 use iono_bindings::ISlarkRegistry;
-use iono_client::chain::CallContext as _;
-use iono_client::licenses::License;
-use iono_client::measurements::{Measurements, ResponseTime};
-use iono_client::tx::{Step, StepReceipt};
-use iono_client::{Client, Error, ErrorKind, Result, slark};
+use iono_error::{Error, ErrorKind, Result};
+use iono_reader::chain::CallContext as _;
+use iono_reader::measurements::{Measurements, ResponseTime};
+use iono_reader::slark;
+use iono_staking::licenses::License;
+use iono_transactor::Transactor;
+use iono_transactor::tx::{Step, StepReceipt};
 use serde::Serialize;
 
 use crate::challenges::{SlotReport, recent_reports};
@@ -111,9 +113,9 @@ pub struct AnchorSet {
 }
 
 /// Reads all operators.
-pub async fn operators(client: &Client) -> Result<Operators> {
-    let chain = client.chain();
-    let membership = OperatorSets::of(client, OperatorKind::Slark)?.membership().await?;
+pub async fn operators(transactor: &Transactor) -> Result<Operators> {
+    let chain = transactor.chain();
+    let membership = OperatorSets::of(transactor, OperatorKind::Slark)?.membership().await?;
     let (licenses, reports) = tokio::try_join!(License::all(chain), recent_reports(chain))?;
     let measurements = Measurements::recent(chain).await?;
     let mut operators = Vec::new();
@@ -137,9 +139,9 @@ pub async fn operators(client: &Client) -> Result<Operators> {
 }
 
 /// Reads all about one operator.
-pub async fn status(client: &Client, number: u32) -> Result<Status> {
-    let chain = client.chain();
-    let sets = OperatorSets::of(client, OperatorKind::Slark)?;
+pub async fn status(transactor: &Transactor, number: u32) -> Result<Status> {
+    let chain = transactor.chain();
+    let sets = OperatorSets::of(transactor, OperatorKind::Slark)?;
     let membership = sets.membership().await?;
     let operator = membership.operator(number)?;
     let (licenses, reports) = tokio::try_join!(License::all(chain), recent_reports(chain))?;
@@ -174,9 +176,9 @@ pub async fn status(client: &Client, number: u32) -> Result<Status> {
 }
 
 /// Commits an operator to the chain of secrets that ends with `tip`.
-pub async fn set_anchor(client: &Client, operator: u32, tip: B256) -> Result<AnchorSet> {
-    let sender = client.sender().await?;
-    let registry = *slark::registry(client.chain())?.address();
+pub async fn set_anchor(transactor: &Transactor, operator: u32, tip: B256) -> Result<AnchorSet> {
+    let sender = transactor.sender().await?;
+    let registry = *slark::registry(transactor.chain())?.address();
     let call = ISlarkRegistry::setAnchorCall { operator: U256::from(operator), tip };
     let doing = format!("commit to the secrets of operator {operator}");
     let receipt = sender.send_last(Step::new("set_anchor", doing, registry, &call)).await?;

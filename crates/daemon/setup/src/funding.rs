@@ -5,8 +5,8 @@ mod tests;
 
 use alloy::primitives::U256;
 use iono_chain::GasUse;
-use iono_client::Amount;
-use iono_client::token::Token;
+use iono_reader::amount::Amount;
+use iono_reader::token::Token;
 
 /// The gas that is budgeted for each transaction. The dearest ones, the registrations, take about half of it.
 pub(crate) const TRANSACTION_GAS: GasUse = GasUse { transactions: 1, gas: 400_000, new_slots: 30 };

@@ -1,9 +1,9 @@
 //! Finds the market that a daemon joins, and stores its address book where the configuration says.
 
 use anyhow::{Context as _, Result, bail, ensure};
+use iono_bindings::AddressBook;
 use iono_chain::ChainConfig;
-use iono_client::AddressBook;
-use iono_client::chain::Chain;
+use iono_reader::chain::Chain;
 
 use crate::report::print_done;
 

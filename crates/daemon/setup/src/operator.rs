@@ -21,7 +21,7 @@ pub struct Operator {
 impl Operator {
     /// Looks the key up in the registry. `port` is the one on which the daemon listens for other operators.
     pub async fn find(setup: &Setup, kind: OperatorKind, secret: SecretKey, port: u16) -> Result<Self> {
-        let sets = OperatorSets::of(setup.client(), kind)?;
+        let sets = OperatorSets::of(setup.transactor(), kind)?;
         let registration = registration::find(&sets, &secret.public_key()).await?;
         if let Some(Registration { operator, owner, is_ejected, .. }) = &registration {
             ensure!(
@@ -71,8 +71,8 @@ impl Operator {
 
     /// Registers the key and announces the endpoint, as far as that is missing. Returns the operator's number.
     pub async fn register(&self, setup: &mut Setup) -> Result<u32> {
-        let client = setup.client().clone();
-        let sets = OperatorSets::of(&client, self.kind)?;
+        let transactor = setup.transactor().clone();
+        let sets = OperatorSets::of(&transactor, self.kind)?;
         let number = match self.number() {
             Some(number) => number,
             None => {
@@ -97,7 +97,7 @@ impl Operator {
         if self.has_seat() {
             return Ok(());
         }
-        let sets = OperatorSets::of(setup.client(), self.kind)?;
+        let sets = OperatorSets::of(setup.transactor(), self.kind)?;
         let entered = seats::enter(&sets, number, None).await?;
         setup.done(&format!("entered the set of operators, from era {} on", entered.from_era));
         Ok(())

@@ -11,11 +11,13 @@ use alloy::providers::Provider as _;
 use alloy::rpc::types::TransactionRequest;
 use alloy::signers::local::PrivateKeySigner;
 use anyhow::{Context as _, Result, ensure};
+use iono_bindings::AddressBook;
 use iono_chain::ChainConfig;
-use iono_client::tx::Step;
-use iono_client::unsigned::{AbsentKey, Batch};
-use iono_client::{AddressBook, Client, token};
 use iono_identity::{PassphraseSource, keystore};
+use iono_reader::token;
+use iono_transactor::Transactor;
+use iono_transactor::tx::Step;
+use iono_transactor::unsigned::{AbsentKey, Batch};
 
 use crate::args::OwnerArgs;
 use crate::funding;
@@ -33,7 +35,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// The owner's connection to the market.
 pub struct Owner {
     /// Reads the market, and sends for the owner. It makes dry runs for an owner who signs elsewhere.
-    pub client: Client,
+    pub transactor: Transactor,
     /// The owner's account, if the command line names it.
     pub address: Option<Address>,
     /// The transactions of an owner who signs elsewhere.
@@ -57,18 +59,18 @@ impl Owner {
     ) -> Result<Self> {
         let address = key.as_ref().map(PrivateKeySigner::address).or(args.unsigned_for);
         let unsigned = args.unsigned_for.map(|owner| Batch::new(book.chain_id, owner));
-        let mut builder = Client::builder(chain.rpc.clone(), book);
+        let mut builder = Transactor::builder(chain.rpc.clone(), book);
         if let Some(key) = key {
             builder = builder.signer(key);
         } else if let Some(owner) = args.unsigned_for {
             builder = builder.account(Arc::new(AbsentKey(owner))).dry_run(true);
         }
-        let client = builder.connect().await?;
+        let transactor = builder.connect().await?;
         if let Some(owner) = address {
-            wait_for_pending(&client, owner).await?;
+            wait_for_pending(&transactor, owner).await?;
         }
         let low_balance_wei = U256::from(chain.sender.low_balance_gwei) * U256::from(GWEI_TO_WEI);
-        Ok(Self { client, address, unsigned, unsigned_file: args.unsigned_file.clone(), low_balance_wei })
+        Ok(Self { transactor, address, unsigned, unsigned_file: args.unsigned_file.clone(), low_balance_wei })
     }
 
     /// The owner's account, for a command that cannot do without it.
@@ -82,7 +84,7 @@ impl Owner {
             Ok(result) => return Ok(Some(result)),
             Err(error) => error.into(),
         };
-        let plan = error.downcast_ref::<iono_client::Error>().and_then(|ended| ended.plan.as_ref());
+        let plan = error.downcast_ref::<iono_error::Error>().and_then(|ended| ended.plan.as_ref());
         if let Some(plan) = plan
             && let Some(batch) = &mut self.unsigned
         {
@@ -100,7 +102,7 @@ impl Owner {
 
     /// The wei that a hot key has to get for its gas.
     pub async fn missing_gas(&self, hot_key: Address) -> Result<U256> {
-        let balance_wei = token::ether(self.client.chain(), hot_key).await?;
+        let balance_wei = token::ether(self.transactor.chain(), hot_key).await?;
         Ok(funding::hot_key_top_up(balance_wei, self.low_balance_wei))
     }
 
@@ -113,7 +115,7 @@ impl Owner {
             batch.add_transfer(hot_key, wei);
             return Ok(());
         }
-        send_ether(&self.client, hot_key, wei).await?;
+        send_ether(&self.transactor, hot_key, wei).await?;
         print_done(&format!("sent {} to the hot key, for gas", funding::ether(wei)));
         Ok(())
     }
@@ -133,8 +135,8 @@ pub(crate) async fn open_key(args: &OwnerArgs) -> Result<Option<PrivateKeySigner
 
 /// Waits until the account has no pending transaction. An interrupted setup may have left one, and the chain would
 /// show its step as still missing.
-async fn wait_for_pending(client: &Client, owner: Address) -> Result<()> {
-    let rpc = &client.chain().rpc;
+async fn wait_for_pending(transactor: &Transactor, owner: Address) -> Result<()> {
+    let rpc = &transactor.chain().rpc;
     let sent = rpc.get_transaction_count(owner).pending().await?;
     let are_mined = async || Ok(rpc.get_transaction_count(owner).latest().await? >= sent);
     if are_mined().await? {
@@ -145,9 +147,9 @@ async fn wait_for_pending(client: &Client, owner: Address) -> Result<()> {
 }
 
 /// Sends ether from the client's account to a hot key, and waits until it has arrived.
-pub async fn send_ether(client: &Client, to: Address, wei: U256) -> Result<()> {
-    let chain = client.chain();
-    let sender = client.sender().await?;
+pub async fn send_ether(transactor: &Transactor, to: Address, wei: U256) -> Result<()> {
+    let chain = transactor.chain();
+    let sender = transactor.sender().await?;
     let request = TransactionRequest::default().with_from(sender.address()).with_to(to).with_value(wei);
     let gas = chain.rpc.estimate_gas(request.clone()).await.with_context(|| {
         format!("cannot send {} from {} to the hot key {to}", funding::ether(wei), sender.address())

@@ -5,7 +5,7 @@ use std::io::Write as _;
 use std::process::ExitCode;
 
 use alloy::primitives::Address;
-use iono_client::Amount;
+use iono_reader::amount::Amount;
 use iono_telemetry::fail_point;
 use serde::Serialize;
 use serde_json::{Map, Value};
@@ -94,7 +94,7 @@ impl Display for Report {
 /// Adds the hint of a client's error, which says what to do, to the message.
 #[must_use]
 pub fn with_hint(error: anyhow::Error) -> anyhow::Error {
-    match error.downcast_ref::<iono_client::Error>().and_then(|cause| cause.hint.as_ref()) {
+    match error.downcast_ref::<iono_error::Error>().and_then(|cause| cause.hint.as_ref()) {
         Some(hint) => anyhow::anyhow!("{error:#}; {hint}"),
         None => error,
     }

@@ -7,9 +7,10 @@ use alloy::primitives::{Address, U256};
 use anyhow::{Context as _, Result, ensure};
 use iono_bls::SecretKey;
 use iono_chain::ChainConfig;
-use iono_client::{Client, token};
 use iono_daemon::keys::{self, KeysConfig};
+use iono_reader::token;
 use iono_telemetry::TelemetryConfig;
+use iono_transactor::Transactor;
 use serde::Deserialize;
 use toml::Value;
 use url::Host;
@@ -90,7 +91,8 @@ impl Setup {
         if let Some(account) = owner.address {
             report.add_fact("owner", account);
         }
-        let is_local = network::is_loopback(&owner.client.chain().url) && owner.client.is_devnet().await;
+        let is_local =
+            network::is_loopback(&owner.transactor.chain().url) && owner.transactor.is_devnet().await;
         if let Some(draft) = draft.as_mut().filter(|_| is_local) {
             // The machine's common folder of locks may belong to root, and a local daemon often runs without root.
             draft.suggest("chain.sender.lock_dir", file.folder().join("locks").display().to_string());
@@ -101,8 +103,8 @@ impl Setup {
 
     /// Reads the market, and signs with the owner's key if that was named.
     #[must_use]
-    pub fn client(&self) -> &Client {
-        &self.owner.client
+    pub fn transactor(&self) -> &Transactor {
+        &self.owner.transactor
     }
 
     /// The owner's account, if it was named.
@@ -182,10 +184,12 @@ impl Setup {
     pub async fn fund(&mut self, hot_key: Address, costs: &Costs) -> Result<bool> {
         let top_up = self.owner.missing_gas(hot_key).await?;
         let wei_per_transaction =
-            self.client().chain().gas_costs().await?.required_wei(funding::TRANSACTION_GAS);
+            self.transactor().chain().gas_costs().await?.required_wei(funding::TRANSACTION_GAS);
         match self.owner() {
             // The gas of a Safe's transaction is paid by whoever executes it.
-            Some(owner) if self.client().is_dry_run() => self.require_ether(owner, top_up, top_up).await?,
+            Some(owner) if self.transactor().is_dry_run() => {
+                self.require_ether(owner, top_up, top_up).await?
+            }
             Some(owner) => {
                 let needed = funding::owner_needs(costs.transactions, wei_per_transaction, top_up);
                 self.require_ether(owner, needed, top_up).await?;
@@ -203,7 +207,7 @@ impl Setup {
     }
 
     async fn require_ether(&mut self, owner: Address, needed: U256, top_up: U256) -> Result<()> {
-        let held = token::ether(self.client().chain(), owner).await?;
+        let held = token::ether(self.transactor().chain(), owner).await?;
         if held < needed {
             let purpose = if top_up.is_zero() { "gas" } else { "its own gas and the hot key's" };
             self.report.add_shortfall(
@@ -235,7 +239,7 @@ impl Setup {
 
     async fn require_tokens(&mut self, payment: &Payment) -> Result<()> {
         let held = match self.owner() {
-            Some(owner) => payment.token.balance(self.client().chain(), owner).await?,
+            Some(owner) => payment.token.balance(self.transactor().chain(), owner).await?,
             None => U256::ZERO,
         };
         if held < payment.units {

@@ -4,7 +4,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use alloy::primitives::utils::{ParseUnits, parse_units};
-use iono_client::{ErrorContext as _, ErrorKind, Result};
+use iono_error::{ErrorContext as _, ErrorKind, Result};
 use serde::{Serialize, Serializer};
 
 use crate::folder::Folder;

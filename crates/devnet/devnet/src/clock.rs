@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_error::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_time::{MINUTE, YEAR};
 
 use crate::folder::Folder;

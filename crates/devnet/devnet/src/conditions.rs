@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use alloy::rpc::types::Header;
-use iono_client::{Error, ErrorKind, Result};
+use iono_error::{Error, ErrorKind, Result};
 use iono_tasks::Periodic;
 use serde::Serialize;
 

@@ -4,7 +4,7 @@
 use std::path::{Path, PathBuf};
 
 use iono_bindings::AddressBook;
-use iono_client::{ErrorContext as _, ErrorKind, Result};
+use iono_error::{ErrorContext as _, ErrorKind, Result};
 use iono_presets::Program;
 use nix::mount::MntFlags;
 

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use iono_client::{ErrorContext as _, ErrorKind, Result};
+use iono_error::{ErrorContext as _, ErrorKind, Result};
 use iono_presets::Program;
 use serde_json::Value;
 

@@ -6,7 +6,8 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use futures::future::join_all;
-use iono_client::{Error, ErrorContext as _, ErrorKind, Result, files};
+use iono_error::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_private_files as files;
 use iono_tasks::Periodic;
 
 use crate::base_fee::BaseFee;

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use iono_client::{Error, ErrorKind, Result};
+use iono_error::{Error, ErrorKind, Result};
 
 use crate::programs;
 

@@ -4,7 +4,7 @@ use std::fs::{self, File, TryLockError};
 use std::io;
 use std::path::{Path, PathBuf};
 
-use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_error::{Error, ErrorContext as _, ErrorKind, Result};
 
 #[cfg(test)]
 mod tests;

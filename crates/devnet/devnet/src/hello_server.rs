@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use axum::Router;
 use axum::http::{Method, Uri};
-use iono_client::{ErrorContext as _, ErrorKind, Result};
+use iono_error::{ErrorContext as _, ErrorKind, Result};
 use iono_http::{ConnectionLimits, Http1, Protocol, Server};
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;

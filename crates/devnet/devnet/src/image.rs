@@ -4,7 +4,7 @@
 mod archive;
 mod contents;
 
-use iono_client::{ErrorContext as _, ErrorKind, Result};
+use iono_error::{ErrorContext as _, ErrorKind, Result};
 
 use self::contents::Contents;
 pub(crate) use self::contents::missing_tools;

@@ -2,7 +2,8 @@
 
 use std::path::Path;
 
-use iono_client::{ErrorContext as _, ErrorKind, Result, files};
+use iono_error::{ErrorContext as _, ErrorKind, Result};
+use iono_private_files as files;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 

@@ -3,8 +3,9 @@
 use std::path::Path;
 
 use alloy::primitives::{Address, hex};
-use iono_client::{Error, ErrorContext as _, ErrorKind, Result, files};
+use iono_error::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_identity::{Passphrase, keystore};
+use iono_private_files as files;
 
 /// The account of the key `NAME.json` in a folder. If the key is missing, it is made, with `NAME.passphrase`.
 pub(crate) async fn ensure(folder: &Path, name: &str) -> Result<Address> {

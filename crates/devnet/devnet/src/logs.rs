@@ -4,7 +4,8 @@ use std::fs::{self, File, OpenOptions};
 use std::io::{self, Read as _, Seek as _, SeekFrom};
 use std::path::Path;
 
-use iono_client::{Error, ErrorContext as _, ErrorKind, Result, files};
+use iono_error::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_private_files as files;
 use serde::Serialize;
 
 use crate::folder::Folder;

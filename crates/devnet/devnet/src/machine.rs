@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use iono_client::{Error, ErrorKind, Result};
+use iono_error::{Error, ErrorKind, Result};
 
 use crate::docker::{self, Engine};
 use crate::programs::{self, Missing};

@@ -5,7 +5,7 @@ use std::io;
 use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _};
 use std::path::{Path, PathBuf};
 
-use iono_client::{ErrorContext as _, ErrorKind, Result};
+use iono_error::{ErrorContext as _, ErrorKind, Result};
 use nix::unistd::geteuid;
 
 /// The folder of the machine-wide locks. Ports and Docker belong to the whole machine, so the path follows neither

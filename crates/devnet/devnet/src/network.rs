@@ -5,9 +5,10 @@ use std::path::Path;
 
 use alloy::primitives::Address;
 use iono_bindings::AddressBook;
-use iono_client::{Error, ErrorKind, Result, files};
+use iono_error::{Error, ErrorKind, Result};
 use iono_presets::{Program, Settings, Setup};
 use iono_primitives::ProviderId;
+use iono_private_files as files;
 
 use crate::chain::{Rpc, rpc_url, websocket_url};
 use crate::daemon::Daemon;

@@ -9,7 +9,7 @@ use std::io;
 use std::net::Ipv4Addr;
 use std::process::Command;
 
-use iono_client::{ErrorContext as _, ErrorKind, Result};
+use iono_error::{ErrorContext as _, ErrorKind, Result};
 use tokio::net::{TcpListener, TcpStream};
 
 use crate::slot::OutsideLink;
@@ -52,8 +52,8 @@ impl Outside {
             listener.or_fail(ErrorKind::Setup, format_args!("cannot listen on {address}:{port}"))?;
         tokio::spawn(async move {
             loop {
-                let (client, _) = iono_net::accept(&listener).await;
-                tokio::spawn(pass_on(client, port));
+                let (transactor, _) = iono_net::accept(&listener).await;
+                tokio::spawn(pass_on(transactor, port));
             }
         });
         self.forwarded_ports.push(port);
@@ -88,9 +88,9 @@ fn ip(arguments: &str) -> io::Result<()> {
     Err(io::Error::other(format!("`ip {arguments}` failed: {}", reason.trim())))
 }
 
-async fn pass_on(mut client: TcpStream, port: u16) -> io::Result<()> {
+async fn pass_on(mut transactor: TcpStream, port: u16) -> io::Result<()> {
     let mut server = TcpStream::connect((Ipv4Addr::LOCALHOST, port)).await?;
-    client.set_nodelay(true)?;
+    transactor.set_nodelay(true)?;
     server.set_nodelay(true)?;
-    tokio::io::copy_bidirectional(&mut client, &mut server).await.map(drop)
+    tokio::io::copy_bidirectional(&mut transactor, &mut server).await.map(drop)
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, TcpListener};
 use std::ops::{Range, RangeInclusive};
 
-use iono_client::{Error, ErrorKind, Result};
+use iono_error::{Error, ErrorKind, Result};
 
 use crate::slot::FIRST_NUMBERED_PORT;
 

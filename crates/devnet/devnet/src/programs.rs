@@ -4,7 +4,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
-use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_error::{Error, ErrorContext as _, ErrorKind, Result};
 use tokio::process::Command;
 
 /// The mode bits of which any allows execution.

@@ -4,7 +4,7 @@ use alloy::primitives::utils::Unit;
 use alloy::primitives::{Address, U256};
 use alloy::sol_types::SolCall as _;
 use iono_bindings::{IERC20, IProviderRegistry, ProfileWord};
-use iono_client::{ErrorContext as _, ErrorKind, Result};
+use iono_error::{ErrorContext as _, ErrorKind, Result};
 use iono_presets::Program;
 use iono_primitives::ProviderId;
 

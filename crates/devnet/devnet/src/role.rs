@@ -4,7 +4,7 @@ use std::ffi::OsStr;
 use std::path::Path;
 use std::process::ExitCode;
 
-use iono_client::{ErrorContext as _, ErrorKind, Result};
+use iono_error::{ErrorContext as _, ErrorKind, Result};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 

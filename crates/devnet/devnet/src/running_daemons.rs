@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use futures::future::{join_all, try_join_all};
-use iono_client::{ErrorContext as _, ErrorKind, Result};
+use iono_error::{ErrorContext as _, ErrorKind, Result};
 use iono_tasks::{Backoff, Periodic};
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;

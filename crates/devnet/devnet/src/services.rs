@@ -14,7 +14,7 @@ mod storage;
 mod vpn;
 
 use iono_bindings::{AddressBook, Stage};
-use iono_client::Result;
+use iono_error::Result;
 
 use crate::folder::Folder;
 use crate::network::Network;

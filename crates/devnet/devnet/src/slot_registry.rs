@@ -6,7 +6,7 @@
 use std::os::unix::fs::symlink;
 use std::path::PathBuf;
 
-use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_error::{Error, ErrorContext as _, ErrorKind, Result};
 
 use crate::folder::{self, Folder};
 use crate::machine_lock::MachineLock;

@@ -3,8 +3,9 @@
 use alloy::primitives::{B256, b256};
 use alloy::signers::local::PrivateKeySigner;
 use iono_bindings::AddressBook;
-use iono_client::{Client, ErrorContext as _, ErrorKind, Result};
+use iono_error::{ErrorContext as _, ErrorKind, Result};
 use iono_launch::{Contracts, Deployment, Options, Plan};
+use iono_transactor::Transactor;
 
 use crate::chain::rpc_url;
 use crate::folder::Folder;
@@ -18,9 +19,9 @@ pub(crate) async fn launch(folder: &Folder, state: &State) -> Result<AddressBook
     let key = PrivateKeySigner::from_bytes(&DEPLOYER_KEY).or_fail(ErrorKind::Failed, "bad deployer's key")?;
     let plan = Plan::with_stages(state.stages.clone());
     let book = iono_launch::book_for_launch(&rpc, key.address(), Some(&plan)).await?;
-    let client = Client::builder(rpc, book).signer(key).connect().await?;
+    let transactor = Transactor::builder(rpc, book).signer(key).connect().await?;
     let contracts = Contracts::built_in()?;
     let out = folder.address_book();
     let options = Options { plan: Some(&plan), is_devnet: true, contracts: &contracts, out: &out };
-    Deployment::plan(&client, options).await?.send(|_| {}).await
+    Deployment::plan(&transactor, options).await?.send(|_| {}).await
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use iono_client::Result;
+use iono_error::Result;
 use iono_primitives::ProviderId;
 use iono_time::DEVNET_CHAIN_IDS;
 use serde::{Deserialize, Serialize};

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use alloy::primitives::Address;
 use futures::future::join_all;
-use iono_client::{Error, ErrorKind, Result};
+use iono_error::{Error, ErrorKind, Result};
 use iono_presets::deployment::DEPLOYER;
 use serde::Serialize;
 

@@ -2,7 +2,7 @@
 
 use std::ffi::OsString;
 
-use iono_client::Result;
+use iono_error::Result;
 use tokio::process::Command;
 
 use crate::programs;

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use alloy::sol_types::SolCall as _;
 use iono_bindings::{AddressBook, IPaymentTokens, TermsWord};
-use iono_client::{Error, ErrorKind, Result};
+use iono_error::{Error, ErrorKind, Result};
 use iono_presets::deviations::BID_BLOCKS;
 use iono_presets::{Program, deployment};
 use iono_tasks::Periodic;

@@ -5,7 +5,8 @@ use std::path::PathBuf;
 use alloy::primitives::{Address, U256};
 use alloy::sol_types::SolCall as _;
 use iono_bindings::{IDevDollar, IPaymentTokens};
-use iono_client::{Result, files};
+use iono_error::Result;
+use iono_private_files as files;
 
 use crate::chain::rpc_url;
 use crate::folder::Folder;

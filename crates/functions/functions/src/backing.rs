@@ -7,9 +7,9 @@ use iono_bindings::{FunctionVersion, IArbiter, IFunctionBook, IFunctionJudge};
 use iono_client::chain::{CallContext as _, Chain};
 use iono_client::providers::Provider;
 use iono_client::{Error, ErrorKind, Result};
+use iono_function_protocol::contract::BP;
 use iono_rounds::quorum;
 
-use crate::contract::BP;
 use crate::function::{Function, Version};
 
 /// Whether a provider's stake answers for false reveals.

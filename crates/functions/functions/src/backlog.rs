@@ -1,21 +1,21 @@
 //! The requests and triggers of a function that have no result, and why (SS-10).
 
-mod report;
-
 use std::collections::{BTreeSet, HashSet};
 
 use alloy::primitives::{Address, B256};
 use futures::future::join_all;
 use iono_bindings::IFunctionBook::{CallEnded, Requested};
 use iono_client::Result;
+pub use iono_function_protocol::queue::{
+    DropReason, DroppedTriggers, MAX_ASKED, QueueReport, StatusRequest, StatusWithQueue,
+};
+use iono_function_protocol::wire;
 use iono_rounds::{Call, quorum, tolerated};
 use schemars::JsonSchema;
 use serde::Serialize;
 
-pub use self::report::{DropReason, DroppedTriggers, MAX_ASKED, QueueReport, StatusRequest, StatusWithQueue};
 use crate::function::{Function, Logged, Version};
 use crate::nodes::ANSWER_TIMEOUT;
-use crate::wire;
 
 /// The most open requests that are listed.
 const MAX_LISTED_REQUESTS: usize = 10;

@@ -8,13 +8,13 @@ use iono_bindings::{BudgetKey, CallBudget, IFunctionBook};
 use iono_client::chain::CallContext as _;
 use iono_client::tx::{Step, StepReceipt};
 use iono_client::{Amount, Error, ErrorKind, Result, allowance};
+use iono_function_protocol::gas::Meter;
 use iono_rounds::Kind;
 use schemars::JsonSchema;
 use serde::Serialize;
 
 pub(crate) use self::limits::Limits;
 use crate::function::Function;
-use crate::gas::Meter;
 
 /// A deposit into a budget that has money is more than this multiple of its key fee. Otherwise an owner could publish
 /// a version with many nodes of its own, and take most of a routine deposit.

@@ -11,6 +11,9 @@ use alloy::primitives::{Address, Bytes};
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
 use iono_client::{Error, ErrorKind, PrivateKeySigner, Result};
+use iono_function_protocol::contract::{shares, with_owner_fee};
+use iono_function_protocol::wire;
+use iono_function_protocol::wire::SignedCall;
 use iono_lease_api::ClientError;
 use iono_rounds::{Outcome, recover, tolerated};
 use iono_runner_api::MAX_BYTES;
@@ -18,11 +21,9 @@ use iono_tasks::Backoff;
 
 use self::session::Session;
 use self::spending::Granted;
-use crate::contract::{shares, with_owner_fee};
 use crate::function::Function;
 use crate::nodes::ANSWER_TIMEOUT;
 use crate::result::{CallResult, Proof};
-use crate::wire::{self, SignedCall};
 
 /// If no node has answered for this long, the call also goes to the next one.
 const NEXT_NODE_AFTER: Duration = Duration::from_secs(3);

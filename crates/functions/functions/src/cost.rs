@@ -5,10 +5,10 @@ use iono_client::market::QuoteOptions;
 use iono_client::order::Price;
 use iono_client::whole_price::WholePrice;
 use iono_client::{Amount, Result};
+use iono_function_protocol::contract::{WEI_PER_NATIVE_TOKEN, add_owner_fee};
 use iono_rounds::Kind;
 use serde::Serialize;
 
-use crate::contract::{WEI_PER_NATIVE_TOKEN, add_owner_fee};
 use crate::deploy::Spending;
 use crate::function::Functions;
 use crate::manifest;

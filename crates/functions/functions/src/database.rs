@@ -1,41 +1,17 @@
 //! A database is a function whose requests are its writes (SS-4).
 
-use alloy::primitives::{Address, B256};
+use alloy::primitives::Address;
 use iono_bindings::IFunctionBook;
 use iono_client::chain::CallContext as _;
 use iono_client::{Error, ErrorKind, Result};
+use iono_function_protocol::definition::Code;
+pub use iono_function_protocol::query::Query;
 use iono_rounds::Call;
 use serde::Serialize;
-use serde_json::{Value, json};
 
 use crate::caller::Caller;
-use crate::definition::Code;
 use crate::function::Function;
 use crate::result::CallResult;
-
-/// What a read asks.
-#[derive(Debug, Clone)]
-pub enum Query {
-    /// The rows of a statement with its parameters.
-    Sql(String, Vec<Value>),
-    /// A hash over rows that this seed chooses.
-    Audit(B256),
-    /// A hash of all content.
-    Digest,
-}
-
-impl Query {
-    /// The input of a read after this many writes.
-    #[must_use]
-    pub fn input(&self, at: u64) -> Vec<u8> {
-        let input = match self {
-            Self::Sql(sql, params) => json!({"at": at, "sql": sql, "params": params}),
-            Self::Audit(seed) => json!({"at": at, "audit": seed}),
-            Self::Digest => json!({"at": at, "digest": true}),
-        };
-        input.to_string().into_bytes()
-    }
-}
 
 /// An entry of a database's log.
 #[derive(Debug, Clone, Serialize)]

@@ -18,13 +18,13 @@ use iono_bindings::IFunctionBook;
 use iono_client::leases::{existing_lease, order_words};
 use iono_client::tx::StepReceipt;
 use iono_client::{Error, ErrorKind, Event, PrivateKeySigner, Result};
+use iono_function_protocol::gas::GasPrice;
 use iono_primitives::Rate;
 use serde::Serialize;
 
 pub(crate) use self::announcement::Spending;
 use self::renewal::Payer;
 use crate::function::{Function, Functions, Version, id_of, name_word};
-use crate::gas::GasPrice;
 use crate::project::{Plan, Project, join_fee};
 
 /// The lease of a node that replaces another may cost this many times the dearest old one, or what the owner has

@@ -8,12 +8,12 @@ use iono_client::chain::CallContext as _;
 use iono_client::token::Token;
 use iono_client::tx::Step;
 use iono_client::{Client, Error, ErrorKind, Result};
+use iono_function_protocol::contract;
+use iono_function_protocol::definition::FullDefinition;
+use iono_function_protocol::split::Split;
 use iono_rounds::Domain;
 
-use crate::contract;
-use crate::definition::FullDefinition;
 use crate::project::check_name;
-use crate::split::Split;
 
 /// The functions of a market, for a client's account.
 #[derive(Clone)]

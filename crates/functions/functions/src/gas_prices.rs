@@ -4,9 +4,11 @@ use alloy::primitives::{B256, U256};
 use iono_bindings::{FunctionVersion, GasQuote};
 use iono_client::Result;
 use iono_client::token::Token;
+use iono_function_protocol::gas::{
+    GasMarket, GasObstacle, GasPrice, Meter, NodeGas, ReportCost, price_without_gas,
+};
 
 use crate::function::{Function, Functions, Version};
-use crate::gas::{GasMarket, GasObstacle, GasPrice, Meter, NodeGas, ReportCost, price_without_gas};
 
 /// The default of the providers' `functions.native_price`, in 1e-8 dollars.
 const ASSUMED_NATIVE_PRICE: u128 = 2_000 * 100_000_000;

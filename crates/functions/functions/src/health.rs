@@ -5,11 +5,11 @@ use alloy::primitives::{Address, U256};
 use futures::future::join_all;
 use iono_client::Result;
 use iono_client::token::Token;
+use iono_function_protocol::contract::work_price;
 use iono_health::{Finding, Kind, Severity};
 use iono_rounds::{Kind as CallKind, quorum};
 
 use crate::budget::{OwnBudget, Spender};
-use crate::contract::work_price;
 use crate::function::{Function, Version};
 use crate::life::{FunctionLife, about};
 use crate::nodes::Node;

@@ -6,9 +6,9 @@ use std::time::Duration;
 use iono_bindings::{FunctionVersion, LeaseWords};
 use iono_client::Result;
 use iono_client::leases::lease_words;
+use iono_function_protocol::definition::Definition;
 use iono_primitives::LeaseState;
 
-use crate::definition::Definition;
 use crate::function::{Function, Version};
 use crate::manifest::{self, Secrets};
 

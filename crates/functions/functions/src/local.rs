@@ -9,15 +9,15 @@ use std::time::Instant;
 
 use alloy::primitives::{Address, Bytes, keccak256};
 use iono_client::Result;
+use iono_function_protocol::definition::Code;
+use iono_function_protocol::standing::FIRST_RATE;
 use iono_rounds::quorum;
 use iono_runner_api::{Call, MAX_BYTES, Outcome, Position};
-use serde::Serialize;
-
-use crate::definition::Code;
-use crate::project::Project;
-use crate::standing::FIRST_RATE;
 pub use process::LocalRunner;
+use serde::Serialize;
 pub use writes::Writes;
+
+use crate::project::Project;
 
 /// How many bytes before the first difference of two runs are shown, and how many from there on.
 const SHOWN_BYTES_BEFORE: usize = 16;

@@ -8,6 +8,8 @@ use bytes::Bytes;
 use futures::future::try_join_all;
 use iono_client::providers::Provider;
 use iono_client::{Error, ErrorContext as _, ErrorKind, PrivateKeySigner, Result, leases};
+use iono_function_protocol::wire;
+use iono_function_protocol::wire::{NodeStatus, Private, Request};
 use iono_identity::Pin;
 use iono_lease_api::ClientError;
 use iono_runner_api::{CHUNK_BYTES, File};
@@ -16,7 +18,6 @@ use serde::de::DeserializeOwned;
 use tokio::io::{AsyncReadExt as _, AsyncSeekExt as _};
 
 use crate::function::{Function, Version};
-use crate::wire::{self, NodeStatus, Private, Request};
 
 /// How long a node has for a small answer.
 pub(crate) const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);

@@ -13,11 +13,11 @@ use iono_bindings::FunctionTerms;
 use iono_client::chain::CallContext as _;
 use iono_client::providers::Provider;
 use iono_client::{Error, ErrorKind, Result};
+use iono_function_protocol::definition::Definition;
 use iono_lease_api::Hosting;
 use iono_primitives::attributes::VERIFIED_SHIFT;
 
 use crate::backing::{Pledge, risks_stake};
-use crate::definition::Definition;
 use crate::function::Function;
 use crate::nodes::{ANSWER_TIMEOUT, api_of};
 use crate::project::Plan;

@@ -12,16 +12,16 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_function_protocol::definition::{Code, Definition, FORMAT, FullDefinition, SECOND_FORMAT};
 use iono_image_registry::DigestLookup;
 use iono_manifest::{MAX_TEXT_BYTES, Secret};
 use iono_runner_api::File;
+pub(crate) use plan::{Plan, join_fee};
 
-use crate::definition::{Code, Definition, FORMAT, FullDefinition, SECOND_FORMAT};
 use crate::manifest::Secrets;
 use crate::settings::{
     FILE, FormatChoice, NamedField, OutputSettings, SecretFiles, Settings, Text, TriggerSettings,
 };
-pub(crate) use plan::{Plan, join_fee};
 
 const DEFAULT_NODES: usize = 4;
 /// The exit code of a shell that lacks a program.
@@ -177,7 +177,9 @@ impl Project {
             triggers: triggers.map_err(invalid)?,
         };
         let output = settings.output.as_ref().map(OutputSettings::types).transpose().map_err(invalid)?;
-        let definition = FullDefinition { base, output, topics: settings.topics().map_err(invalid)? };
+        let mut definition = FullDefinition::from(base);
+        definition.output = output;
+        definition.topics = settings.topics().map_err(invalid)?;
         // Decoding applies the limits that the nodes will apply.
         FullDefinition::decode(&definition.encode()).map_err(invalid)
     }

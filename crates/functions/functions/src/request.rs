@@ -8,12 +8,12 @@ use iono_client::chain::CallContext as _;
 use iono_client::tx::StepReceipt;
 use iono_client::whole_price::WholePrice;
 use iono_client::{Error, ErrorKind, Result};
+use iono_function_protocol::gas::price_without_gas;
 use iono_rounds::{NodeSet, Status};
 use iono_tasks::Backoff;
 
 use crate::budget::Spender;
 use crate::function::{Function, Version};
-use crate::gas::price_without_gas;
 use crate::result::CallResult;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(300);

@@ -12,6 +12,8 @@ use alloy::dyn_abi::DynSolType;
 use alloy::json_abi::Event;
 use alloy::primitives::{Address, keccak256};
 use iono_client::{Error, ErrorKind, Result, files};
+use iono_function_protocol::definition::Topics;
+use iono_function_protocol::trigger::Trigger;
 use iono_primitives::money::parse_decimal;
 use iono_rounds::Deviation;
 use serde::Deserialize;
@@ -19,8 +21,6 @@ use serde::de::{Deserializer, IgnoredAny, Visitor};
 
 pub(crate) use self::format::FormatChoice;
 pub(crate) use self::output::{NamedField, OutputSettings};
-use crate::definition::Topics;
-use crate::trigger::Trigger;
 
 /// The file's name in a function's folder.
 pub(crate) const FILE: &str = "function.yaml";

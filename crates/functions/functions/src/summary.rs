@@ -7,18 +7,18 @@ use futures::future::join_all;
 use iono_bindings::IFunctionBook::{CallEnded, CallsSettled};
 use iono_client::providers::Provider;
 use iono_client::{Amount, Result, leases};
+use iono_function_protocol::contract::with_owner_fee;
+use iono_function_protocol::definition::Code;
+use iono_function_protocol::wire::{EndedCall, NodeStatus};
 use iono_rounds::{NodeSet, Status};
 use schemars::JsonSchema;
 use serde::Serialize;
 
 pub use self::function_reputation::FunctionReputation;
 use crate::budget::{BudgetSummary, kind_name};
-use crate::contract::with_owner_fee;
-use crate::definition::Code;
 use crate::function::{Function, Logged, Version};
 use crate::nodes::Node;
 use crate::reputation::{NodeReputation, has_result};
-use crate::wire::{EndedCall, NodeStatus};
 
 /// The most calls that a summary lists.
 const MAX_LISTED_CALLS: usize = 50;

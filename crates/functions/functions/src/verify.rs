@@ -3,10 +3,10 @@
 use alloy::primitives::Bytes;
 use alloy::sol_types::SolCall as _;
 use iono_bindings::IFunctionBook::verifyCall;
+use iono_function_protocol::contract::{to_call, to_report, to_signatures};
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use crate::contract::{to_call, to_report, to_signatures};
 use crate::result::CallResult;
 
 /// What a program sends to `FunctionBook.verify`.

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use alloy::primitives::U256;
 use alloy::primitives::aliases::U160;
-use iono_client::token::Token;
+use iono_reader::token::Token;
 use iono_records::Price;
 use iono_usage::{Channel, ChannelKey, Fund, Payee};
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use anyhow::{Result, anyhow, bail};
 use iono_chain::ChainConfig;
-use iono_client::providers::Provider;
+use iono_reader::providers::Provider;
 use iono_records::{Endpoint, SigningKey};
 use iono_telemetry::Check;
 
@@ -60,8 +60,8 @@ impl Listing {
         }
     }
 
-    async fn ask(&self) -> iono_client::Result<Option<Endpoint>> {
-        let chain = self.market.client().await?.chain();
+    async fn ask(&self) -> iono_error::Result<Option<Endpoint>> {
+        let chain = self.market.transactor().await?.chain();
         let provider = Provider::load(chain, self.provider).await?;
         self.market.service_of(&provider, self.service).await
     }

@@ -4,12 +4,14 @@ use std::sync::Arc;
 
 use alloy::primitives::{Address, B256, U256};
 use anyhow::Context as _;
-use iono_bindings::{INominalPrice, Stage};
+use iono_bindings::{AddressBook, INominalPrice, Stage};
 use iono_chain::ChainConfig;
-use iono_client::chain::CallContext as _;
-use iono_client::providers::Provider;
-use iono_client::{AddressBook, Client, Error, ErrorContext as _, ErrorKind, Result};
+use iono_error::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_reader::chain::CallContext as _;
+use iono_reader::provider_api::services_of;
+use iono_reader::providers::Provider;
 use iono_records::{Endpoint, Price, Prices};
+use iono_transactor::Transactor;
 use iono_usage::UsageBook;
 use tokio::sync::OnceCell;
 use url::Url;
@@ -33,21 +35,21 @@ pub struct Market {
 }
 
 enum Connection {
-    Open(Box<Client>),
+    Open(Box<Transactor>),
     /// A daemon connects at the first use, so that it starts and serves while the RPC is down.
-    OnFirstUse(Box<LazyClient>),
+    OnFirstUse(Box<LazyTransactor>),
 }
 
-struct LazyClient {
+struct LazyTransactor {
     rpc: Vec<Url>,
     address_book: AddressBook,
     allows_private: bool,
-    client: OnceCell<Client>,
+    transactor: OnceCell<Transactor>,
 }
 
-impl LazyClient {
-    async fn connect(&self) -> Result<Client> {
-        let builder = Client::builder(self.rpc.clone(), self.address_book.clone());
+impl LazyTransactor {
+    async fn connect(&self) -> Result<Transactor> {
+        let builder = Transactor::builder(self.rpc.clone(), self.address_book.clone());
         builder.public_only(!self.allows_private).connect().await
     }
 }
@@ -63,22 +65,22 @@ impl Market {
             "the address book names no UsageBook: the market's deployer adds it with `iono admin deploy`",
         )?;
         let book = (address_book.chain_id, usage_book);
-        let client = LazyClient {
+        let transactor = LazyTransactor {
             rpc: chain.rpc.clone(),
             address_book,
             allows_private: dialer.allows_private,
-            client: OnceCell::new(),
+            transactor: OnceCell::new(),
         };
-        Ok(Self { book, connection: Arc::new(Connection::OnFirstUse(Box::new(client))) })
+        Ok(Self { book, connection: Arc::new(Connection::OnFirstUse(Box::new(transactor))) })
     }
 
-    /// Returns the market to which a client is connected.
-    pub fn of(client: &Client) -> Result<Self> {
-        let chain_id = client.chain().book.chain_id;
-        let usage_book = UsageBook::of(client)?.address();
+    /// Returns the market to which a transactor is connected.
+    pub fn of(transactor: &Transactor) -> Result<Self> {
+        let chain_id = transactor.chain().book.chain_id;
+        let usage_book = UsageBook::of(transactor)?.address();
         Ok(Self {
             book: (chain_id, usage_book),
-            connection: Arc::new(Connection::Open(Box::new(client.clone()))),
+            connection: Arc::new(Connection::Open(Box::new(transactor.clone()))),
         })
     }
 
@@ -96,26 +98,26 @@ impl Market {
         address
     }
 
-    /// Returns the client, and connects it first if necessary.
-    pub async fn client(&self) -> Result<&Client> {
+    /// Returns the transactor, and connects it first if necessary.
+    pub async fn transactor(&self) -> Result<&Transactor> {
         match &*self.connection {
-            Connection::Open(client) => Ok(client),
-            Connection::OnFirstUse(lazy) => lazy.client.get_or_try_init(|| lazy.connect()).await,
+            Connection::Open(transactor) => Ok(transactor),
+            Connection::OnFirstUse(lazy) => lazy.transactor.get_or_try_init(|| lazy.connect()).await,
         }
     }
 
     /// Returns the contract of funds and channels.
     pub async fn usage(&self) -> Result<UsageBook> {
-        UsageBook::of(self.client().await?)
+        UsageBook::of(self.transactor().await?)
     }
 
     /// Reads a fund with its channels, its token, and the chain's time.
     pub async fn fund(&self, id: B256) -> Result<FundView> {
         // A redemption lowers the fund's balance, and raises what a channel has paid.
-        let client = self.client().await?.snapshot().await?;
-        let usage = UsageBook::of(&client)?;
+        let transactor = self.transactor().await?.snapshot().await?;
+        let usage = UsageBook::of(&transactor)?;
         let (fund, channels) = tokio::try_join!(usage.fund(id), usage.channels(id))?;
-        let (_block, now) = client.chain().head().await?;
+        let (_block, now) = transactor.chain().head().await?;
         let token = usage.token_of(&fund).await?;
         Ok(FundView { fund, token, channels, now })
     }
@@ -128,7 +130,7 @@ impl Market {
     }
 
     async fn nominal_price(&self, resource: u8) -> Result<Price> {
-        let chain = self.client().await?.chain();
+        let chain = self.transactor().await?.chain();
         let Some(address) = chain.book.nominal_price else { return Ok(FIRST_PRICE) };
         let contract = INominalPrice::new(address, &chain.rpc);
         let price = contract.priceOf(U256::from(resource)).call().await;
@@ -138,7 +140,8 @@ impl Market {
     /// Asks a provider where its daemon for a service listens. Returns `None` if it does not offer that service. The
     /// answer can be trusted, since the provider proves the key that the registry has for it.
     pub async fn service_of(&self, provider: &Provider, service: &str) -> Result<Option<Endpoint>> {
-        let services = self.client().await?.services_of(provider).await?;
+        let public_only = self.transactor().await?.is_public_only();
+        let services = services_of(provider, public_only).await?;
         let Some(text) = services.get(service) else { return Ok(None) };
         let endpoint = text.parse::<Endpoint>().or_fail(
             ErrorKind::Provider,
@@ -149,7 +152,7 @@ impl Market {
 
     /// Does the same as [`Market::service_of`], and fails if the provider does not offer the service.
     pub async fn find_service(&self, provider: u32, service: &str) -> Result<Endpoint> {
-        let chain = self.client().await?.chain();
+        let chain = self.transactor().await?.chain();
         let record = Provider::load(chain, provider).await?;
         let endpoint = self.service_of(&record, service).await?;
         endpoint.ok_or_else(|| {

@@ -5,15 +5,13 @@ use std::io;
 
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
-use iono_client::ErrorKind;
+use iono_error::{ErrorCode, ErrorKind};
 use iono_http::ErrorResponse;
 use iono_records::FormatError;
 use serde::{Deserialize, Serialize};
 
 #[cfg(test)]
 mod tests;
-
-const NO_ROOM_HINT: &str = "holders have no room; `iono storage status` shows them";
 
 /// The kind of a failure.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -64,10 +62,8 @@ impl ServiceError {
     /// Whether a client's error was made from [`Code::Full`]. Code that still has the `ServiceError` matches on its
     /// `code` instead.
     #[must_use]
-    pub fn is_no_room(error: &iono_client::Error) -> bool {
-        // The released methods of a vault return `iono_client::Error`, and a field for the code would break the
-        // programs that construct one. So the hint, which only this module writes, stands for the code.
-        error.hint.as_deref() == Some(NO_ROOM_HINT)
+    pub fn is_no_room(error: &iono_error::Error) -> bool {
+        error.code() == Some(ErrorCode::HoldersFull)
     }
 }
 
@@ -128,8 +124,8 @@ impl From<tokio::task::JoinError> for ServiceError {
     }
 }
 
-impl From<iono_client::Error> for ServiceError {
-    fn from(error: iono_client::Error) -> Self {
+impl From<iono_error::Error> for ServiceError {
+    fn from(error: iono_error::Error) -> Self {
         if error.kind == ErrorKind::NotFound {
             return Code::Invalid.because(error);
         }
@@ -139,13 +135,14 @@ impl From<iono_client::Error> for ServiceError {
     }
 }
 
-impl From<Refusal> for iono_client::Error {
+impl From<Refusal> for iono_error::Error {
     fn from(error: ServiceError) -> Self {
         match error.code {
             Code::Unpaid => Self::new(ErrorKind::Funds, error).hint(
                 "`iono storage status` names the cause; if the fund is short, `iono usage top-up` adds money",
             ),
-            Code::Full => Self::new(ErrorKind::Provider, error).hint(NO_ROOM_HINT),
+            Code::Full => Self::with_code(ErrorKind::Provider, error, ErrorCode::HoldersFull)
+                .hint("holders have no room; `iono storage status` shows them"),
             _ => Self::new(ErrorKind::Provider, error),
         }
     }

@@ -5,11 +5,12 @@ use alloy::primitives::{Address, B256, Bytes, U256, keccak256};
 use alloy::providers::DynProvider;
 use alloy::sol_types::{SolCall, SolValue as _};
 use iono_bindings::{Channel, ChannelKey, Fund, FundSettings, IUsageBook, SignedVoucher, Stage};
-use iono_client::chain::CallContext as _;
-use iono_client::token::Token;
-use iono_client::tx::{Step, StepReceipt};
-use iono_client::whole_price::WholePrice;
-use iono_client::{Client, Error, ErrorKind, Result, allowance};
+use iono_error::{Error, ErrorKind, Result};
+use iono_reader::chain::CallContext as _;
+use iono_reader::token::Token;
+use iono_reader::whole_price::WholePrice;
+use iono_transactor::tx::{Step, StepReceipt};
+use iono_transactor::{Transactor, allowance};
 
 use crate::voucher::VoucherDomain;
 
@@ -27,14 +28,14 @@ pub fn fund_id(owner: Address, token: u16, salt: B256) -> B256 {
 /// The contract of billing by use, for a client's account.
 #[derive(Clone)]
 pub struct UsageBook {
-    pub(crate) client: Client,
+    pub(crate) transactor: Transactor,
     contract: IUsageBook::IUsageBookInstance<DynProvider>,
 }
 
 impl UsageBook {
     /// Finds the contract in the client's address book. Fails if the market has none.
-    pub fn of(client: &Client) -> Result<Self> {
-        let chain = client.chain();
+    pub fn of(transactor: &Transactor) -> Result<Self> {
+        let chain = transactor.chain();
         chain.book.require(Stage::Usage)?;
         let Some(address) = chain.book.usage_book else {
             let message = "billing by use is unavailable: the address book names no UsageBook";
@@ -42,13 +43,13 @@ impl UsageBook {
                         a market of the first release cannot have it";
             return Err(Error::new(ErrorKind::Setup, message).hint(hint));
         };
-        Ok(Self { client: client.clone(), contract: IUsageBook::new(address, chain.rpc.clone()) })
+        Ok(Self { transactor: transactor.clone(), contract: IUsageBook::new(address, chain.rpc.clone()) })
     }
 
     /// The contract as it is in the newest block. A redemption changes both a fund and its channel, so whoever compares
     /// the two reads them from one snapshot.
     pub async fn snapshot(&self) -> Result<Self> {
-        Self::of(&self.client.snapshot().await?)
+        Self::of(&self.transactor.snapshot().await?)
     }
 
     /// The contract's address.
@@ -60,7 +61,7 @@ impl UsageBook {
     /// The domain that signs and checks vouchers for this contract.
     #[must_use]
     pub fn vouchers(&self) -> VoucherDomain {
-        VoucherDomain::new(self.client.chain().book.chain_id, *self.contract.address())
+        VoucherDomain::new(self.transactor.chain().book.chain_id, *self.contract.address())
     }
 
     /// The ids of an owner's funds, oldest first.
@@ -89,7 +90,7 @@ impl UsageBook {
             let message = format!("a fund is named by {MIN_ID_DIGITS} or more hexadecimal digits of its id");
             return Err(Error::new(ErrorKind::Usage, message).hint(hint));
         }
-        let mut funds = self.funds_of(self.client.address().await?).await?;
+        let mut funds = self.funds_of(self.transactor.address().await?).await?;
         funds.retain(|id| format!("{id:x}").starts_with(digits));
         match funds[..] {
             [only] => Ok(only),
@@ -140,7 +141,7 @@ impl UsageBook {
         settings: FundSettings,
         amount: U256,
     ) -> Result<Vec<StepReceipt>> {
-        let fund = fund_id(self.client.address().await?, token.id, salt);
+        let fund = fund_id(self.transactor.address().await?, token.id, salt);
         let create = IUsageBook::createCall { token: U256::from(token.id), salt, settings };
         let calls = vec![encoded(&create), encoded(&IUsageBook::depositCall { fund, amount })];
         let doing = format!("create a fund with {}", token.show(amount));
@@ -204,36 +205,36 @@ impl UsageBook {
         let fund = self.fund(fund).await.ok()?;
         let token = self.token_of(&fund).await.ok()?;
         let units = token.parse(amount).ok()?;
-        self.client.paid_price(token.id, units, transactions).await
+        self.transactor.paid_price(token.id, units, transactions).await
     }
 
     /// Reserves money of a fund for a payee, as its owner or manager.
     pub async fn open(&self, key: ChannelKey, signer: Address, limit: U96) -> Result<StepReceipt> {
         let call = IUsageBook::openCall { key, signer, limit };
-        self.client.send(self.step("open_channel", "open a channel", &call)).await
+        self.transactor.send(self.step("open_channel", "open a channel", &call)).await
     }
 
     /// Reserves more in a channel.
     pub async fn raise(&self, key: ChannelKey, limit: U96) -> Result<StepReceipt> {
         let call = IUsageBook::raiseCall { key, limit };
-        self.client.send(self.step("raise_channel", "raise a channel", &call)).await
+        self.transactor.send(self.step("raise_channel", "raise a channel", &call)).await
     }
 
     /// Pays what the vouchers add to their payees' ledgers.
     pub async fn redeem(&self, vouchers: Vec<SignedVoucher>) -> Result<StepReceipt> {
         let call = IUsageBook::redeemCall { vouchers };
-        self.client.send(self.step("redeem", "redeem vouchers", &call)).await
+        self.transactor.send(self.step("redeem", "redeem vouchers", &call)).await
     }
 
     /// Names the manager and the standby of the account's fund.
     pub async fn configure(&self, fund: B256, settings: FundSettings) -> Result<StepReceipt> {
         let call = IUsageBook::configureCall { fund, settings };
-        self.client.send(self.step("configure_fund", "set the fund's manager", &call)).await
+        self.transactor.send(self.step("configure_fund", "set the fund's manager", &call)).await
     }
 
     /// The token that a fund holds.
     pub async fn token_of(&self, fund: &Fund) -> Result<Token> {
-        let tokens = self.client.tokens().await?;
+        let tokens = self.transactor.tokens().await?;
         tokens.by_id(fund.token.saturating_to()).cloned()
     }
 
@@ -246,9 +247,9 @@ impl UsageBook {
         if amount.is_zero() {
             return Err(Error::new(ErrorKind::Usage, "the amount is zero"));
         }
-        let chain = self.client.chain();
-        let sender = self.client.sender().await?;
-        let _funds = self.client.lock_funds().await;
+        let chain = self.transactor.chain();
+        let sender = self.transactor.sender().await?;
+        let _funds = self.transactor.lock_funds().await;
         token.require_balance(chain, sender.address(), amount).await?;
         let mut sent = Vec::new();
         allowance::approve(chain, &sender, token, *self.contract.address(), amount, &mut sent).await?;

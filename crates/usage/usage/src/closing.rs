@@ -5,8 +5,9 @@ mod tests;
 
 use alloy::primitives::{B256, Bytes, U256};
 use iono_bindings::{Channel, FundSettings, IUsageBook};
-use iono_client::tx::StepReceipt;
-use iono_client::{Amount, Error, ErrorKind, Result};
+use iono_error::{Error, ErrorKind, Result};
+use iono_reader::amount::Amount;
+use iono_transactor::tx::StepReceipt;
 use serde::Serialize;
 
 use crate::book::{UsageBook, encoded};
@@ -33,7 +34,7 @@ impl UsageBook {
     /// Dismisses the manager and the standby, gives notice to every channel, closes those whose notice has ended, and pays
     /// the free money to the owner.
     pub async fn close(&self, id: B256) -> Result<Closed> {
-        let sender = self.client.sender().await?;
+        let sender = self.transactor.sender().await?;
         let fund = self.fund(id).await?;
         if fund.owner != sender.address() {
             return Err(Error::new(ErrorKind::Refused, format!("fund {id} belongs to {}", fund.owner))
@@ -49,7 +50,7 @@ impl UsageBook {
             sent.extend(sender.send(step).await?);
         }
 
-        let (_, block_time) = self.client.chain().head().await?;
+        let (_, block_time) = self.transactor.chain().head().await?;
         let now = U256::from(block_time);
         let channels = self.channels(id).await?;
         let calls: Vec<Bytes> = channels.iter().filter_map(|channel| ending_call(channel, now)).collect();

@@ -5,8 +5,9 @@ use std::fmt;
 use alloy::primitives::aliases::U160;
 use alloy::primitives::{Address, B256, U256};
 use iono_bindings::Channel;
-use iono_client::token::Token;
-use iono_client::{Amount, Result};
+use iono_error::Result;
+use iono_reader::amount::Amount;
+use iono_reader::token::Token;
 use serde::Serialize;
 
 use crate::book::UsageBook;

@@ -9,7 +9,7 @@ use alloy::signers::SignerSync as _;
 use alloy::signers::local::PrivateKeySigner;
 use alloy::sol_types::{Eip712Domain, SolStruct as _, SolValue as _, eip712_domain};
 use iono_bindings::{Channel, ChannelKey, SignedVoucher};
-use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_error::{Error, ErrorContext as _, ErrorKind, Result};
 
 /// The whole of an amount, in basis points.
 const WHOLE_BP: u64 = 10_000;

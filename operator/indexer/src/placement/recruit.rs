@@ -44,7 +44,7 @@ pub(crate) async fn fill_vacancies(vault: &Vault, view: &FundView) -> Result<(),
         return if has_enough { Ok(()) } else { Err(shortage_of(view)) };
     }
     let members = vault.members.all();
-    let mut providers = Provider::all(vault.parts.market.client().await?.chain()).await?;
+    let mut providers = Provider::all(vault.parts.market.transactor().await?.chain()).await?;
     let holding = providers.iter().filter(|provider| members.contains_key(&provider.id));
     let mut regions: Vec<u16> = holding.map(|provider| provider.record.region).collect();
     providers.retain(|provider| !members.contains_key(&provider.id) && is_eligible(provider, view));
@@ -163,7 +163,7 @@ impl Taken {
 }
 
 async fn owner_of(vault: &Vault, provider: u32) -> Result<Address, ServiceError> {
-    let registry = vault.parts.market.client().await?.chain().registry();
+    let registry = vault.parts.market.transactor().await?.chain().registry();
     let owner = registry.ownerOf(U256::from(provider)).call().await;
     Ok(owner.or_call("cannot read a provider's owner")?)
 }

@@ -2,16 +2,16 @@
 //! operators have published.
 
 use anyhow::Result;
-use iono_client::chain::Chain;
-use iono_client::measurements::{GpuCheck, GpuSpeed, Measurements};
-use iono_client::providers::Provider;
 use iono_host::config::Config;
 use iono_host::gpu_check::trial::{self, GpuTrial};
 use iono_host::gpu_room::GpuRoom;
 use iono_host::market::host_id::HostId;
 use iono_host::node::free_beside_leases;
 use iono_puzzle_gpu::Speed;
-use iono_puzzle_gpu::client::MeasuredCard;
+use iono_puzzle_gpu::transactor::MeasuredCard;
+use iono_reader::chain::Chain;
+use iono_reader::measurements::{GpuCheck, GpuSpeed, Measurements};
+use iono_reader::providers::Provider;
 use serde::Serialize;
 
 use super::remove_ended::StoppedProvider;

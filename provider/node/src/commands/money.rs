@@ -6,20 +6,7 @@ use std::time::Duration;
 
 use alloy::primitives::U256;
 use anyhow::Result;
-use iono_chain::GasSpent;
-use iono_client::ETHER_DECIMALS;
-use iono_primitives::money::format_decimal;
-use iono_primitives::{LeaseState, TokenId};
-use serde::Serialize;
-
-use super::{as_text, daemon};
-use crate::cli::Common;
-use crate::paid_out::final_cash_outs;
-use crate::registration;
-use crate::requests::Request;
-use crate::settlement::{self, CashedOut};
-use crate::tokens;
-use iono_chain::BlockScale;
+use iono_chain::{BlockScale, GasSpent};
 use iono_host::config::Config;
 use iono_host::earnings::{self, Amounts, Prices, Sources, unsettled};
 use iono_host::market::host_id::HostId;
@@ -27,6 +14,17 @@ use iono_host::pricing::conversion::with_current_price;
 use iono_host::program::{output, sources};
 use iono_host::values::Dollars;
 use iono_lease_api::ProfitAndLoss;
+use iono_primitives::money::format_decimal;
+use iono_primitives::{LeaseState, TokenId};
+use iono_reader::amount::ETHER_DECIMALS;
+use serde::Serialize;
+
+use super::{as_text, daemon};
+use crate::cli::Common;
+use crate::paid_out::final_cash_outs;
+use crate::requests::Request;
+use crate::settlement::{self, CashedOut};
+use crate::{registration, tokens};
 
 /// One token's earnings, after the market's fees.
 #[derive(Debug, Default, Serialize)]

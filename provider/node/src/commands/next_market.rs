@@ -9,14 +9,14 @@ use anyhow::{Result, bail, ensure};
 use iono_bindings::IStakingManager::{self, StakeWithdrawn};
 use iono_bindings::create3::address_of;
 use iono_bindings::profile_flags;
-use iono_client::staking::StakingPools;
-use iono_client::succession::{Succession, SuccessionStatus};
-use iono_client::time::format_timestamp;
 use iono_host::config::{Config, Role};
 use iono_host::program::{self, output, sources};
 use iono_host::values::Dollars;
 use iono_primitives::ProviderId;
+use iono_reader::succession::{Succession, SuccessionStatus};
 use iono_setup::{Owner, Report, SetupArgs, print_done};
+use iono_staking::staking::{Staking, StakingPools};
+use iono_time::format::format_timestamp;
 
 use super::setup::{self, NEWCOMER_TIER};
 use crate::cli::{Common, MoveArgs, ProviderSetupArgs};
@@ -119,7 +119,7 @@ fn unfinished(common: &Common, to_do: Vec<String>) -> Result<()> {
 impl FormerProvider {
     async fn find(config: &Config, args: &MoveArgs) -> Result<Self> {
         let owner = Owner::connect(&args.owner, &config.chain).await?;
-        let successor = owner.client.chain().open_succession().await?.deployer;
+        let successor = owner.transactor.chain().open_succession().await?.deployer;
         let reader = sources::chain(config)?;
         let id = registration::provider_of(&reader, hot_key::address(config)?).await?;
         let registered_owner = reader.owner_of(id).await?;
@@ -132,8 +132,8 @@ impl FormerProvider {
 
     /// Withdraws what has unbonded. Returns the unix time at which the rest has, if there is any.
     async fn withdraw_stake(&mut self) -> Result<Option<u64>> {
-        let client = self.owner.client.clone();
-        let chain = client.chain();
+        let transactor = self.owner.transactor.clone();
+        let chain = transactor.chain();
         let (_, now) = chain.head().await?;
         let requests =
             StakingPools::of_providers(chain).unbonding_requests(chain, self.owner.account()?).await?;
@@ -143,7 +143,7 @@ impl FormerProvider {
             if request.until > now {
                 waits_until = waits_until.max(Some(request.until));
             } else if let Some(done) =
-                self.owner.sent(client.staking().withdraw(Some(request.request)).await)?
+                self.owner.sent(Staking::with_providers(&transactor).withdraw(Some(request.request)).await)?
             {
                 print_done(&format!("withdrew {} SPON of stake", done.withdrawn));
             }
@@ -153,7 +153,7 @@ impl FormerProvider {
 
     /// The stake that the owner has withdrawn last, and at least what a provider needs in the next market.
     async fn stake_to_move(&self) -> Result<Dollars> {
-        let chain = self.owner.client.chain();
+        let chain = self.owner.transactor.chain();
         let topics = [Some(U256::from(self.id.0).into()), Some(self.owner.account()?.into_word()), None];
         let withdrawals = chain.all_events::<StakeWithdrawn>(chain.book.staking_manager, topics).await?;
         let withdrawn = withdrawals.last().map_or(U256::ZERO, |(event, _)| event.tokens);

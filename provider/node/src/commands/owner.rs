@@ -3,18 +3,19 @@
 use alloy::primitives::aliases::U24;
 use anyhow::{Context as _, Result, bail, ensure};
 use iono_bindings::{IProviderRegistry, ProviderRecord};
-use iono_identity::ServerIdentity;
-use iono_operators::providers;
-use iono_primitives::ProviderId;
-use iono_setup::{Owner, OwnerArgs};
-use serde_json::json;
-
-use crate::cli::Common;
-use crate::{hot_key, machine, pins, registration, tokens};
 use iono_host::config::Config;
 use iono_host::machine::MachineInspection;
 use iono_host::program::{output, sources};
 use iono_host::values::Dollars;
+use iono_identity::ServerIdentity;
+use iono_operators::providers;
+use iono_primitives::ProviderId;
+use iono_setup::{Owner, OwnerArgs};
+use iono_staking::staking::Staking;
+use serde_json::json;
+
+use crate::cli::Common;
+use crate::{hot_key, machine, pins, registration, tokens};
 
 /// Proposes this provider to the registry.
 ///
@@ -35,7 +36,7 @@ pub async fn register(common: &Common, config: &Config, args: &OwnerArgs) -> Res
         );
         bail!("{hot} is the hot key of provider {known} already; `provider set-record` changes its record");
     }
-    let outcome = providers::propose(&owner.client, record).await;
+    let outcome = providers::propose(&owner.transactor, record).await;
     let Some(receipt) = owner.sent(outcome)? else { return hand_over(common, &owner) };
     let registered = receipt.event::<IProviderRegistry::ProviderRegistered>();
     let provider: u32 = registered.map_or(0, |event| event.provider.saturating_to());
@@ -73,7 +74,7 @@ pub async fn set_record(common: &Common, config: &Config, args: &OwnerArgs) -> R
         })?;
         return Ok(());
     }
-    let outcome = providers::set_record(&owner.client, provider.0, record).await;
+    let outcome = providers::set_record(&owner.transactor, provider.0, record).await;
     let Some(receipt) = owner.sent(outcome)? else { return hand_over(common, &owner) };
     let shown = json!({ "provider": provider, "changed": true, "transaction": receipt.hash });
     output::result(common.json, &shown, |_| format!("the record of provider {provider} is up to date now"))?;
@@ -89,10 +90,10 @@ pub async fn stake(common: &Common, config: &Config, amount: Dollars, args: &Own
     let mut owner = Owner::connect(args, &config.chain).await?;
     registration::refuse_other_key(config, &reader, Some(owner.account()?)).await?;
     let provider = registration::provider_of(&reader, hot_key::address(config)?).await?;
-    let outcome = owner.client.staking().add(provider.0, &amount.to_string()).await;
+    let outcome = Staking::with_providers(&owner.transactor).add(provider.0, &amount.to_string()).await;
     let Some(staked) = owner.sent(outcome)? else { return hand_over(common, &owner) };
     // The owner's connection has seen the stake's block, which another one may still lack.
-    let stake = owner.client.chain().staking().stakeOf(provider.into()).call().await?;
+    let stake = owner.transactor.chain().staking().stakeOf(provider.into()).call().await?;
     let tier = reader.profile(provider).await?.trust_tier;
     let (_, _, wanted) = reader.stake_of(provider, tier).await?;
     let shown = json!({

@@ -2,11 +2,11 @@
 
 use anyhow::{Context as _, Result};
 use iono_bindings::IFunctionJudge;
-use iono_client::chain::CallContext as _;
-use iono_client::tx::Step;
 use iono_host::config::Config;
 use iono_host::program::{output, sources};
+use iono_reader::chain::CallContext as _;
 use iono_setup::{Owner, OwnerArgs};
+use iono_transactor::tx::Step;
 use serde_json::json;
 
 use super::owner::hand_over;
@@ -24,7 +24,7 @@ pub(super) async fn run(common: &Common, config: &Config, pledged: bool, args: &
     contract.pledgedUntil(provider.into()).call().await.or_lacking("pledges of stake")?;
 
     let call = IFunctionJudge::setPledgedCall { provider: provider.into(), pledged };
-    let outcome = owner.client.send(Step::new("set_pledged", "change the pledge", judge, &call)).await;
+    let outcome = owner.transactor.send(Step::new("set_pledged", "change the pledge", judge, &call)).await;
     let Some(receipt) = owner.sent(outcome)? else { return hand_over(common, &owner) };
     let shown = json!({ "provider": provider, "pledged": pledged, "transaction": receipt.hash });
     output::result(common.json, &shown, |_| {

@@ -14,8 +14,6 @@ use alloy::signers::local::PrivateKeySigner;
 use alloy::sol_types::SolValue as _;
 use anyhow::{Context as _, Result, bail, ensure};
 use iono_bindings::{IFunctionJudge, IProviderRegistry, ProviderRecord};
-use iono_client::Client;
-use iono_client::tx::Step;
 use iono_daemon::keys::read_or_create_passphrase;
 use iono_host::config::Config;
 use iono_host::market::reader::ChainReader;
@@ -23,6 +21,8 @@ use iono_host::program::{output, sources};
 use iono_primitives::ProviderId;
 use iono_primitives::money::format_decimal;
 use iono_setup::{Owner, print_done};
+use iono_transactor::Transactor;
+use iono_transactor::tx::Step;
 use serde_json::json;
 
 use super::owner::print_unsigned;
@@ -66,7 +66,7 @@ pub(super) async fn run(common: &Common, config: &Config, args: &ReplaceHotKeyAr
     let missing_wei = owner.missing_gas(new).await?;
     owner.send_gas(new, missing_wei).await?;
     take_back_if_taken(config, &reader, &keys.newest, provider, account).await?;
-    let changed = change_contracts(&owner.client, &reader, provider, args.old, new).await;
+    let changed = change_contracts(&owner.transactor, &reader, provider, args.old, new).await;
     owner.sent(changed)?;
     if let Some(to_do) = owner.write_unsigned()? {
         return print_unsigned(common, &format!("{to_do}; then run this again"));
@@ -163,14 +163,14 @@ async fn take_back_if_taken(
 
 /// Registers the new key, and then retires the old one, with which a thief could have the provider slashed.
 async fn change_contracts(
-    client: &Client,
+    transactor: &Transactor,
     reader: &ChainReader,
     provider: ProviderId,
     old: Address,
     new: Address,
 ) -> Result<()> {
     let book = reader.address_book();
-    let sender = client.sender().await?;
+    let sender = transactor.sender().await?;
     let registered = reader.record(provider).await?;
     if registered.hotKey != new {
         let record = ProviderRecord { hotKey: new, ..registered };
@@ -181,7 +181,7 @@ async fn change_contracts(
         }
     }
     if let Some(judge) = book.function_judge
-        && !retires_by_itself(client, provider, old).await?
+        && !retires_by_itself(transactor, provider, old).await?
         && !is_retired(reader, judge, provider, old).await?
     {
         let call = IFunctionJudge::retireCall { provider: provider.into(), key: old };
@@ -193,8 +193,8 @@ async fn change_contracts(
 }
 
 /// Whether the registry notes when a key is replaced, so that the judge needs no transaction.
-async fn retires_by_itself(client: &Client, provider: ProviderId, key: Address) -> Result<bool> {
-    let chain = client.chain();
+async fn retires_by_itself(transactor: &Transactor, provider: ProviderId, key: Address) -> Result<bool> {
+    let chain = transactor.chain();
     let call = IProviderRegistry::keyReplacedAtCall { provider: provider.into(), key };
     Ok(chain.view_if_present(chain.book.provider_registry, call, BlockId::latest()).await?.is_some())
 }
@@ -233,7 +233,7 @@ async fn move_ether(
     Ok(())
 }
 
-async fn client_of(config: &Config, key: &PrivateKeySigner) -> Result<Client> {
-    let builder = Client::builder(config.chain.rpc.clone(), config.chain.address_book()?);
+async fn client_of(config: &Config, key: &PrivateKeySigner) -> Result<Transactor> {
+    let builder = Transactor::builder(config.chain.rpc.clone(), config.chain.address_book()?);
     Ok(builder.signer(key.clone()).connect().await?)
 }

@@ -7,8 +7,8 @@ use std::collections::BTreeSet;
 
 use alloy::primitives::U256;
 use anyhow::{Result, bail};
-use iono_client::licenses::{License, LicenseTier, format_ranges, name_licenses};
 use iono_setup::{Costs, Payment, Setup};
+use iono_staking::licenses::{License, LicenseTier, Licenses, format_ranges, name_licenses};
 
 use crate::args::LicenseArgs;
 
@@ -33,7 +33,7 @@ impl LicensePlan {
         let mut used = BTreeSet::new();
         let mut unused = BTreeSet::new();
         let mut used_elsewhere = BTreeSet::new();
-        for license in License::all(setup.client().chain()).await? {
+        for license in License::all(setup.transactor().chain()).await? {
             let can_use = Some(license.owner) == setup.owner() && !license.banned;
             if operator.is_some() && license.operator == operator {
                 used.insert(license.license);
@@ -89,7 +89,7 @@ impl LicensePlan {
         operator: u32,
         payment: Option<&Payment>,
     ) -> Result<()> {
-        let licenses = setup.client().licenses()?;
+        let licenses = Licenses::of(setup.transactor())?;
         if let Some(Payment { token, units, .. }) = payment {
             let max_price = token.plain(*units / U256::from(self.to_buy));
             let bought = licenses.buy(self.tier, self.to_buy, Some(&max_price)).await?;
@@ -107,7 +107,7 @@ impl LicensePlan {
 }
 
 async fn price_of(setup: &Setup, tier: u8, count: u32) -> Result<Payment> {
-    let tiers = setup.client().licenses()?.tiers().await?;
+    let tiers = Licenses::of(setup.transactor())?.tiers().await?;
     let sale = tiers.into_iter().find(|sale| sale.tier == tier && sale.for_sale >= count);
     let Some(LicenseTier { token: Some(symbol), price: Some(price), .. }) = sale else {
         bail!(
@@ -115,6 +115,6 @@ async fn price_of(setup: &Setup, tier: u8, count: u32) -> Result<Payment> {
              shows the sales, and --tier chooses one"
         );
     };
-    let token = setup.client().tokens().await?.find(&symbol)?.clone();
+    let token = setup.transactor().tokens().await?.find(&symbol)?.clone();
     Ok(Payment { token, units: price.units * U256::from(count), purpose: "the licenses" })
 }

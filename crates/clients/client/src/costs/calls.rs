@@ -13,12 +13,12 @@ use iono_bindings::IFunctionBook::{
 };
 use iono_bindings::enums::call_kind;
 use iono_bindings::{BudgetKey, FunctionInfo, FunctionVersion};
+use iono_error::Result;
+use iono_reader::chain::{BlockRanges, CallContext as _, History, Limit, LogQuery, filter};
 
 use super::ledger::{Gap, Label, Ledger, Payment, Service, Subject, Sums};
 use super::own_logs::{MAX_RANGES, Payer};
 use super::window::Window;
-use crate::chain::{BlockRanges, CallContext as _, History, Limit, LogQuery, filter};
-use crate::error::Result;
 
 const BASIS_POINTS: u64 = 10_000;
 const CANNOT_READ: &str = "cannot read the functions";

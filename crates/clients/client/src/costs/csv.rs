@@ -1,8 +1,9 @@
 //! Costs as CSV. A spreadsheet takes a cell for a formula, a number or a date even within quotes, so a name that could
 //! be one gets an apostrophe.
 
+use iono_reader::amount::Amount;
+
 use super::report::{CostReport, CostRow};
-use crate::amount::Amount;
 
 const HEADER: &str =
     "day,service,name,token,usage,fees,total,gas,gas_in_token,gas_dollars,total_dollars,kind\n";

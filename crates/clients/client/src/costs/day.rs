@@ -7,12 +7,11 @@ use std::str::FromStr;
 use std::time::UNIX_EPOCH;
 
 use alloy::primitives::U256;
+use iono_error::{Error, ErrorKind};
 use iono_time::DAY;
+use iono_time::format::format_timestamp;
 use schemars::JsonSchema;
 use serde::Serialize;
-
-use crate::error::{Error, ErrorKind};
-use crate::time::format_timestamp;
 
 const DATE_LENGTH: usize = "2026-01-31".len();
 

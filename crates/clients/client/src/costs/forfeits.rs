@@ -4,10 +4,10 @@
 use alloy::primitives::U256;
 use iono_bindings::IOrderBook::forfeitOfCall;
 use iono_bindings::{OrderWords, view_many};
+use iono_error::{ErrorContext as _, ErrorKind, Result};
 
 use super::ledger::{Payment, Subject, Sums};
 use super::window::Window;
-use crate::error::{ErrorContext as _, ErrorKind, Result};
 
 /// What one order has forfeited.
 pub(super) struct Forfeit {

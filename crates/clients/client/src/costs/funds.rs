@@ -8,11 +8,11 @@ use futures::future::try_join_all;
 use iono_bindings::Fund;
 use iono_bindings::IEscrow::Charged;
 use iono_bindings::IUsageBook::{self, fundOfCall};
+use iono_error::Result;
+use iono_reader::chain::{CONCURRENT_READS, CallContext as _, Chain, filter};
 
 use super::ledger::{Gap, Label, Ledger, Payment, Service, Subject, Sums};
 use super::window::{MAX_TOPICS, Window};
-use crate::chain::{CONCURRENT_READS, CallContext as _, Chain, filter};
-use crate::error::Result;
 
 /// Largest number of funds, and of channels of one, that are read, since the RPC is not trusted.
 const MAX_LISTED: usize = 1_000_000;

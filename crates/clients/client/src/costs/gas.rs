@@ -9,21 +9,21 @@ use std::time::Duration;
 
 use alloy::primitives::{Address, B256, U256};
 use iono_bindings::IERC20;
+use iono_error::{Error, ErrorKind, Result};
+use iono_reader::amount::Amount;
+use iono_reader::chain::{CallContext as _, Chain, Mention, PaidTransaction, creation_blocks};
+use iono_reader::token::ether;
+use iono_reader::whole_price::{Dollars, Gas, WholePrice};
+use iono_transactor::dollar_rates::{PRICE_TIMEOUT, price_within};
 
 use super::funds::Funds;
 use super::keys::{self, Signers};
 use super::ledger::{Gap, Label, Ledger, Payment, Service, Subject, Sums};
 use super::own_logs::Payer;
 use super::window::Window;
-use crate::amount::Amount;
-use crate::chain::{CallContext as _, Chain, Mention, PaidTransaction, creation_blocks};
 use crate::client::Client;
-use crate::dollar_rates::{PRICE_TIMEOUT, price_within};
-use crate::error::{Error, ErrorKind, Result};
 use crate::leases::many_order_words;
 use crate::spending_keys::SpendingKey;
-use crate::token::ether;
-use crate::whole_price::{Dollars, Gas, WholePrice};
 
 /// A signer that sends its gas money back keeps the margin of that transfer, which is below this multiple of its cost.
 const MAX_REST_MULTIPLE: u64 = 20;

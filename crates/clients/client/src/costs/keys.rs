@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 
 use alloy::primitives::Address;
 use iono_bindings::ISpendingKey::SignerSet;
+use iono_error::Result;
+use iono_reader::chain::filter;
 
 use super::ledger::{Label, Ledger, Service, Subject};
 use super::own_logs::Payer;
 use super::window::{MAX_TOPICS, Window};
-use crate::chain::filter;
-use crate::error::Result;
 use crate::spending_keys::{HOST_GROUP_PREFIX, REPLICAS_GROUP_PREFIX, SpendingKey, group_name};
 
 /// An account that signs for a spending key, or has done so.

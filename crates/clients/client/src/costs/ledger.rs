@@ -5,11 +5,11 @@ use std::fmt;
 use std::ops::AddAssign;
 
 use alloy::primitives::{Address, B256, U256};
+use iono_reader::whole_price::Gas;
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::day::Day;
-use crate::whole_price::Gas;
 
 /// The kind of thing that was paid for. A row's `service` is never `service` or `spending_key`; only its `kind` is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]

@@ -4,11 +4,11 @@ use alloy::primitives::Address;
 use alloy::providers::Provider as _;
 use alloy::rpc::types::Filter;
 use iono_bindings::account_abstraction::{ACCOUNT_CODE, delegate_in};
+use iono_error::{ErrorContext as _, ErrorKind, Result};
+use iono_reader::chain::{BlockRanges, History, Limit, LogQuery, SentNotes};
 
 use super::window::Window;
-use crate::chain::{BlockRanges, History, Limit, LogQuery, SentNotes};
 use crate::client::Client;
-use crate::error::{ErrorContext as _, ErrorKind, Result};
 
 /// Only logs have these facts, so their read may be long: a year of two-second blocks in ranges of 1,000.
 pub(super) const MAX_RANGES: u64 = 20_000;

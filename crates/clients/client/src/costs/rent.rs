@@ -12,17 +12,17 @@ use alloy::primitives::{B256, U256};
 use alloy::sol_types::SolCall;
 use iono_bindings::ILeaseBook::{LeaseSettled, changesOfCall, leaseWordsCall, paidSecondsCall};
 use iono_bindings::{LeaseWords, OrderWords, view_many};
+use iono_error::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_primitives::LeaseState;
+use iono_reader::amount::Amount;
+use iono_reader::chain::{filter, topic};
 use serde::Serialize;
 
 use super::day::{Day, spread};
 use super::forfeits;
 use super::ledger::{Gap, Label, Ledger, Payment, Service, Subject, Sums};
 use super::window::{MAX_TOPICS, Window};
-use crate::amount::Amount;
-use crate::chain::{filter, topic};
 use crate::client::Client;
-use crate::error::{Error, ErrorContext as _, ErrorKind, Result};
 use crate::funds::holdings::{lock_of, orders_of};
 use crate::leases::{
     MAX_ROUNDING, MAX_SETTLEMENT_RANGES, billed_until, earliest_lease_block, many_order_words, unsettled_rent,

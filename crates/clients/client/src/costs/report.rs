@@ -3,16 +3,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use alloy::primitives::U256;
+use iono_error::Result;
+use iono_reader::amount::Amount;
+use iono_reader::token::Tokens;
+use iono_reader::whole_price::{Dollars, EtherPrice, Gas};
+use iono_transactor::dollar_rates::DollarRates;
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::day::Day;
 use super::ledger::{Entry, Gap, Ledger, Service, Subject, Sums};
-use crate::amount::Amount;
-use crate::dollar_rates::DollarRates;
-use crate::error::Result;
-use crate::token::Tokens;
-use crate::whole_price::{Dollars, EtherPrice, Gas};
 
 /// What rows are told apart by. Different tokens never share a row.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -5,11 +5,11 @@ use std::ops::RangeInclusive;
 
 use alloy::rpc::types::Filter;
 use futures::future::try_join_all;
+use iono_error::Result;
+use iono_reader::chain::{CONCURRENT_READS, Chain, Limit, LogQuery};
 
 use super::day::Day;
 use super::ledger::{Ledger, Payment};
-use crate::chain::{CONCURRENT_READS, Chain, Limit, LogQuery};
-use crate::error::Result;
 
 /// Largest number of values for one topic of a filter. Geth takes 1,000.
 pub(super) const MAX_TOPICS: usize = 500;

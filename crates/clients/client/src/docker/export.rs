@@ -18,11 +18,10 @@ use bytes::Bytes;
 use flate2::bufread::MultiGzDecoder;
 use futures::{Stream, StreamExt as _, stream};
 use iono_manifest::{BlobDigest, MAX_SERVICES};
+use iono_private_files::MAX_FILE;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
-
-use crate::files::MAX_FILE;
 
 const CHUNK_BYTES: usize = 256 << 10;
 const GZIP_MAGIC: [u8; 2] = [0x1f, 0x8b];

@@ -2,10 +2,10 @@
 
 use std::path::{Component, Path, PathBuf};
 
+use iono_error::{ErrorContext as _, ErrorKind, Result};
 use tokio_util::io::SyncIoBridge;
 
 use super::{check, command, spawn};
-use crate::error::{ErrorContext as _, ErrorKind, Result};
 
 /// A longer chain of links is taken for a loop.
 const MAX_LINKS: usize = 8;

@@ -5,10 +5,9 @@ use std::path::Path;
 
 use iono_lease_api::Problem;
 use iono_manifest::Diagnostic;
+use iono_reader::amount::Amount;
 use schemars::JsonSchema;
 use serde::Serialize;
-
-use crate::amount::Amount;
 
 /// The amounts of an order.
 #[derive(Debug, Clone, Serialize, JsonSchema)]

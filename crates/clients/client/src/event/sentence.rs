@@ -4,10 +4,10 @@ use std::fmt;
 
 use iono_lease_api::ServiceStatus;
 use iono_primitives::CloseReason;
+use iono_primitives::size::format_bytes;
+use iono_time::format as time;
 
 use super::{Event, describe_problem, format_finding};
-use crate::size::format_bytes;
-use crate::time;
 
 impl fmt::Display for Event {
     #[expect(clippy::too_many_lines, reason = "one sentence for each event")]

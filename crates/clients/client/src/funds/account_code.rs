@@ -3,11 +3,11 @@
 use alloy::primitives::{Bytes, U256};
 use alloy::providers::Provider as _;
 use iono_bindings::IERC20;
+use iono_error::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_transactor::paymaster::Delegation;
+use iono_transactor::tx::{Step, StepReceipt};
 
 use crate::client::Client;
-use crate::error::{Error, ErrorContext as _, ErrorKind, Result};
-use crate::paymaster::Delegation;
-use crate::tx::{Step, StepReceipt};
 
 const STEP_NAME: &str = "revoke_delegation";
 const DOING: &str = "revoke the delegation";

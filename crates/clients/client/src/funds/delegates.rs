@@ -5,14 +5,14 @@ use std::collections::BTreeSet;
 use alloy::primitives::aliases::U40;
 use alloy::primitives::{Address, U256};
 use iono_bindings::ILeaseAccess::{self, DelegateSet};
+use iono_error::Result;
+use iono_reader::chain::{Chain, topic};
+use iono_transactor::tx::{Step, StepReceipt};
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::wallets_of;
-use crate::chain::{Chain, topic};
 use crate::client::Client;
-use crate::error::Result;
-use crate::tx::{Step, StepReceipt};
 
 /// An account's access to a wallet's leases.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]

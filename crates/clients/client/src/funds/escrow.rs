@@ -5,19 +5,19 @@
 
 use alloy::primitives::{Address, U256};
 use iono_bindings::IEscrow;
+use iono_error::{Error, ErrorKind, Result};
+use iono_reader::amount::{Amount, AmountOrAll};
+use iono_reader::chain::{CallContext, Chain};
+use iono_reader::token::Token;
+use iono_transactor::allowance;
+use iono_transactor::paymaster::FIRST_PAYMENT_TRANSACTIONS;
+use iono_transactor::permit::SignedPermit;
+use iono_transactor::tx::{Sender, Step, StepReceipt};
 use serde::Serialize;
 
 use super::{free_balance, wallets_of};
-use crate::allowance;
-use crate::amount::{Amount, AmountOrAll};
-use crate::chain::{CallContext, Chain};
 use crate::client::Client;
-use crate::error::{Error, ErrorKind, Result};
 use crate::event::Event;
-use crate::paymaster::FIRST_PAYMENT_TRANSACTIONS;
-use crate::permit::SignedPermit;
-use crate::token::Token;
-use crate::tx::{Sender, Step, StepReceipt};
 
 /// The wallet that takes a deposit.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]

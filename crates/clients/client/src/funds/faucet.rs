@@ -11,18 +11,18 @@ use alloy::providers::ext::AnvilApi as _;
 use alloy::rpc::types::TransactionRequest;
 use alloy::sol_types::SolCall as _;
 use iono_bindings::{IDevDollar, IERC20, IFaucet};
+use iono_error::{Error, ErrorContext, ErrorKind, Result};
+use iono_reader::amount::Amount;
+use iono_reader::chain::{CallContext as _, Chain};
+use iono_reader::token::{Token, ether};
 use iono_tasks::Backoff;
+use iono_transactor::local_account::is_nonce_race;
+use iono_transactor::paymaster::GasPayment;
+use iono_transactor::tx::{PlannedStep, Step, StepReceipt, end_dry_run};
 use serde::Serialize;
 
-use crate::amount::Amount;
-use crate::chain::{CallContext as _, Chain};
 use crate::client::Client;
-use crate::error::{Error, ErrorContext, ErrorKind, Result};
 use crate::event::Event;
-use crate::local_account::is_nonce_race;
-use crate::paymaster::GasPayment;
-use crate::token::{Token, ether};
-use crate::tx::{PlannedStep, Step, StepReceipt, end_dry_run};
 
 /// Other faucets send from the deployer's account too, and may take the same nonce.
 const NONCE_RETRY: Backoff = Backoff::constant(Duration::from_millis(150)).with_jitter().attempts(20);
@@ -97,11 +97,6 @@ impl Client {
             ether_given: gift.to_string(),
             transactions: vec![sent],
         })
-    }
-
-    /// Whether the chain is Anvil.
-    pub async fn is_devnet(&self) -> bool {
-        self.chain().rpc.get_client_version().await.is_ok_and(|version| version.starts_with("anvil/"))
     }
 }
 

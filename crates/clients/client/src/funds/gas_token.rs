@@ -3,13 +3,13 @@
 use alloy::primitives::{Address, U256};
 use iono_bindings::IERC20;
 use iono_chain::{GasCosts, GasUse};
+use iono_error::{Error, ErrorKind, Result};
+use iono_reader::amount::Amount;
+use iono_reader::token::Token;
+use iono_transactor::paymaster::{GasPayment, TokenTariff};
+use iono_transactor::tx::{Step, StepReceipt};
 
-use crate::amount::Amount;
 use crate::client::Client;
-use crate::error::{Error, ErrorKind, Result};
-use crate::paymaster::{GasPayment, TokenTariff};
-use crate::token::Token;
-use crate::tx::{Step, StepReceipt};
 
 /// The limit of a transfer to an account that has none of the token.
 const TRANSFER_GAS_LIMIT: GasUse = GasUse { transactions: 1, gas: 100_000, new_slots: 4 };

@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use alloy::primitives::U256;
 use iono_bindings::ILeaseBook::lockedOfCall;
 use iono_bindings::OrderWords;
+use iono_error::Result;
 use iono_primitives::{OrderState, Rate, money};
+use iono_reader::chain::Chain;
 
-use crate::chain::Chain;
-use crate::error::Result;
 use crate::leases::{many_order_words, orders_to_read};
 
 /// (reserved, locked) by wallet and token id, in the smallest units.

@@ -2,13 +2,13 @@
 
 use alloy::primitives::Address;
 use iono_bindings::{AddressBook, IERC20};
+use iono_error::{Error, ErrorKind, Result};
+use iono_reader::amount::Amount;
+use iono_reader::token::Token;
+use iono_transactor::tx::{Step, StepReceipt};
 use serde::Serialize;
 
-use crate::amount::Amount;
 use crate::client::Client;
-use crate::error::{Error, ErrorKind, Result};
-use crate::token::Token;
-use crate::tx::{Step, StepReceipt};
 
 /// Tokens that were sent to another account.
 #[derive(Debug, Clone, Serialize)]

@@ -2,13 +2,13 @@
 //! variables count: the provider may have it, or reach a registry that the tenant does not.
 
 use futures::future::join_all;
+use iono_error::{Error, ErrorKind, Result};
 use iono_image_registry::{Environment, ImageSummary, builds_of};
 use iono_manifest::{BlobDigest, Deployment, PullPolicy, Service, UNBUILT_IMAGE};
 use iono_primitives::GpuModel;
 
 use super::{ImageNeeds, ServiceNeeds, cuda};
 use crate::client::Client;
-use crate::error::{Error, ErrorKind, Result};
 use crate::event::Event;
 use crate::images::{is_own, own, registry};
 use crate::manifest::Manifest;

@@ -3,7 +3,9 @@
 use std::io;
 use std::path::Path;
 
+use iono_error::{ErrorContext as _, ErrorKind, Result};
 use iono_manifest::{Addition, Build, BuildBase, Dockerfile};
+use iono_private_files as files;
 use serde_json::json;
 use tokio::process::Command;
 
@@ -12,9 +14,7 @@ use super::destination::platform_or_usual;
 use super::own::REPOSITORY;
 use crate::client::Client;
 use crate::docker;
-use crate::error::{ErrorContext as _, ErrorKind, Result};
 use crate::event::Event;
-use crate::files;
 
 impl Client {
     /// Builds an own image, and returns its name for manifests. The platform is `linux/amd64` unless it is given, and on

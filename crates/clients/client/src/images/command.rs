@@ -1,12 +1,12 @@
 //! What an image runs when it is given no command.
 
+use iono_error::{Error, ErrorKind, Result};
 use iono_manifest::{BlobDigest, Credentials};
 use serde_json::Value;
 
 use super::{own, registry};
 use crate::client::Client;
 use crate::docker;
-use crate::error::{Error, ErrorKind, Result};
 
 /// What `docker run IMAGE` would start.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -4,11 +4,11 @@
 use std::fs::File;
 use std::path::{Path, PathBuf};
 
+use iono_error::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_manifest::BlobDigest;
 
 use crate::client::Client;
 use crate::docker::Export;
-use crate::error::{Error, ErrorContext as _, ErrorKind, Result};
 
 /// The file in which a folder of images has an own image. It is `None` for the name of any other image.
 pub fn archive_in(folder: &Path, image: &str) -> Option<PathBuf> {

@@ -9,16 +9,16 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use iono_error::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_manifest::{BlobDigest, LeaseManifest};
+use iono_private_files as files;
 use serde_json::Value;
 
 use super::destination::platform_or_usual;
 use super::folder;
 use crate::client::Client;
 use crate::docker::{self, BlobSizes, Configuration, Export};
-use crate::error::{Error, ErrorContext as _, ErrorKind, Result};
 use crate::event::Event;
-use crate::files;
 
 /// The name under which the tenant's Docker keeps own images.
 pub(super) const REPOSITORY: &str = "ionosphere-upload";

@@ -1,12 +1,12 @@
 //! Makes the own images of a manifest, before anything is ordered or changed.
 
 use futures::future::{BoxFuture, join_all};
+use iono_error::Result;
 use iono_image_registry::Resolution;
 use iono_manifest::{LeaseManifest, PullPolicy, Service};
 
 use super::build::build;
 use crate::client::Client;
-use crate::error::Result;
 use crate::event::Event;
 use crate::manifest::Manifest;
 

@@ -7,16 +7,16 @@ use std::time::{Duration, Instant};
 
 use futures::future::BoxFuture;
 use futures::{StreamExt as _, TryStreamExt as _};
+use iono_error::{Error, ErrorKind, Result};
 use iono_lease_api::{BlobState, BlobStates, BlobUpload, ClientError, SaltedManifest};
 use iono_manifest::BlobDigest;
+use iono_primitives::size::format_bytes;
 
 use super::own;
 use crate::client::Client;
 use crate::docker::Export;
-use crate::error::{Error, ErrorKind, Result};
 use crate::event::Event;
 use crate::remote::{RemoteContext as _, RemoteLease, is_behind};
-use crate::size::format_bytes;
 
 /// How often an upload goes on after a break. The provider is paid meanwhile, so it may not ask for ever.
 const MAX_ATTEMPTS: u32 = 10;

@@ -19,22 +19,23 @@ use std::time::Duration;
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
 use iono_bindings::{OrderWords, order_flags};
+use iono_error::Result;
 use iono_lease_api::{BidAnswer, BidDecision, NoBidReason};
 use iono_matching::eligibility::why_not_any;
 use iono_primitives::{OrderId, OrderState, Resources};
+use iono_reader::chain::Chain;
+use iono_reader::provider_api::query_provider;
+use iono_reader::providers;
+use iono_reader::providers::Provider;
 use rand::seq::SliceRandom as _;
 use tokio::time::{Instant, timeout_at};
 
-use crate::chain::Chain;
 use crate::client::Client;
 use crate::draft::unpack_ids;
-use crate::error::Result;
 use crate::event::Event;
 use crate::lease::terms;
 use crate::leases::many_order_words;
 use crate::offers::{self, ANSWER_TIMEOUT, ProviderOffer};
-use crate::providers::{self, Provider};
-use crate::remote;
 
 /// Largest number of providers that are asked. One busy provider among them is enough.
 const MAX_ASKED: usize = 32;
@@ -202,7 +203,7 @@ async fn ask_all(
 }
 
 async fn ask(client: &Client, provider: &Provider, order: &VoidOrder, resources: &Resources) -> NoBid {
-    let question = remote::query_provider(provider, ANSWER_TIMEOUT, |api| async move {
+    let question = query_provider(provider, ANSWER_TIMEOUT, |api| async move {
         let api = if client.is_public_only() { api.public_only() } else { api };
         let no_bid = classify(&api.why_no_bid(OrderId(order.id)).await?);
         if no_bid != NoBid::PerhapsBusy {

@@ -10,19 +10,19 @@ use std::time::{Duration, Instant};
 
 use alloy::primitives::U256;
 use iono_bindings::OrderWords;
+use iono_error::{Error, ErrorKind, Result};
 use iono_primitives::OrderState;
 use iono_tasks::Backoff;
+use iono_time::format::format_span;
+use iono_transactor::tx::StepReceipt;
 
 use super::race::{self, LostRace, VoidOrder};
 use super::{LeaseKeeper, Selection, Workload};
 use crate::client::Client;
-use crate::error::{Error, ErrorKind, Result};
 use crate::event::{Event, Unfinished};
 use crate::leases::order_words;
 use crate::order::{Deployed, DirectPolicy, PendingOrder};
 use crate::store::DeploymentRecord;
-use crate::time::format_span;
-use crate::tx::StepReceipt;
 
 /// How often a rental orders again for a lost race. Each order costs gas, and one provider could claim a race each time.
 const MAX_LOST_RACES: u32 = 10;

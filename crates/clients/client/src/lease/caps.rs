@@ -5,17 +5,17 @@ use alloy::eips::BlockId;
 use alloy::primitives::U256;
 use iono_bindings::ISpendingKey::{acceptedRateOfCall, extendCappedCall, updateCappedCall};
 use iono_bindings::{ILeaseBook, LeaseWords, Spec};
+use iono_error::{Error, ErrorKind, Result};
 use iono_matching::Bid;
 use iono_primitives::Rate;
+use iono_reader::chain::CallContext as _;
+use iono_reader::token::Token;
+use iono_transactor::tx::Step;
 
 use super::Lease;
 use super::signed_quote::CheckedQuote;
-use crate::chain::CallContext as _;
-use crate::error::{Error, ErrorKind, Result};
 use crate::funds::holdings::lock_of;
 use crate::spending_keys::{KeyState, SpendingKey, route};
-use crate::token::Token;
-use crate::tx::Step;
 
 /// By rounding, an update may lock this many units more than [`added_cost`].
 const UPDATE_ROUNDING: U256 = U256::from_limbs([6, 0, 0, 0]);

@@ -8,6 +8,7 @@ mod runner;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
+use iono_error::{Error, ErrorKind, Result};
 use iono_lease_api::SaltedManifest;
 use iono_manifest::{Service, ServiceResources};
 use iono_primitives::platform::Platform;
@@ -20,7 +21,6 @@ use self::gpus::LeasedCards;
 use self::local_program::ProgramSource;
 use self::runner::{CopiedProgram, Runner};
 use super::Lease;
-use crate::error::{Error, ErrorKind, Result};
 use crate::event::Event;
 use crate::leases::existing_lease;
 

@@ -1,10 +1,10 @@
 //! Ends all leases and open orders of an account.
 
+use iono_error::{Error, Result};
 use serde::Serialize;
 
 use super::payment::Closed;
 use crate::client::Client;
-use crate::error::{Error, Result};
 use crate::funds::Access;
 use crate::spending_keys::SpendingKey;
 

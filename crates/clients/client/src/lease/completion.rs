@@ -2,13 +2,13 @@
 
 use alloy::primitives::U256;
 use iono_bindings::ILeaseBook;
+use iono_error::Result;
 use iono_lease_api::{LeaseStatus, ReplicaState, SaltedManifest};
+use iono_transactor::tx::{Step, StepReceipt};
 
 use super::Lease;
 use crate::client::Client;
-use crate::error::Result;
 use crate::event::Event;
-use crate::tx::{Step, StepReceipt};
 
 impl Client {
     /// Whether providers of this market can close a lease whose workload has ended. Older markets bill it on.

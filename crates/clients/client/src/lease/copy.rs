@@ -14,6 +14,7 @@ mod upload;
 
 use std::path::{Path, PathBuf};
 
+use iono_error::{Error, ErrorContext, ErrorKind, Result};
 use iono_lease_api::FilePath;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -22,7 +23,6 @@ use self::blob::Blob;
 use self::journal::Journal;
 use self::transfer::Transfer;
 use super::Lease;
-use crate::error::{Error, ErrorContext, ErrorKind, Result};
 
 /// A copy into a service.
 #[derive(Debug, Clone, Serialize, JsonSchema)]

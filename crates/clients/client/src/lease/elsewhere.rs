@@ -5,13 +5,13 @@ use std::time::Duration;
 
 use futures::{StreamExt as _, stream};
 use iono_bindings::LeaseWords;
+use iono_error::{Error, ErrorKind, Result};
 use iono_lease_api::SaltedManifest;
 use iono_primitives::{CloseReason, LeaseState, OrderState};
 use iono_time::DAY;
 
 use super::{Status, terms};
 use crate::client::Client;
-use crate::error::{Error, ErrorKind, Result};
 use crate::funds::holdings::orders_of;
 use crate::funds::wallets_of;
 use crate::leases::many_lease_words;

@@ -1,12 +1,12 @@
 //! Asks a lease's provider whether it would serve added time. The contract sells that without the provider's consent.
 
+use iono_error::{Error, ErrorKind, Result};
 use iono_lease_api::{Problem, ServiceStatus};
+use iono_time::format::format_timestamp;
 
 use super::Lease;
-use crate::error::{Error, ErrorKind, Result};
 use crate::leases::existing_lease;
 use crate::offers::ANSWER_TIMEOUT;
-use crate::time::format_timestamp;
 
 impl Lease {
     /// Fails if its provider has said that it will not serve more time, or not before its maintenance is over. A

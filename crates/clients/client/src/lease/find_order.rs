@@ -12,12 +12,12 @@ use iono_bindings::IEscrow::WalletCreated;
 use iono_bindings::IOrderBook::OrderCreated;
 use iono_bindings::ISpendingKey::{self, Counted};
 use iono_bindings::account_abstraction::{ACCOUNT_CODE, BundledOperation, delegate_in};
+use iono_error::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_primitives::OrderState;
+use iono_reader::chain::{BlockRanges, CallContext as _, Chain, LogQuery, creation_blocks, filter, topic};
 use serde::Deserialize;
 
 use super::terms;
-use crate::chain::{BlockRanges, CallContext as _, Chain, LogQuery, creation_blocks, filter, topic};
-use crate::error::{Error, ErrorContext as _, ErrorKind, Result};
 use crate::funds::holdings::orders_of;
 use crate::funds::wallets_of;
 use crate::leases::order_words;

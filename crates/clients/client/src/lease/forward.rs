@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use bytes::BytesMut;
 use futures::TryStreamExt as _;
+use iono_error::{Error, ErrorContext, ErrorKind, Result};
 use iono_lease_api::{ShellInput, ShellOutput, ShellSession};
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
@@ -13,7 +14,6 @@ use tokio::task::JoinSet;
 
 use super::logs::has_ended;
 use super::replica::Replica;
-use crate::error::{Error, ErrorContext, ErrorKind, Result};
 use crate::event::Event;
 
 const PIECE_BYTES: usize = 60 << 10;

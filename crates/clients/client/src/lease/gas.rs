@@ -4,19 +4,20 @@
 use alloy::eips::BlockId;
 use alloy::primitives::U256;
 use iono_bindings::{ILeaseBook, Spec};
+use iono_error::{Error, ErrorKind, Result};
 use iono_primitives::{Rate, Resources};
+use iono_reader::provider_api::query_provider;
+use iono_reader::providers::Provider;
+use iono_reader::token::Token;
+use iono_transactor::tx::StepReceipt;
 
 use super::update::{missing_deposit, price_change};
 use super::{Lease, signed_quote, terms};
-use crate::error::{Error, ErrorKind, Result};
 use crate::event::Event;
 use crate::leases::existing_lease;
 use crate::offers::{ANSWER_TIMEOUT, ProviderOffer};
 use crate::prices::dollars;
-use crate::providers::Provider;
-use crate::remote::{Permission, RemoteLease, query_provider};
-use crate::token::Token;
-use crate::tx::StepReceipt;
+use crate::remote::{Permission, RemoteLease};
 
 /// The tenant's transactions for a new rate cost about this part of what a provider asks for its gas.
 const UPDATE_COST_IN_PROVIDER_GAS: f64 = 0.75;

@@ -5,11 +5,11 @@ mod workload;
 
 use iono_health::{About, Finding, Kind, Severity};
 use iono_lease_api::{LimitHit, Notice};
+use iono_time::format::{format_span, format_timestamp};
 use iono_time::{DAY, HOUR, unix_now};
 
 use super::{LeaseDetails, LeaseOverview, LeaseSummary, ServiceSummary};
 use crate::spending_keys::{RenewalState, RenewalStatus};
-use crate::time::{format_span, format_timestamp};
 
 /// What decides about the findings of a lease that is active or paused.
 #[derive(Debug, Clone, Default)]

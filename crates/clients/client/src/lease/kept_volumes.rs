@@ -2,10 +2,10 @@
 //! commented out or in another profile, while a provider deletes each volume that the manifest no longer has.
 
 use alloy::primitives::B256;
+use iono_error::{Error, ErrorKind, Result};
 use iono_manifest::{LeaseManifest, Service, VolumeKind};
 
 use super::Lease;
-use crate::error::{Error, ErrorKind, Result};
 
 impl Lease {
     /// Refuses a manifest that lacks a persistent volume of the agreed one.

@@ -6,8 +6,13 @@ use std::time::Duration;
 use alloy::primitives::Address;
 use futures::{StreamExt as _, stream};
 use iono_bindings::{LeaseWords, OrderWords};
+use iono_error::Result;
 use iono_lease_api::{CrashWarning, LastExit, LeaseStatus, MoneyWarning, Notice, Problem, ServiceStatus};
 use iono_primitives::{CloseReason, LeaseState, OrderState, Rate};
+use iono_reader::amount::HourlyRate;
+use iono_reader::chain::Chain;
+use iono_reader::providers::Provider;
+use iono_reader::token::Token;
 use iono_time::DAY;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -15,19 +20,14 @@ use tokio::sync::OnceCell;
 
 use super::endpoints::WorkloadEndpoints;
 use super::notice::notices_of;
-use crate::amount::HourlyRate;
-use crate::chain::Chain;
 use crate::client::Client;
-use crate::error::Result;
 use crate::event::Event;
 use crate::funds::delegates::delegated_to;
 use crate::funds::holdings::orders_of;
 use crate::funds::{Access, wallets_of};
 use crate::leases::{many_lease_words, money_warning, seconds_left, state_name};
-use crate::providers::Provider;
 use crate::remote::{CONCURRENT_REQUESTS, Permission, RemoteLease, client_identity};
 use crate::spending_keys::{RenewalStatus, SpendingKey};
-use crate::token::Token;
 
 /// Largest number of leases whose providers are queried.
 const MAX_STATUS_REQUESTS: usize = 100;

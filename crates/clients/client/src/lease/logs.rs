@@ -5,12 +5,12 @@ use std::time::{Duration, Instant};
 
 use futures::stream::{self, BoxStream};
 use futures::{StreamExt as _, TryStreamExt as _};
+use iono_error::Result;
 use iono_lease_api::{ClientError, EventQuery, LeaseEvent, LogLine, LogQuery};
 use iono_primitives::LeaseState;
 
 use super::Lease;
 use crate::client::Client;
-use crate::error::Result;
 use crate::event::Event;
 use crate::leases::lease_words;
 use crate::remote::{self, Permission, RemoteContext, RemoteLease};

@@ -3,12 +3,12 @@
 use std::time::{Duration, Instant};
 
 use alloy::primitives::B256;
+use iono_error::{Error, ErrorKind, Result};
 use iono_lease_api::{ManifestReceipt, SaltedManifest};
 use serde::Serialize;
 
 use super::find_order::order_of;
 use super::{Lease, terms};
-use crate::error::{Error, ErrorKind, Result};
 use crate::images::upload::send_images;
 use crate::manifest::Manifest;
 use crate::remote::{self, Permission, RemoteContext, RemoteLease, is_behind};

@@ -5,18 +5,18 @@ use std::cmp::Reverse;
 use alloy::primitives::U256;
 use iono_bindings::IRatings::{FalseEndMarked, markFalseEndCall, uncountedFeesOfCall};
 use iono_bindings::{LeaseWords, Stage};
+use iono_error::{Error, ErrorKind, Result};
 use iono_primitives::CloseReason;
+use iono_reader::false_ends::market_has_marks;
+use iono_transactor::tx::{Step, StepReceipt};
 use serde::Serialize;
 
 use super::Lease;
-use crate::error::{Error, ErrorKind, Result};
 use crate::event::Event;
-use crate::false_ends::market_has_marks;
 use crate::funds::holdings::orders_of;
 use crate::funds::wallets_of;
 use crate::leases::existing_lease;
 use crate::spending_keys::{SpendingKey, route};
-use crate::tx::{Step, StepReceipt};
 
 /// Largest number of leases whose fees one mark counts, since each costs gas. Later marks count the others.
 const MAX_COUNTED_LEASES: usize = 32;

@@ -3,11 +3,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use iono_error::{Error, ErrorKind, Result};
 use iono_lease_api::SaltedManifest;
 use iono_primitives::LeaseState;
 
 use crate::client::Client;
-use crate::error::{Error, ErrorKind, Result};
 use crate::leases::many_lease_words;
 
 impl Client {

@@ -5,16 +5,17 @@ use std::collections::BTreeMap;
 use alloy::primitives::U256;
 use futures::{StreamExt as _, stream};
 use iono_bindings::ProfileWord;
+use iono_error::{Error, ErrorKind, Result};
 use iono_lease_api::{Hosting, Notice};
+use iono_reader::chain::CallContext as _;
+use iono_reader::provider_api::query_provider;
+use iono_reader::providers::{Provider, is_draining};
 
 use super::Lease;
-use crate::chain::CallContext as _;
 use crate::client::Client;
-use crate::error::{Error, ErrorKind, Result};
 use crate::leases::existing_lease;
 use crate::offers::ANSWER_TIMEOUT;
-use crate::providers::{Provider, is_draining};
-use crate::remote::{CONCURRENT_REQUESTS, query_provider};
+use crate::remote::CONCURRENT_REQUESTS;
 
 impl Lease {
     /// The notice of the lease's provider, if that drains. The lease can then be neither extended nor renewed. The

@@ -1,10 +1,10 @@
 //! Recognises a lease whose confirmation was missed through an outage of the chain. The contract closes it as expired.
 
 use iono_bindings::LeaseWords;
+use iono_error::Result;
 use iono_primitives::CloseReason;
 
 use super::{Lease, terms};
-use crate::error::Result;
 use crate::leases::{existing_lease, order_words};
 
 impl Lease {

@@ -1,9 +1,9 @@
 //! Decides which private images are uploaded for a lease that exists.
 
+use iono_error::Result;
 use iono_lease_api::Hosting;
 
 use super::{Lease, terms};
-use crate::error::Result;
 use crate::images::prepare::Preparation;
 use crate::manifest::Manifest;
 use crate::remote::Permission;

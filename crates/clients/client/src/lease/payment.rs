@@ -2,20 +2,20 @@
 
 use alloy::primitives::U256;
 use iono_bindings::{ILeaseBook, IRatings, OrderWords};
+use iono_error::{Error, ErrorKind, Result};
 use iono_primitives::{CloseReason, Group, LeaseState, Rate};
+use iono_reader::amount::Amount;
+use iono_reader::token::Token;
+use iono_transactor::tx::{Sender, Step, StepReceipt};
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{Approval, Lease, terms};
-use crate::amount::Amount;
-use crate::error::{Error, ErrorKind, Result};
 use crate::event::Event;
 use crate::funds::free_balance;
 use crate::funds::holdings::lock_of;
 use crate::leases::{self, existing_lease, order_words};
 use crate::remote::{Permission, RemoteContext as _};
-use crate::token::Token;
-use crate::tx::{Sender, Step, StepReceipt};
 
 /// By rounding, an extension may cost this many units more than the lock for the added seconds.
 const MAX_ROUNDING: U256 = U256::from_limbs([3, 0, 0, 0]);

@@ -4,10 +4,10 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
+use iono_error::{Error, ErrorKind};
 use iono_lease_api::{LeaseStatus, Problem, ServiceStatus};
 use iono_manifest::{LeaseManifest, Service};
 
-use crate::error::{Error, ErrorKind};
 use crate::event::{Event, describe_problem};
 
 /// When a service's time to become ready is over, its provider needs this long to say what the service has answered.

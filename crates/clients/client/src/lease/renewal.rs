@@ -3,21 +3,21 @@
 use alloy::primitives::U256;
 use alloy::primitives::aliases::U40;
 use iono_bindings::{ISpendingKey, ISpendingKeys, LeaseWords, Renewal};
+use iono_error::{Error, ErrorKind, Result};
 use iono_lease_api::Hosting;
 use iono_primitives::LeaseState;
+use iono_reader::providers::Provider;
+use iono_time::format::format_span;
+use iono_transactor::tx::{Step, StepReceipt};
 
 use super::Lease;
 use super::notice::hosting_of;
-use crate::error::{Error, ErrorKind, Result};
 use crate::event::Event;
 use crate::leases::{existing_lease, not_found, order_words, state_name};
 use crate::offers::gas_dollars_of;
 use crate::prices::{dollars, per_hour, rate_of_dollars};
-use crate::providers::Provider;
 use crate::spending_keys::limits::{Pricing, default_period, min_paying_period};
 use crate::spending_keys::{RenewalPlan, RenewalStatus, RenewalTerms, SpendingKey};
-use crate::time::format_span;
-use crate::tx::{Step, StepReceipt};
 
 impl Lease {
     /// The lease's renewal; `None` unless it is marked as renewing.

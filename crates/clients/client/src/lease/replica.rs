@@ -4,11 +4,11 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures::StreamExt as _;
+use iono_error::{Error, Result};
 use iono_lease_api::{ClientError, Hosting, ReplicaPort, ShellRequest, ShellSession, TtySize};
 use tokio::sync::{Mutex, OnceCell};
 
 use super::Lease;
-use crate::error::{Error, Result};
 use crate::remote::{Permission, RemoteContext, RemoteLease};
 
 /// Time after which the provider's address and the certificate are read again.

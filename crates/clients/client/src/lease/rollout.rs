@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use alloy::primitives::B256;
+use iono_error::{Error, ErrorKind, Result};
 use iono_lease_api::{LeaseStatus, SaltedManifest, ServiceStatus};
 use iono_manifest::{HttpOptions, LeaseManifest, PullPolicy, Service};
 use iono_primitives::{CloseReason, LeaseState};
@@ -14,7 +15,6 @@ use super::manifest::put_manifest;
 use super::problems::ProblemTracker;
 use super::terms::LeaseTerms;
 use crate::client::Client;
-use crate::error::{Error, ErrorKind, Result};
 use crate::event::Event;
 use crate::leases::lease_words;
 use crate::remote::RemoteLease;

@@ -4,12 +4,12 @@ use alloy::primitives::aliases::{U40, U80};
 use alloy::primitives::{Address, B256, Bytes, Signature, U256, keccak256};
 use alloy::sol_types::{Eip712Domain, SolStruct as _, SolValue as _, eip712_domain};
 use iono_bindings::{ILeaseBook, Quote, Spec};
+use iono_error::{Error, ErrorKind, Result};
 use iono_lease_api::{QuoteRequest, SignedQuote};
 use iono_primitives::Rate;
+use iono_reader::chain::Chain;
 use iono_time::unix_now;
 
-use crate::chain::Chain;
-use crate::error::{Error, ErrorKind, Result};
 use crate::remote::{RemoteContext, RemoteLease};
 
 /// Minimum remaining validity of a quote in seconds, so that the transaction is mined in time.

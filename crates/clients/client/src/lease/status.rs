@@ -1,9 +1,12 @@
 //! One lease with its funds, services, URLs and ports, or an order that has no lease.
 
 use alloy::primitives::B256;
+use iono_error::{Error, Result};
 use iono_lease_api::{LeaseStatus, LimitHit, MoneyWarning, PausedReason, ServiceStatus};
 use iono_manifest::{LeaseManifest, VolumeKind};
 use iono_primitives::{CloseReason, OrderState, Rate, Region};
+use iono_reader::amount::{Amount, HourlyRate};
+use iono_reader::providers::Provider;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -11,11 +14,8 @@ use super::endpoints::{PublicPort, WorkloadEndpoints};
 use super::manifest::put_manifest;
 use super::usage::limits_hit;
 use super::{Lease, terms};
-use crate::amount::{Amount, HourlyRate};
-use crate::error::{Error, Result};
 use crate::event::Event;
 use crate::leases::{self, lease_words, money_warning, not_found, order_words, seconds_left, state_name};
-use crate::providers::Provider;
 use crate::remote::{self, Permission, RemoteLease};
 
 /// What became of an order.

@@ -7,9 +7,9 @@ use alloy::sol_types::SolEvent as _;
 use iono_bindings::ILeaseBook::{LeaseConfirmed, LeaseCreated, LeaseUpdated, ManifestChanged};
 use iono_bindings::IOrderBook::OrderCreated;
 use iono_bindings::{LeaseWords, OrderWords, Spec};
+use iono_error::{ErrorContext as _, ErrorKind, Result};
+use iono_reader::chain::{BlockRanges, Chain, LogQuery, creation_blocks, filter, topic};
 
-use crate::chain::{BlockRanges, Chain, LogQuery, creation_blocks, filter, topic};
-use crate::error::{ErrorContext as _, ErrorKind, Result};
 use crate::leases::{changes_of, earliest_lease_block, latest_start, not_found, order_words};
 
 /// The current terms.

@@ -6,19 +6,21 @@ use std::time::Duration;
 
 use alloy::primitives::{B256, U256};
 use iono_bindings::{ILeaseBook, LeaseWords, TermsWord};
+use iono_error::{Error, ErrorKind, Result};
 use iono_lease_api::{Hosting, SaltedManifest};
 use iono_primitives::{LeaseState, Rate, Resources};
+use iono_reader::amount::HourlyRate;
+use iono_reader::chain::{CallContext, Chain};
+use iono_reader::token::{Token, Tokens};
+use iono_transactor::tx::{Step, StepReceipt};
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::caps::added_cost;
 use super::terms::{self, LeaseTerms};
 use super::{Approval, Lease, rollout, signed_quote};
-use crate::amount::HourlyRate;
-use crate::chain::{CallContext, Chain};
 use crate::compose_features;
 use crate::draft::{self, OrderDraft, Price, ProviderFilter, bracket_steps};
-use crate::error::{Error, ErrorKind, Result};
 use crate::event::Event;
 use crate::funds::free_balance;
 use crate::funds::holdings::lock_of;
@@ -27,8 +29,6 @@ use crate::images::upload::send_images;
 use crate::manifest::{Deployment, Manifest, new_keys};
 use crate::remote::{Permission, RemoteLease};
 use crate::store::DeploymentRecord;
-use crate::token::{Token, Tokens};
-use crate::tx::{Step, StepReceipt};
 
 const ROLLOUT_TIMEOUT: Duration = Duration::from_secs(300);
 /// Largest number of seconds until the update is mined.

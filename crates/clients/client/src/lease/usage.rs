@@ -4,13 +4,13 @@ use std::time::Duration;
 
 use futures::StreamExt as _;
 use futures::stream::{self, BoxStream};
+use iono_error::Result;
 use iono_lease_api::{Hosting, LeaseStats, LimitHit, ReplicaStats};
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::Lease;
 use super::logs::has_ended;
-use crate::error::Result;
 use crate::event::Event;
 use crate::remote::{self, Permission, RemoteContext, RemoteLease};
 

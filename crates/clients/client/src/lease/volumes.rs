@@ -5,12 +5,12 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures::stream::BoxStream;
 use futures::{StreamExt as _, TryStreamExt as _};
+use iono_error::{ErrorKind, Result};
 use iono_lease_api::{Hosting, Problem, ReplicaVolume, SaltedManifest, ServiceStatus};
 use iono_primitives::Group;
 
 use super::{Lease, terms};
 use crate::client::Client;
-use crate::error::{ErrorKind, Result};
 use crate::remote::{Permission, RemoteContext as _, RemoteLease};
 use crate::restorer::Restorer;
 

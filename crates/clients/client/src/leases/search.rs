@@ -8,10 +8,10 @@ use alloy::primitives::U256;
 use iono_bindings::IEscrow::WalletCreated;
 use iono_bindings::IMarketLens::ordersOfCall;
 use iono_bindings::IOrderBook::walletOrdersCall;
+use iono_error::{ErrorContext as _, ErrorKind, Result};
+use iono_reader::chain::{Chain, Matches, filter, topic};
 
 use super::{many_order_words, order_count};
-use crate::chain::{Chain, Matches, filter, topic};
-use crate::error::{ErrorContext as _, ErrorKind, Result};
 
 /// Largest number of orders that are read on a market without the lens's searches, since the RPC is not trusted.
 const MAX_ORDERS: u64 = 10_000_000;

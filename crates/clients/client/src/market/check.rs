@@ -2,16 +2,16 @@
 
 use std::path::PathBuf;
 
+use iono_error::{Error, Result};
 use iono_manifest::{Diagnostic, FileKind, Format, Mode, OrderPlan};
 use iono_primitives::Resources;
+use iono_reader::amount::{Amount, HourlyRate};
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::quote::{Quote, QuoteOptions};
-use crate::amount::{Amount, HourlyRate};
 use crate::client::Client;
 use crate::draft::DEFAULT_DURATION;
-use crate::error::{Error, Result};
 use crate::manifest::Manifest;
 
 /// Decimals of amounts in a manifest's own denomination.
@@ -49,7 +49,7 @@ pub struct ManifestSummary {
     /// The manifest's services.
     pub services: Vec<ServiceImage>,
     /// The resources of all services together.
-    #[schemars(with = "crate::schemas::Resources")]
+    #[schemars(with = "iono_reader::schemas::Resources")]
     pub resources: Resources,
     /// The time that the manifest names.
     pub duration_seconds: Option<u32>,

@@ -4,12 +4,12 @@
 use std::collections::BTreeMap;
 
 use iono_matching::eligibility::why_not_any;
+use iono_reader::providers::Provider;
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::draft::OrderDraft;
 use crate::image_fit::LeftOut;
-use crate::providers::Provider;
 
 /// Counts of providers that could take an order.
 #[derive(Debug, Clone, Serialize, JsonSchema)]

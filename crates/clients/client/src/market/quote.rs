@@ -2,27 +2,27 @@
 
 use std::time::Duration;
 
+use iono_error::Result;
 use iono_manifest::{Deployment, Diagnostic};
 use iono_primitives::Resources;
+use iono_reader::amount::{Amount, HourlyRate};
+use iono_reader::providers::Provider;
+use iono_reader::whole_price::WholePrice;
 use rand::seq::SliceRandom as _;
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::RECENT_BLOCKS;
 use super::eligibility::{Eligibility, eligible_providers};
-use crate::amount::{Amount, HourlyRate};
 use crate::client::Client;
 use crate::draft::{OrderDraft, Price, ProviderFilter};
-use crate::error::Result;
 use crate::event::Event;
 use crate::image_fit::ImageNeeds;
 use crate::manifest::Manifest;
 use crate::offers::{self, Offers, ProviderOffer};
 use crate::prices::{BidPrices, PriceRange, dollars, per_hour};
-use crate::providers::Provider;
 use crate::screening::Screening;
 use crate::spending_keys::LEASE_GAS;
-use crate::whole_price::WholePrice;
 
 /// What a quote sets beside its manifest.
 #[derive(Debug, Clone)]
@@ -45,7 +45,7 @@ impl Default for QuoteOptions {
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Quote {
     /// The resources of all services together.
-    #[schemars(with = "crate::schemas::Resources")]
+    #[schemars(with = "iono_reader::schemas::Resources")]
     pub resources: Resources,
     /// Symbol of the payment token.
     pub token: String,

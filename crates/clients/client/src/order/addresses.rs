@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
+use iono_error::{Error, ErrorKind, Result};
 use iono_manifest::{Deployment, Mode};
+use iono_reader::chain::Chain;
+use iono_reader::providers::Provider;
 
-use crate::chain::Chain;
 use crate::draft::{MAX_LISTED_PROVIDERS, ProviderFilter};
-use crate::error::{Error, ErrorKind, Result};
 use crate::offers::{self, Offers};
-use crate::providers::Provider;
 use crate::screening::Screening;
 
 /// Timeout of the second request to providers that did not answer in the usual time.

@@ -4,15 +4,16 @@
 use alloy::eips::BlockId;
 use futures::{StreamExt as _, stream};
 use iono_bindings::{OrderWords, order_flags};
+use iono_error::{Error, ErrorKind, Result};
 use iono_matching::eligibility::why_not_any;
 use iono_primitives::OrderState;
+use iono_reader::chain::{CONCURRENT_READS, Chain};
+use iono_reader::providers;
+use iono_reader::providers::Provider;
 
-use crate::chain::{CONCURRENT_READS, Chain};
 use crate::draft::{OrderDraft, ProviderFilter};
-use crate::error::{Error, ErrorKind, Result};
 use crate::leases::{many_order_words, order_count};
 use crate::offers;
-use crate::providers::{self, Provider};
 
 /// Largest number of reasons that are printed.
 const MAX_REASONS: usize = 5;

@@ -8,21 +8,22 @@ use alloy::primitives::{B256, U256};
 use futures::{StreamExt as _, stream};
 use iono_bindings::IOrderBook::{BidPlaced, OrderMatched};
 use iono_bindings::OrderWords;
+use iono_error::Result;
 use iono_lease_api::{BidAnswer, BidDecision, Client as ApiClient};
 use iono_matching::eligibility::{Ineligible, why_not_any};
 use iono_matching::{Bid, ScoringTerms, Weights};
 use iono_primitives::{OrderId, OrderState, Rate, Region};
+use iono_reader::amount::HourlyRate;
+use iono_reader::chain::{CallContext, Chain, LogQuery, creation_blocks, filter, topic};
+use iono_reader::provider_api::query_provider;
+use iono_reader::providers::Provider;
 use serde::Serialize;
 
 use super::Order;
-use crate::amount::HourlyRate;
-use crate::chain::{CallContext, Chain, LogQuery, creation_blocks, filter, topic};
 use crate::draft::unpack_ids;
-use crate::error::Result;
 use crate::event::Event;
 use crate::lease::terms;
 use crate::leases::{earliest_lease_block, latest_start, lease_words, not_found, order_words};
-use crate::providers::Provider;
 use crate::remote;
 
 /// An order's bids.
@@ -147,7 +148,7 @@ async fn scored_bids(
                 rate_per_hour: Rate(bid.rate()).hourly(),
                 static_score: terms.static_score(&bid),
                 score: seed.map(|seed| terms.score(&bid, &seed).score),
-                rating: crate::providers::rating(u16::try_from(bid.rating()).unwrap_or_default()),
+                rating: iono_reader::providers::rating(u16::try_from(bid.rating()).unwrap_or_default()),
                 trust_tier: bid.trust_tier(),
                 won: Some(bid.provider()) == winner,
                 reason: None,
@@ -239,7 +240,7 @@ fn on_chain_reason(provider: &Provider, order: &OrderWords, listed: &[u32]) -> O
 
 async fn ask_provider(provider: &Provider, order: u64, timeout: Duration) -> DecliningProvider {
     let query = |api: ApiClient| async move { api.why_no_bid(OrderId(order)).await };
-    let (reason, dimensions) = match remote::query_provider(provider, timeout, query).await {
+    let (reason, dimensions) = match query_provider(provider, timeout, query).await {
         Ok(answer) => describe_answer(&answer),
         Err(why) => (format!("it does not say: {why}"), Vec::new()),
     };

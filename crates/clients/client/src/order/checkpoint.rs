@@ -11,14 +11,14 @@ use alloy::eips::BlockId;
 use alloy::primitives::{Address, B256};
 use alloy::providers::Provider as _;
 use iono_bindings::IOrderBook::OrderCreated;
+use iono_error::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_reader::chain::Chain;
+use iono_transactor::account::Nonce;
+use iono_transactor::paymaster::next_operation_nonce;
 
-use crate::account::Nonce;
-use crate::chain::Chain;
-use crate::error::{Error, ErrorContext as _, ErrorKind, Result};
 use crate::lease::find_order::is_placed_by;
 use crate::lease::terms::log_position;
 use crate::leases::order_count;
-use crate::paymaster::next_operation_nonce;
 use crate::store::DeploymentRecord;
 
 /// Number of attempts while the RPC is behind, and the time between them.

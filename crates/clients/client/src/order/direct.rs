@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use alloy::primitives::B256;
 use iono_bindings::order_flags;
+use iono_error::Result;
 use iono_matching::{Bid, BidScore};
 use rand::seq::SliceRandom as _;
 
@@ -19,7 +20,6 @@ use super::features::Wanted;
 use super::pulls::{self, Pulls, WeighedOffer};
 use crate::client::Client;
 use crate::draft::OrderDraft;
-use crate::error::Result;
 use crate::event::Event;
 use crate::image_fit::ImageNeeds;
 use crate::market::eligibility::eligible_providers;

@@ -11,18 +11,18 @@ use alloy::eips::BlockId;
 use alloy::primitives::U256;
 use iono_bindings::IOrderBook::OrderBook_NotOpen;
 use iono_bindings::{IOrderBook, OrderWords};
+use iono_error::{Error, ErrorKind, Result};
 use iono_primitives::{LeaseState, OrderState};
+use iono_reader::amount::Amount;
 use iono_tasks::Backoff;
+use iono_transactor::tx::{Step, StepReceipt};
 
 use super::{Cancelled, Order};
-use crate::amount::Amount;
 use crate::client::Client;
-use crate::error::{Error, ErrorKind, Result};
 use crate::event::Unfinished;
 use crate::lease::{Closed, ReplicaVolumes};
 use crate::leases::{lease_words, not_found, order_words};
 use crate::store::DeploymentRecord;
-use crate::tx::{Step, StepReceipt};
 
 /// Waits about a minute for the next blocks, which bring an order's seed or a pending acceptance.
 const NEXT_BLOCKS_RETRY: Backoff = Backoff::constant(Duration::from_millis(500)).attempts(120);

@@ -5,25 +5,26 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use futures::{StreamExt as _, stream};
+use iono_error::{Error, ErrorCode, ErrorKind, Result};
 use iono_lease_api::{Hosting, SaltedManifest, restore_source};
 use iono_manifest::{Deployment, Mode};
 use iono_primitives::Resources;
+use iono_reader::provider_api::query_provider;
+use iono_reader::providers::Provider;
+use iono_time::format::format_span;
 use rand::seq::SliceRandom as _;
 
 use crate::client::Client;
 use crate::compose_features::{self, ComposeFeature};
 use crate::draft::{MAX_LISTED_PROVIDERS, OrderDraft, ProviderFilter};
-use crate::error::{Error, ErrorCode, ErrorKind, Result};
 use crate::image_fit::{ImageNeeds, LeftOut};
 use crate::lease::Lease;
 use crate::manifest::new_keys;
 use crate::market::eligibility::eligible_providers;
 use crate::offers::{ANSWER_TIMEOUT, MAX_ASKED, Offers, ProviderOffer};
 use crate::prices::{dollars, per_hour};
-use crate::providers::Provider;
 use crate::remote::{self, RemoteLease};
 use crate::screening::Screening;
-use crate::time::format_span;
 
 /// Timeout of a second search, if no provider that answered in the usual time serves the manifest.
 const SLOW_ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
@@ -326,7 +327,7 @@ async fn ask(
     provider: &Provider,
     timeout: Duration,
 ) -> (u32, Result<ProviderOffer, String>) {
-    let info = remote::query_provider(provider, timeout, |api| async move {
+    let info = query_provider(provider, timeout, |api| async move {
         if client.is_public_only() { api.public_only() } else { api }.provider().await
     });
     (provider.id, info.await.map(|info| ProviderOffer::read(&info)))

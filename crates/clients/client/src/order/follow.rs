@@ -9,16 +9,16 @@ use std::time::{Duration, Instant};
 
 use alloy::primitives::U256;
 use iono_bindings::{ILeaseBook, IOperatorRegistry, LeaseWords, OrderWords, Stage};
+use iono_error::{Error, ErrorKind, Result};
 use iono_primitives::{LeaseState, OrderState};
+use iono_reader::chain::{CallContext, Limit, LogQuery, filter, topic};
+use iono_transactor::tx::Step;
 use tokio::time::{Interval, MissedTickBehavior};
 
 use super::pending::PendingOrder;
-use crate::chain::{CallContext, Limit, LogQuery, filter, topic};
-use crate::error::{Error, ErrorKind, Result};
 use crate::event::Event;
 use crate::lease::Lease;
 use crate::leases::{earliest_lease_block, lease_words, not_found, order_words};
-use crate::tx::Step;
 
 /// Time from the start of one read of the chain to that of the next.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);

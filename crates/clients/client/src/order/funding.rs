@@ -6,14 +6,14 @@
 //! need a deposit far above its cost, and the messages here say why. The code calls an escrow account a *wallet*.
 
 use alloy::primitives::{Address, U256};
+use iono_error::{Error, ErrorKind, Result};
+use iono_reader::chain::Chain;
+use iono_reader::token::Token;
 
-use crate::chain::Chain;
 use crate::client::Client;
 use crate::draft::{Cost, OrderDraft};
-use crate::error::{Error, ErrorKind, Result};
 use crate::funds::{free_balance, owner_of, wallets_of};
 use crate::spending_keys::SpendingKey;
-use crate::token::Token;
 
 /// Who pays for an order.
 pub(super) enum Payer {

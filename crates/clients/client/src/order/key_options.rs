@@ -6,21 +6,21 @@
 //! with it. They do not bind its *owner*, except in renewals.
 
 use alloy::primitives::U256;
+use iono_error::{Error, ErrorKind, Result};
 use iono_primitives::Rate;
 use iono_primitives::money::format_decimal;
+use iono_reader::token::Tokens;
 use iono_time::HOUR;
 
 use super::listed_prices::ListedPrice;
 use super::place::OrderOptions;
 use crate::client::Client;
 use crate::draft::{Cost, OrderDraft, Price, ProviderFilter};
-use crate::error::{Error, ErrorKind, Result};
 use crate::event::Event;
 use crate::manifest::Manifest;
 use crate::prices::rate_of_dollars;
 use crate::spending_keys::limits::{Pricing, RATE_DECIMALS, max_counted_seconds};
 use crate::spending_keys::{KeyState, Limits, SpendingKey};
-use crate::token::Tokens;
 
 /// What bounds the highest price of an order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

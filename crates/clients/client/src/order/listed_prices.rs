@@ -1,18 +1,18 @@
 //! What the providers that may bid for an order say that it costs.
 
+use iono_error::{Error, ErrorKind, Result};
+use iono_reader::providers::Provider;
 use rand::seq::SliceRandom as _;
 
 use super::place::OrderOptions;
 use crate::client::Client;
 use crate::draft::OrderDraft;
-use crate::error::{Error, ErrorKind, Result};
 use crate::event::Event;
 use crate::image_fit::ImageNeeds;
 use crate::manifest::Manifest;
 use crate::market::eligibility::eligible_providers;
 use crate::offers;
 use crate::prices::per_hour;
-use crate::providers::Provider;
 use crate::screening::Screening;
 
 /// What a provider says that an order costs.

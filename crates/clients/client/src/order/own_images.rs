@@ -1,17 +1,17 @@
 //! Decides whether an order's private images are uploaded. A provider that takes no uploads may still have such an
 //! image from its owner, so the image keeps its name if no other provider could bid.
 
+use iono_error::Result;
+use iono_reader::providers::Provider;
 use rand::seq::SliceRandom as _;
 
 use super::place::OrderOptions;
 use crate::client::Client;
 use crate::draft::{OrderDraft, ProviderFilter};
-use crate::error::Result;
 use crate::image_fit::ImageNeeds;
 use crate::manifest::Manifest;
 use crate::market::eligibility::eligible_providers;
 use crate::offers;
-use crate::providers::Provider;
 
 impl Client {
     /// Whether all providers that may bid for an order, and answer, refuse uploaded images. In a large market a sample

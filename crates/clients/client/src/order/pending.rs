@@ -8,16 +8,17 @@ use std::time::{Duration, Instant};
 
 use alloy::primitives::B256;
 use iono_bindings::{LeaseWords, OrderWords};
+use iono_error::{Error, ErrorKind, Result};
 use iono_primitives::Region;
+use iono_reader::amount::{Amount, HourlyRate};
+use iono_reader::chain::Chain;
+use iono_transactor::tx::StepReceipt;
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::bookings::Booking;
 use super::checkpoint;
-use crate::amount::{Amount, HourlyRate};
-use crate::chain::Chain;
 use crate::client::Client;
-use crate::error::{Error, ErrorKind, Result};
 use crate::event::{Event, OrderCost};
 use crate::funds::holdings::lock_of;
 use crate::image_fit::ImageNeeds;
@@ -26,7 +27,6 @@ use crate::lease::{PublicPort, terms};
 use crate::remote::Permission;
 use crate::spending_keys::RenewalPlan;
 use crate::store::DeploymentRecord;
-use crate::tx::StepReceipt;
 
 /// How long to wait until an order that a re-org removed is in a block again.
 const REORG_TIMEOUT: Duration = Duration::from_secs(20);

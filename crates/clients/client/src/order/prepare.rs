@@ -1,10 +1,10 @@
 //! Builds a manifest's images and reads its secrets before it is ordered.
 
+use iono_error::Result;
 use iono_manifest::Mode;
 
 use super::place::OrderOptions;
 use crate::client::Client;
-use crate::error::Result;
 use crate::images::prepare::Preparation;
 use crate::manifest::{Manifest, Placement, PreparedManifest, invalid_manifest};
 

@@ -4,8 +4,11 @@
 //! pays. It lets anybody extend the lease from the key's money, within a budget and up to a last time.
 
 use iono_bindings::LeaseWords;
+use iono_error::{Error, ErrorKind, Result};
 use iono_manifest::Mode;
 use iono_primitives::Rate;
+use iono_reader::token::Tokens;
+use iono_time::format::format_span;
 
 use super::features::close_for_misfit;
 use super::key_options::{exact_hourly, pricing_of};
@@ -14,13 +17,10 @@ use super::pending::PendingOrder;
 use super::place::OrderOptions;
 use crate::client::Client;
 use crate::draft::{DEFAULT_DURATION, Price};
-use crate::error::{Error, ErrorKind, Result};
 use crate::manifest::Manifest;
 use crate::prices::{dollars, rate_of_dollars};
 use crate::spending_keys::limits::default_period;
 use crate::spending_keys::{Limits, RenewalPlan};
-use crate::time::format_span;
-use crate::token::Tokens;
 
 /// Unless the user names a price or a period, a renewing order accepts at most this multiple of the median listed price.
 /// A manifest's own limit is often far higher, and would make the period short and its reserve large.

@@ -6,17 +6,17 @@
 
 use std::time::Duration;
 
+use iono_error::Result;
 use iono_primitives::{CloseReason, LeaseState, OrderState};
 use iono_time::unix_now;
+use iono_transactor::tx::ORDERING;
 
 use super::pending::{Deployed, PendingOrder};
 use crate::client::Client;
-use crate::error::Result;
 use crate::event::{Event, Unfinished};
 use crate::lease::find_order::order_of;
 use crate::lease::terms;
 use crate::leases::{lease_words, order_words};
-use crate::step::ORDERING;
 use crate::store::DeploymentRecord;
 
 /// Seconds after which an order that is in no block is considered lost.

@@ -2,20 +2,20 @@
 
 use std::collections::BTreeSet;
 
+use iono_error::Result;
 use iono_lease_api::Hosting;
 use iono_manifest::Mode;
+use iono_reader::providers::Provider;
 use rand::seq::SliceRandom as _;
 
 use super::features::is_restored;
 use super::place::OrderOptions;
 use crate::client::Client;
 use crate::draft::OrderDraft;
-use crate::error::Result;
 use crate::manifest::Manifest;
 use crate::market::eligibility::eligible_providers;
 use crate::offers::{self, ProviderOffer};
 use crate::prices::{dollars, per_hour};
-use crate::providers::Provider;
 use crate::screening::Screening;
 
 /// A provider that is large enough for an order, and meets its conditions.

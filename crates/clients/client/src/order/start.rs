@@ -3,13 +3,13 @@
 
 use std::time::{Duration, Instant};
 
+use iono_error::Result;
 use iono_lease_api::{LeaseStatus, PausedReason, SaltedManifest, restore_source};
 use iono_primitives::{CloseReason, LeaseState};
 use url::Url;
 
 use super::features;
 use super::pending::PendingOrder;
-use crate::error::Result;
 use crate::event::Event;
 use crate::images::upload::send_images;
 use crate::lease::endpoints::WorkloadEndpoints;

@@ -7,10 +7,10 @@ use alloy::eips::BlockId;
 use alloy::primitives::U256;
 use iono_bindings::IOrderBook::{OrderCreated, bidsOfCall};
 use iono_bindings::{BidWord, OrderWords, TermsWord};
+use iono_error::Result;
 use iono_primitives::Resources;
+use iono_reader::chain::{BlockRanges, CallContext as _, Chain, Limit, LogQuery, filter};
 
-use crate::chain::{BlockRanges, CallContext as _, Chain, Limit, LogQuery, filter};
-use crate::error::Result;
 use crate::leases::{many_order_words, order_count};
 
 /// Orders that are read in one request.

@@ -2,13 +2,13 @@
 
 use alloy::primitives::{Address, U256};
 use iono_bindings::{IERC20, IEscrow, ILeaseBook, IOrderBook};
+use iono_error::{Error, ErrorKind, Result};
+use iono_transactor::tx::Step;
+use iono_transactor::unsigned::Batch;
 
 use super::directory::creation_step;
 use super::routing::route;
 use super::{GasMoney, Limits, SpendingKey};
-use crate::error::{Error, ErrorKind, Result};
-use crate::tx::Step;
-use crate::unsigned::Batch;
 
 /// Collects the transactions of a key's owner. Nothing is sent or simulated.
 #[derive(Debug)]

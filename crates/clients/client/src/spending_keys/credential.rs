@@ -7,11 +7,12 @@ use std::str::FromStr;
 use alloy::primitives::{Address, hex};
 use alloy::signers::local::PrivateKeySigner;
 use iono_bindings::AddressBook;
+use iono_error::{Error, ErrorKind, Result};
 use zeroize::Zeroizing;
 
 use super::SpendingKey;
-use crate::client::{Client, ClientBuilder};
-use crate::error::{Error, ErrorKind, Result};
+use crate::builder::ClientBuilder;
+use crate::client::Client;
 
 /// The first field of the line, by which scanners for leaked secrets can find it.
 const PREFIX: &str = "iono-spending-key";
@@ -144,7 +145,7 @@ impl ClientBuilder {
     /// Signs as the signer of a spending key, and pays from its wallet in its token. It is an error if the key is for
     /// another market.
     pub fn credential(self, credential: &Credential) -> Result<Self> {
-        credential.check_market(&self.book)?;
+        credential.check_market(self.book())?;
         if credential.wallet() == NO_WALLET {
             return Err(Error::new(
                 ErrorKind::Setup,

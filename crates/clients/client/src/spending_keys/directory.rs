@@ -5,18 +5,18 @@ use alloy::sol_types::SolCall;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use iono_bindings::ISpendingKeys::{KeyCreated, createCall, keyNamedCall, keyOfCall, keysOfCall};
 use iono_bindings::{IEscrow, ISpendingKeys, LIST_PAGE, Stage};
+use iono_error::{Error, ErrorKind, Result};
+use iono_reader::chain::{CONCURRENT_READS, CallContext as _, Chain};
+use iono_reader::token::{Token, Tokens};
+use iono_transactor::tx::Step;
 
 use super::groups::{group_id, group_name};
 use super::{Limits, SpendingKey, read_info};
-use crate::chain::{CONCURRENT_READS, CallContext as _, Chain};
 use crate::client::Client;
-use crate::error::{Error, ErrorKind, Result};
 use crate::funds::delegates::delegated_to;
 use crate::funds::{owner_of, wallets_of};
 use crate::key_facts::KeyFacts;
 use crate::name::check_name;
-use crate::token::{Token, Tokens};
-use crate::tx::Step;
 
 /// The names of the keys that pay for an owner's own renewing leases begin with this.
 pub(super) const RENEWAL_PREFIX: &str = "renewal-";

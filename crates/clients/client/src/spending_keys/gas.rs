@@ -8,12 +8,12 @@ use alloy::primitives::utils::format_ether;
 use alloy::primitives::{Address, Bytes, U256};
 use alloy::providers::Provider as _;
 use alloy::rpc::types::TransactionRequest;
+use iono_error::{ErrorContext as _, ErrorKind, Result};
+use iono_reader::chain::GasUse;
+use iono_reader::token::ether;
+use iono_transactor::tx::{Step, StepReceipt};
 
-use crate::chain::GasUse;
 use crate::client::Client;
-use crate::error::{ErrorContext as _, ErrorKind, Result};
-use crate::token::ether;
-use crate::tx::{Step, StepReceipt};
 
 /// What a spending key needs to order, extend and close one lease, rounded up.
 pub const LEASE_GAS: GasUse = GasUse { transactions: 3, gas: 380_000, new_slots: 5 };

@@ -1,13 +1,13 @@
 //! What an account has for gas, and how long that lasts.
 
 use alloy::primitives::{Address, U256};
+use iono_error::Result;
+use iono_reader::chain::{Chain, GasCosts, GasUse};
+use iono_reader::token::ether;
+use iono_reader::whole_price::Gas;
+use iono_transactor::paymaster::GasPayment;
 
 use super::{GasMoney, LEASE_GAS};
-use crate::chain::{Chain, GasCosts, GasUse};
-use crate::error::Result;
-use crate::paymaster::GasPayment;
-use crate::token::ether;
-use crate::whole_price::Gas;
 
 /// An account is low on gas when it can pay for fewer leases than this.
 pub const LOW_GAS_LEASES: u64 = 5;

@@ -2,14 +2,14 @@
 //! paymaster's token, or nothing where a sponsor pays.
 
 use alloy::primitives::{Address, U256};
+use iono_error::{Error, ErrorKind, Result};
+use iono_reader::chain::{GasCosts, GasUse};
+use iono_reader::token::Token;
+use iono_transactor::paymaster::GasPayment;
 
 use super::gas::{affordable, allowance};
 use super::{GasBalance, GasMoney, LEASE_GAS};
-use crate::chain::{GasCosts, GasUse};
 use crate::client::Client;
-use crate::error::{Error, ErrorKind, Result};
-use crate::paymaster::GasPayment;
-use crate::token::Token;
 
 /// An allowance of tokens lasts at this many times the present price of gas, as one of ether does.
 const PRICE_MARGIN: u64 = 2;

@@ -4,15 +4,14 @@ use std::fmt;
 use std::ops::AddAssign;
 
 use alloy::primitives::U256;
+use iono_error::{Error, ErrorKind, Result};
 use iono_primitives::money::format_decimal;
+use iono_reader::amount::{Amount, ETHER_DECIMALS};
+use iono_reader::chain::Chain;
+use iono_reader::whole_price::Gas;
+use iono_transactor::paymaster::GasPayment;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-
-use crate::amount::{Amount, ETHER_DECIMALS};
-use crate::chain::Chain;
-use crate::error::{Error, ErrorKind, Result};
-use crate::paymaster::GasPayment;
-use crate::whole_price::Gas;
 
 /// People are shown this many digits of an amount of ether.
 const SHOWN_ETHER_DIGITS: usize = 4;

@@ -2,13 +2,13 @@
 
 use alloy::primitives::{B256, U256};
 use iono_bindings::ISpendingKey::{self, claimGroupCall, groupsCall, ordersOfCall};
+use iono_error::{Error, ErrorKind, Result};
+use iono_reader::chain::CallContext as _;
+use iono_transactor::tx::{Step, StepReceipt};
 
 use super::SpendingKey;
-use crate::chain::CallContext as _;
 use crate::client::Client;
-use crate::error::{Error, ErrorKind, Result};
 use crate::key_facts::GroupClaim;
-use crate::tx::{Step, StepReceipt};
 
 /// A service lists its replicas in the group that has its name after this prefix.
 pub const REPLICAS_GROUP_PREFIX: &str = "service:";

@@ -6,13 +6,13 @@ use std::collections::BTreeSet;
 use alloy::primitives::{Address, U256};
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use iono_bindings::ISpendingKey::markerOfCall;
+use iono_error::Result;
+use iono_reader::chain::{CONCURRENT_READS, Chain};
+use iono_reader::false_ends::marked_by;
 
 use super::directory::contracts_of;
 use super::read_info;
-use crate::chain::{CONCURRENT_READS, Chain};
 use crate::client::Client;
-use crate::error::Result;
-use crate::false_ends::marked_by;
 
 impl Client {
     /// The providers among the given ones that the account has marked, or the owner of the spending key with which it

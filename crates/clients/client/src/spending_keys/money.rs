@@ -6,20 +6,20 @@
 
 use alloy::primitives::{Address, U256};
 use iono_bindings::{IERC20, LeaseWords};
+use iono_error::{Error, ErrorKind, Result};
 use iono_primitives::{LeaseState, OrderState};
+use iono_reader::amount::{Amount, AmountOrAll};
+use iono_reader::chain::CallContext as _;
+use iono_reader::token::Token;
+use iono_transactor::tx::Step;
 use serde::Serialize;
 
 use super::SpendingKey;
-use crate::amount::{Amount, AmountOrAll};
-use crate::chain::CallContext as _;
 use crate::client::Client;
 use crate::draft::minimum_balance;
-use crate::error::{Error, ErrorKind, Result};
 use crate::funds::holdings::orders_of;
 use crate::funds::{DepositTarget, Deposited, Withdrawn, free_balance};
 use crate::leases::many_lease_words;
-use crate::token::Token;
-use crate::tx::Step;
 
 /// The result of [`Client::withdraw_all`].
 #[derive(Debug, Clone)]

@@ -1,54 +1,15 @@
-//! Why a spending key does not pay: in words for people, and as a value for programs.
+//! Why a spending key does not pay, in words for people.
 
 use alloy::primitives::{Address, U256};
 use alloy::sol_types::SolError;
 use iono_bindings::IEscrow::Escrow_Insufficient;
-use iono_bindings::ILeaseBook::LeaseBook_BeyondBracket;
-use iono_bindings::IOrderBook::{OrderBook_BelowMinimumDeposit, OrderBook_BeyondBracket};
 use iono_bindings::ISpendingKey::{
-    SpendingKey_Expired, SpendingKey_NotSigner, SpendingKey_OtherController, SpendingKey_OverLimit,
-    SpendingKey_RateTooHigh,
+    SpendingKey_Expired, SpendingKey_NotSigner, SpendingKey_OverLimit, SpendingKey_RateTooHigh,
 };
+use iono_error::{Error, ErrorCode, ErrorKind};
 use iono_primitives::Rate;
 
 use super::{KeyState, SpendingKey};
-use crate::error::{Error, ErrorCode, ErrorKind};
-
-/// Why a call through a spending key was refused.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum KeyRefusal {
-    /// Too little is left of the daily limit.
-    OverLimit,
-    /// The lease's rate is above the key's highest one.
-    RateTooHigh,
-    /// The wallet has too little, and only its owner deposits.
-    NoFunds,
-    /// The account is not the key's signer, or not any more.
-    Revoked,
-    /// The key's time has ended.
-    Expired,
-    /// Another controller has the latest claim of the group.
-    OtherController,
-}
-
-impl Error {
-    /// Why a spending key has refused, if that is the cause.
-    pub fn key_refusal(&self) -> Option<KeyRefusal> {
-        let causes = [
-            (self.is_revert::<SpendingKey_OverLimit>(), KeyRefusal::OverLimit),
-            (self.is_revert::<SpendingKey_RateTooHigh>(), KeyRefusal::RateTooHigh),
-            (self.is_revert::<SpendingKey_NotSigner>(), KeyRefusal::Revoked),
-            (self.is_revert::<SpendingKey_Expired>(), KeyRefusal::Expired),
-            (self.is_revert::<SpendingKey_OtherController>(), KeyRefusal::OtherController),
-            (self.is_revert::<Escrow_Insufficient>(), KeyRefusal::NoFunds),
-            (self.is_revert::<OrderBook_BelowMinimumDeposit>(), KeyRefusal::NoFunds),
-            (self.is_revert::<OrderBook_BeyondBracket>(), KeyRefusal::NoFunds),
-            (self.is_revert::<LeaseBook_BeyondBracket>(), KeyRefusal::NoFunds),
-        ];
-        causes.into_iter().find(|(is_cause, _)| *is_cause).map(|(_, refusal)| refusal)
-    }
-}
 
 /// A refusal that the client foresees has the code of the contract's own, so that callers see no difference.
 fn foreseen<E: SolError>(kind: ErrorKind, why: &str) -> Error {
@@ -110,8 +71,9 @@ impl SpendingKey {
 
 #[cfg(test)]
 mod tests {
+    use iono_reader::chain::revert_failure;
+
     use super::*;
-    use crate::chain::revert_failure;
 
     #[test]
     fn a_foreseen_refusal_is_told_like_the_contracts_own() {

@@ -12,22 +12,22 @@ use iono_bindings::IProviderRegistry::profileCall;
 use iono_bindings::ISpendingKeys::renewalOfCall;
 use iono_bindings::enums::renewal_state;
 use iono_bindings::{LeaseWords, ProfileWord, RenewalInfo, profile_flags};
+use iono_error::Result;
 use iono_primitives::LeaseState;
+use iono_reader::amount::Amount;
+use iono_reader::chain::Chain;
+use iono_reader::providers::is_draining;
+use iono_reader::token::Token;
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::SpendingKey;
 use super::directory::ask_all;
-use crate::amount::Amount;
-use crate::chain::Chain;
 use crate::client::Client;
-use crate::error::Result;
 use crate::event::Event;
 use crate::funds::holdings::lock_of;
 use crate::leases::{many_lease_words, many_order_words};
-use crate::providers::is_draining;
 use crate::renewal_plan::RenewalPlan;
-use crate::token::Token;
 
 /// For each renewal the contract sets this many units aside, twice the most that rounding adds to its price.
 const ROUNDING_PER_RENEWAL: u64 = 6;
@@ -305,7 +305,6 @@ impl SpendingKey {
 mod tests {
     use iono_bindings::Renewal;
     use iono_primitives::Rate;
-
     use iono_time::DAY;
 
     use super::*;

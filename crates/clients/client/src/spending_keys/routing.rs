@@ -7,11 +7,11 @@
 use alloy::primitives::Address;
 use alloy::sol_types::SolInterface as _;
 use iono_bindings::ISpendingKey::{ISpendingKeyCalls, executeCall};
+use iono_error::Result;
+use iono_transactor::tx::Step;
 
 use super::SpendingKey;
 use crate::client::Client;
-use crate::error::Result;
-use crate::tx::Step;
 
 impl Client {
     /// [`route`] for a wallet whose key is not known yet. It fails if the account may not use that key.

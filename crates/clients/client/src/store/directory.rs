@@ -4,12 +4,12 @@ use std::path::{Path, PathBuf};
 
 use alloy::primitives::B256;
 use async_trait::async_trait;
+use iono_error::{Error, ErrorContext, ErrorKind, Result};
 use iono_identity::ClientIdentity;
+use iono_private_files as files;
 
 use super::Store;
 use super::record::DeploymentRecord;
-use crate::error::{Error, ErrorContext, ErrorKind, Result};
-use crate::files;
 use crate::renewal_plan::RenewalPlan;
 
 /// Keeps `leases/HASH.json`, `leases/HASH.renewal.json` and `certificates/NAME.pem` in a folder, with mode 0600.

@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 
 use alloy::primitives::B256;
 use async_trait::async_trait;
+use iono_error::Result;
 use iono_identity::ClientIdentity;
 use parking_lot::Mutex;
 use zeroize::Zeroizing;
 
 use super::Store;
 use super::record::DeploymentRecord;
-use crate::error::Result;
 use crate::renewal_plan::RenewalPlan;
 
 /// A store that ends with the process, so another one cannot resume its deployments.

@@ -2,11 +2,10 @@
 //! hash. If it is lost, the provider returns both (`GET manifest`), and the leases are on the chain.
 
 use alloy::primitives::{Address, B256};
+use iono_error::{Error, ErrorContext, ErrorKind, Result};
 use iono_lease_api::SaltedManifest;
+use iono_reader::chain::Chain;
 use serde::{Deserialize, Serialize};
-
-use crate::chain::Chain;
-use crate::error::{Error, ErrorContext, ErrorKind, Result};
 
 /// A manifest with its salt and the progress of its deployment.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]

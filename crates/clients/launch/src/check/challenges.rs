@@ -2,9 +2,10 @@
 
 use alloy::primitives::U256;
 use iono_bindings::IChallengeRules;
-use iono_client::chain::{CallContext as _, Chain};
-use iono_client::time::format_span;
-use iono_client::{Result, slark};
+use iono_error::Result;
+use iono_reader::chain::{CallContext as _, Chain};
+use iono_reader::slark;
+use iono_time::format::format_span;
 
 use super::{Finding, State, UNREAD, finding};
 use crate::plan::LICENSE_TIERS;

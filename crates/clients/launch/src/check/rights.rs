@@ -2,7 +2,7 @@
 
 use alloy::primitives::Address;
 use iono_bindings::AddressBook;
-use iono_client::governance::ROLES;
+use iono_staking::governance::ROLES;
 
 use super::{Finding, State, finding};
 use crate::roles::{ADMINISTRATOR, MINTER, PAUSER, Role, TIER_SETTER, VERIFIER};

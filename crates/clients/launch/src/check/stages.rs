@@ -3,9 +3,9 @@
 //! warns of code at an address that should still be empty.
 
 use iono_bindings::{Stage, pending_announcements};
-use iono_client::Result;
-use iono_client::chain::{CallContext as _, Chain};
-use iono_client::governance::one_line;
+use iono_error::Result;
+use iono_reader::chain::{CallContext as _, Chain};
+use iono_staking::governance::one_line;
 
 use super::{Finding, State, UNREAD, finding};
 use crate::addresses::deployed;

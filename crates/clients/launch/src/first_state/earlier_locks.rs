@@ -3,8 +3,8 @@
 use alloy::primitives::{Address, U256};
 use alloy::providers::Provider as _;
 use iono_bindings::create3::address_of;
-use iono_client::chain::Chain;
-use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_error::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_reader::chain::Chain;
 
 use super::Lock;
 

@@ -2,7 +2,7 @@
 
 use alloy::primitives::{Address, U256};
 use iono_bindings::create3::address_of;
-use iono_client::Result;
+use iono_error::Result;
 use iono_rewards::emission::Preset;
 use iono_time::{DAY, YEAR};
 

@@ -1,8 +1,8 @@
 //! The kinds of values that parameters have: how each is read from a plan, checked and shown. No I/O.
 
 use alloy::primitives::{Address, Bytes, U256};
-use iono_client::governance::WEIGHT_NAMES;
 use iono_primitives::parse_address;
+use iono_staking::governance::WEIGHT_NAMES;
 use toml::Value;
 
 use crate::units::{Unit, bare_number, show_decimal};

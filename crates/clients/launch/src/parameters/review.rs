@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use alloy::primitives::U256;
-use iono_client::Result;
+use iono_error::Result;
 
 use super::Parameters;
 use super::table::{self, Parameter};

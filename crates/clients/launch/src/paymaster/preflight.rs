@@ -5,8 +5,8 @@ use std::time::Duration;
 use alloy::primitives::{Address, U64};
 use alloy::providers::Provider as _;
 use iono_bindings::account_abstraction::{ACCOUNT_CODE, ENTRY_POINT, Paymaster};
-use iono_client::chain::{Chain, redacted};
-use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_error::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_reader::chain::{Chain, redacted};
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use url::Url;
@@ -61,8 +61,8 @@ async fn check_bundler(url: &Url, chain_id: u64) -> Result<()> {
 async fn ask<T: DeserializeOwned>(url: &Url, method: &str) -> Result<T> {
     let request = json!({ "jsonrpc": "2.0", "id": 1, "method": method, "params": [] });
     let body = async {
-        let client = iono_http::client_builder().timeout(TIMEOUT).build()?;
-        let response = client.post(url.clone()).json(&request).send().await?.error_for_status()?;
+        let transactor = iono_http::client_builder().timeout(TIMEOUT).build()?;
+        let response = transactor.post(url.clone()).json(&request).send().await?.error_for_status()?;
         iono_chain::read_body(response, MAX_ANSWER_BYTES).await
     };
     let body = body.await.map_err(reqwest::Error::without_url);

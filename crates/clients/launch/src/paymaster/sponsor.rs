@@ -3,10 +3,12 @@
 use alloy::primitives::{Address, U256};
 use iono_bindings::account_abstraction::{ENTRY_POINT, Paymaster};
 use iono_bindings::sponsor::{Creation, ISponsorCaps, IStakeManager};
-use iono_client::chain::{CallContext as _, Chain};
-use iono_client::token::ether;
-use iono_client::tx::{Plan, PlannedStep, StepReceipt};
-use iono_client::{Client, ETHER_DECIMALS, Error, ErrorKind, Result};
+use iono_error::{Error, ErrorKind, Result};
+use iono_reader::amount::ETHER_DECIMALS;
+use iono_reader::chain::{CallContext as _, Chain};
+use iono_reader::token::ether;
+use iono_transactor::Transactor;
+use iono_transactor::tx::{Plan, PlannedStep, StepReceipt};
 use serde::Serialize;
 use url::Url;
 
@@ -35,23 +37,27 @@ pub struct ClosedSponsor {
 }
 
 /// Deploys the sponsor unless it exists, sets its caps, and tops up its stake and its deposit.
-pub async fn open_sponsor(client: &Client, terms: &SponsorTerms, urls: &[Url]) -> Result<OpenSponsor> {
-    let bundlers = checked_bundlers(client.chain(), urls).await?;
-    let sponsor = Creation::of_sponsor(client.address().await?);
+pub async fn open_sponsor(
+    transactor: &Transactor,
+    terms: &SponsorTerms,
+    urls: &[Url],
+) -> Result<OpenSponsor> {
+    let bundlers = checked_bundlers(transactor.chain(), urls).await?;
+    let sponsor = Creation::of_sponsor(transactor.address().await?);
     let address = sponsor.address();
-    let state = read_state(client.chain(), address).await?;
+    let state = read_state(transactor.chain(), address).await?;
     let steps = steps::to_open(&sponsor, &state, terms);
-    require_ether(client, &steps).await?;
-    let transactions = send(client, steps).await?;
-    let max_charge = max_charge_for(client.chain(), address);
+    require_ether(transactor, &steps).await?;
+    let transactions = send(transactor, steps).await?;
+    let max_charge = max_charge_for(transactor.chain(), address);
     let paymaster = Paymaster { address, token: None, max_charge, bundlers };
     Ok(OpenSponsor { paymaster, transactions })
 }
 
 /// Returns the sponsor's deposit to its owner, and unlocks its stake. A day later it returns the stake too.
-pub async fn close_sponsor(client: &Client) -> Result<ClosedSponsor> {
-    let chain = client.chain();
-    let owner = client.address().await?;
+pub async fn close_sponsor(transactor: &Transactor) -> Result<ClosedSponsor> {
+    let chain = transactor.chain();
+    let owner = transactor.address().await?;
     let address = Creation::of_sponsor(owner).address();
     if !has_code(chain, address).await? {
         return Err(Error::new(ErrorKind::NotFound, format!("{owner} has no sponsor on this chain"))
@@ -59,7 +65,7 @@ pub async fn close_sponsor(client: &Client) -> Result<ClosedSponsor> {
     }
     let state = read_state(chain, address).await?;
     let (_, now) = chain.head().await?;
-    let transactions = send(client, steps::to_close(owner, &state, now)).await?;
+    let transactions = send(transactor, steps::to_close(owner, &state, now)).await?;
     let stake_free_at = match transactions.last() {
         // The last step has unlocked the stake.
         Some(unlocked) if state.funds.staked => {
@@ -84,10 +90,10 @@ async fn read_state(chain: &Chain, sponsor: Address) -> Result<SponsorState> {
 }
 
 /// Refuses before the first transaction, so that no stake is locked for a sponsor that cannot be funded.
-async fn require_ether(client: &Client, steps: &[PaidStep]) -> Result<()> {
+async fn require_ether(transactor: &Transactor, steps: &[PaidStep]) -> Result<()> {
     let needed: U256 = steps.iter().map(|paid| paid.wei).sum();
-    let owner = client.address().await?;
-    let held = ether(client.chain(), owner).await?;
+    let owner = transactor.address().await?;
+    let held = ether(transactor.chain(), owner).await?;
     if needed.is_zero() || held > needed {
         return Ok(());
     }
@@ -98,16 +104,16 @@ async fn require_ether(client: &Client, steps: &[PaidStep]) -> Result<()> {
         .hint("send that account ether for them and for gas, or lower --deposit"))
 }
 
-async fn send(client: &Client, steps: Vec<PaidStep>) -> Result<Vec<StepReceipt>> {
-    if client.is_dry_run() {
-        return Err(dry_run(client.address().await?, steps));
+async fn send(transactor: &Transactor, steps: Vec<PaidStep>) -> Result<Vec<StepReceipt>> {
+    if transactor.is_dry_run() {
+        return Err(dry_run(transactor.address().await?, steps));
     }
     let mut receipts = Vec::new();
     for PaidStep { step, wei } in steps {
         let receipt = if wei.is_zero() {
-            client.send(step).await?
+            transactor.send(step).await?
         } else {
-            client.sender().await?.send_with_ether(step, wei).await?
+            transactor.sender().await?.send_with_ether(step, wei).await?
         };
         receipts.push(receipt);
     }

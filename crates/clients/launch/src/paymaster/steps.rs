@@ -5,7 +5,7 @@ use alloy::sol_types::SolCall;
 use iono_bindings::sponsor::IStakeManager::DepositInfo;
 use iono_bindings::sponsor::{Creation, ISponsorCaps, IStakedPaymaster, UNSTAKE_DELAY_SECONDS};
 use iono_bindings::successions::CREATE2_FACTORY;
-use iono_client::tx::Step;
+use iono_transactor::tx::Step;
 
 /// What an owner wants of their sponsor. All amounts are in wei.
 #[derive(Debug, Clone, Copy)]

@@ -5,11 +5,13 @@ use std::collections::BTreeSet;
 use alloy::primitives::{Address, U256};
 use futures::future::try_join_all;
 use iono_bindings::IMatchTaskManager::{self, BatchResponded, RewardClaimed};
-use iono_client::chain::{CallContext as _, Chain};
-use iono_client::token::{Token, Tokens};
-use iono_client::tx::{Step, StepReceipt};
-use iono_client::{Amount, Client, Error, ErrorKind, Result};
+use iono_error::{Error, ErrorKind, Result};
 use iono_quorum::Roster;
+use iono_reader::amount::Amount;
+use iono_reader::chain::{CallContext as _, Chain};
+use iono_reader::token::{Token, Tokens};
+use iono_transactor::Transactor;
+use iono_transactor::tx::{Step, StepReceipt};
 use serde::Serialize;
 
 use super::owner_of;
@@ -58,15 +60,20 @@ pub struct Payment {
 }
 
 /// Pays an operator's fees to its owner: those of one era or of the recent ones, in one token or in all.
-pub async fn claim(client: &Client, operator: u32, era: Option<u32>, token: Option<&str>) -> Result<Claimed> {
-    let chain = client.chain();
-    let tokens = client.tokens().await?;
+pub async fn claim(
+    transactor: &Transactor,
+    operator: u32,
+    era: Option<u32>,
+    token: Option<&str>,
+) -> Result<Claimed> {
+    let chain = transactor.chain();
+    let tokens = transactor.tokens().await?;
     let only_token = token.map(|token| tokens.find(token)).transpose()?;
     let owner = owner_of(chain, operator).await?;
     let eras = match era {
         Some(era) => vec![era],
         None => {
-            let roster = OperatorSets::of(client, OperatorKind::Matching)?.roster().await?;
+            let roster = OperatorSets::of(transactor, OperatorKind::Matching)?.roster().await?;
             recent_eras(chain, &roster, operator).await?
         }
     };
@@ -82,7 +89,7 @@ pub async fn claim(client: &Client, operator: u32, era: Option<u32>, token: Opti
         );
     }
 
-    let sender = client.sender().await?;
+    let sender = transactor.sender().await?;
     let mut claimed = Claimed { operator, owner, paid: Vec::new(), transactions: Vec::new() };
     for Performance { era, token, .. } in due {
         let call = IMatchTaskManager::claimCall {

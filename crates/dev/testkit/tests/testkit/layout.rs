@@ -8,25 +8,32 @@ use crate::manifests::sources;
 use crate::modules::packages;
 
 /// The folders in `crates`, each with the groups whose crates it may use beside its own.
-const GROUPS: [(&str, &[&str]); 15] = [
+const GROUPS: [(&str, &[&str]); 16] = [
     ("base", &[]),
     ("chain", &["base"]),
     ("puzzles", &[]),
     ("market", &["base", "chain", "puzzles"]),
     ("slark", &["base", "chain", "puzzles", "market"]),
+    ("accounts", &["base", "chain", "puzzles", "market", "slark"]),
     ("hosting", &["base", "chain", "market"]),
-    ("clients", &["base", "chain", "puzzles", "market", "slark", "hosting"]),
-    ("daemon", &["base", "chain", "slark", "clients"]),
-    ("usage", &["base", "chain", "clients"]),
-    ("storage", &["base", "market", "hosting", "clients", "usage"]),
-    ("functions", &["base", "chain", "market", "hosting", "clients"]),
-    ("services", &["base", "chain", "market", "hosting", "clients", "usage", "storage", "functions"]),
-    ("portal", &["base", "chain", "market", "clients", "usage", "storage", "functions", "services"]),
-    ("devnet", &["base", "chain", "clients"]),
+    ("clients", &["base", "chain", "puzzles", "market", "slark", "accounts", "hosting"]),
+    ("daemon", &["base", "chain", "slark", "accounts", "clients"]),
+    ("usage", &["base", "chain", "accounts", "clients"]),
+    ("storage", &["base", "market", "accounts", "hosting", "clients", "usage"]),
+    ("functions", &["base", "chain", "market", "accounts", "hosting", "clients"]),
+    (
+        "services",
+        &["base", "chain", "market", "accounts", "hosting", "clients", "usage", "storage", "functions"],
+    ),
+    (
+        "portal",
+        &["base", "chain", "market", "accounts", "clients", "usage", "storage", "functions", "services"],
+    ),
+    ("devnet", &["base", "chain", "accounts", "clients"]),
     ("dev", &["base", "chain", "market", "slark", "devnet"]),
 ];
 
-fn read_manifest(folder: &Path) -> toml::Table {
+pub(crate) fn read_manifest(folder: &Path) -> toml::Table {
     toml::from_str(&std::fs::read_to_string(folder.join("Cargo.toml")).unwrap()).unwrap()
 }
 
@@ -36,7 +43,7 @@ fn group_of(folder: &str) -> Option<&str> {
 }
 
 /// The folders of the workspace's packages on which a package depends, apart from those that only its tests use.
-fn own_dependencies(root: &Path, package: &str) -> Vec<String> {
+pub(crate) fn own_dependencies(root: &Path, package: &str) -> Vec<String> {
     let workspace = read_manifest(root);
     let manifest = read_manifest(&root.join(package));
     let Some(dependencies) = manifest.get("dependencies") else { return Vec::new() };

@@ -8,6 +8,7 @@ mod devnet;
 mod documentation;
 mod lanes;
 mod layout;
+mod linking;
 mod manifests;
 mod manual;
 mod modules;

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use alloy::providers::Provider as _;
-use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_error::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_tasks::Periodic;
 use tokio::process::Child;
 

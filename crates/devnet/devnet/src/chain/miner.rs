@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use alloy::providers::Provider as _;
 use alloy::providers::ext::AnvilApi as _;
-use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_error::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_presets::deviations::BLOCK_SECONDS;
 use serde_json::Value;
 use tokio::time::MissedTickBehavior;

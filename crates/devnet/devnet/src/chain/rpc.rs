@@ -7,7 +7,7 @@ use alloy::providers::ext::AnvilApi as _;
 use alloy::providers::{DynProvider, Provider as _, ProviderBuilder};
 use alloy::rpc::types::{Header, TransactionRequest};
 use alloy::sol_types::SolCall;
-use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_error::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_presets::deployment::DEPLOYER;
 use iono_presets::paymaster::Call;
 use serde_json::{Value, json};

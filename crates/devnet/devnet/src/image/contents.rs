@@ -5,7 +5,7 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
 use alloy::primitives::{hex, keccak256};
-use iono_client::{ErrorContext as _, ErrorKind, Result};
+use iono_error::{ErrorContext as _, ErrorKind, Result};
 
 use crate::hello_server;
 use crate::programs::{self, Missing};

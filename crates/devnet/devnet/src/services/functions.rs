@@ -1,6 +1,6 @@
 //! Functions: providers that run their nodes.
 
-use iono_client::{Error, ErrorKind, Result};
+use iono_error::{Error, ErrorKind, Result};
 
 use crate::network::{Network, quoted};
 use crate::programs;

@@ -3,7 +3,7 @@
 
 use std::net::SocketAddr;
 
-use iono_client::Result;
+use iono_error::Result;
 
 use crate::network::Network;
 use crate::programs::Missing;

@@ -1,6 +1,6 @@
 //! Small files in a daemon's folder. In them the supervisor leaves what `iono devnet` prints as the next steps.
 
-use iono_client::{ErrorContext as _, ErrorKind, Result};
+use iono_error::{ErrorContext as _, ErrorKind, Result};
 
 use crate::folder::Folder;
 

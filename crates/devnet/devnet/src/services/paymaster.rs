@@ -2,7 +2,7 @@
 
 use iono_bindings::AddressBook;
 use iono_bindings::account_abstraction::Paymaster;
-use iono_client::{Error, ErrorKind, Result};
+use iono_error::{Error, ErrorKind, Result};
 use iono_presets::bundler::{BundlerSetup, PACKAGES};
 use iono_presets::npm::Installed;
 use iono_presets::paymaster::LocalPaymaster;

@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 
-use iono_client::Result;
+use iono_error::Result;
 use iono_presets::Program;
 
 use super::notes::Note;

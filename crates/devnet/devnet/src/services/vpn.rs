@@ -3,7 +3,7 @@
 //! It serves neither WireGuard nor OpenVPN. Their servers need root and change the machine's firewall, and their
 //! clients would route the exit's own traffic back into the tunnel.
 
-use iono_client::Result;
+use iono_error::Result;
 use iono_presets::Program;
 
 use super::notes::Note;

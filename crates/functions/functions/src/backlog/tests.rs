@@ -1,5 +1,6 @@
+use iono_function_protocol::wire::NodeStatus;
+
 use super::*;
-use crate::wire::NodeStatus;
 
 fn all_ready() -> Delays {
     Delays { node_count: 4, ready_nodes: 4, ..Delays::default() }

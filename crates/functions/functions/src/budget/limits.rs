@@ -3,9 +3,9 @@
 //! All amounts are in the smallest unit of the function's token.
 
 use iono_bindings::FunctionVersion;
+use iono_function_protocol::contract::work_price;
 
 use super::Spender;
-use crate::contract::work_price;
 
 /// A budget accepts this many times the highest price that its payer saw.
 const PRICE_LIMIT_MULTIPLE: u128 = 2;

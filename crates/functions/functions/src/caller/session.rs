@@ -7,12 +7,13 @@ use alloy::primitives::{Address, B256, U256};
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
 use iono_client::{Error, ErrorKind, PrivateKeySigner, Result};
+use iono_function_protocol::wire;
+use iono_function_protocol::wire::{Statement, StatementRequest, vouched};
 use iono_rounds::{Account, Domain, quorum, sign};
 
 use super::spending::Spending;
 use crate::function::{Function, Version};
 use crate::nodes::{ANSWER_TIMEOUT, Node};
-use crate::wire::{self, Statement, StatementRequest, vouched};
 
 /// After this time the version and the totals are read again.
 const SESSION_LIFE: Duration = Duration::from_secs(30);

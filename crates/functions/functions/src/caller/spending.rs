@@ -7,13 +7,13 @@
 use alloy::primitives::{Address, B256, Bytes, U256, keccak256};
 use iono_bindings::{CallBudget, FunctionVersion};
 use iono_client::{Error, ErrorKind, PrivateKeySigner, Result};
+use iono_function_protocol::contract::{cost_of_cap, max_share, without_owner_fee, work_price};
+use iono_function_protocol::wire::{SignedCall, Statement, vouched};
 use iono_rounds::{Account, Call, Domain, Kind, recover, sign};
 use parking_lot::Mutex;
 
 use crate::budget::Spender;
-use crate::contract::{cost_of_cap, max_share, without_owner_fee, work_price};
 use crate::function::Function;
-use crate::wire::{SignedCall, Statement, vouched};
 
 /// Over several calls, a cap gains room for this many calls at their highest price, since many may run at once.
 const CALLS_WITHIN_CAP: u64 = 64;

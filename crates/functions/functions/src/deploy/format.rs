@@ -5,9 +5,9 @@
 //! enough providers by including some that serve only the first.
 
 use iono_client::{ErrorKind, Result};
+use iono_function_protocol::definition::{Code, Definition, FORMAT as FIRST_FORMAT};
 
 use super::Rollout;
-use crate::definition::{Code, Definition, FORMAT as FIRST_FORMAT};
 use crate::function::Functions;
 use crate::placement::{draw_providers, has_outdated_provider};
 use crate::project::Project;

@@ -4,12 +4,12 @@ use alloy::primitives::U256;
 use iono_bindings::{BudgetKey, CallBudget};
 use iono_client::Result;
 use iono_client::tx::StepReceipt;
+use iono_function_protocol::definition::Code;
+use iono_function_protocol::gas::price_without_gas;
 use iono_rounds::Kind;
 
 use crate::budget::{Limits, Spender};
-use crate::definition::Code;
 use crate::function::{Function, Version};
-use crate::gas::price_without_gas;
 
 /// What one of the owner's budgets should hold for calls.
 struct Target {

@@ -1,9 +1,9 @@
 //! Judges the runs of a trial as the nodes would judge their answers.
 
+use iono_function_protocol::definition::FullDefinition;
 use iono_rounds::Tolerance;
 
 use super::Run;
-use crate::definition::FullDefinition;
 
 /// Turns each output that lacks the declared types into an error.
 pub(super) fn check_types(definition: &FullDefinition, runs: &mut [Run]) {

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use alloy::primitives::Address;
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
+use iono_function_protocol::definition::{Code, Definition};
 use iono_runner_api::wire::parse_listening_line;
 use iono_runner_api::{CHUNK_BYTES, Call, Engine, HostGate, Outcome, Runner, SECRET_PREFIX, Setup};
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
@@ -15,7 +16,6 @@ use tokio::net::TcpStream;
 use tokio::process::{Child, ChildStdout, Command};
 use tokio::task::JoinSet;
 
-use crate::definition::{Code, Definition};
 use crate::manifest::Secrets;
 use crate::nodes::read_chunk;
 use crate::project::Project;

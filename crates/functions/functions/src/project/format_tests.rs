@@ -1,9 +1,9 @@
 //! From the keys `format`, `output` and `topics` to a definition.
 
 use alloy::primitives::{B256, U256, keccak256};
+use iono_function_protocol::definition::{Definition, Topics};
 
 use super::Project;
-use crate::definition::{Definition, Topics};
 
 const TYPED: &str = "
 output:

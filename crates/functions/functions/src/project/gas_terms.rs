@@ -1,8 +1,7 @@
 //! What a new version offers for gas (SS-6). Amounts are in the smallest unit of its token, as nodes keep them.
 
 use alloy::primitives::U256;
-
-use crate::gas::GasMarket;
+use iono_function_protocol::gas::GasMarket;
 
 /// A version's own price of the native token is this multiple of the present one, which may rise.
 const NATIVE_PRICE_MULTIPLE: u64 = 2;

@@ -7,15 +7,15 @@ use alloy::primitives::{Address, U256};
 use iono_bindings::FunctionTerms;
 use iono_client::Result;
 use iono_client::token::Token;
+use iono_function_protocol::contract::WEI_PER_NATIVE_TOKEN;
+use iono_function_protocol::definition::{Code, Definition, FullDefinition};
+use iono_function_protocol::gas::{GasMarket, GasPrice};
+use iono_function_protocol::split::Split;
 
 use super::gas_terms::{GasSettings, GasTerms};
 use super::{Project, invalid};
-use crate::contract::WEI_PER_NATIVE_TOKEN;
-use crate::definition::{Code, Definition, FullDefinition};
-use crate::gas::{GasMarket, GasPrice};
 use crate::manifest::Secrets;
 use crate::settings::{PriceSettings, Settings, Text};
-use crate::split::Split;
 
 const MAX_CALLBACK_GAS: u32 = 5_000_000;
 /// The worst trust tier, which admits every provider.

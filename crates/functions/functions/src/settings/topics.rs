@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use alloy::dyn_abi::{DynSolType, DynSolValue};
 use alloy::json_abi::Event;
 use alloy::primitives::{B256, keccak256};
+use iono_function_protocol::definition::Topics;
 
 use super::Text;
-use crate::definition::Topics;
 
 /// The filter for these values, which are listed by the names of the event's parameters.
 pub(super) fn filter(event: &Event, wanted: &BTreeMap<String, Vec<Text>>) -> Result<Topics, String> {

@@ -2,13 +2,13 @@
 
 use iono_client::Result;
 use iono_client::spon::Spon;
+use iono_function_protocol::standing::{FIRST_RATE, Standing};
 use iono_rounds::Status;
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::function::{Function, Version};
 use crate::reputation::has_result;
-use crate::standing::{FIRST_RATE, Standing};
 
 /// What is publicly known about a function. On a market without committees it has no source, bond, flag or ratings.
 #[derive(Debug, Clone, Serialize, JsonSchema)]

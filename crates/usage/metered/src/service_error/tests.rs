@@ -38,7 +38,7 @@ fn only_a_disk_without_room_is_full() {
 
 #[test]
 fn a_caller_never_sees_why_the_chain_failed() {
-    let error = ServiceError::from(iono_client::Error::new(ErrorKind::Rpc, "https://rpc.example/secret"));
+    let error = ServiceError::from(iono_error::Error::new(ErrorKind::Rpc, "https://rpc.example/secret"));
     assert_eq!(error.code, Code::Unavailable);
     assert_eq!(error.message, "the chain or a provider cannot be read");
 }
@@ -51,7 +51,7 @@ fn a_client_can_tell_a_debt_and_a_lack_of_room_from_other_failures() {
         (Code::ReceiptNeeded, ErrorKind::Provider, false),
     ];
     for (code, kind, is_no_room) in cases {
-        let error = iono_client::Error::from(code.because("why"));
+        let error = iono_error::Error::from(code.because("why"));
         assert_eq!(error.kind, kind, "{code:?}");
         assert_eq!(ServiceError::is_no_room(&error), is_no_room, "{code:?}");
     }

@@ -9,6 +9,7 @@ use iono_host::program::sources;
 use iono_operators::providers;
 use iono_primitives::Resources;
 use iono_setup::print_done;
+use iono_staking::staking::Staking;
 
 use super::FormerProvider;
 use crate::commands::remove_ended::StoppedProvider;
@@ -82,7 +83,7 @@ async fn withdraw_capacity(provider: &mut FormerProvider, config: &Config) -> Re
         return Ok(());
     }
     let record = ProviderRecord { capacity, ..record };
-    let outcome = providers::set_record(&provider.owner.client, provider.id.0, record).await;
+    let outcome = providers::set_record(&provider.owner.transactor, provider.id.0, record).await;
     if provider.owner.sent(outcome)?.is_some() {
         print_done("took the machine's capacity out of the former market");
     }
@@ -90,13 +91,15 @@ async fn withdraw_capacity(provider: &mut FormerProvider, config: &Config) -> Re
 }
 
 async fn unbond(provider: &mut FormerProvider) -> Result<()> {
-    let client = provider.owner.client.clone();
-    let staking = client.chain().staking();
+    let transactor = provider.owner.transactor.clone();
+    let staking = transactor.chain().staking();
     let shares = staking.sharesOf(U256::from(provider.id.0), provider.owner.account()?).call().await?;
     if shares.is_zero() {
         return Ok(());
     }
-    if let Some(unstaked) = provider.owner.sent(client.staking().undelegate(provider.id.0, "all").await)? {
+    if let Some(unstaked) =
+        provider.owner.sent(Staking::with_providers(&transactor).undelegate(provider.id.0, "all").await)?
+    {
         print_done(&format!("began to unbond {} SPON", unstaked.tokens));
     }
     Ok(())
@@ -105,13 +108,13 @@ async fn unbond(provider: &mut FormerProvider) -> Result<()> {
 /// Sends the earnings in the provider's own contract to the owner. Without a payout address, earnings collect in the
 /// provider's own contract, which belongs to the former market.
 async fn sweep_earnings(provider: &mut FormerProvider) -> Result<()> {
-    let client = provider.owner.client.clone();
-    let account = client.chain().registry().accountOf(U256::from(provider.id.0)).call().await?;
-    for token in &client.tokens().await?.0 {
-        if token.balance(client.chain(), account).await?.is_zero() {
+    let transactor = provider.owner.transactor.clone();
+    let account = transactor.chain().registry().accountOf(U256::from(provider.id.0)).call().await?;
+    for token in &transactor.tokens().await?.0 {
+        if token.balance(transactor.chain(), account).await?.is_zero() {
             continue;
         }
-        let outcome = providers::sweep(&client, provider.id.0, Some(&token.id.to_string()), None).await;
+        let outcome = providers::sweep(&transactor, provider.id.0, Some(&token.id.to_string()), None).await;
         if let Some(swept) = provider.owner.sent(outcome)? {
             print_done(&format!("paid {} of earnings to the owner", swept.amount));
         }

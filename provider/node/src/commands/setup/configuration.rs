@@ -4,9 +4,9 @@
 mod tests;
 
 use anyhow::{Context as _, Result, bail};
-use iono_client::token::Tokens;
 use iono_host::config::{Config, Engine, Role};
 use iono_host::engine;
+use iono_reader::token::Tokens;
 use iono_runtime::Runtime as _;
 use iono_setup::{Draft, Setup, network};
 use url::Host;
@@ -30,7 +30,7 @@ pub(super) async fn complete(setup: &Setup, draft: &mut Draft) -> Result<()> {
     }
     suggest_names(setup, draft)?;
 
-    let market = setup.client().tokens().await?;
+    let market = setup.transactor().tokens().await?;
     draft.suggest("public.tokens", enabled_tokens(&market));
     let config = parse(draft)?;
     tokens::mask(&config.public.tokens, &market)?;

@@ -4,15 +4,15 @@ use alloy::primitives::{Address, U256};
 use anyhow::{Context as _, Result, ensure};
 use iono_bindings::IProviderRegistry::{ProviderProposed, ProviderRegistered};
 use iono_bindings::{IStakingManager, ProviderRecord};
-use iono_client::staking::with_margin;
-use iono_client::token::Token;
 use iono_host::config::Config;
 use iono_host::market::reader::ChainReader;
 use iono_host::program::sources;
 use iono_host::values::Dollars;
 use iono_operators::providers;
 use iono_primitives::{ProviderId, Resources};
+use iono_reader::token::Token;
 use iono_setup::{Costs, Payment, Setup};
+use iono_staking::staking::{Staking, with_margin};
 
 use super::stake::{Stake, StakeWish};
 use crate::commands::owner;
@@ -33,7 +33,7 @@ enum RegistrationStatus {
 pub(super) async fn complete(setup: &mut Setup, config: &Config, wish: StakeWish) -> Result<()> {
     let reader = sources::chain(config)?;
     registration::refuse_other_key(config, &reader, setup.owner()).await?;
-    let market = setup.client().tokens().await?;
+    let market = setup.transactor().tokens().await?;
     let spon = market.by_id(0)?;
     let mut record = owner::record(config).await?;
     let hot_key = record.hotKey;
@@ -72,7 +72,7 @@ pub(super) async fn complete(setup: &mut Setup, config: &Config, wish: StakeWish
         }
         RegistrationStatus::Registered(provider) => {
             if must_send_record {
-                providers::set_record(setup.client(), provider.0, record).await?;
+                providers::set_record(setup.transactor(), provider.0, record).await?;
                 setup.done("brought the registry's record up to the configuration");
             }
             Some(provider)
@@ -80,7 +80,7 @@ pub(super) async fn complete(setup: &mut Setup, config: &Config, wish: StakeWish
     };
     let Some(provider) = provider else { return Ok(()) };
     if !missing.is_zero() {
-        setup.client().staking().add(provider.0, &spon.plain(missing)).await?;
+        Staking::with_providers(setup.transactor()).add(provider.0, &spon.plain(missing)).await?;
         setup.done(&format!("staked {}", spon.show(missing)));
     }
     setup.report.add_fact("provider", provider.0);
@@ -95,7 +95,7 @@ async fn stake_to_add(setup: &mut Setup, spon: &Token, stake: Stake, wish: Stake
         ensure!(total >= stake.required, "--stake is too low: the provider needs {required} SPON to bid");
     }
     let held = match setup.owner() {
-        Some(owner) => spon.balance(setup.client().chain(), owner).await?,
+        Some(owner) => spon.balance(setup.transactor().chain(), owner).await?,
         None => U256::ZERO,
     };
     let missing = stake.missing(wish, held);
@@ -136,7 +136,7 @@ async fn read_standing(setup: &Setup, reader: &ChainReader, hot_key: Address) ->
     let provider = ProviderId(reader.profile_of(hot_key).await?.id);
     if provider == ProviderId(0) {
         let Some(owner) = setup.owner() else { return Ok(RegistrationStatus::Unknown) };
-        let proposal = providers::open_proposal(setup.client().chain(), owner, hot_key).await?;
+        let proposal = providers::open_proposal(setup.transactor().chain(), owner, hot_key).await?;
         return Ok(proposal.map_or(RegistrationStatus::Unknown, RegistrationStatus::Proposed));
     }
     if let Some(named) = setup.owner() {
@@ -166,7 +166,7 @@ async fn read_stake(reader: &ChainReader, hot_key: Address) -> Result<Stake> {
 
 /// Proposes the provider. Returns its number, unless governance has to approve it first.
 async fn propose(setup: &mut Setup, record: ProviderRecord) -> Result<Option<ProviderId>> {
-    let receipt = providers::propose(setup.client(), record).await?;
+    let receipt = providers::propose(setup.transactor(), record).await?;
     if let Some(event) = receipt.event::<ProviderRegistered>() {
         setup.done(&format!("registered as provider {}", event.provider));
         return Ok(Some(ProviderId(event.provider.saturating_to())));

@@ -1,7 +1,7 @@
 //! How much `provider setup` stakes: a decision without I/O.
 
 use alloy::primitives::U256;
-use iono_client::staking::with_margin;
+use iono_staking::staking::with_margin;
 
 /// What the owner has asked for.
 #[derive(Debug, Clone, Copy)]

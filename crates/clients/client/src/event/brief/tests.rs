@@ -1,7 +1,7 @@
 use alloy::primitives::{B256, U256};
 use iono_primitives::Rate;
+use iono_reader::amount::{Amount, HourlyRate};
 
-use crate::amount::{Amount, HourlyRate};
 use crate::event::{Event, OrderCost};
 
 fn cents(cents: u64) -> Amount {

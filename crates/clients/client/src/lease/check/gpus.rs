@@ -1,19 +1,19 @@
 //! Measures the cards of a replica as Slark operators measure those that are free (SP-41).
 
 use futures::future::try_join_all;
+use iono_error::{Error, ErrorKind, Result};
 use iono_manifest::ServiceResources;
 use iono_measurements::model_memory_mib;
 use iono_puzzle_gpu::client::{CardTask, MeasuredCard, REPLY_TIMEOUT, RemoteCard, RunnerError, measure};
 use iono_puzzle_gpu::{PHASE_TIME, Speed};
+use iono_reader::measurements::{GpuSpeed, Measurements};
+use iono_reader::providers::Provider;
 use serde::Serialize;
 
 use super::local_program::ProgramSource;
 use super::runner::{CopiedProgram, Runner};
-use crate::error::{Error, ErrorKind, Result};
 use crate::event::Event;
 use crate::lease::Lease;
-use crate::measurements::{GpuSpeed, Measurements};
-use crate::providers::Provider;
 
 const PROGRAM: &str = "slark-gpu-runner";
 /// Cards that are measured at most; each needs a shell.

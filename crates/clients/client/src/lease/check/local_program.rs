@@ -5,9 +5,8 @@ use std::fs::File;
 use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
 
+use iono_error::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_primitives::platform::Platform;
-
-use crate::error::{Error, ErrorContext as _, ErrorKind, Result};
 
 #[cfg(test)]
 mod tests;

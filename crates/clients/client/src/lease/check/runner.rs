@@ -4,13 +4,13 @@ use std::path::Path;
 use std::time::Duration;
 
 use futures::StreamExt as _;
+use iono_error::{Error, ErrorContext, ErrorKind, Result};
 use iono_lease_api::{FilePath, ShellInput, ShellOutput, ShellRequest, ShellSession};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, BufReader, DuplexStream, ReadHalf};
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 
 use super::local_program::{LOADER_PREFIX, LocalProgram};
-use crate::error::{Error, ErrorContext, ErrorKind, Result};
 use crate::lease::Lease;
 use crate::lease::replica::start_command;
 use crate::remote::Permission;

@@ -6,12 +6,13 @@ use std::ffi::OsString;
 use std::io::Read;
 use std::path::{Component, Path, PathBuf};
 
+use iono_error::{Error, ErrorContext, ErrorKind, Result};
+use iono_primitives::size::format_bytes;
+
 use super::journal::Journal;
 use super::partial_file::{Incoming, Prefix, RESUMABLE_BYTES, open_regular};
 use super::source::named;
 use super::transfer::Position;
-use crate::error::{Error, ErrorContext, ErrorKind, Result};
-use crate::size::format_bytes;
 
 /// Largest archive: 32 TiB.
 const MAX_ARCHIVE_BYTES: u64 = 1 << 45;

@@ -2,6 +2,7 @@
 //! store is only a cache: whatever it refuses or loses is left for a plain upload.
 
 use futures::{StreamExt as _, stream};
+use iono_error::Result;
 use iono_lease_api::{BlobDigest, BlobUpload, ClientError, FilePath};
 use tokio::sync::mpsc;
 
@@ -10,7 +11,6 @@ use super::packs;
 use super::source::{self, Entry};
 use super::transfer::Transfer;
 use super::upload::REFUSED;
-use crate::error::Result;
 
 /// How many stored blobs may wait to be unpacked. Their sizes differ widely, so with fewer one side would often idle.
 const MAX_WAITING_BLOBS: usize = 4;

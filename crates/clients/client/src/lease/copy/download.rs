@@ -6,6 +6,7 @@ use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
 
 use futures::{StreamExt as _, TryStreamExt as _};
+use iono_error::{Error, ErrorContext, ErrorKind, Result};
 use iono_lease_api::{ClientError, DownloadRequest, FilePath};
 use parking_lot::Mutex;
 use tokio_util::io::{StreamReader, SyncIoBridge};
@@ -14,7 +15,6 @@ use super::archive::{Destination, Unpacked, Unpacker};
 use super::journal::Journal;
 use super::partial_file::Prefix;
 use super::transfer::Transfer;
-use crate::error::{Error, ErrorContext, ErrorKind, Result};
 use crate::event::Event;
 
 const REFUSED: &str = "the provider did not give the files";

@@ -6,9 +6,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
+use iono_error::Result;
 use iono_lease_api::{ClientError, Hosting};
 
-use crate::error::Result;
 use crate::event::Event;
 use crate::lease::Lease;
 use crate::remote::{self, Permission, RemoteLease};

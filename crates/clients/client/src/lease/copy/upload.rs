@@ -6,6 +6,7 @@ use std::os::unix::fs::MetadataExt as _;
 use std::sync::Arc;
 
 use futures::TryStreamExt as _;
+use iono_error::{Error, ErrorCode, ErrorContext, ErrorKind, Result};
 use iono_lease_api::{ClientError, FilePath, FileUpload};
 use parking_lot::Mutex;
 use tokio_util::io::{ReaderStream, SyncIoBridge};
@@ -13,7 +14,6 @@ use tokio_util::io::{ReaderStream, SyncIoBridge};
 use super::journal::Journal;
 use super::source::{self, Entry, FolderHeaders};
 use super::transfer::{PIECE_BYTES, Transfer, content_id};
-use crate::error::{Error, ErrorCode, ErrorContext, ErrorKind, Result};
 use crate::event::Event;
 
 /// Files of this size can be continued. That costs several requests.

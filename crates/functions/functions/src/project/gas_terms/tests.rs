@@ -1,5 +1,6 @@
+use iono_function_protocol::gas::NodeGas;
+
 use super::*;
-use crate::gas::NodeGas;
 
 #[test]
 fn the_defaults_follow_the_feed_and_only_a_metered_cap_is_generous() {

@@ -5,6 +5,8 @@ use alloy::primitives::{B256, Bytes, U256};
 use alloy::sol_types::SolCall;
 use iono_bindings::{FunctionTerms, IFunctionBook};
 use iono_client::{Client, ErrorKind, PrivateKeySigner};
+use iono_function_protocol::contract::{to_call, to_signatures};
+use iono_function_protocol::wire::{SignedCall, Statement};
 use iono_rounds::{Signatures, sign};
 use iono_testkit::{Devnet, ProviderSetup};
 use rand::rngs::StdRng;
@@ -13,9 +15,7 @@ use rand::{RngExt as _, SeedableRng as _};
 use crate::budget::Spender;
 use crate::caller::MAX_ATTEMPTS;
 use crate::caller::spending::{Granted, Spending};
-use crate::contract::{to_call, to_signatures};
 use crate::function::{Function, Functions, id_of};
-use crate::wire::{SignedCall, Statement};
 
 const NODES: usize = 3;
 const CALLS: usize = 30;

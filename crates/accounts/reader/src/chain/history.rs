@@ -1,0 +1,211 @@
+//! Reads the logs of a set of blocks, the newest first. A read of many requests reports its progress, and is cached as
+//! it goes, so that the next one continues it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use alloy::rpc::types::{Filter, Log};
+use futures::future::join_all;
+use iono_error::{Error, ErrorContext as _, ErrorKind, Result};
+use serde::{Deserialize, Serialize};
+
+use super::cache::{Anchor, Cache, Interval};
+use super::{BlockRanges, Chain, Progress};
+
+/// Reads of up to this many ranges are not cached.
+const UNCACHED_RANGES: u64 = 2;
+/// Number of ranges after which the endpoint's limit is known, and several are requested at once.
+const SERIAL_RANGES: u64 = 16;
+const CONCURRENT_RANGES: usize = 8;
+/// How often, and after which pause, logs are requested again that the chain's state says exist.
+const RETRIES: (u32, Duration) = (4, Duration::from_millis(500));
+
+/// How many ranges a read may take.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Limit {
+    /// The read takes as many ranges as it needs.
+    None,
+    /// The read ends after this many of the newest ranges.
+    Newest(u64),
+    /// The read ends as soon as it is known to need more than this many ranges.
+    IfWithin(u64),
+}
+
+/// Which logs to read.
+pub struct LogQuery {
+    /// The contract, the event and the topics that a log must match.
+    pub filter: Filter,
+    /// The blocks in which to look.
+    pub blocks: BlockRanges,
+    /// Each of the blocks is known to have a matching log.
+    pub is_in_each_block: bool,
+    /// When the read gives up.
+    pub limit: Limit,
+}
+
+impl LogQuery {
+    /// A query without a limit.
+    pub fn new(filter: Filter, blocks: impl Into<BlockRanges>) -> Self {
+        Self { filter, blocks: blocks.into(), is_in_each_block: false, limit: Limit::None }
+    }
+}
+
+/// Logs in the chain's order. They may include some from between the blocks of the query.
+pub struct History {
+    /// The logs that were found.
+    pub logs: Vec<Log>,
+    /// False if the limit ended the read.
+    pub is_complete: bool,
+}
+
+/// The blocks that were read, with their logs.
+#[derive(Default, Serialize, Deserialize)]
+struct ReadLogs {
+    blocks: BlockRanges,
+    logs: Vec<Log>,
+}
+
+impl ReadLogs {
+    fn within(&self, range: &RangeInclusive<u64>) -> Self {
+        let logs = self.logs.iter().filter(|log| is_within(log, range));
+        Self { blocks: self.blocks.within(range), logs: logs.cloned().collect() }
+    }
+}
+
+struct Reading<'a> {
+    chain: &'a Chain,
+    query: &'a LogQuery,
+    file: Option<PathBuf>,
+    anchor: Option<Anchor>,
+    read: ReadLogs,
+}
+
+impl Chain {
+    #[doc(hidden)]
+    pub async fn history(&self, query: &LogQuery) -> Result<History> {
+        let file = self.cache.as_ref().map(|cache| cache.file(&key(&query.filter)));
+        self.history_cached_in(query, file).await
+    }
+
+    /// [`Chain::history`] that is cached under `name`, so that the filter may get more topics without a new read. These
+    /// must have no logs in blocks that were read before, as is so for a new lease.
+    #[doc(hidden)]
+    pub async fn growing_history(&self, query: &LogQuery, name: String) -> Result<History> {
+        let file = self.cache.as_ref().map(|cache| cache.file(&name));
+        self.history_cached_in(query, file).await
+    }
+
+    async fn history_cached_in(&self, query: &LogQuery, file: Option<PathBuf>) -> Result<History> {
+        let Some(span) = query.blocks.span() else {
+            return Ok(History { logs: Vec::new(), is_complete: true });
+        };
+        let mut reading = Reading { chain: self, query, file: None, anchor: None, read: ReadLogs::default() };
+        if let Some(cache) = &self.cache
+            && let Some(file) = file
+        {
+            reading.read = cache.load(&file).await.unwrap_or_default();
+            reading.file = Some(file);
+        }
+        let is_complete = reading.run().await;
+        reading.save();
+        let logs = reading.read.logs.into_iter().filter(|log| is_within(log, &span));
+        let logs: BTreeMap<_, _> = logs.map(|log| ((log.block_number, log.log_index), log)).collect();
+        Ok(History { logs: logs.into_values().collect(), is_complete: is_complete? })
+    }
+
+    /// Deletes cached logs, after the chain's state has shown that some are missing.
+    #[doc(hidden)]
+    pub fn forget_history(&self, filter: &Filter) {
+        if let Some(cache) = &self.cache {
+            let _ = std::fs::remove_file(cache.file(&key(filter)));
+        }
+    }
+}
+
+impl Reading<'_> {
+    /// Returns whether all blocks were read.
+    async fn run(&mut self) -> Result<bool> {
+        let (reader, total) = (&self.chain.logs, self.query.blocks.count());
+        let (mut accepted, mut interval, mut is_first) = (0, Interval::start(), true);
+        loop {
+            let mut missing = self.query.blocks.without(&self.read.blocks);
+            let left = missing.count();
+            match self.query.limit {
+                _ if left == 0 => return Ok(true),
+                Limit::Newest(most) if accepted >= most => return Ok(false),
+                Limit::IfWithin(most) if accepted + left.div_ceil(reader.longest_range()) > most => {
+                    return Ok(false);
+                }
+                _ => {}
+            }
+            if accepted >= UNCACHED_RANGES
+                && self.anchor.is_none()
+                && let Some(cache) = self.chain.cache.as_ref().filter(|_| self.file.is_some())
+            {
+                self.anchor = cache.anchor().await;
+                self.file.take_if(|_| self.anchor.is_none());
+            }
+            interval.run_if_due(|| {
+                self.save();
+                if self.query.limit == Limit::None || accepted > SERIAL_RANGES {
+                    let is_first = std::mem::take(&mut is_first);
+                    (self.chain.on_progress)(Progress { done: total - left, total: Some(total), is_first });
+                }
+            });
+            let count = if accepted < SERIAL_RANGES { 1 } else { CONCURRENT_RANGES };
+            let ranges: Vec<_> = (0..count).map_while(|_| missing.take_newest(reader.next_range())).collect();
+            let answers = join_all(ranges.iter().map(|range| request(self.chain, self.query, range))).await;
+            for (range, answer) in ranges.into_iter().zip(answers) {
+                if let Some(logs) = answer? {
+                    self.read.logs.extend(logs);
+                    self.read.blocks.add(range);
+                    accepted += 1;
+                }
+            }
+        }
+    }
+
+    /// Blocks before the query's are left out, so that the file of a moving window does not grow.
+    fn save(&self) {
+        if let (Some(file), Some(anchor), Some(span)) = (&self.file, self.anchor, self.query.blocks.span()) {
+            Cache::save(file, anchor, &self.read.within(&(*span.start()..=anchor.block)));
+        }
+    }
+}
+
+/// `None` if the endpoint refuses that many blocks.
+async fn request(chain: &Chain, query: &LogQuery, range: &RangeInclusive<u64>) -> Result<Option<Vec<Log>>> {
+    let mut retries = RETRIES.0;
+    loop {
+        let answer = chain.logs.read_range::<Log>(&query.filter, *range.start(), *range.end()).await;
+        let Some(mut logs) = answer.or_fail(ErrorKind::Rpc, "cannot read the chain's logs")? else {
+            return Ok(None);
+        };
+        logs.retain(|log| !log.removed && is_within(log, range));
+        if !query.is_in_each_block {
+            return Ok(Some(logs));
+        }
+        let logged: BTreeSet<u64> = logs.iter().filter_map(|log| log.block_number).collect();
+        let Some(lacking) = query.blocks.within(range).blocks().find(|block| !logged.contains(block)) else {
+            return Ok(Some(logs));
+        };
+        if retries == 0 {
+            return Err(Error::new(ErrorKind::Rpc, format!("the RPC gives no logs of block {lacking}"))
+                .hint("try again, or name another --rpc"));
+        }
+        retries -= 1;
+        tokio::time::sleep(RETRIES.1).await;
+    }
+}
+
+fn is_within(log: &Log, range: &RangeInclusive<u64>) -> bool {
+    log.block_number.is_some_and(|block| range.contains(&block))
+}
+
+/// A filter's sets in a fixed order.
+fn key(filter: &Filter) -> impl Serialize {
+    let topics = filter.topics.each_ref().map(|set| set.iter().collect::<BTreeSet<_>>());
+    (filter.address.iter().collect::<BTreeSet<_>>(), topics)
+}

@@ -1,0 +1,199 @@
+//! What Slark operators have measured: the speeds of providers' GPUs (SP-41), and their own response times (SP-46).
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use alloy::primitives::{Address, U256};
+use iono_bindings::IMeasurements::Measured;
+use iono_bindings::IProviderRegistry::ownerOfCall;
+use iono_challenge::SLOTS_PER_ERA;
+use iono_error::Result;
+use iono_measurements::{GpuEntry, GpuOutcome, REFERENCE_ERAS, References, Report};
+use iono_primitives::GpuModel;
+use iono_puzzle_gpu::{Speed, VERSION};
+use iono_time::format as time;
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use crate::chain::{CallContext as _, Chain, Limit, LogQuery, filter};
+use crate::providers::Provider;
+use crate::slark;
+
+/// What Slark operators have published in the last seven eras.
+#[derive(Debug, Clone, Default)]
+pub struct Measurements {
+    /// The reports, by the end of their slot in unix seconds.
+    reports: BTreeMap<u64, Report>,
+    references: References,
+    now: u64,
+}
+
+/// The latest check of a provider's GPUs.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
+#[non_exhaustive]
+pub struct GpuCheck {
+    /// `measured`, `wrong` or `unknown`.
+    #[schemars(with = "String", extend("enum" = ["measured", "wrong", "unknown"]))]
+    pub result: GpuOutcome,
+    /// Seconds since its slot.
+    pub age_seconds: u64,
+    /// The latest speeds, unless a check after them was wrong.
+    pub speed: Option<GpuSpeed>,
+}
+
+/// Speeds of the slowest of some cards.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
+#[non_exhaustive]
+pub struct GpuSpeed {
+    /// Cards that were measured together.
+    pub cards: u8,
+    /// Products of two 8-bit numbers in a second.
+    pub products_per_second: u64,
+    /// Reads at random places of the memory in a second.
+    pub steps_per_second: u64,
+    /// The products in percent of the model's median; `None` until five owners have that model.
+    pub products_percent: Option<u32>,
+    /// The steps in percent of the model's median.
+    pub steps_percent: Option<u32>,
+    /// Seconds since the speeds were measured.
+    pub age_seconds: u64,
+}
+
+/// An operator's latest response time.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct ResponseTime {
+    /// The median of what the other operators measured.
+    pub millis: u16,
+    /// Seconds since its slot.
+    pub age_seconds: u64,
+}
+
+impl Measurements {
+    /// Reads the recent measurements; there are none in a market without the contract.
+    pub async fn recent(chain: &Chain) -> Result<Self> {
+        Ok(Self::read(chain, Limit::None).await?.0)
+    }
+
+    /// The newest within a limit, and whether those are all.
+    #[doc(hidden)]
+    pub async fn read(chain: &Chain, limit: Limit) -> Result<(Self, bool)> {
+        let (Some(contract), Ok(manager)) = (chain.book.measurements, slark::challenges(chain)) else {
+            return Ok((Self::default(), true));
+        };
+        let length: u64 = manager.slotLength().call().await.or_call("cannot read the slots")?.saturating_to();
+        let (_, now) = chain.head().await?;
+        let since = now.saturating_sub(length.saturating_mul(REFERENCE_ERAS * SLOTS_PER_ERA));
+        let [first, last] = [since, now].map(|time| time / length.max(1) / SLOTS_PER_ERA);
+        let query =
+            chain.listed_query(filter::<Measured>(contract, [None; 3]), contract, first..=last, true).await?;
+        let history = chain.history(&LogQuery { limit, ..query }).await?;
+        let (is_complete, events) = (history.is_complete, history.events::<Measured>()?);
+        let reports = events.iter().map(|(event, _)| {
+            let end = event.slot.saturating_to::<u64>().saturating_add(1).saturating_mul(length);
+            (end, Report::unpack(&event.gpus, &event.responses))
+        });
+        let reports: BTreeMap<u64, Report> = reports.filter(|(end, _)| *end > since).collect();
+        let entries = || reports.values().flat_map(|report| &report.gpus);
+        let measured = entries().filter(|entry| entry.outcome == GpuOutcome::Measured);
+        let owners = owners(chain, measured.map(|entry| entry.provider.0).collect()).await?;
+        let references =
+            References::new(entries().filter_map(|entry| Some((*owners.get(&entry.provider.0)?, entry))));
+        Ok((Self { reports, references, now }, is_complete))
+    }
+
+    /// The latest check of the model that a provider has now.
+    pub fn gpu_check(&self, provider: &Provider) -> Option<GpuCheck> {
+        let is_own =
+            |entry: &&GpuEntry| entry.provider.0 == provider.id && entry.model == provider.gpu_model();
+        let checks =
+            self.latest_first().filter_map(|(age, report)| Some((age, report.gpus.iter().find(is_own)?)));
+        let mut checks = checks.filter(|_| provider.gpus() > 0).peekable();
+        let (age_seconds, latest) = *checks.peek()?;
+        let decided = checks.find(|(_, entry)| entry.outcome != GpuOutcome::Unknown);
+        let speed =
+            decided.filter(|(_, entry)| entry.outcome == GpuOutcome::Measured).map(|(age, entry)| GpuSpeed {
+                age_seconds: age,
+                ..self.speed_of(entry.model, entry.version, entry.cards, entry.speed)
+            });
+        Some(GpuCheck { result: latest.outcome, age_seconds, speed })
+    }
+
+    /// The providers whose cards were found wrong, and have not been measured since. The model does not matter, since
+    /// an owner can register another one at any time.
+    #[doc(hidden)]
+    pub fn wrong_gpus(&self) -> BTreeSet<u32> {
+        let mut wrong = BTreeSet::new();
+        for entry in self.reports.values().flat_map(|report| &report.gpus) {
+            match entry.outcome {
+                GpuOutcome::Wrong => _ = wrong.insert(entry.provider.0),
+                GpuOutcome::Measured => _ = wrong.remove(&entry.provider.0),
+                GpuOutcome::Unknown => {}
+            }
+        }
+        wrong
+    }
+
+    /// Compares speeds that were measured now with the median of their model.
+    pub fn compare(&self, model: GpuModel, cards: u8, speed: Speed) -> GpuSpeed {
+        self.speed_of(model, VERSION, cards, speed)
+    }
+
+    /// The latest response time of an operator.
+    pub fn response_time(&self, operator: u32) -> Option<ResponseTime> {
+        self.latest_first().find_map(|(age_seconds, report)| {
+            let entry = report.responses.iter().find(|entry| entry.operator == operator)?;
+            Some(ResponseTime { millis: entry.millis, age_seconds })
+        })
+    }
+
+    fn speed_of(&self, model: GpuModel, version: u8, cards: u8, speed: Speed) -> GpuSpeed {
+        let percent = self.references.percent(model, version, speed);
+        GpuSpeed {
+            cards,
+            products_per_second: speed.products,
+            steps_per_second: speed.steps,
+            products_percent: percent.map(|[products, _]| products),
+            steps_percent: percent.map(|[_, steps]| steps),
+            age_seconds: 0,
+        }
+    }
+
+    /// Each with its age.
+    fn latest_first(&self) -> impl Iterator<Item = (u64, &Report)> {
+        self.reports.iter().rev().map(|(end, report)| (self.now.saturating_sub(*end), report))
+    }
+}
+
+impl GpuCheck {
+    /// Describes the check for people: the speeds with their age, and the latest result if it has none.
+    pub fn describe(&self) -> String {
+        let ago = |seconds| format!("{} ago", time::format_span(seconds));
+        let speed =
+            self.speed.as_ref().map(|speed| format!("{}, {}", speed.describe(), ago(speed.age_seconds)));
+        let latest = match self.result {
+            GpuOutcome::Measured => None,
+            GpuOutcome::Wrong => Some(format!("wrong cards or proofs {}", ago(self.age_seconds))),
+            GpuOutcome::Unknown => Some(format!("not measured {}", ago(self.age_seconds))),
+        };
+        speed.into_iter().chain(latest).collect::<Vec<_>>().join("; ")
+    }
+}
+
+impl GpuSpeed {
+    /// Describes the speeds for people, without their age.
+    pub fn describe(&self) -> String {
+        let speed = Speed { products: self.products_per_second, steps: self.steps_per_second };
+        let compared = match self.products_percent.zip(self.steps_percent) {
+            Some((products, steps)) => format!("{products}% and {steps}% of the model's median"),
+            None => "the model has no median yet".to_owned(),
+        };
+        let cards =
+            if self.cards == 1 { "1 card".to_owned() } else { format!("slowest of {} cards", self.cards) };
+        format!("{speed} ({compared}), {cards}")
+    }
+}
+
+async fn owners(chain: &Chain, providers: BTreeSet<u32>) -> Result<BTreeMap<u32, Address>> {
+    let calls = providers.iter().map(|provider| ownerOfCall { id: U256::from(*provider) }).collect();
+    Ok(providers.into_iter().zip(chain.view_all(chain.book.provider_registry, calls).await?).collect())
+}

@@ -1,0 +1,140 @@
+//! Proposals of the network's governor (SP-52). Their ids are hashes; commands number them from 1.
+
+use alloy::primitives::{Address, Bytes, U256};
+use iono_bindings::INetworkGovernor::{
+    ProposalCreated, proposalDeadlineCall, proposalEtaCall, proposalVotesCall, proposalVotesReturn,
+    quorumCall, stateCall,
+};
+use iono_error::{Error, ErrorKind, Result};
+use iono_reader::chain::Chain;
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use crate::eras::deployed;
+
+/// The governor; an error if the deployment has none.
+pub(super) fn governor(chain: &Chain) -> Result<Address> {
+    deployed(chain.book.network_governor)
+}
+
+/// A call that the timelock makes.
+#[derive(Debug, Clone)]
+pub struct Call {
+    /// The contract.
+    pub to: Address,
+    /// The wei that are sent with the call.
+    pub ether: U256,
+    /// The encoded function and arguments.
+    pub data: Bytes,
+}
+
+/// The state of a proposal.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+#[schemars(rename = "ProposalState")]
+pub enum State {
+    /// The vote has not begun.
+    Pending,
+    /// The proposal takes votes.
+    Open,
+    /// The proposal was withdrawn.
+    Cancelled,
+    /// The proposal missed the majority or the quorum.
+    Defeated,
+    /// Anyone can queue the proposal.
+    Passed,
+    /// The proposal waits for the timelock's delay.
+    Queued,
+    /// The proposal's delay is over.
+    Ready,
+    /// The proposal's calls were made.
+    Executed,
+    /// The proposal passed, but was not queued or executed in time.
+    Expired,
+}
+
+impl State {
+    /// Whether the proposal's calls can no longer be made.
+    #[must_use]
+    pub fn has_ended(self) -> bool {
+        matches!(self, Self::Cancelled | Self::Defeated | Self::Executed | Self::Expired)
+    }
+}
+
+pub(super) struct Proposal {
+    pub(super) number: usize,
+    pub(super) block: u64,
+    pub(super) created: ProposalCreated,
+}
+
+impl Proposal {
+    /// Reads all proposals, the oldest first.
+    pub(super) async fn all(chain: &Chain) -> Result<Vec<Self>> {
+        let events = chain.listed_events::<ProposalCreated>(governor(chain)?, [0]).await?;
+        Ok((1..)
+            .zip(events)
+            .map(|(number, (created, log))| Self { number, block: log.block_number.unwrap_or(0), created })
+            .collect())
+    }
+
+    pub(super) async fn load(chain: &Chain, number: usize) -> Result<Self> {
+        Self::all(chain).await?.into_iter().find(|proposal| proposal.number == number).ok_or_else(|| {
+            Error::new(ErrorKind::NotFound, format!("there is no proposal {number}"))
+                .hint("`iono gov list` shows all")
+        })
+    }
+
+    pub(super) fn calls(&self) -> Vec<Call> {
+        let ProposalCreated { targets, values, calldatas, .. } = self.created.clone();
+        targets
+            .into_iter()
+            .zip(values)
+            .zip(calldatas)
+            .map(|((to, ether), data)| Call { to, ether, data })
+            .collect()
+    }
+}
+
+/// What the governor says about a proposal.
+pub(super) struct ProposalStatus {
+    pub(super) state: State,
+    /// The unix time at which the state ends by itself.
+    pub(super) until: Option<u64>,
+    pub(super) votes: proposalVotesReturn,
+    /// The votes that the quorum needs; `None` before the vote.
+    pub(super) quorum: Option<U256>,
+}
+
+impl ProposalStatus {
+    /// Reads the status of each proposal.
+    pub(super) async fn of(chain: &Chain, proposals: &[Proposal], now: u64) -> Result<Vec<Self>> {
+        let at = governor(chain)?;
+        let ids = || proposals.iter().map(|proposal| proposal.created.id);
+        let starts = proposals.iter().map(|proposal| quorumCall { timepoint: proposal.created.voteStart });
+        let (states, deadlines, etas, votes, quorums) = tokio::try_join!(
+            chain.view_all(at, ids().map(|id| stateCall { id }).collect()),
+            chain.view_all(at, ids().map(|id| proposalDeadlineCall { id }).collect()),
+            chain.view_all(at, ids().map(|id| proposalEtaCall { id }).collect()),
+            chain.view_all(at, ids().map(|id| proposalVotesCall { id }).collect()),
+            chain.try_view_all(at, starts.collect()),
+        )?;
+        let standings = votes.into_iter().zip(quorums).enumerate().map(|(index, (votes, quorum))| {
+            let [start, end, ready] = [proposals[index].created.voteStart, deadlines[index], etas[index]]
+                .map(|time| time.saturating_to());
+            // The numbers of OpenZeppelin's `ProposalState`.
+            let (state, until) = match states[index] {
+                0 => (State::Pending, Some(start)),
+                1 => (State::Open, Some(end)),
+                3 => (State::Defeated, None),
+                4 => (State::Passed, None),
+                5 if ready > now => (State::Queued, Some(ready)),
+                5 => (State::Ready, None),
+                6 => (State::Expired, None),
+                7 => (State::Executed, None),
+                _ => (State::Cancelled, None),
+            };
+            Self { state, until, votes, quorum }
+        });
+        Ok(standings.collect())
+    }
+}

@@ -1,0 +1,128 @@
+//! What an account earned in each era, from the events of those eras.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use alloy::primitives::{Address, U256};
+use iono_bindings::IEraManager::LicenseEraApplied;
+use iono_bindings::IStakeRewards::RewardsShared;
+use iono_bindings::IStakingManager::checkpointOfCall;
+use iono_bindings::ShareCheckpoint;
+use iono_error::Result;
+use iono_reader::chain::{LogQuery, filter};
+use iono_reader::spon::Spon;
+use iono_rewards::math::staker_share;
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use crate::eras::Eras;
+
+/// Number of listed blocks above which reading their logs may take long. It stands for no time: each can take a request.
+const FEW_BLOCKS: u64 = 8;
+/// Checkpoints of a pool that are read at first; most stakers have few.
+const FIRST_CHECKPOINTS: u32 = 8;
+
+/// What an era brought, before later slashes.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+pub struct Earned {
+    /// The era.
+    pub era: u32,
+    /// The provider whose pool has earned the reward; `None` for licenses.
+    pub provider: Option<u32>,
+    /// The SPON that were earned.
+    pub spon: Spon,
+}
+
+/// The earnings of an account in the latest eras.
+pub(super) struct EarnedQuery<'a> {
+    eras: &'a Eras,
+    account: Address,
+    providers: Vec<U256>,
+    first_era: u32,
+    /// For the licenses; the stakes have the same blocks.
+    logs: LogQuery,
+}
+
+impl<'a> EarnedQuery<'a> {
+    pub(super) async fn new(
+        eras: &'a Eras,
+        account: Address,
+        providers: Vec<U256>,
+        count: u32,
+    ) -> Result<Self> {
+        let (at, first_era) = (*eras.manager.address(), eras.era.saturating_sub(count));
+        let of_owner = filter::<LicenseEraApplied>(at, [None, None, Some(account.into_word())]);
+        let logs = eras.chain.listed_query(of_owner, at, first_era.into()..eras.era.into(), false).await?;
+        Ok(Self { eras, account, providers, first_era, logs })
+    }
+
+    pub(super) fn is_long(&self) -> bool {
+        self.logs.blocks.count() > FEW_BLOCKS
+    }
+
+    /// The newest era first.
+    pub(super) async fn read(&self) -> Result<Vec<Earned>> {
+        let mut earned = self.by_licenses().await?;
+        if !self.providers.is_empty() {
+            earned.extend(self.by_stakes().await?);
+        }
+        earned.retain(|earned| earned.spon.0 != 0 && earned.era >= self.first_era);
+        earned.sort_by_key(|earned| (Reverse(earned.era), earned.provider));
+        Ok(earned)
+    }
+
+    async fn by_licenses(&self) -> Result<Vec<Earned>> {
+        let mut sums: BTreeMap<u32, U256> = BTreeMap::new();
+        for (event, _) in self.eras.chain.history(&self.logs).await?.events::<LicenseEraApplied>()? {
+            *sums.entry(event.era.saturating_to()).or_default() += event.reward;
+        }
+        Ok(sums.into_iter().map(|(era, wei)| Earned { era, provider: None, spon: wei.into() }).collect())
+    }
+
+    async fn by_stakes(&self) -> Result<Vec<Earned>> {
+        let of_pools = filter::<RewardsShared>(*self.eras.stakes.address(), [None; 3]);
+        let of_pools = of_pools.topic1(Vec::from_iter(self.providers.iter().map(|id| (*id).into())));
+        let query = LogQuery::new(of_pools, self.logs.blocks.clone());
+        let shared = self.eras.chain.history(&query).await?.events::<RewardsShared>()?;
+        let points = self.checkpoints().await?;
+        let earned =
+            shared.iter().filter_map(|(event, _)| Some(self.share_of(event, points.get(&event.provider)?)));
+        Ok(earned.collect())
+    }
+
+    fn share_of(&self, event: &RewardsShared, points: &[ShareCheckpoint]) -> Earned {
+        let (before, later) = points.split_at(points.partition_point(|point| point.era < event.era));
+        let start =
+            before.last().filter(|point| point.nonce == event.nonce).map_or(U256::ZERO, |point| point.shares);
+        let unstaked =
+            later.first().filter(|point| point.era == event.era).map_or(U256::ZERO, |point| point.unstaked);
+        let [tokens, held, shares] =
+            [event.tokens, start.saturating_sub(unstaked), event.shares].map(|value| value.saturating_to());
+        let commission = if event.owner == self.account { event.commission.saturating_to() } else { 0 };
+        Earned {
+            era: event.era.saturating_to(),
+            provider: Some(event.provider.saturating_to()),
+            spon: Spon(staker_share(tokens, held, shares).saturating_add(commission)),
+        }
+    }
+
+    /// The account's checkpoints in each pool. There is at most one for each era.
+    async fn checkpoints(&self) -> Result<BTreeMap<U256, Vec<ShareCheckpoint>>> {
+        let (chain, staker) = (&self.eras.chain, self.account);
+        let mut points: BTreeMap<U256, Vec<_>> = self.providers.iter().map(|id| (*id, Vec::new())).collect();
+        let mut positions = 0..FIRST_CHECKPOINTS;
+        while positions.start < self.eras.era {
+            let unfinished = points.iter().filter(|(_, read)| read.len() == positions.start as usize);
+            let calls = unfinished.flat_map(|(&provider, _)| {
+                positions.clone().map(move |position| checkpointOfCall { provider, staker, position })
+            });
+            let calls: Vec<_> = calls.collect();
+            let read = chain.view_all(chain.book.staking_manager, calls.clone()).await?;
+            for (call, point) in calls.into_iter().zip(read).filter(|(_, point)| !point.era.is_zero()) {
+                points.entry(call.provider).or_default().push(point);
+            }
+            positions = positions.end..positions.end.saturating_mul(4).min(self.eras.era);
+        }
+        Ok(points)
+    }
+}

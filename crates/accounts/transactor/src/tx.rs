@@ -1,0 +1,483 @@
+//! Sends the transactions of a command one after the other, waits for each receipt, and explains each refusal.
+//!
+//! A *step* is one such transaction. It is simulated first, since a refusal in a simulation costs no gas. If the key
+//! lacks the ether and the market has a paymaster, the step goes out as a user operation of ERC-4337 instead; the
+//! module `paymaster` explains those.
+//!
+//! Several processes on a machine may use one key, and two of them must not sign with the same nonce. So they take
+//! *turns*: a turn is a lock on a file in the key's folder.
+//!
+//! Daemons use the durable sender of `iono-chain`. Here a user is present, and can decide what to do after a failure.
+
+use std::fs::File;
+use std::sync::Arc;
+use std::time::Duration;
+
+use alloy::consensus::Transaction as _;
+use alloy::eips::eip7702::SignedAuthorization;
+use alloy::network::TransactionBuilder as _;
+use alloy::primitives::utils::format_ether;
+use alloy::primitives::{Address, B256, Bytes, U256};
+use alloy::providers::Provider as _;
+use alloy::rpc::types::TransactionRequest;
+use alloy::sol_types::SolInterface as _;
+use alloy::transports::{RpcError, TransportErrorKind};
+use futures::{StreamExt as _, TryStreamExt as _, stream};
+use iono_bindings::ISpendingKey::ISpendingKeyCalls;
+use iono_bindings::{IERC20, errors};
+use iono_chain::{SealedReceipt, transaction_with_nonce};
+use iono_error::{Error, ErrorKind, Result};
+pub use iono_error::{Plan, PlannedStep};
+use iono_primitives::with_causes;
+use iono_reader::chain::{CONCURRENT_READS, Chain, SentHash, revert_failure};
+use parking_lot::Mutex;
+
+use crate::AccountEvent;
+use crate::account::{Account, Nonce, SentTransaction};
+use crate::key_folder::{KeyFolder, Shared};
+use crate::paymaster::{Delegation, Journal, OperationSender, paymaster_for};
+pub use crate::step::{ORDERING, Step, StepReceipt};
+
+/// Gas limit in percent of the estimate: the state may change between estimate and block.
+const GAS_MARGIN: u64 = 130;
+/// The least that is added to that limit; see [`Sender::extra_gas`].
+const GAS_EXTRA: u64 = 50_000;
+/// The gas of a transaction that does nothing.
+const BASE_GAS: u64 = 21_000;
+/// Each gas limit gets a random addition below this. So two equal transactions have different hashes, and a node
+/// that reports "already known" means this very transaction.
+const GAS_JITTER: u64 = 10_000;
+/// Interval of receipt polls, and the number of polls after which the transaction is looked after.
+const RECEIPT_POLL: (Duration, u32) = (Duration::from_millis(200), 25);
+
+/// Sends for one account.
+pub struct Sender {
+    chain: Chain,
+    account: Arc<dyn Account>,
+    /// Set if it takes turns with other processes.
+    folder: Option<KeyFolder>,
+    /// Held while the key has a user operation.
+    journal: Arc<tokio::sync::Mutex<Journal>>,
+    refuses_repeated_orders: bool,
+    dry_run: bool,
+    timeout: Duration,
+    planned: Mutex<Vec<PlannedStep>>,
+    on_event: Arc<dyn Fn(AccountEvent) + Send + Sync>,
+}
+
+impl Sender {
+    pub(crate) fn new(
+        chain: Chain,
+        account: Arc<dyn Account>,
+        folder: Option<KeyFolder>,
+        journal: Arc<tokio::sync::Mutex<Journal>>,
+        dry_run: bool,
+        timeout: Duration,
+        on_event: Arc<dyn Fn(AccountEvent) + Send + Sync>,
+    ) -> Self {
+        Self {
+            chain,
+            account,
+            folder,
+            journal,
+            refuses_repeated_orders: false,
+            dry_run,
+            timeout,
+            planned: Mutex::default(),
+            on_event,
+        }
+    }
+
+    /// The address that sends.
+    pub fn address(&self) -> Address {
+        self.account.address()
+    }
+
+    /// The account that signs.
+    pub fn account(&self) -> &dyn Account {
+        &*self.account
+    }
+
+    /// Waits until no other operation of the key uses this, and until reads show what the last one has done.
+    #[doc(hidden)]
+    pub async fn take_turn(&self, shared: Shared) -> Option<File> {
+        let turn = self.lock(shared).await;
+        self.folder.as_ref()?.catch_up(&self.chain).await;
+        turn
+    }
+
+    async fn lock(&self, shared: Shared) -> Option<File> {
+        self.folder.as_ref()?.lock(shared, || (self.on_event)(AccountEvent::WaitingForTurn)).await
+    }
+
+    fn request(&self, step: &Step) -> TransactionRequest {
+        TransactionRequest::default()
+            .with_from(self.address())
+            .with_to(step.to)
+            .with_input(step.input.clone())
+    }
+
+    /// Asks the chain whether a step would succeed now, and sends nothing.
+    #[doc(hidden)]
+    pub async fn simulate(&self, step: &Step) -> Result<()> {
+        match self.chain.rpc.call(self.request(step)).await {
+            Ok(_) => Ok(()),
+            Err(error) => Err(self.explain(step, &error).await),
+        }
+    }
+
+    /// Sends steps that do not depend on each other. All are simulated before, so that nothing is sent if a
+    /// contract refuses one of them.
+    pub async fn send_each(&self, steps: Vec<Step>) -> Result<Vec<StepReceipt>> {
+        let simulations: Vec<_> = steps.iter().map(|step| self.simulate(step)).collect();
+        stream::iter(simulations).buffered(CONCURRENT_READS).try_collect::<()>().await?;
+        let (mut sent, total) = (Vec::new(), steps.len());
+        for step in steps {
+            match self.send(step).await {
+                Ok(receipt) => sent.extend(receipt),
+                Err(failure) if sent.is_empty() => return Err(failure),
+                Err(failure) => {
+                    let message = format!("{} ({} of {total} are done)", failure.message, sent.len());
+                    return Err(Error { message, ..failure });
+                }
+            }
+        }
+        Ok(sent)
+    }
+
+    /// Simulates, signs and sends a transaction and waits for the receipt. `None` in a dry run: the step is
+    /// only recorded.
+    pub async fn send(&self, step: Step) -> Result<Option<StepReceipt>> {
+        self.chain.book.require_stage_of(step.to)?;
+        if self.dry_run {
+            return self.plan_step(step).await;
+        }
+        // Of two commands that close one lease, the second is thus refused in its simulation, which costs no gas.
+        let _turn = self.take_turn(Shared::record_of(step.to, &step.input)).await;
+        self.execute(&step, &mut None).await.map(Some)
+    }
+
+    /// Sends a step as a transaction, or as a user operation if the key lacks the ether, and waits for the receipt.
+    /// `offered` gets the nonce with which it has left this machine, also if it fails then.
+    #[doc(hidden)]
+    pub async fn execute(&self, step: &Step, offered: &mut Option<Nonce>) -> Result<StepReceipt> {
+        let gas_limit = self.gas_limit(step, &self.request(step)).await?;
+        if self.chain.book.paymaster.is_some() && self.account.local_key().is_some() {
+            return Box::pin(self.execute_either_way(step, gas_limit, offered)).await;
+        }
+        let sent = self.submit(step, self.request(step).with_gas_limit(gas_limit)).await?;
+        *offered = Some(Nonce::Transaction(sent.nonce));
+        self.wait_for_receipt(step, sent).await
+    }
+
+    /// [`Self::execute`] for a key that can have user operations.
+    async fn execute_either_way(
+        &self,
+        step: &Step,
+        gas_limit: u64,
+        offered: &mut Option<Nonce>,
+    ) -> Result<StepReceipt> {
+        let (paymaster, delegation) = tokio::try_join!(
+            paymaster_for(&self.chain, self.address(), gas_limit),
+            Delegation::of(&self.chain, self.address()),
+        )?;
+        let mut journal = self.journal.lock().await;
+        let nonce_turn = self.lock(Shared::Nonce).await;
+        let mut operations = self.operation_sender(&mut journal);
+        if let Some(paymaster) = paymaster {
+            let outcome = operations.send(paymaster, step, gas_limit, offered).await;
+            if outcome.as_ref().is_err_and(|error| error.kind != ErrorKind::Failed) && offered.is_none() {
+                // The state may have changed while this waited for its turn, and callers act on a contract's refusal.
+                self.simulate(step).await?;
+            }
+            return outcome;
+        }
+        // The key pays with ether now, but has signed user operations before. One of them may be this very step, and a
+        // transaction does not replace it, since the two have separate nonces. So pending operations are cancelled
+        // first, and the step is refused once if one has already done it.
+        if !operations.journal.is_empty() {
+            self.cancel_pending(&mut operations).await?;
+            operations.check_transaction(step).await?;
+        }
+        let sent = self.submit_in_turn(step, self.request(step).with_gas_limit(gas_limit)).await?;
+        *offered = Some(Nonce::Transaction(sent.nonce));
+        // Nodes take only one pending transaction of a delegated account, so that keeps its turn.
+        let _turn = (delegation != Delegation::None).then_some((journal, nonce_turn));
+        self.wait_for_receipt(step, sent).await
+    }
+
+    async fn cancel_pending(&self, operations: &mut OperationSender<'_>) -> Result<()> {
+        let Some((nonce, step)) = operations.cancellation().await? else { return Ok(()) };
+        let request = self.request(&step);
+        let gas_limit = self.gas_limit(&step, &request).await?;
+        let sent = self.submit_in_turn(&step, request.with_gas_limit(gas_limit)).await?;
+        let receipt = self.wait_for_receipt(&step, sent).await?;
+        operations.note_cancellation(nonce, receipt.block).await
+    }
+
+    /// A sender that refuses an order once if an interrupted one has been placed.
+    pub(crate) fn refusing_repeated_orders(self, refuses_repeated_orders: bool) -> Self {
+        Self { refuses_repeated_orders, ..self }
+    }
+
+    /// Notes that the user has learned what became of the key's interrupted user operations with this purpose.
+    #[doc(hidden)]
+    pub async fn acknowledge(&self, purpose: &str) -> Result<()> {
+        let mut journal = self.journal.lock().await;
+        let _nonce = self.lock(Shared::Nonce).await;
+        let mut operations = self.operation_sender(&mut journal);
+        if operations.journal.is_empty() { Ok(()) } else { operations.acknowledge(purpose).await }
+    }
+
+    /// It needs the turn of the key's nonce, since other processes change the journal too.
+    fn operation_sender<'a>(&'a self, journal: &'a mut Journal) -> OperationSender<'a> {
+        journal.reload(self.folder.as_ref());
+        OperationSender {
+            chain: &self.chain,
+            account: self.account(),
+            journal,
+            folder: self.folder.as_ref(),
+            timeout: self.timeout,
+            refuses_repeated_orders: self.refuses_repeated_orders,
+            on_event: &*self.on_event,
+        }
+    }
+
+    /// Sends an operation's only step with an amount of ether in wei, and waits for the receipt.
+    pub async fn send_with_ether(&self, step: Step, wei: U256) -> Result<StepReceipt> {
+        let request = self.request(&step).with_value(wei);
+        self.send_as_transaction(step, request).await
+    }
+
+    /// Sends an operation's only step together with a change of the account's code, and waits for the receipt.
+    #[doc(hidden)]
+    pub async fn send_with_authorization(
+        &self,
+        step: Step,
+        signed: SignedAuthorization,
+    ) -> Result<StepReceipt> {
+        let request = TransactionRequest { authorization_list: Some(vec![signed]), ..self.request(&step) };
+        self.send_as_transaction(step, request).await
+    }
+
+    async fn send_as_transaction(&self, step: Step, request: TransactionRequest) -> Result<StepReceipt> {
+        if self.dry_run {
+            return self.send_last(step).await;
+        }
+        let gas_limit = self.gas_limit(&step, &request).await?;
+        // The account may be delegated, so it keeps its turn until the receipt.
+        let _journal = self.journal.lock().await;
+        let _nonce = self.lock(Shared::Nonce).await;
+        let sent = self.submit_in_turn(&step, request.with_gas_limit(gas_limit)).await?;
+        self.wait_for_receipt(&step, sent).await
+    }
+
+    /// Simulates a transaction, and returns its estimate with a margin.
+    async fn gas_limit(&self, step: &Step, request: &TransactionRequest) -> Result<u64> {
+        let rpc = &self.chain.rpc;
+        // A transfer of ether writes no storage, and an account that is being emptied cannot hold gas for that.
+        let is_call = !step.input.is_empty();
+        let extra_gas = async { if is_call { self.extra_gas().await } else { 0 } };
+        let (estimate, extra) = tokio::join!(rpc.estimate_gas(request.clone()).into_future(), extra_gas);
+        match estimate {
+            Ok(gas) => {
+                let margin = gas.saturating_mul(GAS_MARGIN - 100) / 100 + extra;
+                Ok(iono_chain::gas_limit(gas, margin + rand::random_range(0..GAS_JITTER)))
+            }
+            Err(error) if error.as_error_resp().is_none() => Err(self
+                .explain(step, &error)
+                .await
+                .hint("nothing was sent: try again, or name another --rpc")),
+            Err(error) => Err(self.explain(step, &error).await),
+        }
+    }
+
+    async fn submit(&self, step: &Step, request: TransactionRequest) -> Result<SentTransaction> {
+        let _nonce = self.lock(Shared::Nonce).await;
+        self.submit_in_turn(step, request).await
+    }
+
+    async fn submit_in_turn(&self, step: &Step, request: TransactionRequest) -> Result<SentTransaction> {
+        let sent = self.account.send(&self.chain, step, request).await?;
+        if let Some(folder) = &self.folder {
+            folder.note_sent(SentHash { nonce: sent.nonce, hash: sent.hash });
+        }
+        Ok(sent)
+    }
+
+    /// What two new storage slots cost on this chain. A bill that is zero at the estimate may be positive a second later,
+    /// and then writes them in the ledger. Unused gas is not paid.
+    async fn extra_gas(&self) -> u64 {
+        // Nobody has an allowance for their own tokens, so this fills a new slot. It is never sent.
+        let spon = IERC20::new(self.chain.book.spon, &self.chain.rpc);
+        let probe = spon.approve(self.address(), U256::ONE).from(self.address()).estimate_gas().await;
+        // Without the base cost of a transaction, the estimate is about the price of one new slot.
+        probe.unwrap_or(0).saturating_sub(BASE_GAS).clamp(GAS_EXTRA / 2, GAS_EXTRA * 10) * 2
+    }
+
+    /// Sends an operation's last step. A dry run ends here.
+    pub async fn send_last(&self, step: Step) -> Result<StepReceipt> {
+        self.send(step).await?.ok_or_else(|| self.end_dry_run())
+    }
+
+    /// Ends a dry run after its last step; does nothing otherwise.
+    pub fn finish(&self) -> Result<()> {
+        if self.dry_run { Err(self.end_dry_run()) } else { Ok(()) }
+    }
+
+    async fn wait_for_receipt(&self, step: &Step, sent: SentTransaction) -> Result<StepReceipt> {
+        let (mut hash, deadline) = (sent.hash, tokio::time::Instant::now() + self.timeout);
+        let mut polls = 0;
+        loop {
+            polls += 1;
+            // A failed poll does not mean a failed transaction: only the deadline ends the wait.
+            if let Ok(Some(receipt)) = SealedReceipt::read(&self.chain.rpc, hash).await {
+                let block = receipt.block_number.unwrap_or_default();
+                if let Some(folder) = &self.folder {
+                    folder.note_mined(block);
+                }
+                if !receipt.status() {
+                    return Err(self.explain_reverted(step, hash, block).await);
+                }
+                let gas = receipt.gas_used;
+                (self.on_event)(AccountEvent::Mined { step: step.name, hash, block, gas });
+                let logs = receipt.logs().to_vec();
+                return Ok(StepReceipt { step: step.name, hash, block, gas, logs });
+            }
+            if tokio::time::Instant::now() >= deadline {
+                self.account.reset_nonce();
+                let waited = humantime::format_duration(self.timeout);
+                return Err(Error::new(
+                    ErrorKind::Timeout,
+                    format!("cannot {}: transaction {hash} is not in a block after {waited}", step.doing),
+                )
+                .hint("it may still be mined: look before you send again; --receipt-timeout waits longer"));
+            }
+            tokio::time::sleep(RECEIPT_POLL.0).await;
+            if polls % RECEIPT_POLL.1 == 0 {
+                match &sent.raw {
+                    // The node may have lost the transaction. Sending it twice has no effect.
+                    Some(raw) => _ = self.chain.rpc.send_raw_transaction(raw).await,
+                    None => hash = self.replacement(step, sent.nonce).await?.unwrap_or(hash),
+                }
+            }
+        }
+    }
+
+    /// The transaction that used a nonce, if there is one. Browser wallets can replace a transaction by one with higher fees,
+    /// or cancel it by an empty one.
+    async fn replacement(&self, step: &Step, nonce: u64) -> Result<Option<B256>> {
+        match mined_with_nonce(&self.chain, self.address(), nonce).await {
+            Some((hash, to, input)) if to == Some(step.to) && input == step.input => Ok(Some(hash)),
+            Some(_) => {
+                let message = format!(
+                    "cannot {}: your browser wallet replaced the transaction by another one",
+                    step.doing
+                );
+                Err(Error::new(ErrorKind::Declined, message)
+                    .hint("this step was not done, and nothing is paid for it"))
+            }
+            None => Ok(None),
+        }
+    }
+
+    /// Why a mined transaction failed: simulates the same call on the state of its block.
+    async fn explain_reverted(&self, step: &Step, hash: B256, block: u64) -> Error {
+        match self.chain.rpc.call(self.request(step)).block(block.into()).await {
+            Err(error) => self.explain(step, &error).await,
+            Ok(_) => Error::new(
+                ErrorKind::Refused,
+                format!(
+                    "cannot {}: transaction {hash} failed in block {block}, and the same call works now",
+                    step.doing
+                ),
+            )
+            .hint("another transaction came between, or the RPC is wrong: look before you send again"),
+        }
+    }
+
+    async fn explain(&self, step: &Step, error: &RpcError<TransportErrorKind>) -> Error {
+        explain(&self.chain, self.address(), step, error).await
+    }
+
+    async fn plan_step(&self, step: Step) -> Result<Option<StepReceipt>> {
+        let first = self.planned.lock().is_empty();
+        let gas = match self.chain.rpc.estimate_gas(self.request(&step)).await {
+            Ok(gas) => Some(gas),
+            Err(error) if first => return Err(self.explain(&step, &error).await),
+            // A dry run has not sent the earlier steps, such as an approval, so a later one may fail only for that.
+            Err(_) => None,
+        };
+        let contract = self.chain.book.name_of(step.to).unwrap_or_else(|| kind_of_receiver(&step)).to_owned();
+        self.planned.lock().push(PlannedStep {
+            step: step.name,
+            contract,
+            to: step.to,
+            function: step.function,
+            data: step.input,
+            gas,
+        });
+        Ok(None)
+    }
+
+    /// The error that ends a dry run, with the recorded steps as its plan.
+    pub fn end_dry_run(&self) -> Error {
+        end_dry_run(self.address(), self.planned.lock().clone())
+    }
+}
+
+/// What a step goes to if that is no contract of the address book.
+fn kind_of_receiver(step: &Step) -> &'static str {
+    match step.input.first_chunk::<4>() {
+        None => "account",
+        Some(selector) if ISpendingKeyCalls::valid_selector(*selector) => "spendingKey",
+        Some(_) => "token",
+    }
+}
+
+/// The mined transaction of an account with this nonce: its hash, receiver and data. `None` if there is none yet, or if
+/// the RPC does not answer.
+pub async fn mined_with_nonce(
+    chain: &Chain,
+    account: Address,
+    nonce: u64,
+) -> Option<(B256, Option<Address>, Bytes)> {
+    let head = chain.block_number().await.ok()?;
+    let hash = transaction_with_nonce(&chain.rpc, account, nonce, head).await.ok()??;
+    let transaction = chain.rpc.get_transaction_by_hash(hash).await.ok()??;
+    Some((hash, transaction.to(), transaction.input().clone()))
+}
+
+/// Explains why a node refuses the transaction of a step.
+pub async fn explain(
+    chain: &Chain,
+    account: Address,
+    step: &Step,
+    error: &RpcError<TransportErrorKind>,
+) -> Error {
+    if let Some(explained) = errors::revert_from_rpc(error) {
+        return revert_failure(&format!("cannot {}", step.doing), &explained);
+    }
+    let message = with_causes(error);
+    let needs_ether = chain.book.paymaster.is_none();
+    if let Ok(ether) = chain.rpc.get_balance(account).await
+        && ((needs_ether && ether.is_zero()) || message.contains("nsufficient funds"))
+    {
+        return too_little_ether(account, step, ether);
+    }
+    Error::new(ErrorKind::Rpc, format!("cannot {}: {message}", step.doing))
+}
+
+/// The error of an account that cannot pay for the gas of a step. `ether` is its balance in wei.
+pub(crate) fn too_little_ether(account: Address, step: &Step, ether: U256) -> Error {
+    let message =
+        format!("cannot {}: {account} has {} ether to pay for gas", step.doing, format_ether(ether));
+    Error::new(ErrorKind::Funds, message)
+        .hint("send ether to this address; on a devnet `iono faucet` gives some")
+}
+
+/// The error with which a dry run ends. It carries the transactions that would have been sent.
+pub fn end_dry_run(from: Address, transactions: Vec<PlannedStep>) -> Error {
+    let plan = Plan { dry_run: true, from, transactions };
+    Error { plan: Some(Box::new(plan)), ..Error::new(ErrorKind::Failed, "dry run: nothing was sent") }
+}
