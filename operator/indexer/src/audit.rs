@@ -14,12 +14,13 @@ use std::time::{Duration, Instant};
 use alloy::primitives::B256;
 use futures::future::join_all;
 use futures::{StreamExt as _, stream};
+use iono_primitives::ProviderId;
 use iono_storage_api::{Holder, HolderState, ServiceError};
 use iono_storage_rules::holders::audit::{Push, is_audit_due};
 use iono_storage_rules::holders::questions::{OpenAudit, Questions};
 use iono_storage_rules::holders::{AuditResult, Visit, silence};
 use iono_storage_rules::payouts::terms;
-use iono_time::unix_now;
+use iono_time::Timestamp;
 use iono_vault::{Head, Piece};
 
 use self::attempt::Attempt;
@@ -37,7 +38,7 @@ const PROOFS_AT_ONCE: usize = 8;
 #[derive(Clone, Copy)]
 struct Subject<'a> {
     vault: &'a Vault,
-    provider: u32,
+    provider: ProviderId,
     holder: &'a Holder,
     questions: Questions,
 }
@@ -105,7 +106,7 @@ pub(crate) async fn visit_all(
 
 async fn visit(
     vault: &Vault,
-    provider: u32,
+    provider: ProviderId,
     state: &HolderState,
     Basis { head, clearings }: Basis,
     is_audit_round: bool,
@@ -117,7 +118,7 @@ async fn visit(
     if matches!(push, Push::Taken | Push::Forked) {
         vault.members.update(provider, |member| member.notes.is_forked = push == Push::Forked).await?;
     }
-    if !is_audit_due(&member, is_audit_round, unix_now()) {
+    if !is_audit_due(&member, is_audit_round, Timestamp::now()) {
         return Ok(Visit::without_audit(provider, push));
     }
 
@@ -146,21 +147,21 @@ async fn visit(
     visit.earns_rent &= vault.members.get(provider).is_some_and(|member| member.notes.listed_until.is_zero());
     if let Some(verdict) = visit.verdict {
         report(vault, provider, verdict);
-        let attempt = OpenAudit::after_attempt(questions, began_at.elapsed().as_secs(), unix_now());
+        let attempt = OpenAudit::after_attempt(questions, began_at.elapsed(), Timestamp::now());
         vault.members.update(provider, |member| member.note_audit_result(verdict, attempt)).await?;
     }
     Ok(visit)
 }
 
-fn report(vault: &Vault, provider: u32, result: AuditResult) {
+fn report(vault: &Vault, provider: ProviderId, result: AuditResult) {
     match result {
         AuditResult::Passed => {}
         AuditResult::Unanswered => {
-            tracing::warn!(vault = %vault.id, provider, "an audit got no answer, and will be repeated");
+            tracing::warn!(vault = %vault.id, provider = provider.0, "an audit got no answer, and will be repeated");
             metrics::counter!("iono_indexer_unanswered_audits_total").increment(1);
         }
         AuditResult::Failed => {
-            tracing::warn!(vault = %vault.id, provider, "an audit failed");
+            tracing::warn!(vault = %vault.id, provider = provider.0, "an audit failed");
             metrics::counter!("iono_indexer_failed_audits_total").increment(1);
         }
     }

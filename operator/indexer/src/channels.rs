@@ -4,16 +4,19 @@
 //! owes, and the payee redeems it on the chain. A channel is *lasting* until it gets a notice or is closed.
 
 use alloy::primitives::aliases::U160;
-use alloy::primitives::{U256, keccak256};
+use alloy::primitives::keccak256;
 use alloy::sol_types::SolCall;
 use iono_bindings::IUsageBook;
-use iono_storage_api::{Code, FundView, PreciseAmount, ServiceError, TokenUnits, is_lasting};
+use iono_primitives::ProviderId;
+use iono_storage_api::{
+    Channel, ChannelKey, Code, FundView, PreciseAmount, ServiceError, SignedVoucher, TokenUnits,
+};
 use iono_storage_rules::money::channels::{self as rules, Ending, MIN_RESERVE_CENTS, Reserve};
 use iono_storage_rules::money::earnings::Account;
 use iono_storage_rules::money::shortage::{self, Need};
 use iono_storage_rules::payouts::terms::follow_channel;
 use iono_telemetry::fail_point;
-use iono_usage::{Channel, ChannelKey, SignedVoucher};
+use iono_usage::{FromAbi as _, ToAbi as _};
 
 use crate::vault::Vault;
 
@@ -40,8 +43,8 @@ impl<'a> Channels<'a> {
         ChannelKey { fund: self.vault.id, payee, salt: account.salt.unwrap_or_default() }
     }
 
-    pub(crate) fn holder_key(self, provider: u32, account: &Account) -> ChannelKey {
-        self.key(U160::from(provider), account)
+    pub(crate) fn holder_key(self, provider: ProviderId, account: &Account) -> ChannelKey {
+        self.key(ChannelKey::payee_of(provider), account)
     }
 
     /// Returns the payee's lasting channel that this indexer signs for. If there is none, it opens one that reserves at
@@ -62,7 +65,7 @@ impl<'a> Channels<'a> {
         if limit.is_zero() || limit < min_limit {
             return Err(shortage_of(view));
         }
-        self.submit(IUsageBook::openCall { key: key.clone(), signer, limit: limit.saturating_to() }).await?;
+        self.submit(IUsageBook::openCall { key: key.to_abi(), signer, limit: limit.saturating_to() }).await?;
         fail_point("indexer.after_open");
         let channel = Channel { key, signer, limit, ..Channel::default() };
         view.channels.push(channel.clone());
@@ -74,7 +77,7 @@ impl<'a> Channels<'a> {
         let mut keys = Vec::new();
         let mut needs = Vec::new();
         for Payee { key, earned, reserve } in payees {
-            if let Some(channel) = view.channel(key).filter(|channel| is_lasting(channel)) {
+            if let Some(channel) = view.channel(key).filter(|channel| channel.is_lasting()) {
                 keys.push(key);
                 needs.push(Need { limit: channel.limit, earned: *earned, reserve: *reserve });
             }
@@ -99,7 +102,7 @@ impl<'a> Channels<'a> {
             && !amount.is_zero()
         {
             let limit = channel.limit + amount;
-            self.submit(IUsageBook::raiseCall { key: key.clone(), limit: limit.saturating_to() }).await?;
+            self.submit(IUsageBook::raiseCall { key: key.to_abi(), limit: limit.saturating_to() }).await?;
             channel.limit = limit;
         }
         Ok(())
@@ -116,7 +119,8 @@ impl<'a> Channels<'a> {
         let total = account.signed.saturating_to();
         let traffic = view.units(account.traffic).min(account.signed).saturating_to();
         let vouchers = parts.market.usage().await?.vouchers();
-        Ok(vouchers.sign(&parts.gas_key, self.key(payee, account), total, traffic)?)
+        let key = self.key(payee, account).to_abi();
+        Ok(SignedVoucher::from_abi(vouchers.sign(&parts.gas_key, key, total, traffic)?))
     }
 
     /// Has the contract pay out the account's signed total.
@@ -127,19 +131,19 @@ impl<'a> Channels<'a> {
         account: &Account,
     ) -> Result<(), ServiceError> {
         let voucher = self.voucher(view, payee, account).await?;
-        self.submit(IUsageBook::redeemCall { vouchers: vec![voucher] }).await
+        self.submit(IUsageBook::redeemCall { vouchers: vec![voucher.to_abi()] }).await
     }
 
     /// Redeems what is signed for a holder that is away, since it may not be back before its channel ends.
     pub(crate) async fn redeem_for(
         self,
         view: &FundView,
-        provider: u32,
+        provider: ProviderId,
         account: &Account,
     ) -> Result<(), ServiceError> {
         let channel = view.channel(&self.holder_key(provider, account));
         if channel.is_some_and(|channel| !channel.closed && channel.paid < account.signed) {
-            self.redeem(view, U160::from(provider), account).await?;
+            self.redeem(view, ChannelKey::payee_of(provider), account).await?;
         }
         Ok(())
     }
@@ -149,7 +153,7 @@ impl<'a> Channels<'a> {
         let members = &self.vault.members;
         let mut outcome = Ok(());
         for provider in iono_storage_rules::holders::roster::by_seniority(&members.all()) {
-            match self.open(view, U160::from(provider), TokenUnits::ZERO).await {
+            match self.open(view, ChannelKey::payee_of(provider), TokenUnits::ZERO).await {
                 Ok(channel) => {
                     members.update(provider, |member| follow_channel(member, &channel, view)).await?
                 }
@@ -165,7 +169,7 @@ impl<'a> Channels<'a> {
         let holders = self.vault.members.providers();
         let unheard = self.vault.members.providers_where(|member| !member.has_taken_vault());
         for channel in &view.channels {
-            let key = channel.key.clone();
+            let key = channel.key.to_abi();
             match rules::ending(channel, view, manager, &holders, &unheard) {
                 Ending::Keep => {}
                 Ending::GiveNotice => self.submit(IUsageBook::giveNoticeCall { key }).await?,
@@ -201,7 +205,7 @@ pub(crate) fn shortage_of(view: &FundView) -> ServiceError {
         return Code::Unpaid
             .because("the fund does not cover what has to be reserved: `iono usage top-up` adds money");
     }
-    let limit = view.token.show(U256::from(view.fund.settings.dailyLimit));
+    let limit = view.token.show(view.fund.settings.daily_limit);
     Code::Unpaid.because(format_args!(
         "the daily limit of {limit} does not cover what has to be reserved: `iono storage init --daily-limit` sets it"
     ))

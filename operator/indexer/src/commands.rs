@@ -13,6 +13,7 @@ use iono_daemon::check::{Connected, Findings};
 use iono_daemon::data_folder::AcceptedLoss;
 use iono_daemon::settings::Settings as _;
 use iono_database::{SharedStore, StoreError};
+use iono_primitives::ProviderId;
 use iono_storage_api::{Dialer, HolderHealth, Market, SliceCount, server};
 use iono_tasks::Periodic;
 use iono_vault::{Endpoint, SigningKey};
@@ -53,7 +54,7 @@ struct VaultStatus {
     commits: u64,
     #[serde(flatten)]
     slices: SliceCount,
-    holders: BTreeMap<u32, HolderHealth>,
+    holders: BTreeMap<ProviderId, HolderHealth>,
 }
 
 pub(crate) async fn init(config: &Config) -> Result<Initialised> {

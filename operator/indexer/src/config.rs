@@ -2,10 +2,12 @@
 
 use std::net::SocketAddr;
 use std::num::{NonZeroU16, NonZeroU64};
+use std::time::Duration;
 
 use alloy::primitives::Address;
 use iono_storage_api::Fee;
 use iono_storage_rules::holders::silence::Clock;
+use iono_time::Timestamp;
 use serde::Deserialize;
 
 iono_daemon::daemon_settings! {
@@ -43,7 +45,7 @@ pub(crate) struct Settings {
 
 impl Settings {
     pub(crate) fn clock(&self) -> Clock {
-        Clock { unix_now: iono_time::unix_now(), silence_seconds: self.silence_seconds.get() }
+        Clock { unix_now: Timestamp::now(), silence_timeout: Duration::from_secs(self.silence_seconds.get()) }
     }
 
     pub(crate) fn accepts(&self, owner: Address) -> bool {
@@ -52,8 +54,8 @@ impl Settings {
 
     /// The longest time between two audit rounds of an indexer that runs. A round can take long, so it is twice the
     /// interval.
-    pub(crate) fn max_seconds_between_audits(&self) -> u64 {
-        2 * self.audit_seconds.get()
+    pub(crate) fn max_time_between_audits(&self) -> Duration {
+        2 * Duration::from_secs(self.audit_seconds.get())
     }
 }
 

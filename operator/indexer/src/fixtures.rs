@@ -3,15 +3,15 @@
 use alloy::primitives::aliases::{U96, U160};
 use alloy::primitives::{Address, B256, U256};
 use iono_client::token::Token;
-use iono_storage_api::{FundView, PreciseAmount, TokenUnits};
-use iono_usage::{Channel, ChannelKey, Fund};
+use iono_storage_api::{Channel, ChannelKey, Fund, FundView, PreciseAmount, TokenUnits};
+use iono_time::Timestamp;
 use iono_vault::{Price, Prices};
 
 pub(crate) const TERABYTE: u64 = 1_000_000_000_000;
 /// Keeping a terabyte costs a cent an hour, and sending it a dollar.
 pub(crate) const PRICES: Prices = Prices { storage: Price(720_000_000), traffic: Price(100_000_000) };
 pub(crate) const TOKEN_PRICE: u128 = 100_000_000;
-pub(crate) const NOW: u64 = 1_000_000_000;
+pub(crate) const NOW: Timestamp = Timestamp::from_secs(1_000_000_000);
 pub(crate) const MANAGER: Address = Address::repeat_byte(1);
 
 pub(crate) fn precise(cents: u64) -> PreciseAmount {
@@ -25,7 +25,7 @@ pub(crate) fn units(cents: u64) -> TokenUnits {
 /// A fund without channels and without a daily limit.
 pub(crate) fn fund(free_cents: u64) -> FundView {
     let mut fund = Fund { free: units(free_cents), ..Fund::default() };
-    fund.settings.dailyLimit = U96::MAX;
+    fund.settings.daily_limit = U256::from(U96::MAX);
     let token = Token {
         id: 1,
         symbol: "USD".to_owned(),
@@ -35,7 +35,7 @@ pub(crate) fn fund(free_cents: u64) -> FundView {
         spon: false,
         price: TOKEN_PRICE,
     };
-    FundView { fund, token, channels: Vec::new(), now: NOW }
+    FundView::new(fund, token, Vec::new(), NOW)
 }
 
 /// A provider's first channel, which [`MANAGER`] signs for.

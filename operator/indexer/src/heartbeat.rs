@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use futures::future::join_all;
+use iono_primitives::ProviderId;
 use iono_storage_api::{Attach, Code, HolderState, STORAGE, ServiceError};
 use iono_storage_rules::holders::silence;
 
@@ -10,7 +11,7 @@ use crate::channels::Channels;
 use crate::vault::Vault;
 
 /// The answers to a round's heartbeats, by provider. A holder that has not answered is missing.
-pub(crate) type States = BTreeMap<u32, HolderState>;
+pub(crate) type States = BTreeMap<ProviderId, HolderState>;
 
 /// Sends all members a heartbeat. In an audit round, each of them owes an audit from then on, whether it answers or not.
 pub(crate) async fn send_all(vault: &Vault, is_audit_round: bool) -> Result<States, ServiceError> {
@@ -36,27 +37,27 @@ pub(crate) async fn send_all(vault: &Vault, is_audit_round: bool) -> Result<Stat
 /// Returns `None` if the holder does not answer. An error is a fault of the indexer itself.
 async fn send(
     vault: &Vault,
-    provider: u32,
+    provider: ProviderId,
     is_audit_round: bool,
 ) -> Result<Option<HolderState>, ServiceError> {
     let mut answer = ask(vault, provider).await;
     // The holder may have moved. Only its provider knows, and finding that takes a reading of the chain.
     if answer.is_err()
         && is_audit_round
-        && let Ok(endpoint) = vault.parts.market.find_service(provider, STORAGE).await
+        && let Ok(endpoint) = vault.parts.market.find_service(provider.0, STORAGE).await
     {
         vault.members.update(provider, |member| member.endpoint = Some(endpoint)).await?;
         answer = ask(vault, provider).await;
     }
     let was_reachable = vault.members.get(provider).is_some_and(|member| member.unreachable_since.is_none());
     if was_reachable && let Err(refusal) = &answer {
-        tracing::warn!(vault = %vault.id, provider, %refusal, "a holder does not answer");
+        tracing::warn!(vault = %vault.id, provider = provider.0, %refusal, "a holder does not answer");
     }
     Ok(answer.ok())
 }
 
 /// Gets a holder's state, and first has it take the vault or a newer descriptor if it needs to.
-async fn ask(vault: &Vault, provider: u32) -> Result<HolderState, ServiceError> {
+async fn ask(vault: &Vault, provider: ProviderId) -> Result<HolderState, ServiceError> {
     let holder = vault.members.holder(provider)?;
     let signed = vault.signed_descriptor();
     let member = vault.members.get(provider).unwrap_or_default();

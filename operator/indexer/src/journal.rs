@@ -9,10 +9,12 @@ mod unsent;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use iono_primitives::ProviderId;
 use iono_storage_api::{Acknowledgements, Code, HolderState, PiecesByProvider, ServiceError};
 use iono_storage_rules::journal::Place;
 use iono_telemetry::fail_point;
-use iono_vault::{Commit, Head, Signed, Snapshot};
+use iono_time::Timestamp;
+use iono_vault::{Commit, Head, Signed, Slice, Snapshot};
 use tokio::sync::Mutex;
 
 use self::catch_up::catch_up;
@@ -88,7 +90,7 @@ impl Journal {
         if commit.previous != self.current_head().await? {
             return Err(Code::Conflict.because("it is not the next commit"));
         }
-        Ok(Promises::collect(&self.vault, &commit).await?.custodies.pieces_by_provider)
+        Ok(Promises::collect(&self.vault, &commit).await?.custodies.into())
     }
 
     /// Takes a finished snapshot, and passes it on. A holder that misses it gets it in the next audit round.
@@ -100,12 +102,12 @@ impl Journal {
     /// Gives the holders that have answered an audit round the snapshots, and deletes the commits whose time has come.
     pub(crate) async fn trim(
         &self,
-        states: &BTreeMap<u32, HolderState>,
-        now: u64,
+        states: &BTreeMap<ProviderId, HolderState>,
+        now: Timestamp,
     ) -> Result<(), ServiceError> {
         let vault = &self.vault;
         vault.index.snapshots.begin_delays(now).await?;
-        let answering: Vec<u32> = states.keys().copied().collect();
+        let answering: Vec<ProviderId> = states.keys().copied().collect();
         snapshots::spread_rollbacks(vault, &answering).await;
         let takers = snapshots::share(vault, &answering).await?;
         let growing = self.is_caught_up.lock().await;
@@ -117,7 +119,11 @@ impl Journal {
     }
 
     /// Stores a commit once its pieces are promised. Returns the holders that should have those pieces.
-    async fn store(&self, signed: Signed<Commit>, commit: &Commit) -> Result<BTreeSet<u32>, ServiceError> {
+    async fn store(
+        &self,
+        signed: Signed<Commit>,
+        commit: &Commit,
+    ) -> Result<BTreeSet<ProviderId>, ServiceError> {
         let vault = &self.vault;
         let commits = &vault.index.commits;
         let head = commits.head().await?;
@@ -136,7 +142,7 @@ impl Journal {
             Place::Taken => {
                 // This fails unless the client only repeats its commit.
                 commits.store(&[signed], &vault.descriptor()).await?;
-                Ok(commit.added.iter().flat_map(|slice| &slice.holders).copied().collect())
+                Ok(commit.added.iter().flat_map(Slice::providers).collect())
             }
         }
     }

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use iono_primitives::ProviderId;
 use iono_storage_api::{Acknowledgements, Code, HolderInfo, ServiceError, VaultState};
 use iono_storage_rules::holders::Member;
 use iono_vault::{Commit, Signed, SignedDescriptor};
@@ -73,9 +74,9 @@ impl ManagedVault {
     }
 }
 
-fn holder_info(provider: u32, member: &Member) -> HolderInfo {
+fn holder_info(provider: ProviderId, member: &Member) -> HolderInfo {
     HolderInfo {
-        provider,
+        provider: provider.0,
         health: member.health(),
         prices: member.prices,
         bytes: member.bytes,

@@ -41,7 +41,7 @@ impl Mandate {
             // Another indexer pays the holders now. This is saved at once, so that a restart cannot skip it.
             terms::forget(vault).await?;
         }
-        if role_so_far.takes_over(view.fund.takeOverAt, view.now)
+        if role_so_far.takes_over(view.fund.take_over_at, view.now)
             && !is_newly_named(vault.descriptor().revision, view.now)
         {
             Channels::of(vault).submit(IUsageBook::takeOverCall { fund: vault.id }).await?;

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use alloy::primitives::B256;
+use iono_primitives::ProviderId;
 use iono_storage_api::{Code, Dialer, Holder, HolderHealth, ServiceError, Sources};
 use iono_storage_rules::holders::{Member, MemberMap};
 use iono_vault::encode;
@@ -17,9 +18,9 @@ pub(crate) struct Members {
     dialer: Dialer,
     /// Only the vault's round changes the records, so nothing comes between its reading and its writing of one.
     records: Mutex<MemberMap>,
-    connections: Mutex<BTreeMap<u32, Holder>>,
+    connections: Mutex<BTreeMap<ProviderId, Holder>>,
     /// Holders that have missed the last heartbeat, or failed a request since.
-    failing: Mutex<BTreeSet<u32>>,
+    failing: Mutex<BTreeSet<ProviderId>>,
 }
 
 pub(crate) async fn read_records(database: &AnyPool, vault: B256) -> Result<MemberMap, ServiceError> {
@@ -28,7 +29,9 @@ pub(crate) async fn read_records(database: &AnyPool, vault: B256) -> Result<Memb
             .bind(&vault[..])
             .fetch_all(database)
             .await?;
-    rows.into_iter().map(|(provider, record)| Ok((provider as u32, Member::decode(&record)?))).collect()
+    rows.into_iter()
+        .map(|(provider, record)| Ok((ProviderId(provider as u32), Member::decode(&record)?)))
+        .collect()
 }
 
 /// The column by which the view `index_health` counts a holder's copies.
@@ -59,20 +62,20 @@ impl Members {
     }
 
     /// A copy of one record.
-    pub(crate) fn get(&self, provider: u32) -> Option<Member> {
+    pub(crate) fn get(&self, provider: ProviderId) -> Option<Member> {
         self.records.lock().get(&provider).cloned()
     }
 
-    pub(crate) fn providers(&self) -> Vec<u32> {
+    pub(crate) fn providers(&self) -> Vec<ProviderId> {
         self.providers_where(|_| true)
     }
 
     /// The holders whose copies count.
-    pub(crate) fn counted(&self) -> Vec<u32> {
+    pub(crate) fn counted(&self) -> Vec<ProviderId> {
         self.providers_where(|member| member.health().counts())
     }
 
-    pub(crate) fn providers_where(&self, is_wanted: fn(&Member) -> bool) -> Vec<u32> {
+    pub(crate) fn providers_where(&self, is_wanted: fn(&Member) -> bool) -> Vec<ProviderId> {
         let records = self.records.lock();
         records.iter().filter(|(_, member)| is_wanted(member)).map(|(provider, _)| *provider).collect()
     }
@@ -80,7 +83,7 @@ impl Members {
     /// Changes a member or adds one, durably. Nothing is written if nothing changes.
     pub(crate) async fn update(
         &self,
-        provider: u32,
+        provider: ProviderId,
         change: impl FnOnce(&mut Member),
     ) -> Result<(), ServiceError> {
         let before = self.get(provider);
@@ -125,7 +128,7 @@ impl Members {
                  ON CONFLICT (vault, provider) DO UPDATE SET standing = $3, record = $4",
             )
             .bind(&self.vault[..])
-            .bind(i64::from(*provider))
+            .bind(i64::from(provider.0))
             .bind(standing(member.health()))
             .bind(encode(member))
             .execute(&mut *writing)
@@ -137,7 +140,7 @@ impl Members {
     }
 
     /// Forgets a holder and its copies, both or neither.
-    pub(crate) async fn remove(&self, provider: u32) -> Result<(), ServiceError> {
+    pub(crate) async fn remove(&self, provider: ProviderId) -> Result<(), ServiceError> {
         let mut writing = database::write(&self.database).await?;
         for statement in [
             "DELETE FROM index_copies WHERE vault = $1 AND provider = $2",
@@ -145,7 +148,7 @@ impl Members {
         ] {
             sqlx::query(statement)
                 .bind(&self.vault[..])
-                .bind(i64::from(provider))
+                .bind(i64::from(provider.0))
                 .execute(&mut *writing)
                 .await?;
         }
@@ -156,7 +159,7 @@ impl Members {
     }
 
     /// The connection to a member's holder.
-    pub(crate) fn holder(&self, provider: u32) -> Result<Holder, ServiceError> {
+    pub(crate) fn holder(&self, provider: ProviderId) -> Result<Holder, ServiceError> {
         let endpoint = self.records.lock().get(&provider).and_then(|member| member.endpoint.clone());
         let Some(endpoint) = endpoint else {
             return Err(Code::Unavailable.because("its provider has not said where it is"));
@@ -168,13 +171,13 @@ impl Members {
         Ok(connections[&provider].clone())
     }
 
-    pub(crate) fn replace_failing(&self, providers: BTreeSet<u32>) {
+    pub(crate) fn replace_failing(&self, providers: BTreeSet<ProviderId>) {
         *self.failing.lock() = providers;
     }
 }
 
 impl Sources for Members {
-    fn ordered(&self, first: &[u32]) -> Vec<(u32, Holder)> {
+    fn ordered(&self, first: &[ProviderId]) -> Vec<(ProviderId, Holder)> {
         let members = self.all();
         let mut holders = Vec::new();
         for &provider in members.keys() {
@@ -190,11 +193,11 @@ impl Sources for Members {
         holders
     }
 
-    fn is_failing(&self, provider: u32) -> bool {
+    fn is_failing(&self, provider: ProviderId) -> bool {
         self.failing.lock().contains(&provider)
     }
 
-    fn note_failure(&self, provider: u32) {
+    fn note_failure(&self, provider: ProviderId) {
         self.failing.lock().insert(provider);
     }
 }

@@ -21,6 +21,7 @@ mod traffic;
 
 use std::sync::Arc;
 
+use iono_primitives::ProviderId;
 use iono_storage_api::{FundView, ServiceError};
 use iono_storage_rules::holders::Visit;
 
@@ -99,7 +100,7 @@ impl Payments {
         &self,
         view: &mut FundView,
         states: &States,
-        senders: &[u32],
+        senders: &[ProviderId],
         rent: Counted,
     ) -> Result<(), ServiceError> {
         let mut outcome = Ok(());

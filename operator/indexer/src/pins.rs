@@ -1,6 +1,7 @@
 //! Has the index follow a vault's lock: freed slices are pinned while it lasts, and freed again at its end.
 
 use futures::future::join_all;
+use iono_primitives::ProviderId;
 use iono_storage_api::ServiceError;
 use iono_storage_rules::pins::has_been_locked;
 use iono_vault::UndoTime;
@@ -9,7 +10,7 @@ use crate::index::pins::Search;
 use crate::vault::Vault;
 
 /// Does an audit round's work for a lock. It precedes the audits, which find the copies. `providers` have answered.
-pub(crate) async fn follow_lock(vault: &Vault, providers: &[u32]) -> Result<(), ServiceError> {
+pub(crate) async fn follow_lock(vault: &Vault, providers: &[ProviderId]) -> Result<(), ServiceError> {
     let time = time_in_effect(vault).await?;
     if has_been_locked(time) && !vault.index.pins.has_followed(time.revision).await? {
         renew_freed_copies(vault, time.revision).await?;
@@ -112,7 +113,7 @@ async fn search_journal(vault: &Vault) -> Result<(), ServiceError> {
     }
 }
 
-async fn if_pinning(vault: &Vault, provider: u32) -> Option<u32> {
+async fn if_pinning(vault: &Vault, provider: ProviderId) -> Option<ProviderId> {
     let holder = vault.members.holder(provider).ok()?;
     let pinning = holder.pinning().await.ok()??;
     pinning.is_active.then_some(provider)

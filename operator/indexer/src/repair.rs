@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use alloy::primitives::B256;
 use bytes::Bytes;
+use iono_primitives::ProviderId;
 use iono_storage_api::{Code, ServiceError, Sources as _, read_piece};
 use iono_storage_rules::holders::repair::{missing_copies, targets, wanted_copies};
 use iono_storage_rules::pins::occupied_holders;
@@ -58,7 +59,7 @@ async fn repair_slice(vault: &Vault, root: B256) -> Result<(), ServiceError> {
         targets.retain(|provider| pinning_holders.contains(provider));
     }
     for (piece_number, piece) in slice.pieces().iter().enumerate() {
-        let holders: Vec<u32> =
+        let holders: Vec<ProviderId> =
             copies.iter().filter(|copy| copy.root == piece.root).map(|copy| copy.provider).collect();
         let missing = missing_copies(&members, &holders, wanted);
         if missing > 0 {
@@ -69,7 +70,7 @@ async fn repair_slice(vault: &Vault, root: B256) -> Result<(), ServiceError> {
 }
 
 /// For each shard, those of the `counted` holders that have it.
-fn holders_by_shard(slice: &Slice, copies: &[PlacedCopy], counted: &[u32]) -> Vec<Vec<u32>> {
+fn holders_by_shard(slice: &Slice, copies: &[PlacedCopy], counted: &[ProviderId]) -> Vec<Vec<ProviderId>> {
     let holders_of = |shard: &Piece| {
         let of_shard = copies.iter().filter(|copy| copy.root == shard.root);
         of_shard.map(|copy| copy.provider).filter(|provider| counted.contains(provider)).collect()
@@ -83,7 +84,7 @@ async fn copy_piece(
     slice: &Slice,
     piece_number: usize,
     mut missing: usize,
-    targets: &mut Vec<u32>,
+    targets: &mut Vec<ProviderId>,
 ) -> Result<(), ServiceError> {
     let mut last_refusal = pass::no_other_holder();
     if targets.is_empty() {

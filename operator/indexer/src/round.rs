@@ -7,10 +7,12 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use iono_primitives::ProviderId;
 use iono_storage_api::{Code, FundView, ServiceError};
 use iono_storage_rules::holders::schedule::{self, Schedule};
 use iono_storage_rules::holders::{Member, Visit};
 use iono_storage_rules::standby::Role;
+use iono_time::Timestamp;
 use tracing::Instrument as _;
 
 use crate::channels::Channels;
@@ -213,16 +215,16 @@ impl Rounds {
 
     /// Passes the undo time on, and has the index follow it. A holder that may have missed a lock leaves `states`: it
     /// deletes expired pieces as soon as their rent is paid, so it has to hear of the lock first.
-    async fn follow_undo_time(&self, states: &mut States, now: u64) -> Result<(), ServiceError> {
+    async fn follow_undo_time(&self, states: &mut States, now: Timestamp) -> Result<(), ServiceError> {
         let vault = self.vault();
-        let answering: Vec<u32> = states.keys().copied().collect();
+        let answering: Vec<ProviderId> = states.keys().copied().collect();
         let uninformed = undo::spread(vault, &answering).await?;
         states.retain(|provider, _| !uninformed.contains(provider));
         pins::follow_lock(vault, &answering).await?;
         vault.index.undo.age_notices(now).await
     }
 
-    async fn repair(&mut self, counted_holders: Vec<u32>) -> Result<(), ServiceError> {
+    async fn repair(&mut self, counted_holders: Vec<ProviderId>) -> Result<(), ServiceError> {
         let outcome = repair::repair(&self.managed.vault, &mut self.repair_pass).await;
         let is_degraded = outcome.is_err();
         let change = f64::from(is_degraded) - f64::from(self.is_degraded);

@@ -5,10 +5,11 @@ use std::time::Duration;
 
 use alloy::primitives::B256;
 use futures::{StreamExt as _, stream};
+use iono_primitives::ProviderId;
 use iono_storage_api::ServiceError;
 use iono_storage_rules::holders::repair::{Surplus, surplus};
 use iono_storage_rules::holders::roster::Size;
-use iono_time::unix_now;
+use iono_time::Timestamp;
 use tokio::time::{Instant, sleep_until};
 
 use crate::index::pieces::SurplusPiece;
@@ -47,7 +48,7 @@ async fn release_copies_of(vault: &Vault, surplus_piece: SurplusPiece) -> Result
     let SurplusPiece { piece, wanted_copies, is_temporary } = surplus_piece;
     let holders = vault.index.copies.holders_of(piece.root).await?;
     let size = Size::of(&vault.descriptor());
-    let found = surplus(&vault.members.all(), &holders, wanted_copies as usize, size, unix_now());
+    let found = surplus(&vault.members.all(), &holders, wanted_copies as usize, size, Timestamp::now());
     let Some(Surplus { kept, released }) = found else { return Ok(()) };
     // The index may not know yet that a copy is lost. Without these proofs, the released copies could be the last good
     // ones.
@@ -66,7 +67,7 @@ async fn release_copies_of(vault: &Vault, surplus_piece: SurplusPiece) -> Result
 /// Tells a holder that its copy is not needed. If the holder does not hear that, its next audit finds the copy again.
 async fn release_copy(
     vault: &Vault,
-    provider: u32,
+    provider: ProviderId,
     root: B256,
     is_temporary: bool,
 ) -> Result<(), ServiceError> {

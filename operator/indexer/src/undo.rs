@@ -1,9 +1,10 @@
 //! Enforces a vault's undo time, and keeps its record at all holders, where the next indexer finds it.
 
 use futures::future::join_all;
-use iono_storage_api::{Code, KnownUndoTime, ServiceError};
+use iono_primitives::ProviderId;
+use iono_storage_api::{Code, KnownUndoTime, ServiceError, require_unlocked};
 use iono_storage_rules::pins::has_been_locked;
-use iono_storage_rules::undo::{needs_notices, newest, require_unlocked};
+use iono_storage_rules::undo::{needs_notices, newest};
 use iono_vault::{Commit, Signed, SignedUndoTime, UndoTime};
 
 use crate::pins;
@@ -18,7 +19,7 @@ pub(crate) async fn take(vault: &Vault, signed: &SignedUndoTime) -> Result<(), S
 
 /// Gives the index and these holders the latest record that any of them has. Returns those that may have missed a lock
 /// or its end.
-pub(crate) async fn spread(vault: &Vault, providers: &[u32]) -> Result<Vec<u32>, ServiceError> {
+pub(crate) async fn spread(vault: &Vault, providers: &[ProviderId]) -> Result<Vec<ProviderId>, ServiceError> {
     let answers = join_all(providers.iter().map(|provider| ask(vault, *provider))).await;
     let shown = answers.iter().filter_map(|answer| answer.as_ref().ok()?.as_ref()?.signed.clone());
     learn(vault, shown.collect()).await?;
@@ -30,7 +31,7 @@ pub(crate) async fn spread(vault: &Vault, providers: &[u32]) -> Result<Vec<u32>,
     let mut uninformed = Vec::new();
     for (provider, outcome) in providers.iter().zip(join_all(requests).await) {
         if let Err(refusal) = outcome {
-            tracing::debug!(vault = %vault.id, provider, %refusal, "a holder did not take the undo time");
+            tracing::debug!(vault = %vault.id, provider = provider.0, %refusal, "a holder did not take the undo time");
             uninformed.push(*provider);
         }
     }
@@ -38,7 +39,7 @@ pub(crate) async fn spread(vault: &Vault, providers: &[u32]) -> Result<Vec<u32>,
 }
 
 /// Whether a holder may disagree with the undo time `time` about which slices are pinned.
-pub(crate) async fn may_disagree(vault: &Vault, provider: u32, time: UndoTime) -> bool {
+pub(crate) async fn may_disagree(vault: &Vault, provider: ProviderId, time: UndoTime) -> bool {
     if !has_been_locked(time) {
         return false;
     }
@@ -103,13 +104,13 @@ async fn refuse_freed(vault: &Vault, commit: &Commit) -> Result<(), ServiceError
 }
 
 /// Asks a holder for its undo time. One of 0.3.0 knows no undo times, and answers `None`.
-async fn ask(vault: &Vault, provider: u32) -> Result<Option<KnownUndoTime>, ServiceError> {
+async fn ask(vault: &Vault, provider: ProviderId) -> Result<Option<KnownUndoTime>, ServiceError> {
     vault.members.holder(provider)?.undo_time().await
 }
 
 async fn give_if_lacking(
     vault: &Vault,
-    provider: u32,
+    provider: ProviderId,
     answer: Result<Option<KnownUndoTime>, ServiceError>,
     latest: &SignedUndoTime,
 ) -> Result<(), ServiceError> {

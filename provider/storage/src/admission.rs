@@ -8,10 +8,10 @@
 use std::ops::Range;
 
 use alloy::primitives::B256;
-use alloy::primitives::aliases::U160;
-use iono_storage_api::{Code, PAGE_ITEMS, ServiceError, is_lasting};
+use iono_primitives::ProviderId;
+use iono_storage_api::{Channel, Code, PAGE_ITEMS, ServiceError};
 use iono_storage_rules::money::ledger::Account;
-use iono_usage::Channel;
+use iono_time::{MINUTE, Timestamp};
 use iono_vault::{Endpoint, Grant, MAX_CLOCK_SKEW, PROOF_BLOCK_BYTES, Piece, Prices, PublicKey, Receipt};
 
 use crate::unreceipted::Allowance;
@@ -38,12 +38,12 @@ pub(crate) struct Application<'a> {
 /// A new vault needs a lasting channel with money to the holder's `provider`, and has to accept the holder's `prices`.
 pub(crate) fn admit_vault(
     application: &Application<'_>,
-    provider: u32,
+    provider: ProviderId,
     prices: Prices,
 ) -> Result<(), ServiceError> {
     let can_pay = |channel: &Channel| {
-        let is_ours = channel.key.fund == application.vault && channel.key.payee == U160::from(provider);
-        is_ours && is_lasting(channel) && channel.paid < channel.limit
+        let is_ours = channel.key.fund == application.vault && channel.key.provider() == Some(provider);
+        is_ours && channel.is_lasting() && channel.paid < channel.limit
     };
     if !application.channel.is_some_and(can_pay) {
         return Err(Code::Unpaid.because("the holder sees no channel with money for its provider"));
@@ -74,7 +74,7 @@ pub(crate) fn admit_grant(
     grant: &Grant,
     vault: B256,
     own_key: PublicKey,
-    unix_now: u64,
+    unix_now: Timestamp,
 ) -> Result<&[Endpoint], ServiceError> {
     require_recent(grant.signed_at, unix_now)?;
     let invalid = || Code::Invalid.because("the grant is not for this holder and vault, or too large");
@@ -168,7 +168,7 @@ pub(crate) fn admit_receipt(
     receipt: &Receipt,
     vault: B256,
     own_key: PublicKey,
-    unix_now: u64,
+    unix_now: Timestamp,
 ) -> Result<(), ServiceError> {
     if receipt.vault != vault || receipt.holder != own_key || receipt.bytes >= MAX_RECEIPT_BYTES {
         return Err(Code::Invalid.because("the receipt is not for this holder and vault, or too large"));
@@ -177,10 +177,10 @@ pub(crate) fn admit_receipt(
 }
 
 /// Refuses the time of a grant or a receipt if it is too far from the holder's clock.
-fn require_recent(time: u64, unix_now: u64) -> Result<(), ServiceError> {
-    let seconds_apart = time.abs_diff(unix_now);
-    if seconds_apart > MAX_CLOCK_SKEW {
-        let message = format!("the clocks are {} minutes apart: set the time", seconds_apart / 60);
+fn require_recent(time: Timestamp, unix_now: Timestamp) -> Result<(), ServiceError> {
+    let skew = time.abs_diff(unix_now);
+    if skew > MAX_CLOCK_SKEW {
+        let message = format!("the clocks are {} minutes apart: set the time", skew.as_secs() / MINUTE);
         return Err(Code::Invalid.because(message));
     }
     Ok(())

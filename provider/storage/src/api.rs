@@ -12,11 +12,10 @@ use iono_metered::DrainState;
 use iono_storage_api::server::{Caller, Record};
 use iono_storage_api::{
     Attach, Bill, Code, GRANT_HEADER, HolderState, KnownUndoTime, MAX_BODY_BYTES, Offer, PAGE_ITEMS, Pinning,
-    Promise, ServiceError, SignedStatement, Snapshots, read_grant,
+    Promise, ServiceError, SignedStatement, SignedVoucher, Snapshots, read_grant,
 };
 use iono_storage_rules::money::ledger::Payment;
-use iono_time::unix_now;
-use iono_usage::SignedVoucher;
+use iono_time::Timestamp;
 use iono_vault::{Commit, Custody, Piece, Receipt, Session, Signed, SignedUndoTime};
 use serde::Deserialize;
 use tracing::Instrument as _;
@@ -135,7 +134,7 @@ async fn append(
     undo::require_unrestricted(&vault, caller)?;
     let commits = Record::read(body, MAX_BODY_BYTES).await?;
     let custody = journal::append(&node.parts, &vault, commits).await?;
-    expiry::start_retention(&node.parts, id, vault.account.estimated_now(unix_now())).await?;
+    expiry::start_retention(&node.parts, id, vault.account.estimated_now(Timestamp::now())).await?;
     Ok(Record(custody))
 }
 
@@ -190,7 +189,7 @@ async fn take_undo_time(
 ) -> HandlerResult<()> {
     let vault = Vault::load_for(&node.parts.database, caller, id).await?;
     undo::take(&node.parts, &vault, offered).await?;
-    expiry::start_retention(&node.parts, id, vault.account.estimated_now(unix_now())).await.map(Record)
+    expiry::start_retention(&node.parts, id, vault.account.estimated_now(Timestamp::now())).await.map(Record)
 }
 
 async fn pinning(
@@ -267,7 +266,7 @@ async fn release(
     undo::require_unrestricted(&vault, caller)?;
     let roots = Record::read(body, MAX_RELEASE_BYTES).await?;
     expiry::release(&node.parts, id, roots).await?;
-    expiry::start_retention(&node.parts, id, vault.account.estimated_now(unix_now())).await.map(Record)
+    expiry::start_retention(&node.parts, id, vault.account.estimated_now(Timestamp::now())).await.map(Record)
 }
 
 async fn pay(

@@ -9,8 +9,10 @@ use std::time::Instant;
 use alloy::primitives::B256;
 use iono_storage_api::database::integer;
 use iono_storage_api::server::Caller;
-use iono_storage_api::{Attach, Code, HolderState, ServiceError};
+use iono_storage_api::{Attach, Channel, Code, HolderState, ServiceError};
 use iono_storage_rules::money::ledger::Account;
+use iono_time::Timestamp;
+use iono_usage::{FromAbi as _, ToAbi as _};
 use iono_vault::{MAX_PIECE_BYTES, encode};
 
 use crate::admission::{self, Application};
@@ -48,7 +50,7 @@ pub(crate) async fn attach(
             ledger.count(id, &view, read_at, None).await?;
         }
         Err(error) if error.code == Code::UnknownVault => {
-            let channel = usage_book.channel(&request.channel).await?;
+            let channel = usage_book.channel(&request.channel.to_abi()).await?.map(Channel::from_abi);
             let application =
                 Application { vault: id, channel: channel.as_ref(), ceiling: descriptor.ceiling };
             admission::admit_vault(&application, parts.settings.provider, parts.prices)?;
@@ -67,7 +69,7 @@ pub(crate) async fn attach(
     .bind(integer(descriptor.revision))
     .bind(encode(&parts.prices))
     .bind(encode(&fund.settings.manager))
-    .bind(encode(&Account::opened_at(now)))
+    .bind(encode(&Account::opened_at(Timestamp::from_secs(now))))
     .execute(&parts.database)
     .await?;
     // The caller may have shown a descriptor that has been replaced, and that gives no rights.

@@ -71,7 +71,7 @@ pub(crate) async fn check(config: &Config, findings: &mut Findings) {
 }
 
 fn listing(config: &Config, key: &PrivateKeySigner) -> Result<Listing> {
-    Listing::new(config.chain(), config.storage.provider, STORAGE, endpoint(config, key)?)
+    Listing::new(config.chain(), config.storage.provider.0, STORAGE, endpoint(config, key)?)
 }
 
 pub(crate) async fn run(config: Config) -> Result<()> {
@@ -96,7 +96,7 @@ pub(crate) async fn run(config: Config) -> Result<()> {
     expiry::remove_interrupted(parts).await?;
     let routes = server::with_vault_spans(api::routes(Arc::clone(&node)));
     server::serve(parts.settings.listen, &parts.dialer, routes, &daemon.shutdown).await?;
-    tracing::info!(provider = parts.settings.provider, prices = %parts.prices, "storage-node running");
+    tracing::info!(provider = parts.settings.provider.0, prices = %parts.prices, "storage-node running");
     // It reads state in each round, and follows no logs.
     daemon.follower_check.ok();
     daemon.shutdown.spawn_cancellable("scrub", scrub::run(Arc::clone(parts)));

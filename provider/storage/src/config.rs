@@ -6,6 +6,7 @@ use std::num::NonZeroU64;
 use anyhow::Context as _;
 use iono_daemon::data_folder::{DataFolder, Owner};
 use iono_daemon::settings::Settings as _;
+use iono_primitives::ProviderId;
 use iono_vault::{Price, Prices};
 use serde::Deserialize;
 
@@ -23,7 +24,7 @@ iono_daemon::daemon_settings! {
 #[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Storage {
-    pub(crate) provider: u32,
+    pub(crate) provider: ProviderId,
     pub(crate) listen: SocketAddr,
     pub(crate) endpoint: String,
     /// The price for keeping a terabyte for 30 days, in dollars.
@@ -49,7 +50,7 @@ impl Config {
             program: Self::NAME,
             database: DATABASE_FILE,
             subfolders: &[PIECES_FOLDER],
-            owner: Owner::Provider(self.storage.provider),
+            owner: Owner::Provider(self.storage.provider.0),
         }
     }
 }

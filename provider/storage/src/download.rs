@@ -6,20 +6,18 @@ use std::sync::Arc;
 use alloy::primitives::B256;
 use bytes::Bytes;
 use iono_storage_api::server::Caller;
-use iono_storage_api::{Code, PAGE_ITEMS, ServiceError, database};
-use iono_storage_rules::undo::require_unlocked;
-use iono_time::unix_now;
+use iono_storage_api::{Code, PAGE_ITEMS, ServiceError, database, require_unlocked};
+use iono_time::Timestamp;
 use iono_vault::{Piece, Receipt, Recycled, Signed};
 use tokio::sync::Semaphore;
 use tracing::Instrument as _;
 
 use crate::admission::{self, Charge, Read, Reader};
 use crate::parts::Parts;
-use crate::receipts;
 use crate::signable::Signable;
-use crate::undo;
 use crate::unreceipted::Unreceipted;
 use crate::vault::Vault;
+use crate::{receipts, undo};
 
 /// Largest number of reads from the disk at the same time.
 const MAX_PARALLEL_READS: usize = 8;
@@ -75,7 +73,7 @@ impl Downloads {
             Reader::Indexer => vault.indexer_key(),
         };
         let receipt = signed.verify(&readers_key)?;
-        admission::admit_receipt(&receipt, vault.id, self.parts.key.public(), unix_now())?;
+        admission::admit_receipt(&receipt, vault.id, self.parts.key.public(), Timestamp::now())?;
         let limit = undo::is_restricted(vault, caller).then_some(&self.signable);
         let new_bytes = receipts::keep(&self.parts.database, &receipt, &signed, limit).await?;
         self.unreceipted.restore(vault.id, reader.allowance(), new_bytes);

@@ -7,7 +7,8 @@ use std::{fmt, fs, io};
 
 use alloy::primitives::B256;
 use iono_metered::DrainState;
-use iono_storage_api::{FundView, is_lasting};
+use iono_primitives::ProviderId;
+use iono_storage_api::{Channel, FundView};
 use iono_vault::Descriptor;
 use parking_lot::Mutex;
 use serde::Serialize;
@@ -83,8 +84,8 @@ pub(crate) enum Stage {
 
 impl Stage {
     /// Decides by the fund's channels, which name a vault's holders. `provider` is the holder's own.
-    pub(crate) fn of(view: &FundView, provider: u32, size: Size, has_due_voucher: bool) -> Self {
-        let is_holder = |provider: u32| view.channels_of(provider).any(is_lasting);
+    pub(crate) fn of(view: &FundView, provider: ProviderId, size: Size, has_due_voucher: bool) -> Self {
+        let is_holder = |provider: ProviderId| view.channels_of(provider).any(Channel::is_lasting);
         let others =
             view.all_providers().into_iter().filter(|other| *other != provider && is_holder(*other)).count();
         if is_holder(provider) {
@@ -99,7 +100,7 @@ impl Stage {
         let is_ended_by_indexer = view
             .channels_of(provider)
             .next_back()
-            .is_some_and(|last| last.signer == view.fund.settings.manager && !last.closesAt.is_zero());
+            .is_some_and(|last| last.signer == view.fund.settings.manager && last.closes_at.is_some());
         if !is_ended_by_indexer || others < size.needed {
             Self::Ending
         } else if has_due_voucher {

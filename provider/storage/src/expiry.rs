@@ -9,6 +9,7 @@
 use alloy::primitives::B256;
 use iono_storage_api::{Code, FundView, ServiceError, database};
 use iono_storage_rules::expiry::{Disuse, Fate, Marks, UnusedPiece};
+use iono_time::Timestamp;
 use sqlx::SqliteConnection;
 
 use crate::parts::Parts;
@@ -40,7 +41,7 @@ pub(crate) async fn remove_expired(parts: &Parts, vault: B256, view: &FundView) 
         "UPDATE pieces SET unused_since = ?
          WHERE vault = ? AND unused_since IS NULL AND (is_freed OR is_released OR NOT is_committed)",
     )
-    .bind(database::integer(now))
+    .bind(database::integer(now.as_secs()))
     .bind(&vault[..])
     .execute(&mut *writing)
     .await?;
@@ -73,12 +74,12 @@ async fn mark_expired(writing: &mut SqliteConnection, vault: B256, root: B256) -
 
 /// Starts the time of pieces that have just been freed or released. The indexer pays for them from about now on, so a
 /// holder that left this to a round after an outage would bill days that nobody pays.
-pub(crate) async fn start_retention(parts: &Parts, vault: B256, now: u64) -> Result<(), ServiceError> {
+pub(crate) async fn start_retention(parts: &Parts, vault: B256, now: Timestamp) -> Result<(), ServiceError> {
     sqlx::query(
         "UPDATE pieces INDEXED BY newly_unused_pieces SET unused_since = ?
          WHERE vault = ? AND unused_since IS NULL AND (is_freed OR is_released)",
     )
-    .bind(database::integer(now))
+    .bind(database::integer(now.as_secs()))
     .bind(&vault[..])
     .execute(&parts.database)
     .await?;
@@ -107,7 +108,7 @@ async fn read_unused(
         let disuse = Disuse::of(Marks { is_freed, is_released, is_temporary, is_promised });
         pieces.push(UnusedRow {
             root: database::hash(&root)?,
-            piece: UnusedPiece { disuse, since },
+            piece: UnusedPiece { disuse, since: since.map(Timestamp::from_secs) },
             is_expired,
         });
     }

@@ -9,6 +9,7 @@
 use alloy::primitives::B256;
 use iono_storage_api::{ServiceError, database};
 use iono_storage_rules::pins::pins_freed_after;
+use iono_time::Timestamp;
 use sqlx::{SqliteConnection, SqlitePool};
 
 use crate::vault::Vault;
@@ -26,7 +27,7 @@ pub(crate) async fn pin_if_locked(writing: &mut SqliteConnection, vault: B256) -
 pub(crate) async fn pin(
     writing: &mut SqliteConnection,
     vault: B256,
-    freed_after: u64,
+    freed_after: Timestamp,
 ) -> Result<(), ServiceError> {
     // A copy that was released before it was freed may be the last one now.
     sqlx::query(
@@ -36,7 +37,7 @@ pub(crate) async fn pin(
          (SELECT 1 FROM named_pieces WHERE vault = ?1 AND root = pieces.root AND (is_temporary OR is_trimmed))",
     )
     .bind(&vault[..])
-    .bind(database::integer(freed_after))
+    .bind(database::integer(freed_after.as_secs()))
     .execute(writing)
     .await?;
     Ok(())

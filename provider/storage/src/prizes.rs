@@ -21,7 +21,7 @@ async fn next_call(parts: &Parts, pool: Address, view: &FundView) -> Result<Opti
     let chain = parts.market.client().await?.chain();
     let pool = ITrafficPool::new(pool, &chain.rpc);
     let token = U256::from(view.token.id);
-    let provider = U256::from(parts.settings.provider);
+    let provider = U256::from(parts.settings.provider.0);
     let min_value = view.cents(parts.settings.min_redeem_cents);
 
     let standing = pool.standingOf(token, provider).call().await?;

@@ -7,7 +7,7 @@
 use alloy::primitives::B256;
 use iono_storage_api::database::{self, integer};
 use iono_storage_api::{Code, PAGE_ITEMS, ServiceError};
-use iono_time::unix_now;
+use iono_time::Timestamp;
 use iono_vault::{GRACE, MAX_CLOCK_SKEW, Receipt, Session, Signed, decode, encode};
 use sqlx::{SqliteConnection, SqlitePool};
 
@@ -74,7 +74,7 @@ pub(crate) async fn page(
 
 /// Removes the receipts of all vaults that are older than [`GRACE`].
 pub(crate) async fn remove_old(database: &SqlitePool) -> Result<(), ServiceError> {
-    let first_kept = Session::first_at(unix_now().saturating_sub(GRACE));
+    let first_kept = Session::first_at(Timestamp::now() - GRACE);
     sqlx::query("DELETE FROM receipts WHERE session < ?")
         .bind(integer(first_kept.0))
         .execute(database)
@@ -83,7 +83,7 @@ pub(crate) async fn remove_old(database: &SqlitePool) -> Result<(), ServiceError
 }
 
 async fn count_recent_sessions(writing: &mut SqliteConnection, vault: B256) -> Result<u64, ServiceError> {
-    let oldest = Session::first_at(unix_now() - MAX_CLOCK_SKEW);
+    let oldest = Session::first_at(Timestamp::now() - MAX_CLOCK_SKEW);
     let count = sqlx::query_scalar("SELECT COUNT(*) FROM receipts WHERE vault = ? AND session > ?")
         .bind(&vault[..])
         .bind(integer(oldest.0))

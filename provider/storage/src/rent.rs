@@ -11,12 +11,12 @@ use std::time::{Duration, Instant};
 use alloy::primitives::{B256, U256};
 use alloy::sol_types::SolCall as _;
 use iono_bindings::IUsageBook;
-use iono_storage_api::{Code, FundView, ServiceError};
+use iono_storage_api::{Code, FundView, ServiceError, SignedVoucher};
 use iono_storage_rules::money::ledger::{Account, Payment, Redemption, Usage};
 use iono_storage_rules::money::rent::Presence;
 use iono_tasks::Backoff;
-use iono_time::unix_now;
-use iono_usage::{SignedVoucher, channel_id};
+use iono_time::Timestamp;
+use iono_usage::{ToAbi as _, channel_id};
 use iono_vault::encode;
 use tokio::sync::Mutex;
 
@@ -56,7 +56,7 @@ impl Ledger {
     /// Notes that a vault has reached the holder. That time is billed, also if the holder cannot read the chain.
     pub(crate) async fn note_presence(&self, vault: &Vault) {
         if let Some(last) = self.counted.lock().await.get_mut(&vault.id) {
-            last.presence.note(vault.billed_bytes, unix_now());
+            last.presence.note(vault.billed_bytes, Timestamp::now());
         }
     }
 
@@ -80,7 +80,8 @@ impl Ledger {
             return Err(Code::Invalid.because("the voucher is for no open channel of this holder"));
         };
         let vouchers = parts.market.usage().await?.vouchers();
-        vouchers.check(voucher, channel, view.fund.owner).map_err(|error| Code::Invalid.because(error))?;
+        let checked = vouchers.check(&voucher.to_abi(), &channel.to_abi(), view.fund.owner);
+        checked.map_err(|error| Code::Invalid.because(error))?;
         let covers_voucher = U256::from(voucher.total) <= channel.limit;
         Ok(FundReading { view, read_at, covers_voucher })
     }
@@ -97,7 +98,7 @@ impl Ledger {
         let mut counted = self.counted.lock().await;
         let vault = Vault::load(&self.parts.database, id).await?;
         let mut account = vault.account;
-        let presence = Presence::new(self.parts.settings.round_seconds.get());
+        let presence = Presence::new(Duration::from_secs(self.parts.settings.round_seconds.get()));
         let last = counted.entry(id).or_insert(LastCount { read_at, presence, is_being_removed: false });
         if last.is_being_removed {
             let error =
@@ -114,10 +115,10 @@ impl Ledger {
             prices: vault.prices,
             stored_bytes: vault.billed_bytes,
             has_missed_rounds: last.presence.has_missed_rounds(),
-            seconds: last.presence.bill(
-                view.now.saturating_sub(account.counted_at),
+            billed_time: last.presence.bill(
+                view.now.saturating_duration_since(account.counted_at),
                 vault.billed_bytes,
-                unix_now(),
+                Timestamp::now(),
             ),
             total_sent_bytes: vault.sent_bytes,
         };
@@ -161,8 +162,8 @@ impl Ledger {
             let Some(Redemption { voucher, value }) = account.due_redemption(channel, min_value) else {
                 continue;
             };
-            let call = IUsageBook::redeemCall { vouchers: vec![voucher.clone()] };
-            let intent = format!("redeem:{}:{}", channel_id(&channel.key), voucher.total);
+            let call = IUsageBook::redeemCall { vouchers: vec![voucher.to_abi()] };
+            let intent = format!("redeem:{}:{}", channel_id(&channel.key.to_abi()), voucher.total);
             parts.sender.submit_again(&intent, usage_book, call.abi_encode().into()).await?;
             tracing::info!(vault = %id, amount = %view.token.show(value), "redeemed");
         }

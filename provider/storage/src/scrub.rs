@@ -10,7 +10,7 @@ use iono_storage_api::database::{hash, integer};
 use iono_storage_api::{Code, PAGE_ITEMS, ServiceError};
 use iono_storage_rules::scrub::next_step;
 use iono_tasks::Periodic;
-use iono_time::{MINUTE, unix_now};
+use iono_time::{MINUTE, Timestamp};
 use iono_vault::Piece;
 use tracing::Instrument as _;
 
@@ -33,13 +33,19 @@ async fn take_step(parts: &Arc<Parts>) -> Result<(), ServiceError> {
     let database = &parts.database;
     let scrubbed_until: u64 =
         sqlx::query_scalar("SELECT scrubbed_until FROM scrub").fetch_one(database).await?;
-    metrics::gauge!("iono_storage_scrub_lag_seconds").set(unix_now().saturating_sub(scrubbed_until) as f64);
-    let step = next_step(scrubbed_until, unix_now(), parts.settings.scrub_seconds.get());
+    let scrubbed_until = Timestamp::from_secs(scrubbed_until);
+    let lag = Timestamp::now().saturating_duration_since(scrubbed_until);
+    metrics::gauge!("iono_storage_scrub_lag_seconds").set(lag.as_secs_f64());
+    let period = Duration::from_secs(parts.settings.scrub_seconds.get());
+    let step = next_step(scrubbed_until, Timestamp::now(), period);
     for vault in Vault::all_ids(database).await? {
         let span = tracing::info_span!("vault", id = %vault);
         scrub_vault(parts, vault, &step.roots).instrument(span).await?;
     }
-    sqlx::query("UPDATE scrub SET scrubbed_until = ?").bind(integer(step.until)).execute(database).await?;
+    sqlx::query("UPDATE scrub SET scrubbed_until = ?")
+        .bind(integer(step.until.as_secs()))
+        .execute(database)
+        .await?;
     Ok(())
 }
 

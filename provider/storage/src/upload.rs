@@ -8,10 +8,9 @@ use alloy::primitives::B256;
 use axum::body::Body;
 use bytes::{Buf as _, Bytes};
 use futures::{StreamExt as _, stream};
-use iono_storage_api::{Code, Holder, ServiceError};
-use iono_storage_rules::undo::require_unlocked;
+use iono_storage_api::{Code, Holder, ServiceError, require_unlocked};
 use iono_telemetry::fail_point;
-use iono_time::unix_now;
+use iono_time::Timestamp;
 use iono_vault::{Custody, Endpoint, Grant, Piece, Signed};
 use tokio::sync::{Semaphore, mpsc};
 use tokio::time::timeout;
@@ -60,7 +59,7 @@ impl Uploads {
         }
         let grant = vaults_grant.or_else(|_| signed.verify(&vault.indexer_key()))?;
         let piece = grant.piece;
-        let later_holders = admission::admit_grant(&grant, id, parts.key.public(), unix_now())?;
+        let later_holders = admission::admit_grant(&grant, id, parts.key.public(), Timestamp::now())?;
         admission::require_paid(&vault.account)?;
         admission::require_room(parts.unreserved_bytes()?, piece.size)?;
         self.limit_uncommitted(id).await?;

@@ -4,9 +4,12 @@
 //! its pieces, since a commit that exists can take effect at any later time. The client acknowledges the write only by
 //! the holders' signatures, since it does not trust the indexer.
 
-use alloy::primitives::B256;
-use iono_storage_api::PiecesByProvider;
-use iono_vault::{Custody, Piece, PublicKey, Signed, Slice};
+use std::collections::{BTreeMap, HashSet};
+
+use alloy_primitives::B256;
+use iono_primitives::ProviderId;
+use iono_storage_messages::{Acknowledgements, PiecesByProvider};
+use iono_vault::{Piece, PublicKey, Slice};
 
 /// Largest number of signatures that are checked for one commit, however many an indexer sends.
 const MAX_ACKNOWLEDGEMENTS: usize = 64;
@@ -15,20 +18,34 @@ const MAX_ACKNOWLEDGEMENTS: usize = 64;
 #[derive(Debug, Default)]
 pub struct Custodies {
     /// The holders that have answered, each with the commit's pieces that it has.
-    pub pieces_by_provider: PiecesByProvider,
+    pub pieces_by_provider: BTreeMap<ProviderId, HashSet<Piece>>,
+}
+
+impl From<PiecesByProvider> for Custodies {
+    fn from(message: PiecesByProvider) -> Self {
+        let entries = message.into_iter().map(|(provider, pieces)| (ProviderId(provider), pieces));
+        Self { pieces_by_provider: entries.collect() }
+    }
+}
+
+impl From<Custodies> for PiecesByProvider {
+    fn from(custodies: Custodies) -> Self {
+        custodies.pieces_by_provider.into_iter().map(|(provider, pieces)| (provider.0, pieces)).collect()
+    }
 }
 
 impl Custodies {
     /// Keeps the statements that present holders have signed for this commit. `key_of` gives a present holder's key.
     pub fn verify(
-        acknowledgements: Vec<(u32, Signed<Custody>)>,
+        acknowledgements: Acknowledgements,
         vault: B256,
         commit_hash: B256,
-        key_of: impl Fn(u32) -> Option<PublicKey>,
+        key_of: impl Fn(ProviderId) -> Option<PublicKey>,
     ) -> Self {
         let mut custodies = Self::default();
         let mut counted_keys = Vec::new();
         for (provider, signed) in acknowledgements.into_iter().take(MAX_ACKNOWLEDGEMENTS) {
+            let provider = ProviderId(provider);
             let Some(key) = key_of(provider) else { continue };
             // Two providers that name the same holder keep only one copy.
             if counted_keys.contains(&key) {
@@ -48,8 +65,8 @@ impl Custodies {
         let mut uploads = Self::default();
         for slice in slices {
             for (number, piece) in slice.pieces().iter().enumerate() {
-                for provider in slice.holders_of(number) {
-                    uploads.add(*provider, [*piece]);
+                for provider in slice.providers_of(number) {
+                    uploads.add(provider, [*piece]);
                 }
             }
         }
@@ -57,17 +74,17 @@ impl Custodies {
     }
 
     /// The pieces of these slices that a holder has confirmed.
-    pub fn pieces_at(&self, provider: u32, slices: &[Slice]) -> Vec<Piece> {
+    pub fn pieces_at(&self, provider: ProviderId, slices: &[Slice]) -> Vec<Piece> {
         slices.iter().flat_map(Slice::pieces).copied().filter(|piece| self.has(provider, piece)).collect()
     }
 
     /// Notes that a holder has confirmed these pieces.
-    pub fn add(&mut self, provider: u32, pieces: impl IntoIterator<Item = Piece>) {
+    pub fn add(&mut self, provider: ProviderId, pieces: impl IntoIterator<Item = Piece>) {
         self.pieces_by_provider.entry(provider).or_default().extend(pieces);
     }
 
     /// Whether a holder has confirmed a piece.
-    pub fn has(&self, provider: u32, piece: &Piece) -> bool {
+    pub fn has(&self, provider: ProviderId, piece: &Piece) -> bool {
         self.pieces_by_provider.get(&provider).is_some_and(|held| held.contains(piece))
     }
 
@@ -95,8 +112,8 @@ impl Custodies {
     }
 
     /// The providers that have answered and have no piece of the slice, and so may take one.
-    pub fn providers_without(&self, slice: &Slice) -> Vec<u32> {
-        let has_piece = |provider: u32| slice.pieces().iter().any(|piece| self.has(provider, piece));
+    pub fn providers_without(&self, slice: &Slice) -> Vec<ProviderId> {
+        let has_piece = |provider: ProviderId| slice.pieces().iter().any(|piece| self.has(provider, piece));
         self.pieces_by_provider.keys().copied().filter(|provider| !has_piece(*provider)).collect()
     }
 }

@@ -8,6 +8,7 @@
 //! An uploaded piece that no commit names stays for seven days, unless the holder has *promised* to keep it for a
 //! commit that is on its way.
 
+use iono_time::Timestamp;
 use iono_vault::{GRACE, RETENTION};
 
 /// What a holder has noted about a piece that is not in use.
@@ -45,7 +46,7 @@ pub struct UnusedPiece {
     pub disuse: Disuse,
     /// The chain's time at which the holder found it unused, or `None` if it has not looked yet. The time begins anew
     /// when the piece is freed, and when its promise ends.
-    pub since: Option<u64>,
+    pub since: Option<Timestamp>,
 }
 
 impl Disuse {
@@ -81,7 +82,7 @@ impl UnusedPiece {
     /// A new indexer pays only for data that it is shown. So a piece that has earned rent is first marked as expired, and
     /// is deleted when that rent is [settled](crate::money::ledger::Account::settled_until).
     #[must_use]
-    pub fn fate(self, is_marked_expired: bool, settled_until: u64, now: u64) -> Fate {
+    pub fn fate(self, is_marked_expired: bool, settled_until: Timestamp, now: Timestamp) -> Fate {
         let has_earned_rent = matches!(self.disuse, Disuse::Freed | Disuse::Released);
         if !self.has_expired(now) {
             Fate::Keep
@@ -98,8 +99,8 @@ impl UnusedPiece {
 
     /// Whether the vault has no claim to the piece any more at the chain's time `now`.
     #[must_use]
-    pub fn has_expired(self, now: u64) -> bool {
-        let kept_seconds = match self.disuse {
+    pub fn has_expired(self, now: Timestamp) -> bool {
+        let kept_for = match self.disuse {
             Disuse::FreedTemporary => return true,
             // The commit can wait for any time in an indexer that is down.
             Disuse::Promised => return false,
@@ -107,7 +108,7 @@ impl UnusedPiece {
             // An indexer could lie about the other copies, and the owner needs time to notice.
             Disuse::Released => GRACE,
         };
-        self.since.is_some_and(|since| since <= now.saturating_sub(kept_seconds))
+        self.since.is_some_and(|since| since <= now - kept_for)
     }
 }
 

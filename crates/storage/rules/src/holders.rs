@@ -38,4 +38,4 @@ pub mod silence;
 
 pub use self::audit::Visit;
 pub use self::audit_result::AuditResult;
-pub use self::member::{Choice, Member, MemberMap, Notes, REPLACE_AFTER_SECONDS, Traffic};
+pub use self::member::{Choice, Member, MemberMap, Notes, REPLACE_AFTER, Traffic};

@@ -1,6 +1,6 @@
 //! How an owner finds missing copies without the indexer's word, from its journal and the holders' lists.
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use iono_vault::Piece;
 
 /// The first bytes of a root, which take a quarter of its memory. Nobody can aim for a collision: an honest holder lists

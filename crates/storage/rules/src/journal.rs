@@ -11,7 +11,6 @@
 
 use std::cmp::Reverse;
 
-use iono_storage_api::{Code, ServiceError};
 use iono_vault::{Descriptor, Head};
 
 /// The smallest write quorum of any vault. So many holders can have acknowledged a write, so a journal that they share
@@ -40,11 +39,6 @@ impl Place {
             Self::Taken
         }
     }
-}
-
-/// Turns a holder's claim of a conflict into a mere failure. Only a commit that the vault has signed shows a fork.
-pub fn unproven(refusal: ServiceError) -> ServiceError {
-    if refusal.code == Code::Conflict { Code::Unavailable.because(refusal) } else { refusal }
 }
 
 /// How many of the present holders have to sign for a commit. Any two such groups of the same holders overlap, so

@@ -3,6 +3,8 @@
 
 pub mod custody;
 pub mod expiry;
+#[cfg(test)]
+mod fixtures;
 pub mod freeing;
 pub mod holders;
 pub mod inventory;

@@ -7,13 +7,19 @@
 //! Each holder pins its own pieces as soon as it learns of the lock, since the indexer may be away. The indexer pins all
 //! freed slices of the journal, and learns from the holders' lists which of them still exist.
 
+use iono_primitives::ProviderId;
+use iono_time::Timestamp;
 use iono_vault::{DATA_SHARDS, RETENTION, UndoTime};
 
 /// The chain's time at which the owner has locked the vault, or `None` if it is not locked.
 #[must_use]
-pub fn locked_at(time: UndoTime) -> Option<u64> {
-    // The revision of a record is the chain's time of its signing.
-    time.is_locked.then_some(time.revision)
+pub fn locked_at(time: UndoTime) -> Option<Timestamp> {
+    time.is_locked.then_some(signed_at(time))
+}
+
+/// The revision of a record is the chain's time of its signing.
+fn signed_at(time: UndoTime) -> Timestamp {
+    Timestamp::from_secs(time.revision)
 }
 
 /// Whether the vault is locked, or has been. A party that was away may have missed a whole lock, so it treats each new
@@ -26,8 +32,8 @@ pub fn has_been_locked(time: UndoTime) -> bool {
 /// Whether a lock keeps the journal from being trimmed at the chain's time `now`. The slices that its end has freed last
 /// for another seven days, and a second lock has to find their commits.
 #[must_use]
-pub fn prevents_trimming(time: UndoTime, now: u64) -> bool {
-    time.is_locked || (has_been_locked(time) && now < time.revision + RETENTION)
+pub fn prevents_trimming(time: UndoTime, now: Timestamp) -> bool {
+    time.is_locked || (has_been_locked(time) && now < signed_at(time) + RETENTION)
 }
 
 /// A holder pins the pieces that it has found freed after this time of the chain. `None` means that it pins none.
@@ -35,8 +41,8 @@ pub fn prevents_trimming(time: UndoTime, now: u64) -> bool {
 /// The time of the lock counts, and not the time at which the holder learns of it. So a holder that was cut off also
 /// pins the pieces that have expired meanwhile. It still has their files, since their rent was not paid.
 #[must_use]
-pub fn pins_freed_after(time: UndoTime) -> Option<u64> {
-    locked_at(time).map(|locked_at| locked_at.saturating_sub(RETENTION))
+pub fn pins_freed_after(time: UndoTime) -> Option<Timestamp> {
+    locked_at(time).map(|locked_at| locked_at - RETENTION)
 }
 
 /// How many different pieces of a pinned slice holders have to show before the indexer repairs it. Of a slice that had
@@ -50,8 +56,8 @@ pub fn pieces_to_restore(is_coded: bool) -> usize {
 /// are not released, and would otherwise leave no holder for a missing shard. Each list has the holders of one shard
 /// that count.
 #[must_use]
-pub fn occupied_holders(holders_by_shard: &[Vec<u32>]) -> Vec<u32> {
-    let mut scarce_first: Vec<&Vec<u32>> = holders_by_shard.iter().collect();
+pub fn occupied_holders(holders_by_shard: &[Vec<ProviderId>]) -> Vec<ProviderId> {
+    let mut scarce_first: Vec<&Vec<ProviderId>> = holders_by_shard.iter().collect();
     scarce_first.sort_by_key(|holders| holders.len());
     let mut occupied = Vec::new();
     for holders in scarce_first {
@@ -63,8 +69,8 @@ pub fn occupied_holders(holders_by_shard: &[Vec<u32>]) -> Vec<u32> {
 
 #[cfg(test)]
 mod tests {
-    use alloy::primitives::B256;
-    use iono_time::DAY;
+    use alloy_primitives::B256;
+    use iono_time::{DAY, days};
 
     use super::*;
 
@@ -72,12 +78,13 @@ mod tests {
     fn a_lock_pins_what_was_freed_in_the_week_before_it() {
         let open = UndoTime { revision: 100 * DAY, ..UndoTime::default() };
         assert_eq!(pins_freed_after(open), None);
-        assert_eq!(pins_freed_after(UndoTime { is_locked: true, ..open }), Some(93 * DAY));
+        assert_eq!(pins_freed_after(UndoTime { is_locked: true, ..open }), Some(Timestamp::EPOCH + days(93)));
     }
 
     #[test]
     fn a_holder_whose_shard_another_has_too_may_get_a_missing_one() {
-        assert_eq!(occupied_holders(&[vec![1, 2], vec![1], vec![3, 4], vec![]]), [1, 2, 3]);
+        let [a, b, c, d] = [1, 2, 3, 4].map(ProviderId);
+        assert_eq!(occupied_holders(&[vec![a, b], vec![a], vec![c, d], vec![]]), [a, b, c]);
     }
 
     #[test]
@@ -88,7 +95,11 @@ mod tests {
         for (time, day, expected) in
             [(never_locked, 100, false), (locked, 500, true), (unlocked, 106, true), (unlocked, 107, false)]
         {
-            assert_eq!(prevents_trimming(time, day * DAY), expected, "{time:?} on day {day}");
+            assert_eq!(
+                prevents_trimming(time, Timestamp::EPOCH + days(day)),
+                expected,
+                "{time:?} on day {day}"
+            );
         }
     }
 }

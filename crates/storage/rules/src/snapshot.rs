@@ -9,8 +9,7 @@
 
 use std::cmp::Reverse;
 
-use iono_storage_api::{Code, ServiceError};
-use iono_vault::{Head, PublicKey, Rollback, Signed, Snapshot};
+use iono_vault::{FormatError, Head, PublicKey, Rollback, Signed, Snapshot};
 
 /// Checking a commit counts as much as replaying this many records.
 const RECORDS_PER_COMMIT: u64 = 2;
@@ -49,9 +48,9 @@ pub fn add_rollbacks(
     kept: &mut Vec<Signed<Rollback>>,
     offered: Vec<Signed<Rollback>>,
     key: &PublicKey,
-) -> Result<(), ServiceError> {
+) -> Result<(), FormatError> {
     if verified_rollbacks(&offered, key).len() < offered.len() {
-        return Err(Code::Invalid.because("the rollbacks are too many, or not signed by the vault"));
+        return Err(FormatError::Invalid("the rollbacks are too many, or not signed by the vault"));
     }
     for signed in offered {
         if kept.iter().all(|known| known.hash() != signed.hash()) {

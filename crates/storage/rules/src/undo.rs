@@ -5,50 +5,44 @@
 //! frees a slice sooner, so the vault's keys alone cannot shorten the time.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
-use alloy::primitives::{Address, B256};
-use iono_storage_api::{Code, Notice, ServiceError};
+use alloy_primitives::{Address, B256};
+use iono_storage_messages::Notice;
+use iono_time::Timestamp;
 use iono_vault::{RETENTION, SignedDescriptor, SignedUndoTime, UndoTime};
 
 use crate::pins::locked_at;
 
-/// The seconds after which a notice is due. Holders keep the slice for the rest of the undo time once it is freed.
+/// The time after which a notice is due. Holders keep the slice for the rest of the undo time once it is freed.
 #[must_use]
-pub fn notice_seconds(time: UndoTime) -> u64 {
-    time.seconds().saturating_sub(RETENTION)
+pub fn notice_period(time: UndoTime) -> Duration {
+    time.duration().saturating_sub(RETENTION)
 }
 
 /// Whether a slice is freed only after a notice.
 #[must_use]
 pub fn needs_notices(time: UndoTime) -> bool {
-    notice_seconds(time) > 0
+    !notice_period(time).is_zero()
 }
 
-/// Refuses a request of the vault's own keys while its owner has locked them out.
-pub fn require_unlocked(time: UndoTime) -> Result<(), ServiceError> {
-    if time.is_locked {
-        return Err(Code::Forbidden.because("the vault is locked; only its owner reads it, with `get --at`"));
-    }
-    Ok(())
-}
-
-/// The earliest Unix time of which the vault still has all data.
+/// The earliest time of which the vault still has all data.
 #[must_use]
-pub fn earliest_time(time: UndoTime, unix_now: u64) -> u64 {
+pub fn earliest_time(time: UndoTime, unix_now: Timestamp) -> Timestamp {
     // Nothing is deleted after a lock.
     let end = locked_at(time).map_or(unix_now, |locked_at| locked_at.min(unix_now));
-    let promised = end.saturating_sub(time.seconds()).max(time.kept_since);
+    let promised = (end - time.duration()).max(Timestamp::from_secs(time.kept_since));
     // Whatever the record promises, holders keep a freed slice for seven days, so the vault reaches back at least that
     // far.
-    promised.min(end.saturating_sub(RETENTION))
+    promised.min(end - RETENTION)
 }
 
 /// The undo time with another number of days.
 #[must_use]
-pub fn with_days(present: UndoTime, days: u16, unix_now: u64) -> UndoTime {
+pub fn with_days(present: UndoTime, days: u16, unix_now: Timestamp) -> UndoTime {
     // The slices that are freed already will not last for a longer time.
     let kept_since = if days > present.days {
-        unix_now.saturating_sub(notice_seconds(present)).max(present.kept_since)
+        (unix_now - notice_period(present)).as_secs().max(present.kept_since)
     } else {
         present.kept_since
     };

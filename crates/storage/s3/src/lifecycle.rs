@@ -94,7 +94,7 @@ pub(crate) async fn ends_versions_by_tag(vault: &Vault, bucket: &str) -> S3Resul
 pub(crate) fn expiration_header(bucket: &Object, key: &str, object: &Object) -> Option<String> {
     let rules = rules_in(bucket.headers.get(RULES_HEADER)?).ok()?;
     let (expires_at, rule_id) = rules.expiry_of_current(key, object)?;
-    let date = format_time(&time(expires_at), TimestampFormat::HttpDate)?;
+    let date = format_time(&time(expires_at.as_secs()), TimestampFormat::HttpDate)?;
     Some(format!("expiry-date=\"{date}\", rule-id=\"{}\"", urlencoding::encode(rule_id)))
 }
 

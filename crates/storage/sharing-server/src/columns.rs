@@ -2,10 +2,16 @@
 
 use alloy::primitives::B256;
 use iono_storage_api::{Code, ServiceError};
+use iono_time::Timestamp;
 
-/// The present time in Unix seconds. The database's integers have a sign.
-pub(crate) fn now() -> i64 {
-    iono_database::integer(iono_time::unix_now())
+/// A time as its column has it, in Unix seconds. The database's integers have a sign.
+pub(crate) fn time_column(time: Timestamp) -> i64 {
+    iono_database::integer(time.as_secs())
+}
+
+/// The time in a column.
+pub(crate) fn timestamp(column: i64) -> Timestamp {
+    Timestamp::from_secs(column.try_into().unwrap_or(0))
 }
 
 /// A vault's id in the database.

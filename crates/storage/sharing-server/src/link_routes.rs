@@ -13,9 +13,10 @@ use axum::routing::{get, post};
 use axum::{Json, Router, middleware};
 use bytes::Bytes;
 use iono_sharing::{Id, LinkKey, LinkState, Preview};
+use iono_time::Timestamp;
 use serde::Serialize;
 
-use crate::columns::now;
+use crate::columns::time_column;
 use crate::failure::Failure;
 use crate::link_store::{self, StoredLink};
 use crate::response::{header, respond};
@@ -46,8 +47,8 @@ type ClaimPath = Path<(String, String)>;
 
 #[derive(Serialize)]
 struct Claim {
-    /// When the claim ends, in Unix seconds.
-    expires: i64,
+    /// When the claim ends. It is sent as Unix seconds.
+    expires: Timestamp,
 }
 
 pub(crate) fn routes(sharing: Arc<Sharing>) -> Router {
@@ -73,6 +74,7 @@ async fn add_security_headers(mut response: Response) -> Response {
 
 async fn preview(State(sharing): Shared, Path(id): Path<String>) -> Result<Json<Preview>, Failure> {
     let StoredLink { link, claimed, expires, .. } = readable(&sharing, parse_id(&id)?).await?;
+    let expires = time_column(expires);
     Ok(Json(Preview { header: hex::encode(&link.header), downloads_left: link.downloads - claimed, expires }))
 }
 
@@ -111,7 +113,7 @@ async fn finish(State(sharing): Shared, Path(path): ClaimPath) -> Result<StatusC
     let (id, token) = parse_claim(&path)?;
     let expires = link_store::claim_expiry(&sharing.database, id, &token).await?;
     // A claim that is finished has the time zero.
-    if expires.is_some_and(|expires| expires > 0) {
+    if expires.is_some_and(|expires| expires > Timestamp::EPOCH) {
         link_store::finish(&sharing.database, id, &token).await?;
         sharing.link_ended.notify_one();
     }
@@ -141,9 +143,9 @@ async fn readable(sharing: &Sharing, id: Id) -> Result<StoredLink, Failure> {
 }
 
 /// Fails unless the token has a claim that has not ended, and returns when that will.
-async fn open_claim(sharing: &Sharing, id: Id, token: &str) -> Result<i64, Failure> {
+async fn open_claim(sharing: &Sharing, id: Id, token: &str) -> Result<Timestamp, Failure> {
     let expires = link_store::claim_expiry(&sharing.database, id, token).await?;
-    expires.filter(|expires| *expires > now()).ok_or(Failure::NO_CLAIM)
+    expires.filter(|expires| *expires > Timestamp::now()).ok_or(Failure::NO_CLAIM)
 }
 
 fn parse_id(text: &str) -> Result<Id, Failure> {

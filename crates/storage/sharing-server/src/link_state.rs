@@ -1,6 +1,7 @@
 //! Decides the state of a link, on which depends whether its copy is served or deleted.
 
 use iono_sharing::LinkState;
+use iono_time::Timestamp;
 
 /// Who has ended a link before its time.
 #[derive(Debug, Clone, Copy)]
@@ -30,13 +31,13 @@ impl Ending {
 pub(crate) struct LinkUse {
     pub(crate) ending: Option<Ending>,
     pub(crate) has_copy: bool,
-    /// From this time on, in Unix seconds, nobody can read the copy.
-    pub(crate) readable_until: i64,
+    /// From this time on nobody can read the copy.
+    pub(crate) readable_until: Timestamp,
     pub(crate) has_downloads_left: bool,
 }
 
 impl LinkUse {
-    pub(crate) fn state(self, now: i64) -> LinkState {
+    pub(crate) fn state(self, now: Timestamp) -> LinkState {
         // The time alone is not enough, since the clock may be set back after a deletion.
         let is_readable = self.has_copy && now < self.readable_until;
         match self.ending {

@@ -1,31 +1,32 @@
 //! Links and their claims in the indexer's database. Each transaction begins with a write, so SQLite lets it wait.
 
+use std::time::Duration;
+
 use alloy::primitives::B256;
-use iono_database::integer;
 use iono_sharing::{Id, Link, LinkState, LinkStatus};
 use iono_storage_api::{Code, ServiceError};
-use iono_time::{DAY, MINUTE};
+use iono_time::{Timestamp, days};
 use iono_vault::{decode, encode};
 use sqlx::any::AnyRow;
 use sqlx::{AnyConnection, AnyPool, Row as _};
 
-use crate::columns::{now, vault_id};
+use crate::columns::{time_column, timestamp, vault_id};
 use crate::failure::Failure;
 use crate::link_state::{Ending, LinkUse};
 
 /// How long a claim can be resumed.
-const CLAIM_SECONDS: i64 = DAY as i64;
+const CLAIM_LIFETIME: Duration = days(1);
 /// How long a link that has ended is kept, so that it can say why.
-const HISTORY_SECONDS: i64 = 30 * DAY as i64;
+const HISTORY_RETENTION: Duration = days(30);
 /// How long a deletion that has failed waits for its next attempt.
-const RETRY_SECONDS: i64 = MINUTE as i64;
+const RETRY_DELAY: Duration = Duration::from_mins(1);
 
 pub(crate) struct StoredLink {
     pub(crate) id: Id,
     pub(crate) vault: B256,
     pub(crate) link: Link,
     pub(crate) claimed: u32,
-    pub(crate) expires: i64,
+    pub(crate) expires: Timestamp,
     pub(crate) state: LinkState,
     pub(crate) has_copy: bool,
 }
@@ -38,16 +39,16 @@ impl StoredLink {
         let link_use = LinkUse {
             ending: Ending::parse(&row.try_get::<String, _>("ending")?),
             has_copy,
-            readable_until: row.try_get("readable_until")?,
+            readable_until: timestamp(row.try_get("readable_until")?),
             has_downloads_left: claimed < link.downloads,
         };
         Ok(Self {
             id: row.try_get::<String, _>("id")?.parse()?,
             vault: vault_id(&row.try_get::<Vec<u8>, _>("vault")?)?,
-            expires: row.try_get("expires")?,
+            expires: timestamp(row.try_get("expires")?),
             link,
             claimed,
-            state: link_use.state(now()),
+            state: link_use.state(Timestamp::now()),
             has_copy,
         })
     }
@@ -60,7 +61,7 @@ impl StoredLink {
             state: self.state,
             downloads: self.link.downloads,
             claimed: self.claimed,
-            expires: self.expires.unsigned_abs(),
+            expires: self.expires.as_secs(),
         }
     }
 }
@@ -87,8 +88,8 @@ pub(crate) async fn add(database: &AnyPool, vault: B256, link: &Link) -> Result<
     .bind(vault.to_vec())
     .bind(encode(link))
     .bind(i64::from(link.downloads))
-    .bind(now())
-    .bind(now() + integer(link.lifetime))
+    .bind(time_column(Timestamp::now()))
+    .bind(time_column(Timestamp::now() + Duration::from_secs(link.lifetime)))
     .execute(&mut *writing)
     .await?;
     let count_open = sqlx::query_scalar("SELECT COUNT(*) FROM index_links WHERE vault = $1 AND has_copy = 1");
@@ -110,19 +111,20 @@ pub(crate) async fn claim_expiry(
     database: &AnyPool,
     id: Id,
     token: &str,
-) -> Result<Option<i64>, ServiceError> {
+) -> Result<Option<Timestamp>, ServiceError> {
     let query = sqlx::query_scalar("SELECT expires FROM index_claims WHERE link = $1 AND token = $2");
-    Ok(query.bind(id.to_string()).bind(token.to_owned()).fetch_optional(database).await?)
+    let expires = query.bind(id.to_string()).bind(token.to_owned()).fetch_optional(database).await?;
+    Ok(expires.map(timestamp))
 }
 
 /// Takes one download, unless the token has one already.
 pub(crate) async fn claim(database: &AnyPool, link: &StoredLink, token: &str) -> Result<(), Failure> {
     let mut writing = database.begin().await?;
-    let expires = link.expires.min(now() + CLAIM_SECONDS);
+    let expires = link.expires.min(Timestamp::now() + CLAIM_LIFETIME);
     let inserted = sqlx::query("INSERT INTO index_claims VALUES ($1, $2, $3) ON CONFLICT DO NOTHING")
         .bind(link.id.to_string())
         .bind(token.to_owned())
-        .bind(expires)
+        .bind(time_column(expires))
         .execute(&mut *writing)
         .await?;
     if inserted.rows_affected() == 0 {
@@ -133,7 +135,7 @@ pub(crate) async fn claim(database: &AnyPool, link: &StoredLink, token: &str) ->
         "UPDATE index_links SET claimed = claimed + 1 WHERE id = $1 AND claimed < downloads AND readable_until > $2",
     )
     .bind(link.id.to_string())
-    .bind(now())
+    .bind(time_column(Timestamp::now()))
     .execute(&mut *writing)
     .await?;
     if counted.rows_affected() == 0 {
@@ -173,7 +175,11 @@ pub(crate) async fn end(database: &AnyPool, id: Id, ending: Ending) -> Result<()
     let end = sqlx::query(
         "UPDATE index_links SET ending = $1, readable_until = $2 WHERE id = $3 AND readable_until > $2",
     );
-    end.bind(ending.as_str().to_owned()).bind(now()).bind(id.to_string()).execute(database).await?;
+    end.bind(ending.as_str().to_owned())
+        .bind(time_column(Timestamp::now()))
+        .bind(id.to_string())
+        .execute(database)
+        .await?;
     Ok(())
 }
 
@@ -182,7 +188,7 @@ pub async fn remove_all_links(database: &AnyPool) -> Result<u64, ServiceError> {
     let end = sqlx::query(
         "UPDATE index_links SET ending = 'removed', readable_until = $1 WHERE readable_until > $1",
     );
-    Ok(end.bind(now()).execute(database).await?.rows_affected())
+    Ok(end.bind(time_column(Timestamp::now())).execute(database).await?.rows_affected())
 }
 
 /// Some links whose copies are to be deleted.
@@ -191,13 +197,13 @@ pub(crate) async fn due(database: &AnyPool) -> Result<Vec<StoredLink>, ServiceEr
         "SELECT * FROM index_links WHERE has_copy = 1 AND readable_until <= $1 AND retry_at <= $1
          ORDER BY retry_at LIMIT 100",
     );
-    let rows = query.bind(now()).fetch_all(database).await?;
+    let rows = query.bind(time_column(Timestamp::now())).fetch_all(database).await?;
     rows.iter().map(StoredLink::read).collect()
 }
 
 pub(crate) async fn retry_later(database: &AnyPool, id: Id) -> Result<(), ServiceError> {
     let wait = sqlx::query("UPDATE index_links SET retry_at = $1 WHERE id = $2");
-    wait.bind(now() + RETRY_SECONDS).bind(id.to_string()).execute(database).await?;
+    wait.bind(time_column(Timestamp::now() + RETRY_DELAY)).bind(id.to_string()).execute(database).await?;
     Ok(())
 }
 
@@ -208,13 +214,17 @@ pub(crate) async fn note_deleted(database: &AnyPool, stored: &StoredLink) -> Res
     link.content.extents.clear();
     let note =
         sqlx::query("UPDATE index_links SET has_copy = 0, record = $1, readable_until = $2 WHERE id = $3");
-    note.bind(encode(&link)).bind(now()).bind(stored.id.to_string()).execute(&mut *writing).await?;
+    note.bind(encode(&link))
+        .bind(time_column(Timestamp::now()))
+        .bind(stored.id.to_string())
+        .execute(&mut *writing)
+        .await?;
     sqlx::query("DELETE FROM index_claims WHERE link = $1")
         .bind(stored.id.to_string())
         .execute(&mut *writing)
         .await?;
     // A link that still has its copy is never forgotten, since its record names the slices that have to be deleted.
     let forget = sqlx::query("DELETE FROM index_links WHERE has_copy = 0 AND readable_until < $1");
-    forget.bind(now() - HISTORY_SECONDS).execute(&mut *writing).await?;
+    forget.bind(time_column(Timestamp::now() - HISTORY_RETENTION)).execute(&mut *writing).await?;
     Ok(writing.commit().await?)
 }

@@ -4,11 +4,11 @@ use std::collections::HashMap;
 
 use iono_database::integer;
 use iono_storage_api::ServiceError;
-use iono_time::DAY;
+use iono_time::{DAY, Timestamp, days};
 use sqlx::AnyPool;
 use tokio::sync::Mutex;
 
-use crate::columns::now;
+use crate::columns::time_column;
 use crate::failure::Failure;
 
 /// The bytes that a claim, a site or a vault may read from holders, for which the vault pays.
@@ -16,21 +16,22 @@ pub(crate) struct Budget {
     /// The name under which the bytes are counted.
     pub(crate) subject: String,
     pub(crate) limit_bytes: u64,
-    /// When the count can be forgotten, in Unix seconds.
-    pub(crate) expires: i64,
+    /// When the count can be forgotten.
+    pub(crate) expires: Timestamp,
 }
 
 impl Budget {
     /// A budget that begins anew at midnight, UTC.
     pub(crate) fn daily(subject: &str, limit_bytes: u64) -> Self {
-        let day = now() / integer(DAY);
-        Self { subject: format!("{subject}/{day}"), limit_bytes, expires: (day + 1) * integer(DAY) }
+        let day = Timestamp::now().as_secs() / DAY;
+        let next_midnight = Timestamp::EPOCH + days(day + 1);
+        Self { subject: format!("{subject}/{day}"), limit_bytes, expires: next_midnight }
     }
 }
 
 struct Count {
     spent_bytes: u64,
-    expires: i64,
+    expires: Timestamp,
 }
 
 /// The counts that have changed since the last save, by their subjects.
@@ -90,12 +91,12 @@ impl Traffic {
             )
             .bind(subject.clone())
             .bind(integer(count.spent_bytes))
-            .bind(count.expires)
+            .bind(time_column(count.expires))
             .execute(&mut *writing)
             .await?;
         }
         sqlx::query("DELETE FROM index_budgets WHERE expires < $1")
-            .bind(now())
+            .bind(time_column(Timestamp::now()))
             .execute(&mut *writing)
             .await?;
         writing.commit().await?;

@@ -12,7 +12,11 @@ use bytes::Bytes;
 use futures::{Stream, StreamExt as _, stream};
 use iono_metered::peer::{Dialer, PEER_TIMEOUT, Peer, read_answer, too_slow};
 use iono_metered::{Code, DrainState, ServiceError};
-use iono_usage::SignedVoucher;
+use iono_records::SignedVoucher;
+use iono_storage_messages::{
+    Attach, Bill, HolderState, KnownUndoTime, Offer, Pinning, Promise, SignedStatement, Snapshots,
+};
+use iono_time::Timestamp;
 use iono_vault::{
     Commit, Custody, Endpoint, Grant, Piece, Receipt, Session, Signed, SignedUndoTime, SigningKey, Verifier,
     decode, encode,
@@ -21,10 +25,8 @@ use parking_lot::Mutex;
 use reqwest::{Body, Method};
 use tokio::time::Instant;
 
-use crate::billing::{Bill, SignedStatement};
 use crate::meter::{Meter, Reading};
 use crate::optional;
-use crate::types::{Attach, HolderState, KnownUndoTime, Offer, Pinning, Promise, Snapshots};
 
 /// The header that has the signed grant of an upload, in Base64.
 pub const GRANT_HEADER: &str = "iono-grant";
@@ -187,8 +189,7 @@ impl Holder {
     /// whether it has signed that it has the piece.
     pub async fn store(&self, next: &[Holder], piece: Piece, data: Bytes) -> Result<Vec<bool>, ServiceError> {
         let holders: Vec<_> = [self].into_iter().chain(next).map(|holder| holder.endpoint.clone()).collect();
-        let grant =
-            Grant { vault: self.vault, piece, holders: holders.clone(), signed_at: iono_time::unix_now() };
+        let grant = Grant { vault: self.vault, piece, holders: holders.clone(), signed_at: Timestamp::now() };
         let grant = Signed::new(&grant, &self.key);
         let starts = (0..data.len()).step_by(UPLOAD_CHUNK_BYTES);
         let chunks = stream::iter(starts)

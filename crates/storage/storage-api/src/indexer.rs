@@ -5,16 +5,16 @@ use std::time::Duration;
 use alloy::primitives::{Address, B256};
 use iono_metered::Refusal;
 use iono_metered::peer::{Dialer, PEER_TIMEOUT, Peer, printable};
+use iono_storage_messages::{
+    Acknowledgements, IndexerInfo, KnownUndoTime, Notice, NoticeChange, PiecesByProvider, Pinning,
+    SliceCount, Snapshots, VaultState,
+};
 use iono_vault::{Commit, Endpoint, Signed, SignedDescriptor, SignedUndoTime, Snapshot};
 use reqwest::Method;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::optional;
-use crate::types::{
-    Acknowledgements, IndexerInfo, KnownUndoTime, Notice, NoticeChange, PiecesByProvider, Pinning,
-    SliceCount, Snapshots, VaultState,
-};
 
 /// Longest time for a request that changes something. The indexer may wait for holders meanwhile.
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(60);

@@ -6,9 +6,9 @@ use std::time::Duration;
 use alloy::primitives::B256;
 use iono_metered::ServiceError;
 use iono_metered::peer::{PEER_TIMEOUT, Peer};
-use iono_time::unix_now;
+use iono_time::Timestamp;
 use iono_vault::{
-    MAX_PIECE_BYTES, PublicKey, Receipt, SESSION_SECONDS, Session, Signed, SigningKey, UNRECEIPTED_BYTES,
+    MAX_PIECE_BYTES, PublicKey, Receipt, SESSION_LENGTH, Session, Signed, SigningKey, UNRECEIPTED_BYTES,
 };
 use parking_lot::Mutex;
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
@@ -46,7 +46,7 @@ struct Counts {
     /// A task waits to send the next receipt.
     has_timer: bool,
     /// The unix time at which a holder's claim was last accepted.
-    accepted_claim_at: u64,
+    accepted_claim_at: Timestamp,
     /// The reads that have begun and not ended.
     running_reads: usize,
 }
@@ -54,8 +54,8 @@ struct Counts {
 impl Counts {
     /// Adds what a holder may have sent to an earlier reader that was killed before its receipt. Nothing proves that, so
     /// it is believed only once in the time of a session.
-    fn accept_claim(&mut self, unix_now: u64) {
-        if unix_now >= self.accepted_claim_at + SESSION_SECONDS {
+    fn accept_claim(&mut self, unix_now: Timestamp) {
+        if unix_now >= self.accepted_claim_at + SESSION_LENGTH {
             self.accepted_claim_at = unix_now;
             self.unsigned_bytes += UNRECEIPTED_BYTES;
         }
@@ -66,8 +66,8 @@ impl Counts {
     }
 
     /// Moves the unsigned bytes into the session's total. A session that is too old is first replaced.
-    fn sign(&mut self, unix_now: u64) {
-        if unix_now.abs_diff(self.session.began_at()) >= SESSION_SECONDS {
+    fn sign(&mut self, unix_now: Timestamp) {
+        if unix_now.abs_diff(self.session.began_at()) >= SESSION_LENGTH {
             self.session = Session::begin(unix_now);
             self.signed_bytes = 0;
         }
@@ -136,7 +136,7 @@ impl Meter {
 
     /// See [`Counts::accept_claim`].
     pub(crate) fn accept_claim(&self) {
-        self.counts.lock().accept_claim(unix_now());
+        self.counts.lock().accept_claim(Timestamp::now());
     }
 
     async fn send_when_due(self: Arc<Self>) {
@@ -157,7 +157,7 @@ impl Meter {
             if !counts.needs_receipt() {
                 return Ok(());
             }
-            counts.sign(unix_now());
+            counts.sign(Timestamp::now());
             Receipt {
                 vault: self.vault,
                 holder: self.holder,

@@ -8,6 +8,7 @@ use futures::future::{BoxFuture, try_join_all};
 use futures::stream::FuturesUnordered;
 use iono_metered::peer::PEER_TIMEOUT;
 use iono_metered::{Code, ServiceError};
+use iono_primitives::ProviderId;
 use iono_vault::{DATA_SHARDS, PROOF_BLOCK_BYTES, Piece, Slice, columns_of, restore_shard};
 use tokio::time::Instant;
 
@@ -17,19 +18,19 @@ use crate::holder::Holder;
 pub trait Sources: Sync {
     /// All holders, in the order in which to try them. Repairs move pieces, so those in `first` are only likely to have
     /// the piece.
-    fn ordered(&self, first: &[u32]) -> Vec<(u32, Holder)>;
+    fn ordered(&self, first: &[ProviderId]) -> Vec<(ProviderId, Holder)>;
     /// Whether a holder has failed lately.
-    fn is_failing(&self, provider: u32) -> bool;
+    fn is_failing(&self, provider: ProviderId) -> bool;
     /// Notes that a holder gave no answer, or a wrong one.
-    fn note_failure(&self, provider: u32);
+    fn note_failure(&self, provider: ProviderId);
     /// Whether a holder is left out even if no other has the piece. By default a reader waits for every holder.
-    fn is_hung(&self, _provider: u32) -> bool {
+    fn is_hung(&self, _provider: ProviderId) -> bool {
         false
     }
     /// Notes that a read has waited for a holder in vain.
-    fn note_timeout(&self, _provider: u32) {}
+    fn note_timeout(&self, _provider: ProviderId) {}
     /// Notes that a holder has given a range.
-    fn note_success(&self, _provider: u32) {}
+    fn note_success(&self, _provider: ProviderId) {}
 }
 
 /// A verified range of a slice.
@@ -94,7 +95,8 @@ impl Search<'_> {
             let piece = self.slice.pieces()[number];
             let mut reasons = String::new();
             let mut codes = Vec::new();
-            for (provider, holder) in self.sources.ordered(self.slice.holders_of(number)) {
+            let first_holders: Vec<ProviderId> = self.slice.providers_of(number).collect();
+            for (provider, holder) in self.sources.ordered(&first_holders) {
                 if self.effort == Effort::Quick && self.sources.is_failing(provider) {
                     continue;
                 }
@@ -123,7 +125,7 @@ impl Search<'_> {
 
     async fn read_unless_hung(
         &self,
-        provider: u32,
+        provider: ProviderId,
         holder: &Holder,
         piece: Piece,
         range: &Range<u32>,

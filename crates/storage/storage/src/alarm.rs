@@ -10,7 +10,7 @@ use iono_client::time::format_timestamp;
 use iono_storage_api::{Code, FundView};
 use iono_storage_rules::money::limit::DailyLimit;
 use iono_storage_rules::money::outlook::{Cause, Creditor, Danger, danger};
-use iono_time::DAY;
+use iono_time::{DAY, days};
 use iono_vault::GRACE;
 use serde::Serialize;
 use tokio::time::timeout;
@@ -72,7 +72,7 @@ impl Alarm {
         let Danger { cause, deletes_at } = danger(&join_all(asking).await, view)?;
         Some(Self {
             cause: describe(cause, view),
-            deletes_at,
+            deletes_at: deletes_at.as_secs(),
             remedy: remedy(cause, id, view),
             is_closed: cause == Cause::Closed,
         })
@@ -108,26 +108,24 @@ async fn creditor(answer: &HolderResponse, view: &FundView) -> Creditor {
         deletes_at = match timeout(BILL_TIMEOUT, answer.holder.bill()).await {
             Ok(Ok(Some(bill))) => bill.deletes_at,
             // The vault has not been unpaid for longer than since its last payment.
-            _ => Some(state.paid_at.saturating_add(GRACE)),
+            _ => Some(state.paid_at + GRACE),
         };
     }
-    let daily_rent = view.rent(state.prices.storage, state.bytes, DAY);
+    let daily_rent = view.rent(state.prices.storage, state.bytes, days(1));
     Creditor { daily_rent, outstanding, deletes_at }
 }
 
 fn describe(cause: Cause, view: &FundView) -> String {
     match cause {
         Cause::Closed => "the fund is closed".to_owned(),
-        Cause::Money { seconds_left: 0 } => "the fund's money has run out".to_owned(),
-        Cause::Money { seconds_left } if seconds_left <= DAY => {
-            "the fund's money ends within a day".to_owned()
-        }
-        Cause::Money { seconds_left } => {
-            format!("the fund's money ends within {} days", seconds_left.div_ceil(DAY))
+        Cause::Money { time_left: Duration::ZERO } => "the fund's money has run out".to_owned(),
+        Cause::Money { time_left } if time_left <= days(1) => "the fund's money ends within a day".to_owned(),
+        Cause::Money { time_left } => {
+            format!("the fund's money ends within {} days", time_left.as_secs().div_ceil(DAY))
         }
         Cause::Reserved => "all the fund's money is reserved, and some holders get none of it".to_owned(),
         Cause::DailyLimit => {
-            let limit = view.token.show(U256::from(view.fund.settings.dailyLimit));
+            let limit = view.token.show(view.fund.settings.daily_limit);
             format!("the fund has money, but its daily limit of {limit} is too low for its costs")
         }
         Cause::Indexer => "the fund has money, but a holder misses its rent from the indexer".to_owned(),
@@ -173,9 +171,9 @@ fn remedy(cause: Cause, id: B256, view: &FundView) -> String {
 
 /// The date from which the first of the channels that have a notice can be closed.
 fn first_end_of_notice(view: &FundView) -> Option<String> {
-    let ending = view.channels.iter().filter(|channel| !channel.closed && !channel.closesAt.is_zero());
-    let closes_at: u64 = ending.map(|channel| channel.closesAt).min()?.saturating_to();
-    Some(format_timestamp(closes_at.saturating_mul(1_000)))
+    let open = view.channels.iter().filter(|channel| !channel.closed);
+    let closes_at = open.filter_map(|channel| channel.closes_at).min()?;
+    Some(format_timestamp(closes_at.as_secs().saturating_mul(1_000)))
 }
 
 #[cfg(test)]

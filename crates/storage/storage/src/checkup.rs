@@ -2,9 +2,11 @@
 
 mod obstacles;
 
+use std::time::Duration;
+
 use alloy::primitives::U256;
 use iono_client::{Amount, Result};
-use iono_storage_api::{FundView, is_lasting};
+use iono_storage_api::FundView;
 use iono_storage_rules::journal::majority;
 use iono_storage_rules::money::top_up::{HolderAccount, TopUp};
 use iono_vault::{MONTH, Price};
@@ -108,7 +110,7 @@ pub(crate) async fn check(vault: &Vault, effort: Effort) -> Result<Checkup> {
 
 fn account_of(answer: &HolderResponse, nominal_price: Price, fund: &FundView) -> HolderAccount {
     let state = &answer.state;
-    let channel = fund.channels_of(answer.provider).rfind(|channel| is_lasting(channel));
+    let channel = fund.channels_of(answer.provider).rfind(|channel| channel.is_lasting());
     let unpromised = channel.map_or(U256::ZERO, |channel| {
         let voucher = state.voucher.as_ref().filter(|voucher| voucher.key == channel.key);
         let promised = voucher.map_or(channel.paid, |voucher| U256::from(voucher.total));
@@ -117,7 +119,7 @@ fn account_of(answer: &HolderResponse, nominal_price: Price, fund: &FundView) ->
     HolderAccount {
         debt: pay::asked_amount(answer, fund),
         collateral: fund.units(fund.cost(nominal_price, state.bytes)),
-        monthly_rent: fund.units(fund.rent(state.prices.storage, state.bytes, MONTH)),
+        monthly_rent: fund.units(fund.rent(state.prices.storage, state.bytes, Duration::from_secs(MONTH))),
         unpromised,
     }
 }

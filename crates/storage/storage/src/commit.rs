@@ -136,7 +136,7 @@ impl Committer {
         // none is prepared on a cache that has been idle for long.
         self.terms.reload_if_stale().await;
         for write in writes.iter_mut() {
-            write.chain_time = self.terms.get().fund.now;
+            write.chain_time = self.terms.get().fund.now.as_secs();
         }
         let slices: Vec<Slice> = writes.iter().flat_map(|write| &write.added).cloned().collect();
         let mut uploads = Uploads { taken: Custodies::of_uploads(&slices), has_ended_old_promises: false };
@@ -320,7 +320,7 @@ impl Committer {
     /// failed since the upload to others. Returns whether any copy was tried.
     async fn copy_unpromised(&self, commit: &Signed<Commit>, uploaded: &[Slice]) -> bool {
         let Ok(pieces_by_provider) = self.terms.indexer().promises(commit).await else { return false };
-        let custodies = Custodies { pieces_by_provider };
+        let custodies = Custodies::from(pieces_by_provider);
         let replicas = self.terms.descriptor().replicas;
         let mut has_tried = false;
         for slice in uploaded {

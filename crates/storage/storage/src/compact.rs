@@ -14,6 +14,7 @@ use std::time::SystemTime;
 use bytes::Bytes;
 use futures::future::join_all;
 use iono_client::Result;
+use iono_primitives::ProviderId;
 use iono_storage_api::Sources as _;
 use iono_vault::Change;
 
@@ -95,7 +96,7 @@ async fn ask_who_promises(vault: &Vault) -> Result<Promisers> {
     Ok(Promisers { has_indexer: answer.is_some(), holders_without })
 }
 
-async fn can_promise(vault: &Vault, provider: u32) -> bool {
+async fn can_promise(vault: &Vault, provider: ProviderId) -> bool {
     let holders = &vault.journal.holders;
     let Some(holder) = holders.present(provider) else { return false };
     !holders.is_failing(provider) && matches!(holder.snapshots().await, Ok(Some(_)))

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use iono_client::{ErrorContext as _, ErrorKind, Result};
+use iono_primitives::ProviderId;
 use iono_vault::{Head, decode, encode};
 use serde::{Deserialize, Serialize};
 
@@ -17,7 +18,7 @@ pub(crate) struct Seen {
     /// A commit that the journal has to have.
     pub(crate) head: Head,
     /// Providers that were asked for their journal after they had left.
-    pub(crate) former: BTreeSet<u32>,
+    pub(crate) former: BTreeSet<ProviderId>,
 }
 
 impl History {

@@ -9,6 +9,7 @@ use alloy::primitives::B256;
 use futures::StreamExt as _;
 use futures::future::join_all;
 use futures::stream::{self, FuturesUnordered};
+use iono_primitives::ProviderId;
 use iono_storage_api::{Code, Dialer, FundView, Holder, HolderState, Market, STORAGE, ServiceError, Sources};
 use iono_vault::Endpoint;
 use parking_lot::Mutex;
@@ -35,7 +36,7 @@ pub(crate) struct Holders {
     pub(crate) vault: B256,
     pub(crate) dialer: Dialer,
     pub(crate) market: Market,
-    by_provider: Mutex<BTreeMap<u32, Known>>,
+    by_provider: Mutex<BTreeMap<ProviderId, Known>>,
 }
 
 #[derive(Default)]
@@ -57,14 +58,14 @@ impl Known {
 
 /// A holder that has told its state.
 pub(crate) struct HolderResponse {
-    pub(crate) provider: u32,
+    pub(crate) provider: ProviderId,
     pub(crate) holder: Holder,
     pub(crate) state: HolderState,
 }
 
 /// Why a holder does not count.
 pub(crate) struct Refused {
-    pub(crate) provider: u32,
+    pub(crate) provider: ProviderId,
     pub(crate) refusal: ServiceError,
 }
 
@@ -76,7 +77,7 @@ impl HolderResponse {
 }
 
 impl Refused {
-    fn slow(provider: u32) -> Self {
+    fn slow(provider: ProviderId) -> Self {
         Self { provider, refusal: Code::Unavailable.because("it is slow") }
     }
 }
@@ -102,23 +103,23 @@ impl Holders {
         }
     }
 
-    pub(crate) fn present_providers(&self) -> BTreeSet<u32> {
+    pub(crate) fn present_providers(&self) -> BTreeSet<ProviderId> {
         self.providers_with(|status| !status.is_former)
     }
 
-    pub(crate) fn former_providers(&self) -> BTreeSet<u32> {
+    pub(crate) fn former_providers(&self) -> BTreeSet<ProviderId> {
         self.providers_with(|status| status.is_former)
     }
 
     /// The provider's holder, if it has been found and has not left.
-    pub(crate) fn present(&self, provider: u32) -> Option<Holder> {
+    pub(crate) fn present(&self, provider: ProviderId) -> Option<Holder> {
         let by_provider = self.by_provider.lock();
         let known = by_provider.get(&provider)?;
         if known.standing.is_former { None } else { known.holder.clone() }
     }
 
     /// Those of `among` that have room for a piece, in the order in which they should be tried.
-    pub(crate) fn for_writing(&self, among: &[u32], piece_bytes: u32) -> Vec<(u32, Holder)> {
+    pub(crate) fn for_writing(&self, among: &[ProviderId], piece_bytes: u32) -> Vec<(ProviderId, Holder)> {
         self.ranked(|standings| ranking::for_writing(standings, among, piece_bytes, &mut rand::rng()))
     }
 
@@ -163,7 +164,7 @@ impl Holders {
     async fn collect_replies(
         &self,
         index: &Index,
-        mut waiting: BTreeSet<u32>,
+        mut waiting: BTreeSet<ProviderId>,
         enough: usize,
         replies: &mut Replies,
     ) {
@@ -190,7 +191,7 @@ impl Holders {
         }
     }
 
-    fn silent_providers(&self) -> BTreeSet<u32> {
+    fn silent_providers(&self) -> BTreeSet<ProviderId> {
         let by_provider = self.by_provider.lock();
         let silent = by_provider.iter().filter(|(_, known)| !known.silence.is_worth_asking(Instant::now()));
         silent.map(|(provider, _)| *provider).collect()
@@ -209,7 +210,11 @@ impl Holders {
     }
 
     /// Asks these former holders for their state, and returns the answers that come in time.
-    pub(crate) async fn ask_former(&self, index: &Index, providers: BTreeSet<u32>) -> Vec<HolderResponse> {
+    pub(crate) async fn ask_former(
+        &self,
+        index: &Index,
+        providers: BTreeSet<ProviderId>,
+    ) -> Vec<HolderResponse> {
         let ask = |provider| timeout(FORMER_TIMEOUT, self.ask(index, provider));
         let requests: Vec<_> = providers.into_iter().map(ask).collect();
         let mut replies = stream::iter(requests).buffer_unordered(CONCURRENT_FORMER_REQUESTS);
@@ -222,9 +227,9 @@ impl Holders {
         answers
     }
 
-    async fn ask(&self, index: &Index, provider: u32) -> Result<HolderResponse, ServiceError> {
+    async fn ask(&self, index: &Index, provider: ProviderId) -> Result<HolderResponse, ServiceError> {
         let Some(cached) = self.cached_holder(index, provider).await? else {
-            let endpoint = self.market.find_service(provider, STORAGE).await;
+            let endpoint = self.market.find_service(provider.0, STORAGE).await;
             let endpoint = endpoint.map_err(|error| Code::Unavailable.because(error.message))?;
             return self.ask_at_new_endpoint(index, provider, endpoint).await;
         };
@@ -233,7 +238,7 @@ impl Holders {
             Err(refusal) => refusal,
         };
         // The holder may have moved.
-        match self.market.find_service(provider, STORAGE).await {
+        match self.market.find_service(provider.0, STORAGE).await {
             Ok(endpoint) if endpoint != cached.endpoint => {
                 self.ask_at_new_endpoint(index, provider, endpoint).await
             }
@@ -242,7 +247,11 @@ impl Holders {
     }
 
     /// The holder where this process, or an earlier one, has found it.
-    async fn cached_holder(&self, index: &Index, provider: u32) -> Result<Option<Holder>, ServiceError> {
+    async fn cached_holder(
+        &self,
+        index: &Index,
+        provider: ProviderId,
+    ) -> Result<Option<Holder>, ServiceError> {
         let in_memory = self.by_provider.lock().get(&provider).and_then(|known| known.holder.clone());
         if in_memory.is_some() {
             return Ok(in_memory);
@@ -254,7 +263,7 @@ impl Holders {
     async fn ask_at_new_endpoint(
         &self,
         index: &Index,
-        provider: u32,
+        provider: ProviderId,
         endpoint: Endpoint,
     ) -> Result<HolderResponse, ServiceError> {
         index.keep_endpoint(provider, &endpoint).await?;
@@ -262,7 +271,7 @@ impl Holders {
         self.read_state(provider, holder).await
     }
 
-    async fn read_state(&self, provider: u32, holder: Holder) -> Result<HolderResponse, ServiceError> {
+    async fn read_state(&self, provider: ProviderId, holder: Holder) -> Result<HolderResponse, ServiceError> {
         // The holder is noted first, so that it is tried later even if this request is given up.
         self.by_provider.lock().entry(provider).or_default().holder = Some(holder.clone());
         let start = Instant::now();
@@ -277,14 +286,17 @@ impl Holders {
         Ok(HolderResponse { provider, holder, state })
     }
 
-    fn providers_with(&self, is_wanted: fn(&RankingStatus) -> bool) -> BTreeSet<u32> {
+    fn providers_with(&self, is_wanted: fn(&RankingStatus) -> bool) -> BTreeSet<ProviderId> {
         let by_provider = self.by_provider.lock();
         let wanted = by_provider.iter().filter(|(_, known)| is_wanted(&known.standing));
         wanted.map(|(provider, _)| *provider).collect()
     }
 
     /// The holders that have been found, in the order that `rank` gives their providers.
-    fn ranked(&self, rank: impl FnOnce(&BTreeMap<u32, RankingStatus>) -> Vec<u32>) -> Vec<(u32, Holder)> {
+    fn ranked(
+        &self,
+        rank: impl FnOnce(&BTreeMap<ProviderId, RankingStatus>) -> Vec<ProviderId>,
+    ) -> Vec<(ProviderId, Holder)> {
         let by_provider = self.by_provider.lock();
         let standings =
             by_provider.iter().map(|(provider, known)| (*provider, known.standing_now())).collect();
@@ -294,30 +306,30 @@ impl Holders {
 }
 
 impl Sources for Holders {
-    fn ordered(&self, first: &[u32]) -> Vec<(u32, Holder)> {
+    fn ordered(&self, first: &[ProviderId]) -> Vec<(ProviderId, Holder)> {
         self.ranked(|standings| ranking::for_reading(standings, first, &mut rand::rng()))
     }
 
-    fn is_failing(&self, provider: u32) -> bool {
+    fn is_failing(&self, provider: ProviderId) -> bool {
         let by_provider = self.by_provider.lock();
         by_provider.get(&provider).is_none_or(|known| known.standing.failures > 0 || known.standing.is_former)
     }
 
-    fn note_failure(&self, provider: u32) {
+    fn note_failure(&self, provider: ProviderId) {
         if let Some(known) = self.by_provider.lock().get_mut(&provider) {
             known.standing.failures = known.standing.failures.saturating_add(1);
         }
     }
 
-    fn is_hung(&self, provider: u32) -> bool {
+    fn is_hung(&self, provider: ProviderId) -> bool {
         self.by_provider.lock().get(&provider).is_some_and(|known| known.hang.is_hung())
     }
 
-    fn note_timeout(&self, provider: u32) {
+    fn note_timeout(&self, provider: ProviderId) {
         self.by_provider.lock().entry(provider).or_default().hang.note_timeout(Instant::now());
     }
 
-    fn note_success(&self, provider: u32) {
+    fn note_success(&self, provider: ProviderId) {
         self.by_provider.lock().entry(provider).or_default().hang = Hang::default();
     }
 }

@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use alloy::primitives::B256;
 use iono_database::sqlite::begin_write;
+use iono_primitives::ProviderId;
 use iono_storage_api::{Code, ServiceError};
 use iono_storage_rules::journal::Place;
 use iono_vault::{Commit, Endpoint, Head, Object, ObjectName, Signed, Slice, VaultKeys, decode};
@@ -203,15 +204,19 @@ impl Index {
     }
 
     /// Where a provider's holder was found last.
-    pub(crate) async fn endpoint(&self, provider: u32) -> Result<Option<Endpoint>, ServiceError> {
-        let query = sqlx::query_scalar("SELECT endpoint FROM holders WHERE provider = ?").bind(provider);
+    pub(crate) async fn endpoint(&self, provider: ProviderId) -> Result<Option<Endpoint>, ServiceError> {
+        let query = sqlx::query_scalar("SELECT endpoint FROM holders WHERE provider = ?").bind(provider.0);
         let text: Option<String> = query.fetch_optional(&self.pool).await?;
         Ok(text.and_then(|text| text.parse().ok()))
     }
 
-    pub(crate) async fn keep_endpoint(&self, provider: u32, endpoint: &Endpoint) -> Result<(), ServiceError> {
+    pub(crate) async fn keep_endpoint(
+        &self,
+        provider: ProviderId,
+        endpoint: &Endpoint,
+    ) -> Result<(), ServiceError> {
         sqlx::query("REPLACE INTO holders VALUES (?, ?)")
-            .bind(provider)
+            .bind(provider.0)
             .bind(endpoint.to_string())
             .execute(&self.pool)
             .await?;

@@ -6,8 +6,8 @@ mod pull;
 use std::cmp::Reverse;
 
 use iono_client::{Error, ErrorKind, Result};
-use iono_storage_api::{Code, FundView, Sources as _};
-use iono_storage_rules::journal::{Comparison, JournalDecision, support, unproven, witnesses};
+use iono_storage_api::{Code, FundView, Sources as _, unproven};
+use iono_storage_rules::journal::{Comparison, JournalDecision, support, witnesses};
 use iono_vault::{Descriptor, Head, SignedDescriptor};
 
 use self::pull::Puller;

@@ -1,11 +1,11 @@
 //! Raises an automatic daily limit when the vault's rent has outgrown it.
 
 use iono_client::{Amount, Result};
-use iono_storage_api::ServiceError;
 use iono_storage_api::database::integer;
+use iono_storage_api::{FundSettings, ServiceError};
 use iono_storage_rules::money::limit::{Stored, raised};
 use iono_time::{DAY, unix_now};
-use iono_usage::FundSettings;
+use iono_usage::ToAbi as _;
 use iono_vault::RETENTION;
 use sqlx::SqlitePool;
 
@@ -43,8 +43,8 @@ async fn raise_if_low(vault: &Vault, expected_bytes: u64) -> Result<()> {
     let market = &vault.journal.holders.market;
     let view = market.fund(vault.id).await?;
     let Some(limit) = raised(stored, &view) else { return Ok(()) };
-    let settings = FundSettings { dailyLimit: limit.saturating_to(), ..view.fund.settings.clone() };
-    market.usage().await?.configure(vault.id, settings).await?;
+    let settings = FundSettings { daily_limit: limit, ..view.fund.settings.clone() };
+    market.usage().await?.configure(vault.id, settings.to_abi()).await?;
     *vault.raised_limit.lock() = Some(view.token.amount(limit));
     Ok(())
 }
@@ -57,7 +57,7 @@ pub(crate) async fn billed_bytes(cache: &SqlitePool, unix_now: u64) -> Result<u6
     let note = sqlx::query("INSERT OR IGNORE INTO freed_by_day VALUES (?, ?)");
     note.bind(integer(unix_now / DAY)).bind(freed_bytes).execute(cache).await?;
     let select = "SELECT COALESCE(MAX(IIF(day <= ?, bytes, NULL)), MIN(bytes)) FROM freed_by_day";
-    let expired_day = unix_now.saturating_sub(RETENTION) / DAY;
+    let expired_day = unix_now.saturating_sub(RETENTION.as_secs()) / DAY;
     let expired_bytes: u64 = sqlx::query_scalar(select).bind(integer(expired_day)).fetch_one(cache).await?;
     Ok(all_bytes.saturating_sub(expired_bytes))
 }

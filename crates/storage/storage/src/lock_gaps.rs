@@ -1,11 +1,12 @@
 //! Finds the parties of a locked vault that go on deleting, because they are too old to [pin](iono_storage_rules::pins).
 
 use futures::future::join_all;
+use iono_primitives::ProviderId;
 use iono_storage_api::{Pinning, ServiceError};
+use iono_time::Timestamp;
 use iono_vault::RETENTION;
 use serde::Serialize;
 
-use crate::stage::now;
 use crate::vault::Vault;
 use crate::{damage, undo};
 
@@ -30,19 +31,19 @@ pub(crate) async fn gaps(vault: &Vault) -> LockGaps {
     let indexer = vault.indexer();
     let asking_holders = join_all(providers.iter().map(|provider| ask(vault, *provider)));
     let (answers, indexers_answer) = tokio::join!(asking_holders, indexer.pinning());
-    let locked_at = now();
+    let locked_at = Timestamp::now();
     let mut gaps = LockGaps {
         older_providers: Vec::new(),
         unconfirmed_providers: Vec::new(),
         has_older_indexer: matches!(indexers_answer, Ok(None)),
-        deletes_from: locked_at,
-        deletes_until: locked_at + RETENTION,
+        deletes_from: locked_at.as_secs(),
+        deletes_until: (locked_at + RETENTION).as_secs(),
     };
     for (provider, answer) in providers.into_iter().zip(answers) {
         match answer {
             Some(Ok(Some(Pinning { is_active: true }))) => {}
-            Some(Ok(None)) => gaps.older_providers.push(provider),
-            _ => gaps.unconfirmed_providers.push(provider),
+            Some(Ok(None)) => gaps.older_providers.push(provider.0),
+            _ => gaps.unconfirmed_providers.push(provider.0),
         }
     }
     // If the journal cannot be read, the earlier date stands.
@@ -50,11 +51,11 @@ pub(crate) async fn gaps(vault: &Vault) -> LockGaps {
         && let Ok(watch) = Box::pin(damage::follow(vault, undo::time(vault).await)).await
         && let Some(first) = watch.damages().first()
     {
-        gaps.deletes_from = first.undo_until.clamp(locked_at, gaps.deletes_until);
+        gaps.deletes_from = first.undo_until.clamp(gaps.deletes_from, gaps.deletes_until);
     }
     gaps
 }
 
-async fn ask(vault: &Vault, provider: u32) -> Option<Result<Option<Pinning>, ServiceError>> {
+async fn ask(vault: &Vault, provider: ProviderId) -> Option<Result<Option<Pinning>, ServiceError>> {
     Some(vault.journal.holders.present(provider)?.pinning().await)
 }

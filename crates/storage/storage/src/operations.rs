@@ -302,7 +302,7 @@ impl Vault {
     /// nor a lying RPC removes any early.
     pub async fn confirmed_time(&self) -> u64 {
         self.terms.reload_if_stale().await;
-        self.terms.get().fund.now.min(iono_time::unix_now())
+        self.terms.get().fund.now.as_secs().min(iono_time::unix_now())
     }
 }
 

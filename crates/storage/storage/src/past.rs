@@ -19,7 +19,7 @@ use iono_client::time::format_timestamp;
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_storage_api::{Code, ServiceError};
 use iono_storage_rules::undo::earliest_time;
-use iono_time::MINUTE;
+use iono_time::{MINUTE, Timestamp};
 use iono_vault::{ObjectName, UndoTime};
 use tempfile::TempDir;
 use tokio::io::AsyncWrite;
@@ -93,7 +93,7 @@ impl PastVault {
                     return Ok(Self {
                         commit: past.head().await?.number,
                         vault: Arc::new(vault.showing(past)),
-                        earliest_time: earliest_time(undo_time, now()),
+                        earliest_time: earliest_time(undo_time, Timestamp::now()).as_secs(),
                         skipped_run: None,
                         gaps,
                         _folder: folder,
@@ -249,7 +249,7 @@ fn kept_of(unix_time: u64, undo_time: UndoTime, now: u64) -> Result<Kept> {
     }
     // The caller has worked out a time such as "seven days ago" a moment before.
     let wanted = unix_time + MINUTE;
-    let earliest_whole = earliest_time(undo_time, now);
+    let earliest_whole = earliest_time(undo_time, Timestamp::from_secs(now)).as_secs();
     if wanted >= earliest_whole {
         return Ok(Kept::All);
     }
@@ -291,7 +291,7 @@ mod tests {
 
     #[test]
     fn a_time_before_a_raise_or_a_lock_is_read_with_a_warning() {
-        let raised_on_day_100 = with_days(UndoTime::default(), 30, 100 * DAY);
+        let raised_on_day_100 = with_days(UndoTime::default(), 30, Timestamp::from_secs(100 * DAY));
         let locked = UndoTime { is_locked: true, revision: 110 * DAY, ..UndoTime::default() };
         for (undo_time, day, expected) in [
             (raised_on_day_100, 100, Some(Kept::All)),

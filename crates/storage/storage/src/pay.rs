@@ -4,10 +4,11 @@ use alloy::primitives::U256;
 use alloy::primitives::aliases::U96;
 use futures::future::join_all;
 use iono_client::{Amount, Error, ErrorKind, Result};
-use iono_storage_api::{Code, FundView, is_lasting};
+use iono_primitives::ProviderId;
+use iono_storage_api::{Code, FundView, SignedVoucher};
 use iono_storage_rules::money::channels::next_total;
 use iono_storage_rules::money::ledger::uncovered_part;
-use iono_usage::UsageBook;
+use iono_usage::{FromAbi as _, ToAbi as _, UsageBook};
 use serde::Serialize;
 
 use crate::access::Access;
@@ -47,7 +48,7 @@ pub(crate) async fn pay_debts(journal: &Journal, access: &Access, budget: Option
         if is_paid && let Err(failure) = pay_holder(access, &fund, answer, amount).await {
             failures.push(failure);
         }
-        debts.push(Debt { provider: answer.provider, amount: fund.token.amount(amount), is_paid });
+        debts.push(Debt { provider: answer.provider.0, amount: fund.token.amount(amount), is_paid });
     }
     let join = |first: Error, next| Error { message: format!("{first}; {next}"), ..first };
     match failures.into_iter().reduce(join) {
@@ -87,7 +88,7 @@ pub(crate) async fn ask_all_holders(journal: &Journal) -> Result<Vec<HolderRespo
     Ok(answers)
 }
 
-async fn ask_again(holders: &Holders, provider: u32) -> Option<HolderResponse> {
+async fn ask_again(holders: &Holders, provider: ProviderId) -> Option<HolderResponse> {
     let holder = holders.present(provider)?;
     let state = holder.state().await.ok()?;
     Some(HolderResponse { provider, holder, state })
@@ -96,24 +97,25 @@ async fn ask_again(holders: &Holders, provider: u32) -> Option<HolderResponse> {
 async fn pay_holder(access: &Access, fund: &FundView, answer: &HolderResponse, amount: U256) -> Result<()> {
     let provider = answer.provider;
     // No channel is opened here: the channels name the holders, so a few new ones would hide the others.
-    let channel = fund.channels_of(provider).rfind(|channel| is_lasting(channel)).ok_or_else(|| {
+    let channel = fund.channels_of(provider).rfind(|channel| channel.is_lasting()).ok_or_else(|| {
         Error::new(ErrorKind::Funds, format!("the channel to provider {provider} has ended"))
             .hint("`iono storage init` has an indexer open new ones")
     })?;
     let usage = UsageBook::of(&access.client)?;
     // The holder reports its last voucher itself, so that counts only with a valid signature.
-    let last_voucher = answer.state.voucher.as_ref();
-    let last_voucher =
-        last_voucher.filter(|voucher| usage.vouchers().check(voucher, channel, fund.fund.owner).is_ok());
+    let vouchers = usage.vouchers();
+    let is_valid = |voucher: &&SignedVoucher| {
+        vouchers.check(&voucher.to_abi(), &channel.to_abi(), fund.fund.owner).is_ok()
+    };
+    let last_voucher = answer.state.voucher.as_ref().filter(is_valid);
     let total =
         next_total(last_voucher.map(|last| U256::from(last.total).min(channel.limit)), channel.paid, amount);
     let traffic = last_voucher.map_or(U96::ZERO, |last| last.traffic);
     if total > channel.limit {
-        usage.raise(channel.key.clone(), total.saturating_to()).await?;
+        usage.raise(channel.key.to_abi(), total.saturating_to()).await?;
     }
-    let voucher =
-        usage.vouchers().sign(&access.wallet, channel.key.clone(), total.saturating_to(), traffic)?;
-    answer.holder.pay(&voucher).await.map_err(|refusal| {
+    let voucher = vouchers.sign(&access.wallet, channel.key.to_abi(), total.saturating_to(), traffic)?;
+    answer.holder.pay(&SignedVoucher::from_abi(voucher)).await.map_err(|refusal| {
         Error::new(ErrorKind::Provider, format!("provider {provider} takes no voucher: {refusal}"))
             .hint("repeat the command")
     })

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use futures::future::join_all;
 use iono_client::{ErrorContext as _, ErrorKind, Result};
+use iono_primitives::ProviderId;
 use iono_storage_api::{Code, Indexer, ServiceError, Snapshots};
 use iono_usage::UsageBook;
 use iono_vault::{Head, Rollback, Signed};
@@ -78,7 +79,7 @@ async fn name_forgotten_vaults(access: &Access, vault: &Vault, note: &(dyn Fn(&s
 async fn announce_rollback(vault: &Vault, note: &(dyn Fn(&str) + Sync)) -> Result<()> {
     let index = vault.index();
     let rollback =
-        Rollback { last_kept: index.head().await?.number, accepted_at: vault.terms.get().fund.now };
+        Rollback { last_kept: index.head().await?.number, accepted_at: vault.terms.get().fund.now.as_secs() };
     let rollbacks = vec![Signed::new(&rollback, &index.keys.signing)];
     let records = Snapshots { rollbacks, ..Snapshots::default() };
     let holders = &vault.journal.holders;
@@ -94,7 +95,7 @@ async fn announce_rollback(vault: &Vault, note: &(dyn Fn(&str) + Sync)) -> Resul
 }
 
 /// A holder of 0.3.0 does not take the record, and needs none, since it begins at no snapshot.
-async fn tell(holders: &Holders, provider: u32, records: &Snapshots) -> Result<(), ServiceError> {
+async fn tell(holders: &Holders, provider: ProviderId, records: &Snapshots) -> Result<(), ServiceError> {
     let holder = holders.present(provider).ok_or_else(|| Code::Unavailable.because("it was not found"))?;
     holder.give_snapshots(records).await.map(drop)
 }

@@ -114,5 +114,5 @@ pub(crate) async fn overdue(vault: &Vault) -> Result<Vec<Overdue>> {
 /// Ages are measured by the chain, since a server whose clock is ahead would otherwise seem fresh for that long.
 async fn chain_time(vault: &Vault) -> u64 {
     vault.terms.reload_if_stale().await;
-    vault.terms.get().fund.now
+    vault.terms.get().fund.now.as_secs()
 }

@@ -6,9 +6,9 @@ use alloy::primitives::{B256, U256};
 use iono_client::chain::GasUse;
 use iono_client::token::Token;
 use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
-use iono_storage_api::{Code, Fee, FundView, Indexer, Market, cents};
+use iono_storage_api::{Code, Fee, FundSettings, FundView, Indexer, Market, cents};
 use iono_storage_rules::money::limit::{self, MIN_AUTOMATIC_CENTS};
-use iono_usage::{FundSettings, UsageBook, fund_id};
+use iono_usage::{ToAbi as _, UsageBook, fund_id};
 use iono_vault::{Descriptor, Endpoint, Manager, Price, Prices};
 
 use self::choices::{AskedLimit, Redundancy};
@@ -210,11 +210,11 @@ impl Setup<'_> {
             );
         }
         let fund = &view.fund;
-        let present_limit = U256::from(fund.settings.dailyLimit);
+        let present_limit = fund.settings.daily_limit;
         let first_limit = limit::first(fund.free + fund.reserved, view.cents(MIN_AUTOMATIC_CENTS));
         let daily_limit = choices::daily_limit(asked_limit, present_limit, first_limit);
         let settings = fund_settings(descriptor, daily_limit);
-        if settings != fund.settings {
+        if settings != fund.settings.to_abi() {
             UsageBook::of(&self.access.client)?.configure(self.id, settings).await?;
         }
         Ok(())
@@ -234,10 +234,11 @@ fn present_descriptor(found: &Found) -> Result<Option<&Descriptor>> {
     Err(Error::new(ErrorKind::Provider, message).hint("nothing was sent; try again later"))
 }
 
-fn fund_settings(descriptor: &Descriptor, daily_limit: U256) -> FundSettings {
-    FundSettings {
+fn fund_settings(descriptor: &Descriptor, daily_limit: U256) -> iono_usage::FundSettings {
+    let settings = FundSettings {
         manager: descriptor.indexer.account,
         standby: descriptor.standby.as_ref().map(|standby| standby.account).unwrap_or_default(),
-        dailyLimit: daily_limit.saturating_to(),
-    }
+        daily_limit,
+    };
+    settings.to_abi()
 }

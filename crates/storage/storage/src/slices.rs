@@ -6,6 +6,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures::future::join_all;
 use iono_client::{Error, Result};
+use iono_primitives::ProviderId;
 use iono_storage_api::{Code, Holder, ServiceError, Sources as _, read_piece, read_slice};
 use iono_vault::{MIN_CODED_BYTES, Piece, SHARDS, Slice, encode_shards};
 use parking_lot::Mutex;
@@ -78,10 +79,11 @@ impl SliceStore {
             let among = self.terms.writable_providers().await?;
             stored = self.store_among(&encoded, replicas, &among).await;
         }
+        let providers = stored.map_err(upload_failure)?;
         Ok(Slice {
             piece: encoded.whole.piece,
             shards: encoded.shards.iter().map(|shard| shard.piece).collect(),
-            holders: stored.map_err(upload_failure)?,
+            holders: providers.into_iter().map(|provider| provider.0).collect(),
             is_temporary: false,
         })
     }
@@ -134,9 +136,9 @@ impl SliceStore {
         &self,
         slice: &Slice,
         number: usize,
-        among: &[u32],
+        among: &[ProviderId],
         count: usize,
-    ) -> Result<Vec<u32>, ServiceError> {
+    ) -> Result<Vec<ProviderId>, ServiceError> {
         let piece = slice.pieces()[number];
         let data = read_piece(self.holders(), slice, number, 0..piece.size).await?;
         self.store_replicas(&Upload { piece, data }, among, count).await
@@ -146,7 +148,7 @@ impl SliceStore {
         &self.journal.holders
     }
 
-    fn count_holders(&self, among: &[u32]) -> HolderCounts {
+    fn count_holders(&self, among: &[ProviderId]) -> HolderCounts {
         let found = among.iter().filter_map(|provider| self.holders().present(*provider)).count();
         HolderCounts { chosen: among.len(), found }
     }
@@ -155,8 +157,8 @@ impl SliceStore {
         &self,
         slice: &Encoded,
         replicas: usize,
-        among: &[u32],
-    ) -> Result<Vec<u32>, ServiceError> {
+        among: &[ProviderId],
+    ) -> Result<Vec<ProviderId>, ServiceError> {
         if slice.shards.is_empty() {
             self.store_replicas(&slice.whole, among, replicas).await
         } else {
@@ -169,9 +171,9 @@ impl SliceStore {
     async fn store_replicas(
         &self,
         upload: &Upload,
-        among: &[u32],
+        among: &[ProviderId],
         count: usize,
-    ) -> Result<Vec<u32>, ServiceError> {
+    ) -> Result<Vec<ProviderId>, ServiceError> {
         let mut candidates = self.holders().for_writing(among, upload.piece.size);
         let mut stored = Vec::new();
         let mut last_refusal = self.count_holders(among).why_none_is_left(count);
@@ -203,7 +205,11 @@ impl SliceStore {
     }
 
     /// Stores each shard at another of these providers, and returns them in the order of the shards.
-    async fn store_shards(&self, shards: &[Upload], among: &[u32]) -> Result<Vec<u32>, ServiceError> {
+    async fn store_shards(
+        &self,
+        shards: &[Upload],
+        among: &[ProviderId],
+    ) -> Result<Vec<ProviderId>, ServiceError> {
         // All shards draw from one list, so no holder gets two of them.
         let candidates = Mutex::new(self.holders().for_writing(among, shards[0].piece.size).into_iter());
         let store_shard = async |shard: &Upload| {
@@ -219,7 +225,7 @@ impl SliceStore {
         let uploads: Vec<_> = shards.iter().map(store_shard).collect();
         let outcomes = join_all(uploads).await;
         let count = outcomes.iter().filter(|outcome| outcome.is_ok()).count();
-        let providers: Result<Vec<u32>, ServiceError> = outcomes.into_iter().collect();
+        let providers: Result<Vec<ProviderId>, ServiceError> = outcomes.into_iter().collect();
         providers.map_err(|error| {
             error.code.because(format_args!("{count} of {SHARDS} holders took a shard; {error}"))
         })
@@ -228,7 +234,7 @@ impl SliceStore {
     /// Sends a piece to a holder, which passes it on to `followers`. Returns for each follower whether it has signed.
     async fn send(
         &self,
-        provider: u32,
+        provider: ProviderId,
         holder: &Holder,
         followers: &[Holder],
         upload: &Upload,

@@ -134,7 +134,7 @@ async fn finish(vault: &Vault, progress: &Progress) -> Result<Snapshot> {
     let index = vault.index();
     let has_consent = index.object(&consent::name()).await?.is_some();
     let may_trim = has_consent && can_standby_follow(vault).await;
-    let signed_at = vault.terms.get().fund.now;
+    let signed_at = vault.terms.get().fund.now.as_secs();
     let snapshot = Snapshot { base: progress.base, end: progress.reached, may_trim, signed_at };
     let signed = Signed::new(&snapshot, &index.keys.signing);
     vault.indexer().add_snapshot(&signed).await.map_err(|refusal| vault.terms.indexer_failure(refusal))?;

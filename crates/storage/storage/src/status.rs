@@ -2,6 +2,8 @@
 
 mod costs;
 
+use std::time::Duration;
+
 use alloy::primitives::aliases::U160;
 use alloy::primitives::{B256, U256};
 use iono_client::{Amount, Result};
@@ -210,7 +212,7 @@ fn promises(fund: &FundView, report: &IndexerReport) -> Vec<Promise> {
 /// A holder's rent for 30 days.
 fn monthly_rent(fund: &FundView, holder: &HolderInfo) -> PreciseAmount {
     let Some(prices) = holder.prices else { return PreciseAmount::ZERO };
-    fund.rent(prices.storage, holder.bytes, MONTH)
+    fund.rent(prices.storage, holder.bytes, Duration::from_secs(MONTH))
 }
 
 fn holder_status(fund: &FundView, holder: &HolderInfo) -> HolderStatus {

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use iono_client::{Error, Result};
+use iono_primitives::ProviderId;
 use iono_storage_api::{Code, Dialer, FundView, Indexer, ServiceError, VaultState};
 use iono_vault::{Descriptor, Endpoint, SignedDescriptor};
 use parking_lot::Mutex;
@@ -44,7 +45,7 @@ pub(crate) struct CurrentTerms {
 /// Where the indexer last wanted new slices.
 #[derive(Clone)]
 struct Writable {
-    providers: Vec<u32>,
+    providers: Vec<ProviderId>,
     /// Whether the terms were read again since. Only a write then asks the indexer, so that no read waits for it.
     is_outdated: bool,
 }
@@ -83,7 +84,7 @@ impl CurrentTerms {
     }
 
     /// The providers that the indexer wants new slices at.
-    pub(crate) async fn writable_providers(&self) -> Result<Vec<u32>> {
+    pub(crate) async fn writable_providers(&self) -> Result<Vec<ProviderId>> {
         self.reload_if_stale().await;
         let known = self.writable.lock().clone();
         if let Some(known) = &known
@@ -149,8 +150,13 @@ impl CurrentTerms {
     }
 }
 
-fn writable_providers(state: &VaultState) -> Vec<u32> {
-    state.holders.iter().filter(|holder| holder.health.counts()).map(|holder| holder.provider).collect()
+fn writable_providers(state: &VaultState) -> Vec<ProviderId> {
+    state
+        .holders
+        .iter()
+        .filter(|holder| holder.health.counts())
+        .map(|holder| ProviderId(holder.provider))
+        .collect()
 }
 
 /// The error for an indexer's refusal. It names the indexer, and says what to do.

@@ -7,7 +7,7 @@ use iono_client::{Error, ErrorContext as _, ErrorKind, Result};
 use iono_storage_api::{Code, Indexer, ServiceError};
 use iono_storage_rules::journal::majority;
 use iono_storage_rules::undo::{earliest_time, needs_notices, newest, with_days};
-use iono_time::{DAY, unix_now};
+use iono_time::{DAY, Timestamp, unix_now};
 use iono_vault::{
     Change, Descriptor, Endpoint, Object, SignedDescriptor, SignedUndoTime, UndoTime, owners_reader,
 };
@@ -102,7 +102,7 @@ pub(crate) async fn status(vault: &Vault) -> Result<UndoStatus> {
     let kept_bytes =
         sqlx::query_scalar(select).fetch_one(&vault.index().pool).await.map_err(ServiceError::from)?;
     let now = unix_now();
-    let earliest = earliest_time(time, now);
+    let earliest = earliest_time(time, Timestamp::from_secs(now)).as_secs();
     Ok(UndoStatus {
         days: time.days,
         earliest,
@@ -150,7 +150,7 @@ pub(crate) async fn set_days(vault: &Vault, access: &Access, days: u16) -> Resul
     // A new record would move the time of the lock, by which holders decide what they pin.
     require_unlocked(time(vault).await)?;
     require_capable_indexers(&vault.journal.holders, &vault.terms.descriptor()).await?;
-    let signed = sign(vault, access, |present| with_days(present, days, unix_now())).await?;
+    let signed = sign(vault, access, |present| with_days(present, days, Timestamp::now())).await?;
     // In this order, an interruption leaves no writer freeing what the indexer refuses to free.
     if needs_notices(signed.time) {
         set_marker(vault).await?;
@@ -245,7 +245,7 @@ async fn sign(
         return Ok(latest);
     }
     // The revision follows the chain's time, so that it also replaces one at holders that do not answer now.
-    time.revision = vault.terms.get().fund.now.max(time.revision + 1);
+    time.revision = vault.terms.get().fund.now.as_secs().max(time.revision + 1);
     let holders = &vault.journal.holders;
     time.sign(&access.wallet, vault.id, holders.market.book).or_fail(ErrorKind::Setup, "cannot sign")
 }

@@ -7,6 +7,7 @@ use std::time::Duration;
 use alloy::primitives::B256;
 use futures::TryStreamExt as _;
 use futures::future::join_all;
+use iono_primitives::ProviderId;
 use iono_storage_api::{Holder, PAGE_ITEMS, ServiceError};
 use iono_storage_rules::holders::repair::wanted_copies;
 use iono_storage_rules::inventory::{Inventory, ShortRoot};
@@ -37,7 +38,7 @@ struct Finding {
     /// The slices that lack copies.
     incomplete: BTreeSet<ShortRoot>,
     /// The present holders that gave no whole list.
-    unheard: BTreeSet<u32>,
+    unheard: BTreeSet<ProviderId>,
     /// Whether those could have all missing copies.
     is_explained_by_silence: bool,
     weakest: Option<Copies>,
@@ -157,13 +158,13 @@ async fn compare(vault: &Vault, effort: Effort, max_pages: u64) -> Result<Findin
 }
 
 /// The holders whose lists are read, by provider.
-async fn holders_to_ask(vault: &Vault, effort: Effort) -> Result<BTreeMap<u32, Holder>, ServiceError> {
+async fn holders_to_ask(vault: &Vault, effort: Effort) -> Result<BTreeMap<ProviderId, Holder>, ServiceError> {
     let holders = &vault.journal.holders;
     let last_commit = vault.index().head().await?.number;
     // This also finds the holders that have moved.
     let mut answers = holders.ask_present(vault.index()).await.answers;
     answers.retain(|answer| answer.state.head.number >= last_commit);
-    let providers: BTreeSet<u32> = match effort {
+    let providers: BTreeSet<ProviderId> = match effort {
         Effort::Quick => answers.iter().map(|answer| answer.provider).collect(),
         Effort::Thorough => holders.present_providers(),
     };

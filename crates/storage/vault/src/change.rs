@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use serde::{Deserialize, Serialize};
 
 use crate::object::{Extent, Object, ObjectName};

@@ -1,7 +1,8 @@
 //! The journal is a chain of commits. Holders and indexers can read which slices a commit adds and frees, and no more.
 
-use alloy::primitives::{B256, Bytes};
+use alloy_primitives::{B256, Bytes};
 use iono_records::{Endpoint, FormatError, PublicKey, decode, encode};
+use iono_time::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use crate::change::Change;
@@ -86,7 +87,7 @@ pub struct Grant {
     /// The pipeline: each holder passes the piece on to the next.
     pub holders: Vec<Endpoint>,
     /// When the grant was signed, in Unix seconds. Holders refuse an old grant, so that none of them can send the piece again later.
-    pub signed_at: u64,
+    pub signed_at: Timestamp,
 }
 
 impl Grant {

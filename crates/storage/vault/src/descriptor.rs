@@ -1,15 +1,15 @@
 //! What the owner of a fund states about its vault. Holders and indexers learn the vault's key from it.
 
-use alloy::primitives::{Address, B256, Bytes, Signature};
-use alloy::signers::SignerSync as _;
-use alloy::signers::local::PrivateKeySigner;
-use alloy::sol_types::{Eip712Domain, SolStruct as _, eip712_domain};
+use alloy_primitives::{Address, B256, Bytes, Signature};
+use alloy_signer::SignerSync as _;
+use alloy_signer_local::PrivateKeySigner;
+use alloy_sol_types::{Eip712Domain, SolStruct as _, eip712_domain};
 use iono_records::{Endpoint, FormatError, Prices, PublicKey};
 use serde::{Deserialize, Serialize};
 
 use crate::slice::SHARDS;
 
-alloy::sol! {
+alloy_sol_types::sol! {
     struct Vault {
         bytes32 fund;
         uint64 revision;

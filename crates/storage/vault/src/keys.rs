@@ -1,7 +1,7 @@
 //! The keys of a vault.
 
-use alloy::primitives::{Address, B256, Bytes};
-use alloy::signers::local::PrivateKeySigner;
+use alloy_primitives::{Address, B256, Bytes};
+use alloy_signer_local::PrivateKeySigner;
 use aws_lc_rs::aead::{AES_256_GCM_SIV, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use iono_records::{FormatError, SigningKey, derive_secret};
 use serde::{Deserialize, Serialize};

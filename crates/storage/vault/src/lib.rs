@@ -30,7 +30,7 @@ pub use self::object::{
 };
 pub use self::piece::{MAX_PIECE_BYTES, PROOF_BLOCK_BYTES, Piece};
 pub use self::placement::choose;
-pub use self::receipt::{MAX_CLOCK_SKEW, Receipt, SESSION_SECONDS, Session, UNRECEIPTED_BYTES};
+pub use self::receipt::{MAX_CLOCK_SKEW, Receipt, SESSION_LENGTH, Session, UNRECEIPTED_BYTES};
 pub use self::rent::{GRACE, MIN_BILLED_BYTES, RETENTION};
 pub use self::slice::{
     DATA_SHARDS, MIN_CODED_BYTES, SHARDS, Slice, columns_of, encode_shards, restore_shard,

@@ -2,7 +2,7 @@
 
 use std::marker::PhantomData;
 
-use alloy::primitives::{B256, B512, Bytes};
+use alloy_primitives::{B256, B512, Bytes};
 use iono_records::{FormatError, PublicKey, SigningKey, decode, encode};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};

@@ -5,7 +5,7 @@ use std::fmt;
 use std::ops::Range;
 use std::str::FromStr;
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use aws_lc_rs::aead::{AES_256_GCM, Aad, LessSafeKey, Nonce, UnboundKey};
 use iono_records::FormatError;
 use serde::{Deserialize, Serialize};
@@ -132,7 +132,7 @@ impl Object {
     /// A record with no headers, and an ETag that follows from the hash and that no client takes for an MD5.
     #[must_use]
     pub fn new(modified: u64, hash: B256, parts: Vec<Part>) -> Self {
-        let etag = format!("{}-{}", alloy::hex::encode(&hash[..16]), parts.len());
+        let etag = format!("{}-{}", alloy_primitives::hex::encode(&hash[..16]), parts.len());
         Self { modified, hash, etag, headers: BTreeMap::new(), parts }
     }
 

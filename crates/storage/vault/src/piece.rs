@@ -3,7 +3,7 @@
 use std::io::{self, IoSliceMut, Read, Seek, SeekFrom};
 use std::ops::Range;
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use bao_tree::io::EncodeError;
 use bao_tree::io::outboard::PreOrderMemOutboard;
 use bao_tree::io::sync::{Outboard as _, ReadAt, encode_ranges_validated, outboard};

@@ -1,17 +1,20 @@
 //! A reader's statement of the bytes that a holder has sent it. Only these are paid.
 
-use alloy::primitives::B256;
+use std::time::Duration;
+
+use alloy_primitives::B256;
 use iono_records::PublicKey;
+use iono_time::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use crate::message::Message;
 
 /// Bytes that a holder sends without a receipt.
 pub const UNRECEIPTED_BYTES: u64 = 64 << 20;
-/// Seconds after which a reader begins a new session.
-pub const SESSION_SECONDS: u64 = 600;
-/// Holders refuse grants and receipts whose time is further from their own, in seconds.
-pub const MAX_CLOCK_SKEW: u64 = 3_600;
+/// The time after which a reader begins a new session.
+pub const SESSION_LENGTH: Duration = Duration::from_mins(10);
+/// Holders refuse grants and receipts whose time is further than this from their own.
+pub const MAX_CLOCK_SKEW: Duration = Duration::from_hours(1);
 /// The number of low bits of a session that are random.
 const RANDOM_BITS: u32 = 24;
 
@@ -39,19 +42,19 @@ pub struct Session(pub u64);
 impl Session {
     /// A new session that begins at this time.
     #[must_use]
-    pub fn begin(now: u64) -> Self {
+    pub fn begin(now: Timestamp) -> Self {
         Self(Self::first_at(now).0 | rand::random_range(0..1 << RANDOM_BITS))
     }
 
     /// The lowest session that begins at this time.
     #[must_use]
-    pub fn first_at(time: u64) -> Self {
-        Self(time << RANDOM_BITS)
+    pub fn first_at(time: Timestamp) -> Self {
+        Self(time.as_secs() << RANDOM_BITS)
     }
 
-    /// When the session began, in Unix seconds.
+    /// When the session began.
     #[must_use]
-    pub fn began_at(self) -> u64 {
-        self.0 >> RANDOM_BITS
+    pub fn began_at(self) -> Timestamp {
+        Timestamp::from_secs(self.0 >> RANDOM_BITS)
     }
 }

@@ -1,10 +1,12 @@
 //! For how long and from what size holders bill and keep pieces.
 
-use iono_time::DAY;
+use std::time::Duration;
 
-/// Seconds for which holders keep a piece that is freed, or that no commit names. A freed one is billed meanwhile.
-pub const RETENTION: u64 = 7 * DAY;
-/// Seconds for which holders keep an unpaid vault, or a copy that only the indexer has released.
-pub const GRACE: u64 = 30 * DAY;
+use iono_time::days;
+
+/// The time for which holders keep a piece that is freed, or that no commit names. A freed one is billed meanwhile.
+pub const RETENTION: Duration = days(7);
+/// The time for which holders keep an unpaid vault, or a copy that only the indexer has released.
+pub const GRACE: Duration = days(30);
 /// The fewest bytes for which a piece is billed, since its file takes a block.
 pub const MIN_BILLED_BYTES: u32 = 4_096;

@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use iono_primitives::ProviderId;
 use iono_records::FormatError;
 use serde::{Deserialize, Serialize};
 
@@ -46,6 +47,16 @@ impl Slice {
         } else {
             self.holders.get(number..=number).unwrap_or_default()
         }
+    }
+
+    /// The holders of [`Self::holders_of`], by the ids of their providers.
+    pub fn providers_of(&self, piece_number: usize) -> impl Iterator<Item = ProviderId> {
+        self.holders_of(piece_number).iter().copied().map(ProviderId)
+    }
+
+    /// The providers that got any piece of the slice when it was uploaded.
+    pub fn providers(&self) -> impl Iterator<Item = ProviderId> {
+        self.holders.iter().copied().map(ProviderId)
     }
 
     /// The data shards that have a range of a coded slice, each with its part.

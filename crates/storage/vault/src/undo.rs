@@ -1,11 +1,12 @@
 //! For how long a vault keeps removed data. The fund's owner signs that, so that the vault's own keys cannot change it.
 
 use std::ops::RangeInclusive;
+use std::time::Duration;
 
-use alloy::primitives::{Address, B256, Bytes};
-use alloy::signers::SignerSync as _;
-use alloy::signers::local::PrivateKeySigner;
-use alloy::sol_types::SolStruct as _;
+use alloy_primitives::{Address, B256, Bytes};
+use alloy_signer::SignerSync as _;
+use alloy_signer_local::PrivateKeySigner;
+use alloy_sol_types::SolStruct as _;
 use iono_records::{FormatError, PublicKey};
 use iono_time::DAY;
 use serde::{Deserialize, Serialize};
@@ -13,9 +14,9 @@ use serde::{Deserialize, Serialize};
 use crate::descriptor::{SignedDescriptor, domain, recover_signer};
 use crate::rent::RETENTION;
 
-const DEFAULT_DAYS: u16 = (RETENTION / DAY) as u16;
+const DEFAULT_DAYS: u16 = (RETENTION.as_secs() / DAY) as u16;
 
-alloy::sol! {
+alloy_sol_types::sol! {
     struct VaultUndoTime {
         bytes32 fund;
         uint64 revision;
@@ -55,6 +56,12 @@ impl UndoTime {
     #[must_use]
     pub fn seconds(self) -> u64 {
         u64::from(self.days) * DAY
+    }
+
+    /// The time for which removed data is kept.
+    #[must_use]
+    pub fn duration(self) -> Duration {
+        Duration::from_secs(self.seconds())
     }
 
     /// The key with which the owner reads, if the vault has ever been locked.

@@ -4,8 +4,8 @@
 
 use std::io::Cursor;
 
-use alloy::primitives::{Address, B256, U256};
-use alloy::signers::local::PrivateKeySigner;
+use alloy_primitives::{Address, B256, U256};
+use alloy_signer_local::PrivateKeySigner;
 use iono_time::DAY;
 use iono_vault::*;
 use proptest::prelude::*;

@@ -7,7 +7,6 @@
 //! | job | part |
 //! |---|---|
 //! | find a provider's daemon, and read funds and channels | [`Market`], [`FundView`] |
-//! | count rent that is less than a token's smallest unit | [`PreciseAmount`] |
 //! | have the provider name that daemon | [`ProviderLine`], [`Listing`] |
 //! | learn whether a holder is leaving | [`DrainState`] |
 //! | call a daemon that is not trusted | [`Dialer`], [`peer`] |
@@ -18,9 +17,8 @@
 //! They talk HTTP over TLS, in which both ends prove an Ed25519 key. No certificate authority takes part: a client
 //! learns a daemon's key from the provider, and a daemon knows its customers by their keys.
 //!
-//! The keys and prices themselves are in `iono-records`, and vouchers and the contract in `iono-usage`.
+//! The keys, prices and amounts are in `iono-records`, and vouchers and the contract in `iono-usage`.
 
-mod amount;
 pub mod database;
 mod drain;
 mod fund;
@@ -32,7 +30,6 @@ mod provider_line;
 pub mod server;
 mod service_error;
 
-pub use self::amount::PreciseAmount;
 pub use self::drain::DrainState;
 pub use self::fund::{FundView, cents, is_lasting};
 pub use self::listing::Listing;

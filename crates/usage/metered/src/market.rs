@@ -9,8 +9,9 @@ use iono_chain::ChainConfig;
 use iono_client::chain::CallContext as _;
 use iono_client::providers::Provider;
 use iono_client::{AddressBook, Client, Error, ErrorContext as _, ErrorKind, Result};
-use iono_records::{Endpoint, Price, Prices};
-use iono_usage::UsageBook;
+use iono_records::{Channel, Endpoint, Fund, Price, Prices};
+use iono_time::Timestamp;
+use iono_usage::{FromAbi as _, UsageBook};
 use tokio::sync::OnceCell;
 use url::Url;
 
@@ -117,7 +118,8 @@ impl Market {
         let (fund, channels) = tokio::try_join!(usage.fund(id), usage.channels(id))?;
         let (_block, now) = client.chain().head().await?;
         let token = usage.token_of(&fund).await?;
-        Ok(FundView { fund, token, channels, now })
+        let channels = channels.into_iter().map(Channel::from_abi).collect();
+        Ok(FundView::new(Fund::from_abi(fund), token, channels, Timestamp::from_secs(now)))
     }
 
     /// Reads the reference prices that governance sets.

@@ -7,7 +7,7 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use iono_client::ErrorKind;
 use iono_http::ErrorResponse;
-use iono_records::FormatError;
+use iono_records::{Failure, FormatError, RequestError};
 use serde::{Deserialize, Serialize};
 
 #[cfg(test)]
@@ -89,6 +89,24 @@ impl Code {
             Self::Full => StatusCode::INSUFFICIENT_STORAGE,
             Self::Unavailable => StatusCode::SERVICE_UNAVAILABLE,
         }
+    }
+}
+
+impl RequestError for Code {
+    fn failure(&self) -> Failure {
+        match self {
+            // A holder gives only so many free proofs in one of its rounds, and then asks for a receipt.
+            Self::Unavailable | Self::ReceiptNeeded => Failure::Unanswered,
+            Self::Conflict => Failure::Conflict,
+            Self::UnknownPiece => Failure::UnknownPiece,
+            _ => Failure::Refused,
+        }
+    }
+}
+
+impl RequestError for ServiceError {
+    fn failure(&self) -> Failure {
+        self.code.failure()
     }
 }
 

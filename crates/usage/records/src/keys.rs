@@ -1,7 +1,7 @@
 //! Each party has one Ed25519 key, which it uses for its signatures and for TLS.
 
-use alloy::primitives::{B256, B512};
-use alloy::signers::local::PrivateKeySigner;
+use alloy_primitives::{B256, B512};
+use alloy_signer_local::PrivateKeySigner;
 use aws_lc_rs::hkdf::{HKDF_SHA256, Salt};
 use aws_lc_rs::signature::{ED25519, Ed25519KeyPair, KeyPair as _, UnparsedPublicKey};
 use serde::{Deserialize, Serialize};

@@ -1,6 +1,6 @@
 use std::assert_matches;
 
-use alloy::primitives::{B256, U256};
+use alloy_primitives::{B256, U256};
 
 use crate::{Endpoint, FormatError, MONTH, Price, SigningKey, decode, encode};
 

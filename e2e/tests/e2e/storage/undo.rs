@@ -9,7 +9,7 @@ use iono_e2e::storage::StorageNetwork;
 use iono_e2e::{Iono, Network};
 use iono_storage_api::{Code, Dialer, Holder, Indexer, NoticeChange, Snapshots};
 use iono_testkit::Postgres;
-use iono_time::{DAY, HOUR, unix_now};
+use iono_time::{DAY, HOUR, Timestamp};
 use iono_vault::{Commit, Head, Piece, Receipt, Session, Signed, SigningKey, Snapshot, UndoTime, VaultKeys};
 use nix::sys::signal::Signal;
 use serde_json::Value;
@@ -265,7 +265,7 @@ impl Scene {
             Snapshots { origin: Some(Signed::new(&snapshot, &self.keys.signing)), ..Snapshots::default() };
         assert_eq!(holder.give_snapshots(&trimming).await.unwrap_err().code, Code::Forbidden);
 
-        let session = Session::begin(unix_now());
+        let session = Session::begin(Timestamp::now());
         let receipt = Receipt { vault: self.fund, holder: holder.endpoint.key, session, bytes: 1 << 32 };
         let signed = Signed::new(&receipt, &self.keys.signing);
         let peer = self.dialer().peer(&holder.endpoint).unwrap();

@@ -10,6 +10,7 @@ use iono_storage_rules::holders::AuditResult;
 use iono_storage_rules::holders::open_pages::Page;
 use iono_storage_rules::holders::questions::Questions;
 use iono_storage_rules::payouts::rent;
+use iono_time::Timestamp;
 use iono_vault::{MIN_BILLED_BYTES, Piece};
 
 use super::Subject;
@@ -82,7 +83,8 @@ async fn forget(subject: Subject<'_>, missing: &[Piece]) -> Result<(), ServiceEr
     let Subject { vault, provider, .. } = subject;
     vault.index.unused.forget(provider, missing).await?;
     let counted_at = vault.members.get(provider).and_then(|member| member.account.counted_at);
-    let remaining_bytes = vault.index.unused.billed_bytes(provider, counted_at.unwrap_or(0)).await?;
+    let remaining_bytes =
+        vault.index.unused.billed_bytes(provider, counted_at.unwrap_or(Timestamp::EPOCH)).await?;
     let missing_bytes = missing.iter().map(|piece| u64::from(piece.size.max(MIN_BILLED_BYTES))).sum();
     vault
         .members

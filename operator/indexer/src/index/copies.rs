@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use alloy::primitives::B256;
+use iono_primitives::ProviderId;
 use iono_storage_api::database::hash;
 use iono_storage_api::{PAGE_ITEMS, ServiceError};
 use iono_vault::{Piece, Slice};
@@ -18,7 +19,7 @@ const MAX_COMPARED_COPIES: usize = 2 * PAGE_ITEMS;
 /// A copy of one of a slice's pieces.
 pub(crate) struct PlacedCopy {
     pub(crate) root: B256,
-    pub(crate) provider: u32,
+    pub(crate) provider: ProviderId,
 }
 
 /// How a page of a holder's list differs from the index.
@@ -47,7 +48,7 @@ impl Copies {
     }
 
     /// Notes copies. It leaves out a piece that has been freed meanwhile, unless a lock has pinned it.
-    pub(crate) async fn add(&self, provider: u32, roots: &[B256]) -> Result<(), ServiceError> {
+    pub(crate) async fn add(&self, provider: ProviderId, roots: &[B256]) -> Result<(), ServiceError> {
         if roots.is_empty() {
             return Ok(());
         }
@@ -59,7 +60,7 @@ impl Copies {
                  DO UPDATE SET kept_until = 0, number = CASE WHEN index_copies.number < 0 THEN 0 ELSE index_copies.number END",
             )
             .bind(&self.vault[..])
-            .bind(i64::from(provider))
+            .bind(i64::from(provider.0))
             .bind(&root[..])
             .execute(&mut *writing)
             .await?;
@@ -67,12 +68,12 @@ impl Copies {
         Ok(writing.commit().await?)
     }
 
-    pub(crate) async fn remove(&self, provider: u32, root: B256) -> Result<(), ServiceError> {
+    pub(crate) async fn remove(&self, provider: ProviderId, root: B256) -> Result<(), ServiceError> {
         self.remove_all(provider, &[root]).await
     }
 
     /// Removes copies with one sync of the disk.
-    pub(crate) async fn remove_all(&self, provider: u32, roots: &[B256]) -> Result<(), ServiceError> {
+    pub(crate) async fn remove_all(&self, provider: ProviderId, roots: &[B256]) -> Result<(), ServiceError> {
         if roots.is_empty() {
             return Ok(());
         }
@@ -82,7 +83,7 @@ impl Copies {
                 "DELETE FROM index_copies WHERE vault = $1 AND provider = $2 AND root = $3 AND kept_until = 0",
             )
             .bind(&self.vault[..])
-            .bind(i64::from(provider))
+            .bind(i64::from(provider.0))
             .bind(&root[..])
             .execute(&mut *writing)
             .await?;
@@ -100,12 +101,14 @@ impl Copies {
         .fetch_all(&self.database)
         .await?;
         rows.iter()
-            .map(|(root, provider)| Ok(PlacedCopy { root: hash(root)?, provider: *provider as u32 }))
+            .map(|(root, provider)| {
+                Ok(PlacedCopy { root: hash(root)?, provider: ProviderId(*provider as u32) })
+            })
             .collect()
     }
 
     /// The providers that have the piece with this root.
-    pub(crate) async fn holders_of(&self, root: B256) -> Result<Vec<u32>, ServiceError> {
+    pub(crate) async fn holders_of(&self, root: B256) -> Result<Vec<ProviderId>, ServiceError> {
         let providers: Vec<i64> = sqlx::query_scalar(
             "SELECT provider FROM index_copies WHERE vault = $1 AND root = $2 AND kept_until = 0",
         )
@@ -113,29 +116,29 @@ impl Copies {
         .bind(&root[..])
         .fetch_all(&self.database)
         .await?;
-        Ok(providers.into_iter().map(|provider| provider as u32).collect())
+        Ok(providers.into_iter().map(|provider| ProviderId(provider as u32)).collect())
     }
 
-    pub(crate) async fn count(&self, provider: u32) -> Result<CopyCounts, ServiceError> {
+    pub(crate) async fn count(&self, provider: ProviderId) -> Result<CopyCounts, ServiceError> {
         let (copies_at_holder, pieces_in_vault) = sqlx::query_as(
             "SELECT COUNT(*), (SELECT COUNT(*) FROM index_pieces WHERE vault = $1)
              FROM index_copies WHERE vault = $1 AND provider = $2 AND kept_until = 0",
         )
         .bind(&self.vault[..])
-        .bind(i64::from(provider))
+        .bind(i64::from(provider.0))
         .fetch_one(&self.database)
         .await?;
         Ok(CopyCounts { copies_at_holder, pieces_in_vault })
     }
 
     /// The size of a holder's copies.
-    pub(crate) async fn bytes_at(&self, provider: u32) -> Result<u64, ServiceError> {
+    pub(crate) async fn bytes_at(&self, provider: ProviderId) -> Result<u64, ServiceError> {
         let bytes: i64 = sqlx::query_scalar(
             "SELECT CAST(COALESCE(SUM(size), 0) AS BIGINT) FROM index_copies
              WHERE vault = $1 AND provider = $2 AND kept_until = 0",
         )
         .bind(&self.vault[..])
-        .bind(i64::from(provider))
+        .bind(i64::from(provider.0))
         .fetch_one(&self.database)
         .await?;
         Ok(bytes as u64)
@@ -145,7 +148,7 @@ impl Copies {
     /// not be in it.
     pub(crate) async fn compare(
         &self,
-        provider: u32,
+        provider: ProviderId,
         after: B256,
         page: &[B256],
         last_commit: u64,
@@ -157,7 +160,7 @@ impl Copies {
              WHERE vault = $1 AND provider = $2 AND root > $3 AND root <= $4 AND kept_until = 0 ORDER BY root LIMIT $5",
         )
         .bind(&self.vault[..])
-        .bind(i64::from(provider))
+        .bind(i64::from(provider.0))
         .bind(&after[..])
         .bind(&last[..])
         .bind(MAX_COMPARED_COPIES as i64)
@@ -182,7 +185,7 @@ impl Copies {
     /// A holder's first `count` pieces within `roots` that have at least `min_bytes`.
     pub(crate) async fn first_in(
         &self,
-        provider: u32,
+        provider: ProviderId,
         roots: Range<B256>,
         min_bytes: u32,
         count: usize,
@@ -192,7 +195,7 @@ impl Copies {
              AND kept_until = 0 AND size >= $5 ORDER BY root LIMIT $6",
         )
         .bind(&self.vault[..])
-        .bind(i64::from(provider))
+        .bind(i64::from(provider.0))
         .bind(&roots.start[..])
         .bind(&roots.end[..])
         .bind(i64::from(min_bytes))

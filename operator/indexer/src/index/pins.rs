@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 
 use alloy::primitives::B256;
+use iono_primitives::ProviderId;
 use iono_storage_api::ServiceError;
 use iono_storage_api::database::{hash, integer};
 use iono_storage_rules::pins::pieces_to_restore;
@@ -38,7 +39,7 @@ pub(crate) struct Pins {
     pub(crate) changing: tokio::sync::Mutex<()>,
     pub(crate) last_search: Mutex<Option<Search>>,
     /// The holders that have said in the last audit round that they pin.
-    pub(crate) pinning_holders: Mutex<BTreeSet<u32>>,
+    pub(crate) pinning_holders: Mutex<BTreeSet<ProviderId>>,
 }
 
 impl Pins {
@@ -97,7 +98,7 @@ impl Pins {
             "UPDATE index_copies SET kept_until = $2 WHERE vault = $1 AND number < 0 AND kept_until > 0",
         )
         .bind(&self.vault[..])
-        .bind(-integer(RETENTION))
+        .bind(-integer(RETENTION.as_secs()))
         .execute(&mut *writing)
         .await?;
         sqlx::query("UPDATE index_undo_times SET followed_revision = $2 WHERE vault = $1")

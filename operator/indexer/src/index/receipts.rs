@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use alloy::primitives::B256;
 use iono_storage_api::ServiceError;
 use iono_storage_api::database::integer;
+use iono_time::Timestamp;
 use iono_vault::{PublicKey, Session};
 use sqlx::AnyConnection;
 
@@ -51,11 +52,11 @@ impl PaidSessions {
         Ok(new_bytes)
     }
 
-    /// Forgets the sessions that began before a unix time.
+    /// Forgets the sessions that began before `time`.
     pub(crate) async fn forget_before(
         &self,
         writing: &mut AnyConnection,
-        time: u64,
+        time: Timestamp,
     ) -> Result<(), ServiceError> {
         sqlx::query("DELETE FROM index_receipts WHERE vault = $1 AND holder = $2 AND session < $3")
             .bind(&self.vault[..])

@@ -21,10 +21,10 @@ pub(super) async fn add(
         return Ok(());
     }
     for (piece_number, piece) in slice.pieces().iter().enumerate() {
-        for provider in slice.holders_of(piece_number) {
+        for provider in slice.providers_of(piece_number) {
             sqlx::query("INSERT INTO index_copies VALUES ($1, $2, $3, $4, $5, 0) ON CONFLICT DO NOTHING")
                 .bind(&vault[..])
-                .bind(i64::from(*provider))
+                .bind(i64::from(provider.0))
                 .bind(&piece.root[..])
                 .bind(i64::from(piece.size))
                 .bind(integer(commit_number))
@@ -89,7 +89,7 @@ pub(super) async fn free(
     )
     .bind(&vault[..])
     .bind(&root[..])
-    .bind(-integer(RETENTION))
+    .bind(-integer(RETENTION.as_secs()))
     .bind(-integer(commit_number))
     .execute(&mut *writing)
     .await?;

@@ -3,6 +3,7 @@
 use alloy::primitives::B256;
 use iono_storage_api::database::integer;
 use iono_storage_api::{ServiceError, Snapshots};
+use iono_time::Timestamp;
 use iono_vault::{Head, Signed, Snapshot, decode, encode};
 use sqlx::AnyPool;
 
@@ -58,24 +59,27 @@ impl KnownSnapshots {
     }
 
     /// Lets the delay of new snapshots run from the chain's time `now`.
-    pub(crate) async fn begin_delays(&self, now: u64) -> Result<(), ServiceError> {
+    pub(crate) async fn begin_delays(&self, now: Timestamp) -> Result<(), ServiceError> {
         sqlx::query("UPDATE index_snapshots SET seen_at = $2 WHERE vault = $1 AND seen_at = 0")
             .bind(&self.vault[..])
-            .bind(integer(now))
+            .bind(integer(now.as_secs()))
             .execute(&self.database)
             .await?;
         Ok(())
     }
 
     /// The latest snapshot that allows trimming, and that was known by the chain's time `seen_by`.
-    pub(crate) async fn next_origin(&self, seen_by: u64) -> Result<Option<Signed<Snapshot>>, ServiceError> {
+    pub(crate) async fn next_origin(
+        &self,
+        seen_by: Timestamp,
+    ) -> Result<Option<Signed<Snapshot>>, ServiceError> {
         let body: Option<Vec<u8>> = sqlx::query_scalar(
             "SELECT body FROM index_snapshots WHERE vault = $1 AND may_trim = 1 AND seen_at BETWEEN 1 AND $2
              AND base > (SELECT COALESCE(MAX(base), 0) FROM index_snapshots WHERE vault = $1 AND is_origin = 1)
              ORDER BY base DESC LIMIT 1",
         )
         .bind(&self.vault[..])
-        .bind(integer(seen_by))
+        .bind(integer(seen_by.as_secs()))
         .fetch_optional(&self.database)
         .await?;
         Ok(body.map(|body| decode(&body)).transpose()?)

@@ -3,7 +3,8 @@
 use alloy::primitives::B256;
 use iono_storage_api::database::{hash, integer};
 use iono_storage_api::{Code, Notice, NoticeChange, PAGE_ITEMS, ServiceError};
-use iono_storage_rules::undo::notice_seconds;
+use iono_storage_rules::undo::notice_period;
+use iono_time::Timestamp;
 use iono_vault::{SignedUndoTime, UndoTime, decode, encode};
 use sqlx::AnyPool;
 
@@ -83,11 +84,12 @@ impl UndoRecords {
     }
 
     /// Lets the time of new notices run from the chain's time `now`, and marks those that are due.
-    pub(crate) async fn age_notices(&self, now: u64) -> Result<(), ServiceError> {
+    pub(crate) async fn age_notices(&self, now: Timestamp) -> Result<(), ServiceError> {
         let time = self.time().await?;
+        let due_if_seen_by = now - notice_period(time);
         sqlx::query("UPDATE index_notices SET seen_at = $2 WHERE vault = $1 AND seen_at = 0")
             .bind(&self.vault[..])
-            .bind(integer(now))
+            .bind(integer(now.as_secs()))
             .execute(&self.database)
             .await?;
         // The last condition fails if the owner has just changed the undo time.
@@ -96,7 +98,7 @@ impl UndoRecords {
              AND $3 = (SELECT COALESCE(MAX(revision), 0) FROM index_undo_times WHERE vault = $1)",
         )
         .bind(&self.vault[..])
-        .bind(integer(now.saturating_sub(notice_seconds(time))))
+        .bind(integer(due_if_seen_by.as_secs()))
         .bind(integer(time.revision))
         .execute(&self.database)
         .await?;

@@ -5,11 +5,14 @@
 //! end, and [`UnusedCopies::forget_expired`] removes the row then.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use alloy::primitives::B256;
+use iono_primitives::ProviderId;
 use iono_storage_api::database::{hash, integer};
 use iono_storage_api::{PAGE_ITEMS, ServiceError};
 use iono_storage_rules::holders::open_pages::OpenPages;
+use iono_time::Timestamp;
 use iono_vault::{GRACE, MIN_BILLED_BYTES, Piece, RETENTION};
 use parking_lot::Mutex;
 use sqlx::AnyPool;
@@ -30,7 +33,7 @@ impl UnusedCopy {
         self.number.unsigned_abs()
     }
 
-    fn kept_seconds(self) -> u64 {
+    fn kept_for(self) -> Duration {
         let is_freed = self.number < 0;
         if is_freed { RETENTION } else { GRACE }
     }
@@ -40,7 +43,7 @@ pub(crate) struct UnusedCopies {
     vault: B256,
     database: AnyPool,
     /// Holders that have shown which unused copies they still keep.
-    checked: Mutex<BTreeSet<u32>>,
+    checked: Mutex<BTreeSet<ProviderId>>,
     /// A restart forgets them, which gives a holder that stalls one more sample.
     pub(crate) open_pages: Mutex<OpenPages>,
 }
@@ -50,11 +53,11 @@ impl UnusedCopies {
         Self { vault, database, checked: Mutex::default(), open_pages: Mutex::default() }
     }
 
-    pub(crate) fn is_checked(&self, provider: u32) -> bool {
+    pub(crate) fn is_checked(&self, provider: ProviderId) -> bool {
         self.checked.lock().contains(&provider)
     }
 
-    pub(crate) fn note_checked(&self, provider: u32) {
+    pub(crate) fn note_checked(&self, provider: ProviderId) {
         self.checked.lock().insert(provider);
     }
 
@@ -65,30 +68,34 @@ impl UnusedCopies {
 
     /// The bytes for which a holder earns rent: the journal, its copies in use, and the unused copies that it keeps
     /// beyond the chain's time `since`.
-    pub(crate) async fn billed_bytes(&self, provider: u32, since: u64) -> Result<u64, ServiceError> {
+    pub(crate) async fn billed_bytes(
+        &self,
+        provider: ProviderId,
+        since: Timestamp,
+    ) -> Result<u64, ServiceError> {
         let bytes: i64 = sqlx::query_scalar(
             "SELECT journal_bytes + (SELECT CAST(COALESCE(SUM(CASE WHEN size < $3 THEN $3 ELSE size END), 0) AS BIGINT)
                 FROM index_copies WHERE vault = $1 AND provider = $2 AND (kept_until <= 0 OR kept_until > $4))
              FROM index_vaults WHERE vault = $1",
         )
         .bind(&self.vault[..])
-        .bind(i64::from(provider))
+        .bind(i64::from(provider.0))
         .bind(i64::from(MIN_BILLED_BYTES))
-        .bind(integer(since))
+        .bind(integer(since.as_secs()))
         .fetch_one(&self.database)
         .await?;
         Ok(bytes as u64)
     }
 
     /// Turns a copy that is in use into one that the indexer has released.
-    pub(crate) async fn note_released(&self, provider: u32, root: B256) -> Result<(), ServiceError> {
+    pub(crate) async fn note_released(&self, provider: ProviderId, root: B256) -> Result<(), ServiceError> {
         sqlx::query(
             "UPDATE index_copies SET kept_until = $4 WHERE vault = $1 AND provider = $2 AND root = $3 AND kept_until = 0",
         )
         .bind(&self.vault[..])
-        .bind(i64::from(provider))
+        .bind(i64::from(provider.0))
         .bind(&root[..])
-        .bind(-integer(GRACE))
+        .bind(-integer(GRACE.as_secs()))
         .execute(&self.database)
         .await?;
         Ok(())
@@ -98,17 +105,17 @@ impl UnusedCopies {
     /// that a commit after `offered_commit` has freed go on waiting, since the holder may not know of it.
     pub(crate) async fn begin_retention(
         &self,
-        provider: u32,
+        provider: ProviderId,
         offered_commit: u64,
-        now: u64,
+        now: Timestamp,
     ) -> Result<(), ServiceError> {
         sqlx::query(
             "UPDATE index_copies SET kept_until = $3 - kept_until WHERE vault = $1 AND provider = $2 AND kept_until < 0
              AND number >= $4",
         )
         .bind(&self.vault[..])
-        .bind(i64::from(provider))
-        .bind(integer(now))
+        .bind(i64::from(provider.0))
+        .bind(integer(now.as_secs()))
         .bind(-integer(offered_commit))
         .execute(&self.database)
         .await?;
@@ -118,7 +125,7 @@ impl UnusedCopies {
     /// A page of a holder's unused copies whose time has not begun, in the order of their roots.
     pub(crate) async fn awaiting_retention(
         &self,
-        provider: u32,
+        provider: ProviderId,
         after: B256,
     ) -> Result<Vec<Piece>, ServiceError> {
         let rows: Vec<(Vec<u8>, i64)> = sqlx::query_as(
@@ -126,7 +133,7 @@ impl UnusedCopies {
              ORDER BY root LIMIT $4",
         )
         .bind(&self.vault[..])
-        .bind(i64::from(provider))
+        .bind(i64::from(provider.0))
         .bind(&after[..])
         .bind(PAGE_ITEMS as i64)
         .fetch_all(&self.database)
@@ -135,12 +142,12 @@ impl UnusedCopies {
     }
 
     /// Forgets a holder's unused copies of these pieces.
-    pub(crate) async fn forget(&self, provider: u32, pieces: &[Piece]) -> Result<(), ServiceError> {
+    pub(crate) async fn forget(&self, provider: ProviderId, pieces: &[Piece]) -> Result<(), ServiceError> {
         let mut writing = database::write(&self.database).await?;
         for piece in pieces {
             sqlx::query("DELETE FROM index_copies WHERE vault = $1 AND provider = $2 AND root = $3 AND kept_until <> 0")
                 .bind(&self.vault[..])
-                .bind(i64::from(provider))
+                .bind(i64::from(provider.0))
                 .bind(&piece.root[..])
                 .execute(&mut *writing)
                 .await?;
@@ -149,14 +156,18 @@ impl UnusedCopies {
     }
 
     /// Lets the time of a holder's copies begin anew, if a commit after `commit` has freed them.
-    pub(crate) async fn restart_freed_after(&self, provider: u32, commit: u64) -> Result<(), ServiceError> {
+    pub(crate) async fn restart_freed_after(
+        &self,
+        provider: ProviderId,
+        commit: u64,
+    ) -> Result<(), ServiceError> {
         sqlx::query(
             "UPDATE index_copies SET kept_until = $3 WHERE vault = $1 AND provider = $2 AND kept_until > 0
              AND number < $4",
         )
         .bind(&self.vault[..])
-        .bind(i64::from(provider))
-        .bind(-integer(RETENTION))
+        .bind(i64::from(provider.0))
+        .bind(-integer(RETENTION.as_secs()))
         .bind(-integer(commit))
         .execute(&self.database)
         .await?;
@@ -164,10 +175,10 @@ impl UnusedCopies {
     }
 
     /// Forgets the copies that their holders have deleted by the chain's time `now`.
-    pub(crate) async fn forget_expired(&self, now: u64) -> Result<(), ServiceError> {
+    pub(crate) async fn forget_expired(&self, now: Timestamp) -> Result<(), ServiceError> {
         sqlx::query("DELETE FROM index_copies WHERE vault = $1 AND kept_until > 0 AND kept_until <= $2")
             .bind(&self.vault[..])
-            .bind(integer(now))
+            .bind(integer(now.as_secs()))
             .execute(&self.database)
             .await?;
         Ok(())
@@ -177,7 +188,7 @@ impl UnusedCopies {
     /// index does not know at this holder.
     pub(crate) async fn recognise(
         &self,
-        provider: u32,
+        provider: ProviderId,
         root: B256,
     ) -> Result<Option<UnusedCopy>, ServiceError> {
         let row: Option<(i64, i64)> = sqlx::query_as(
@@ -187,14 +198,14 @@ impl UnusedCopies {
         )
         .bind(&self.vault[..])
         .bind(&root[..])
-        .bind(i64::from(provider))
+        .bind(i64::from(provider.0))
         .fetch_optional(&self.database)
         .await?;
         Ok(row.map(|(size, number)| UnusedCopy { piece: Piece { root, size: size as u32 }, number }))
     }
 
     /// Notes unused copies. One that is known to be unused keeps its time.
-    pub(crate) async fn add(&self, provider: u32, copies: &[UnusedCopy]) -> Result<(), ServiceError> {
+    pub(crate) async fn add(&self, provider: ProviderId, copies: &[UnusedCopy]) -> Result<(), ServiceError> {
         if copies.is_empty() {
             return Ok(());
         }
@@ -205,11 +216,11 @@ impl UnusedCopies {
                  DO UPDATE SET kept_until = $6 WHERE index_copies.kept_until = 0",
             )
             .bind(&self.vault[..])
-            .bind(i64::from(provider))
+            .bind(i64::from(provider.0))
             .bind(&copy.piece.root[..])
             .bind(i64::from(copy.piece.size))
             .bind(copy.number)
-            .bind(-integer(copy.kept_seconds()))
+            .bind(-integer(copy.kept_for().as_secs()))
             .execute(&mut *writing)
             .await?;
         }
@@ -219,7 +230,7 @@ impl UnusedCopies {
     /// A holder's first freed copy from the root `from` on that has at least `min_bytes`.
     pub(crate) async fn first_freed(
         &self,
-        provider: u32,
+        provider: ProviderId,
         from: B256,
         min_bytes: u32,
     ) -> Result<Option<UnusedCopy>, ServiceError> {
@@ -228,7 +239,7 @@ impl UnusedCopies {
              AND size >= $4 ORDER BY root LIMIT 1",
         )
         .bind(&self.vault[..])
-        .bind(i64::from(provider))
+        .bind(i64::from(provider.0))
         .bind(&from[..])
         .bind(i64::from(min_bytes))
         .fetch_optional(&self.database)
@@ -240,14 +251,14 @@ impl UnusedCopies {
     /// Forgets a holder's copies that were freed by the same commit as `copy`, or by an earlier one.
     pub(crate) async fn forget_freed_up_to(
         &self,
-        provider: u32,
+        provider: ProviderId,
         copy: UnusedCopy,
     ) -> Result<(), ServiceError> {
         sqlx::query(
             "DELETE FROM index_copies WHERE vault = $1 AND provider = $2 AND number < 0 AND number >= $3",
         )
         .bind(&self.vault[..])
-        .bind(i64::from(provider))
+        .bind(i64::from(provider.0))
         .bind(copy.number)
         .execute(&self.database)
         .await?;

@@ -1,8 +1,9 @@
 //! Takes from the holders the commits that the index lacks.
 
 use futures::future::join_all;
-use iono_storage_api::{Code, Holder, ServiceError, Snapshots};
-use iono_storage_rules::journal::{CatchUp, reading_order, support, unproven};
+use iono_primitives::ProviderId;
+use iono_storage_api::{Code, Holder, ServiceError, Snapshots, unproven};
+use iono_storage_rules::journal::{CatchUp, reading_order, support};
 use iono_storage_rules::snapshot::{Adoption, is_abandoned, verified_rollbacks};
 use iono_vault::{Head, Rollback, Signed, SignedUndoTime, Snapshot};
 
@@ -15,7 +16,7 @@ const WAY_OUT: &str = "if the others are lost for good, `iono storage recover --
 
 /// A holder that has said where its journal ends.
 struct Source {
-    provider: u32,
+    provider: ProviderId,
     holder: Holder,
     head: Head,
     snapshots: Snapshots,
@@ -102,7 +103,7 @@ pub(super) async fn catch_up(vault: &Vault) -> Result<(), ServiceError> {
     vault.index.commits.allow_skipping_silent(true).await
 }
 
-async fn ask_for_head(vault: &Vault, provider: u32) -> Option<Source> {
+async fn ask_for_head(vault: &Vault, provider: ProviderId) -> Option<Source> {
     let holder = vault.members.holder(provider).ok()?;
     let head = holder.state().await.ok()?.head;
     let snapshots = holder.snapshots().await.ok()?.unwrap_or_default();

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use futures::future::join_all;
+use iono_primitives::ProviderId;
 use iono_storage_api::{Code, Promise, ServiceError, Sources as _};
 use iono_storage_rules::custody::Custodies;
 use iono_vault::{Commit, Piece, Slice};
@@ -66,7 +67,7 @@ impl Promises {
     }
 
     /// The holders that have promised any piece.
-    pub(super) fn keepers(&self) -> BTreeSet<u32> {
+    pub(super) fn keepers(&self) -> BTreeSet<ProviderId> {
         let keeping = self.custodies.pieces_by_provider.iter().filter(|(_, pieces)| !pieces.is_empty());
         keeping.map(|(provider, _)| *provider).collect()
     }
@@ -88,15 +89,15 @@ impl Promises {
         self.custodies.lacking_pieces(&self.slices, self.replicas)
     }
 
-    fn named_holders(&self) -> BTreeSet<u32> {
-        self.slices.iter().flat_map(|slice| &slice.holders).copied().collect()
+    fn named_holders(&self) -> BTreeSet<ProviderId> {
+        self.slices.iter().flat_map(Slice::providers).collect()
     }
 
     /// Usually the holders that the commit names are enough. If one of them has failed, the client copies its pieces to
     /// others. So those are asked before a failing holder is waited for.
-    fn groups_to_ask(&self, vault: &Vault) -> [Vec<u32>; 3] {
+    fn groups_to_ask(&self, vault: &Vault) -> [Vec<ProviderId>; 3] {
         let named = self.named_holders();
-        let is_working = |provider: &u32| !vault.members.is_failing(*provider);
+        let is_working = |provider: &ProviderId| !vault.members.is_failing(*provider);
         let mut others = vault.members.counted();
         others.retain(|provider| is_working(provider) && !named.contains(provider));
         let (working, failing) = named.into_iter().partition(is_working);
@@ -104,12 +105,12 @@ impl Promises {
     }
 
     /// The pieces that a holder took, according to the commit.
-    fn uploads_to(&self, provider: u32) -> Vec<Piece> {
+    fn uploads_to(&self, provider: ProviderId) -> Vec<Piece> {
         Custodies::of_uploads(&self.slices).pieces_at(provider, &self.slices)
     }
 
     /// Finds the lacking pieces that the client has copied to a holder of 0.3.0.
-    async fn add_proven(&mut self, vault: &Vault, provider: u32) -> Result<(), ServiceError> {
+    async fn add_proven(&mut self, vault: &Vault, provider: ProviderId) -> Result<(), ServiceError> {
         let holder = vault.members.holder(provider)?;
         for piece in self.lacking() {
             match holder.audit(piece, 0).await {
@@ -122,7 +123,11 @@ impl Promises {
     }
 }
 
-async fn ask(vault: &Vault, provider: u32, request: &Promise) -> Result<Option<Vec<Piece>>, ServiceError> {
+async fn ask(
+    vault: &Vault,
+    provider: ProviderId,
+    request: &Promise,
+) -> Result<Option<Vec<Piece>>, ServiceError> {
     let holder = vault.members.holder(provider)?;
     let mut answer = holder.promise(request).await;
     if answer.as_ref().is_err_and(|error| error.code == Code::Behind) {

@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
-use iono_storage_api::{Acknowledgements, Code, Holder, ServiceError};
-use iono_storage_rules::journal::unproven;
+use iono_primitives::ProviderId;
+use iono_storage_api::{Acknowledgements, Code, Holder, ServiceError, unproven};
 use iono_vault::{Commit, Custody, Head, Signed};
 use tracing::Instrument as _;
 
@@ -22,7 +22,7 @@ const MAX_LAG_COMMITS: u64 = 1_000;
 pub(super) async fn replicate(
     vault: &Arc<Vault>,
     head: Head,
-    mut awaited: BTreeSet<u32>,
+    mut awaited: BTreeSet<ProviderId>,
 ) -> Result<Acknowledgements, ServiceError> {
     // Holders that are leaving get it too: they may be all that the vault has.
     let providers = vault.members.providers_where(|member| !member.is_silent);
@@ -42,7 +42,7 @@ pub(super) async fn replicate(
         let (provider, answer) = finished?;
         awaited.remove(&provider);
         match answer {
-            Ok(statement) => statements.push((provider, statement)),
+            Ok(statement) => statements.push((provider.0, statement)),
             Err(error) => {
                 last_refusal =
                     code_for_client(error.code).because(format_args!("provider {provider}: {error}"));
@@ -66,7 +66,11 @@ fn code_for_client(holders_code: Code) -> Code {
 }
 
 /// Gives one holder the commit `head`, and those before it if it lacks only a few.
-pub(super) async fn send(vault: &Vault, provider: u32, head: Head) -> Result<Signed<Custody>, ServiceError> {
+pub(super) async fn send(
+    vault: &Vault,
+    provider: ProviderId,
+    head: Head,
+) -> Result<Signed<Custody>, ServiceError> {
     let holder = vault.members.holder(provider)?;
     let behind = match push(vault, &holder, head.number, head).await {
         Err(error) if error.code == Code::Behind => error,

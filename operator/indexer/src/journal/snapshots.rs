@@ -3,9 +3,11 @@
 use std::collections::BTreeMap;
 
 use futures::future::join_all;
+use iono_primitives::ProviderId;
 use iono_storage_api::{Code, HolderState, ServiceError, Snapshots};
 use iono_storage_rules::pins::prevents_trimming;
 use iono_storage_rules::snapshot::{Follower, add_rollbacks, may_trim};
+use iono_time::Timestamp;
 use iono_vault::{Signed, Snapshot};
 
 use crate::vault::Vault;
@@ -30,7 +32,7 @@ pub(super) async fn origin(vault: &Vault) -> Result<Option<Snapshot>, ServiceErr
 }
 
 /// Gives the snapshots to these holders, and returns those that took them.
-pub(super) async fn share(vault: &Vault, providers: &[u32]) -> Result<Vec<u32>, ServiceError> {
+pub(super) async fn share(vault: &Vault, providers: &[ProviderId]) -> Result<Vec<ProviderId>, ServiceError> {
     let snapshots = vault.index.snapshots.get().await?;
     if snapshots.latest.is_none() {
         return Ok(Vec::new());
@@ -42,9 +44,9 @@ pub(super) async fn share(vault: &Vault, providers: &[u32]) -> Result<Vec<u32>, 
 /// The snapshot before which the commits are deleted now. `takers` have taken the snapshots in this round.
 pub(super) async fn due_origin(
     vault: &Vault,
-    states: &BTreeMap<u32, HolderState>,
-    takers: &[u32],
-    now: u64,
+    states: &BTreeMap<ProviderId, HolderState>,
+    takers: &[ProviderId],
+    now: Timestamp,
 ) -> Result<Option<Snapshot>, ServiceError> {
     let descriptor = vault.descriptor();
     let undo_time = vault.index.undo.time().await?;
@@ -53,10 +55,10 @@ pub(super) async fn due_origin(
     }
     // Commits have the keys of removed objects, so they stay as long as those. An indexer that loses its database also
     // learns from them which freed pieces still earn rent.
-    let seen_by = now.saturating_sub(undo_time.seconds());
+    let seen_by = now - undo_time.duration();
     let Some(signed) = vault.index.snapshots.next_origin(seen_by).await? else { return Ok(None) };
     let snapshot = signed.verify(&descriptor.key)?;
-    let follower = |provider: u32| Follower {
+    let follower = |provider: ProviderId| Follower {
         has_taken_snapshots: takers.contains(&provider),
         last_commit: states.get(&provider).map_or(0, |state| state.head.number),
     };
@@ -65,7 +67,7 @@ pub(super) async fn due_origin(
 }
 
 /// Gives these holders the rollbacks that any of them has. The owner has told only those that it reached at the time.
-pub(super) async fn spread_rollbacks(vault: &Vault, providers: &[u32]) {
+pub(super) async fn spread_rollbacks(vault: &Vault, providers: &[ProviderId]) {
     let answers = join_all(providers.iter().map(|provider| ask(vault, *provider))).await;
     let mut all = Snapshots::default();
     for known in answers.into_iter().flatten() {
@@ -78,12 +80,12 @@ pub(super) async fn spread_rollbacks(vault: &Vault, providers: &[u32]) {
     }
 }
 
-async fn ask(vault: &Vault, provider: u32) -> Option<Snapshots> {
+async fn ask(vault: &Vault, provider: ProviderId) -> Option<Snapshots> {
     let holder = vault.members.holder(provider).ok()?;
     holder.snapshots().await.ok()?
 }
 
-async fn give(vault: &Vault, provider: u32, snapshots: &Snapshots) -> Option<u32> {
+async fn give(vault: &Vault, provider: ProviderId, snapshots: &Snapshots) -> Option<ProviderId> {
     let holder = vault.members.holder(provider).ok()?;
     holder.give_snapshots(snapshots).await.ok()?.then_some(provider)
 }

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use iono_primitives::ProviderId;
 use iono_storage_api::ServiceError;
 use iono_storage_rules::holders::repair::is_beyond_repair;
 use iono_storage_rules::journal::CatchUp;
@@ -14,7 +15,7 @@ use crate::vault::Vault;
 pub(super) async fn has_lost_pieces(
     vault: &Vault,
     rule: CatchUp,
-    heads: &BTreeMap<u32, Head>,
+    heads: &BTreeMap<ProviderId, Head>,
 ) -> Result<bool, ServiceError> {
     let commits = &vault.index.commits;
     let number = commits.head().await?.number;
@@ -33,12 +34,12 @@ pub(super) async fn has_lost_pieces(
 }
 
 /// A slice that can be repaired keeps its commit, since a holder that is away may have that.
-async fn is_lost(vault: &Vault, slice: &Slice, heads: &BTreeMap<u32, Head>) -> bool {
+async fn is_lost(vault: &Vault, slice: &Slice, heads: &BTreeMap<ProviderId, Head>) -> bool {
     let mut proofs = Vec::new();
     for (piece_number, piece) in slice.pieces().iter().enumerate() {
-        for provider in slice.holders_of(piece_number) {
-            if heads.contains_key(provider)
-                && let Ok(holder) = vault.members.holder(*provider)
+        for provider in slice.providers_of(piece_number) {
+            if heads.contains_key(&provider)
+                && let Ok(holder) = vault.members.holder(provider)
             {
                 proofs.push(holder.audit(*piece, 0).await.map_err(|error| error.code));
             }

@@ -3,6 +3,7 @@
 use alloy::primitives::aliases::U96;
 use iono_storage_rules::holders::Member;
 use iono_storage_rules::money::earnings::Account;
+use iono_time::Timestamp;
 
 use crate::fixtures::{PRICES, TERABYTE, precise, units};
 
@@ -11,7 +12,7 @@ pub(crate) fn account(earned_cents: u64, signed_cents: u64) -> Account {
         salt: Some(U96::ZERO),
         earned: precise(earned_cents),
         signed: units(signed_cents),
-        counted_at: Some(0),
+        counted_at: Some(Timestamp::EPOCH),
         ..Account::default()
     }
 }

@@ -1,5 +1,8 @@
+use std::time::Duration;
+
 use iono_storage_rules::holders::AuditResult;
 use iono_storage_rules::holders::questions::{OpenAudit, Questions};
+use iono_time::Timestamp;
 use iono_vault::SigningKey;
 
 use super::*;
@@ -13,10 +16,17 @@ async fn load(database: &AnyPool) -> Members {
 #[tokio::test]
 async fn a_restart_keeps_the_questions_of_an_open_audit() {
     let database = in_memory().await;
-    let attempt = OpenAudit::after_attempt(Questions::from_seed(root(7), 9), 1, 1);
+    let attempt = OpenAudit::after_attempt(
+        Questions::from_seed(root(7), 9),
+        Duration::from_secs(1),
+        Timestamp::from_secs(1),
+    );
     let members = load(&database).await;
-    members.update(1, |member| member.note_audit_result(AuditResult::Unanswered, attempt)).await.unwrap();
-    assert_eq!(load(&database).await.get(1).unwrap().notes.open_audit, Some(attempt));
+    members
+        .update(ProviderId(1), |member| member.note_audit_result(AuditResult::Unanswered, attempt))
+        .await
+        .unwrap();
+    assert_eq!(load(&database).await.get(ProviderId(1)).unwrap().notes.open_audit, Some(attempt));
 }
 
 #[tokio::test]
@@ -28,7 +38,7 @@ async fn a_removal_that_fails_halfway_keeps_the_holders_copies() {
         "CREATE TRIGGER failure BEFORE DELETE ON index_holders BEGIN SELECT RAISE(ABORT, 'full'); END";
     sqlx::raw_sql(failure).execute(&database).await.unwrap();
 
-    members.remove(1).await.unwrap_err();
+    members.remove(ProviderId(1)).await.unwrap_err();
     let copies = sqlx::query("SELECT 1 FROM index_copies").fetch_all(&database).await.unwrap();
     assert_eq!(copies.len(), 1);
 }

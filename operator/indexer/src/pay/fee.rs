@@ -4,12 +4,12 @@
 //! month. The indexer signs the vouchers of this channel itself, so `signed` is what it can redeem.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use alloy::primitives::aliases::U160;
-use iono_storage_api::{Fee, FundView, PreciseAmount, ServiceError, TokenUnits, is_lasting};
+use iono_storage_api::{Channel, Fee, FundView, PreciseAmount, ServiceError, TokenUnits};
 use iono_storage_rules::money::channels::Reserve;
 use iono_storage_rules::money::earnings::Account;
-use iono_usage::Channel;
 use iono_vault::{MONTH, decode, encode};
 use parking_lot::Mutex;
 
@@ -19,19 +19,19 @@ use crate::vault::Vault;
 /// Fewest cents that are worth the gas of redeeming them, unless their channel is ending.
 const MIN_REDEEM_CENTS: u64 = 100;
 
-/// What the indexer earns in `seconds` during which the holders have earned `earned_by_holders`.
-fn earned_fee(fee: Fee, earned_by_holders: PreciseAmount, seconds: u64, view: &FundView) -> PreciseAmount {
+/// What the indexer earns in a `time` during which the holders have earned `earned_by_holders`.
+fn earned_fee(fee: Fee, earned_by_holders: PreciseAmount, time: Duration, view: &FundView) -> PreciseAmount {
     let share = earned_by_holders * u64::from(fee.percent) / 100;
-    let monthly_part = amount_of_cents(fee.monthly_cents, view) * seconds / MONTH;
+    let monthly_part = amount_of_cents(fee.monthly_cents, view) * time.as_secs() / MONTH;
     share + monthly_part
 }
 
 fn is_worth_redeeming(signed: TokenUnits, channel: &Channel, view: &FundView) -> bool {
-    let minimum = if is_lasting(channel) { view.cents(MIN_REDEEM_CENTS) } else { TokenUnits::ONE };
+    let minimum = if channel.is_lasting() { view.cents(MIN_REDEEM_CENTS) } else { TokenUnits::ONE };
     !channel.closed && signed >= channel.paid + minimum
 }
 
-/// Converts cents to the fund's token. Unlike [`FundView::cents`], it gives zero for zero cents.
+/// Converts cents to the fund's token. Unlike `FundView::cents`, it gives zero for zero cents.
 fn amount_of_cents(cents: u32, view: &FundView) -> PreciseAmount {
     if cents == 0 { PreciseAmount::ZERO } else { view.precise(view.cents(cents.into())) }
 }
@@ -89,10 +89,10 @@ impl IndexerFee {
         if !account.has_channel() {
             return Ok(());
         }
-        let elapsed_seconds = account.counted_at.map_or(0, |counted_at| view.now.saturating_sub(counted_at));
+        let elapsed = view.now.saturating_duration_since(account.counted_at.unwrap_or(view.now));
         // The indexer does not bill the time for which it was stopped.
-        let seconds = elapsed_seconds.min(settings.max_seconds_between_audits());
-        account.earned += earned_fee(settings.fee, earned_by_holders, seconds, view);
+        let billed_time = elapsed.min(settings.max_time_between_audits());
+        account.earned += earned_fee(settings.fee, earned_by_holders, billed_time, view);
         account.counted_at = account.counted_at.max(Some(view.now));
 
         let reserve = Reserve {

@@ -3,8 +3,8 @@
 //! A holder that calls the vault unpaid may refuse commits without failing its audit. It could use that excuse for
 //! good, so the indexer checks here that the complaint ends with the full payment.
 
-use alloy::primitives::aliases::U160;
-use iono_storage_api::{Code, FundView, ServiceError};
+use iono_primitives::ProviderId;
+use iono_storage_api::{ChannelKey, Code, FundView, ServiceError};
 use iono_storage_rules::holders::Member;
 use iono_storage_rules::money::channels::Coverage;
 use iono_storage_rules::payouts::payout::{
@@ -22,7 +22,7 @@ pub(super) async fn pay_all(
     vault: &Vault,
     view: &mut FundView,
     states: &States,
-    up_to_date: &[u32],
+    up_to_date: &[ProviderId],
 ) -> Result<(), ServiceError> {
     let mut members = vault.members.all();
     members.retain(|provider, member| {
@@ -71,7 +71,7 @@ pub(super) async fn pay_all(
 async fn pay(
     vault: &Vault,
     view: &FundView,
-    provider: u32,
+    provider: ProviderId,
     member: &mut Member,
 ) -> Result<Coverage, ServiceError> {
     let key = Channels::of(vault).holder_key(provider, &member.account);
@@ -82,7 +82,7 @@ async fn pay(
 
     // The database gets the total before the holder does, so that a crash loses no voucher.
     vault.members.update(provider, |saved| saved.account = member.account.clone()).await?;
-    let voucher = Channels::of(vault).voucher(view, U160::from(provider), &member.account).await?;
+    let voucher = Channels::of(vault).voucher(view, ChannelKey::payee_of(provider), &member.account).await?;
     let signed = statement(member, voucher).sign(&vault.parts.gas_key)?;
     if let Err(error) = vault.members.holder(provider)?.settle(&signed).await {
         return Err(Code::Unavailable.because(format_args!("provider {provider} takes no voucher: {error}")));
@@ -91,10 +91,10 @@ async fn pay(
 }
 
 /// An audit excuses a holder that calls the vault unpaid. Once it has all that it has earned, it has to stop that.
-async fn penalise_if_still_unpaid(vault: &Vault, provider: u32) -> Result<(), ServiceError> {
+async fn penalise_if_still_unpaid(vault: &Vault, provider: ProviderId) -> Result<(), ServiceError> {
     let state = vault.members.holder(provider)?.state().await;
     if state.is_ok_and(|state| state.is_unpaid) {
-        tracing::warn!(vault = %vault.id, provider, "a holder asks for more than it has earned");
+        tracing::warn!(vault = %vault.id, provider = provider.0, "a holder asks for more than it has earned");
         vault.members.update(provider, Member::penalise).await
     } else {
         vault.members.update(provider, Member::end_excuse).await

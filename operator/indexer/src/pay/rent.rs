@@ -1,5 +1,6 @@
 //! Counts the rent that holders earn in an audit round. [`rent`] has the rules.
 
+use iono_primitives::ProviderId;
 use iono_storage_api::{FundView, HolderState, PreciseAmount, ServiceError};
 use iono_storage_rules::holders::{AuditResult, Visit};
 use iono_storage_rules::money::rent::{Claim, Finding};
@@ -14,7 +15,7 @@ pub(super) struct Counted {
     /// What all holders have earned.
     pub(super) total: PreciseAmount,
     /// The holders of which no rent waits any more.
-    pub(super) proven: Vec<u32>,
+    pub(super) proven: Vec<ProviderId>,
 }
 
 /// Adds to each holder's account the rent that it has earned.
@@ -31,7 +32,7 @@ pub(super) async fn count(
         if visit.is_some_and(|visit| visit.earns_rent) {
             claim = ask_for_bill(vault, provider, &states[&provider]).await;
         }
-        let finding = rent::finding(&member, visit, claim, vault.parts.settings.max_seconds_between_audits());
+        let finding = rent::finding(&member, visit, claim, vault.parts.settings.max_time_between_audits());
         if matches!(finding, Finding::Proven(_)) {
             counted.proven.push(provider);
         }
@@ -49,15 +50,15 @@ pub(super) async fn count_failures(
 ) -> Result<(), ServiceError> {
     for visit in visits {
         if visit.verdict == Some(AuditResult::Failed) {
-            let max_lost_seconds = vault.parts.settings.max_seconds_between_audits();
-            apply(vault, view, visit.provider, Finding::Failed { max_lost_seconds }).await?;
+            let max_lost_time = vault.parts.settings.max_time_between_audits();
+            apply(vault, view, visit.provider, Finding::Failed { max_lost_time }).await?;
         }
     }
     Ok(())
 }
 
 /// Asks a holder for its bill. Returns `None` if the holder does not answer.
-async fn ask_for_bill(vault: &Vault, provider: u32, state: &HolderState) -> Option<Claim> {
+async fn ask_for_bill(vault: &Vault, provider: ProviderId, state: &HolderState) -> Option<Claim> {
     let holder = vault.members.holder(provider).ok()?;
     let bill = holder.bill().await.ok()?;
     Some(Claim {
@@ -72,7 +73,7 @@ async fn ask_for_bill(vault: &Vault, provider: u32, state: &HolderState) -> Opti
 async fn apply(
     vault: &Vault,
     view: &FundView,
-    provider: u32,
+    provider: ProviderId,
     finding: Finding,
 ) -> Result<PreciseAmount, ServiceError> {
     let mut member = vault.members.get(provider).unwrap_or_default();

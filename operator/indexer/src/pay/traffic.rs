@@ -6,10 +6,12 @@
 //! ten minutes by default.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
+use iono_primitives::ProviderId;
 use iono_storage_api::{FundView, Holder, HolderState, PAGE_ITEMS, PreciseAmount, ServiceError};
 use iono_storage_rules::holders::{Member, MemberMap};
-use iono_time::unix_now;
+use iono_time::Timestamp;
 use iono_vault::{MAX_CLOCK_SKEW, Price, Session, UNRECEIPTED_BYTES};
 
 use crate::database;
@@ -22,7 +24,7 @@ const MAX_PAGES: usize = 50;
 /// The vault's other holders together get this part of a holder's pay for traffic, on top of it.
 const SHARED_PERCENT: u64 = 10;
 /// No new receipt of a session that is older than this reaches a holder, whatever the clocks say.
-const MAX_SESSION_AGE_SECONDS: u64 = 2 * MAX_CLOCK_SKEW;
+const MAX_SESSION_AGE: Duration = MAX_CLOCK_SKEW.saturating_mul(2);
 
 /// What one cycle has found out about a holder's traffic.
 #[derive(Debug, Clone, Copy)]
@@ -30,7 +32,7 @@ struct Evidence {
     /// The bytes in valid receipts that have not been paid before.
     new_bytes: u64,
     /// The beginning of the last session that was read, if the holder has more receipts than a cycle reads.
-    read_until: Option<u64>,
+    read_until: Option<Timestamp>,
     /// The total bytes that the holder reported in the round's heartbeat.
     reported_bytes: u64,
     /// The total bytes that the holder reported after the receipts were read. It is asked only in its first cycle.
@@ -45,7 +47,7 @@ fn credit(
     price: Price,
     evidence: Evidence,
     view: &FundView,
-    unix_now: u64,
+    unix_now: Timestamp,
 ) -> PreciseAmount {
     let price_of = |bytes| view.cost(price, bytes);
     let mut amount = price_of(evidence.new_bytes);
@@ -68,7 +70,7 @@ fn credit(
 
     // Sessions that can get no further receipt are settled, so that the database can forget them. One whose receipt
     // this cycle has not read stays open, or it would never be paid.
-    let ended_before = unix_now - MAX_SESSION_AGE_SECONDS;
+    let ended_before = unix_now - MAX_SESSION_AGE;
     let settled_before = evidence.read_until.map_or(ended_before, |read_until| read_until.min(ended_before));
     traffic.paid_before = traffic.paid_before.max(settled_before);
 
@@ -112,7 +114,7 @@ fn needs_counting(member: &Member, reported_bytes: u64) -> bool {
 }
 
 /// The holders whose receipts have to be read in this cycle.
-pub(super) fn senders(vault: &Vault, states: &States) -> Vec<u32> {
+pub(super) fn senders(vault: &Vault, states: &States) -> Vec<ProviderId> {
     let members = vault.members.all();
     let senders = states.iter().filter(|(provider, state)| needs_counting(&members[provider], state.sent));
     senders.map(|(provider, _)| *provider).collect()
@@ -122,7 +124,7 @@ pub(super) fn senders(vault: &Vault, states: &States) -> Vec<u32> {
 pub(super) async fn count(
     vault: &Vault,
     view: &FundView,
-    provider: u32,
+    provider: ProviderId,
     state: &HolderState,
 ) -> Result<PreciseAmount, ServiceError> {
     let holder = vault.members.holder(provider)?;
@@ -141,12 +143,12 @@ pub(super) async fn count(
         first_report_bytes,
         claimed_debt: state.debt,
     };
-    let amount = credit(&mut member, prices.traffic, evidence, view, unix_now());
+    let amount = credit(&mut member, prices.traffic, evidence, view, Timestamp::now());
     paid_sessions.forget_before(&mut writing, member.traffic.paid_before).await?;
     if member.traffic.mismatches > 0 {
         tracing::warn!(
             vault = %vault.id,
-            provider,
+            provider = provider.0,
             reported = state.sent,
             proven = member.traffic.proven,
             "a holder reports more traffic than its receipts show"
@@ -166,11 +168,11 @@ pub(super) async fn count(
 struct Receipts {
     bytes_by_session: BTreeMap<Session, u64>,
     /// The beginning of the last session that was read, if more receipts follow.
-    read_until: Option<u64>,
+    read_until: Option<Timestamp>,
 }
 
-/// Reads the receipts of the sessions that began at the unix time `since` or later.
-async fn read_receipts(vault: &Vault, holder: &Holder, since: u64) -> Result<Receipts, ServiceError> {
+/// Reads the receipts of the sessions that began at `since` or later.
+async fn read_receipts(vault: &Vault, holder: &Holder, since: Timestamp) -> Result<Receipts, ServiceError> {
     // A standby or a former manager could sign for any amount, so their receipts do not count.
     let mut readers = vec![vault.descriptor().key, vault.parts.key.public()];
     readers.extend(vault.index.undo.time().await?.reader());

@@ -7,6 +7,7 @@ use alloy::primitives::{Address, U256};
 use futures::future::join_all;
 use iono_client::chain::CallContext as _;
 use iono_client::providers::Provider;
+use iono_primitives::ProviderId;
 use iono_storage_api::{Code, FundView, Holder, STORAGE, ServiceError};
 use iono_storage_rules::holders::recruit::{Candidate, draw, is_usable, may_join};
 use iono_storage_rules::holders::{Choice, Member, MemberMap};
@@ -45,9 +46,10 @@ pub(crate) async fn fill_vacancies(vault: &Vault, view: &FundView) -> Result<(),
     }
     let members = vault.members.all();
     let mut providers = Provider::all(vault.parts.market.client().await?.chain()).await?;
-    let holding = providers.iter().filter(|provider| members.contains_key(&provider.id));
+    let holding = providers.iter().filter(|provider| members.contains_key(&ProviderId(provider.id)));
     let mut regions: Vec<u16> = holding.map(|provider| provider.record.region).collect();
-    providers.retain(|provider| !members.contains_key(&provider.id) && is_eligible(provider, view));
+    providers
+        .retain(|provider| !members.contains_key(&ProviderId(provider.id)) && is_eligible(provider, view));
     providers.shuffle(&mut rand::rng());
     let enough = MIN_CANDIDATES.max(vacancies * CANDIDATES_PER_VACANCY);
     let mut candidates = Vec::new();
@@ -72,7 +74,7 @@ pub(crate) async fn fill_vacancies(vault: &Vault, view: &FundView) -> Result<(),
         let mut member = Member { endpoint: Some(endpoint), ..Member::default() };
         member.notes.choice = Some(Choice { offered: offer.prices });
         vault.members.save(MemberMap::from([(provider, member)])).await?;
-        tracing::info!(vault = %vault.id, provider, "chose a holder");
+        tracing::info!(vault = %vault.id, provider = provider.0, "chose a holder");
         taken.owners.insert(owner);
         taken.networks.extend(network);
         regions.push(region);
@@ -94,7 +96,7 @@ pub(crate) async fn fill_vacancies(vault: &Vault, view: &FundView) -> Result<(),
 fn is_eligible(provider: &Provider, view: &FundView) -> bool {
     let takes_token = provider.record.tokens.bit(view.token.id.into());
     let is_in_business = ["open", "gateway"].contains(&provider.state());
-    takes_token && is_in_business && may_join(provider.id, view)
+    takes_token && is_in_business && may_join(ProviderId(provider.id), view)
 }
 
 /// Asks the providers in their order, until there are `enough` candidates.
@@ -123,7 +125,7 @@ async fn ask_for_offer(vault: &Vault, provider: &Provider) -> Option<Applicant> 
     if is_trimmed && matches!(holder.snapshots().await, Ok(None)) {
         return None;
     }
-    if offer.provider != provider.id || !is_usable(&offer, vault.descriptor().ceiling) {
+    if offer.provider != ProviderId(provider.id) || !is_usable(&offer, vault.descriptor().ceiling) {
         return None;
     }
     let candidate =
@@ -162,9 +164,9 @@ impl Taken {
     }
 }
 
-async fn owner_of(vault: &Vault, provider: u32) -> Result<Address, ServiceError> {
+async fn owner_of(vault: &Vault, provider: ProviderId) -> Result<Address, ServiceError> {
     let registry = vault.parts.market.client().await?.chain().registry();
-    let owner = registry.ownerOf(U256::from(provider)).call().await;
+    let owner = registry.ownerOf(U256::from(provider.0)).call().await;
     Ok(owner.or_call("cannot read a provider's owner")?)
 }
 

@@ -1,11 +1,12 @@
 //! Gives notice to holders that the vault no longer wants, once nothing depends on them.
 
 use iono_bindings::IUsageBook;
-use iono_storage_api::{FundView, ServiceError, is_lasting};
+use iono_storage_api::{FundView, ServiceError};
 use iono_storage_rules::holders::Visit;
 use iono_storage_rules::holders::release::{awaits_payment, to_release};
 use iono_storage_rules::holders::roster::Size;
-use iono_time::unix_now;
+use iono_time::Timestamp;
+use iono_usage::ToAbi as _;
 
 use crate::channels::Channels;
 use crate::pins;
@@ -23,7 +24,9 @@ pub(crate) async fn release_holders(
     }
     let is_data_safe =
         vault.index.pieces.are_all_at_healthy_holders().await? && !pins::awaits_holders(vault).await?;
-    for provider in to_release(&members, visits, Size::of(&vault.descriptor()), is_data_safe, unix_now()) {
+    for provider in
+        to_release(&members, visits, Size::of(&vault.descriptor()), is_data_safe, Timestamp::now())
+    {
         let member = &members[&provider];
         if awaits_payment(member, member.account.is_paid(view), view.now) {
             continue;
@@ -32,11 +35,11 @@ pub(crate) async fn release_holders(
         if member.is_silent {
             Channels::of(vault).redeem_for(view, provider, &member.account).await?;
         }
-        for channel in view.channels_of(provider).filter(|channel| is_lasting(channel)) {
-            Channels::of(vault).submit(IUsageBook::giveNoticeCall { key: channel.key.clone() }).await?;
+        for channel in view.channels_of(provider).filter(|channel| channel.is_lasting()) {
+            Channels::of(vault).submit(IUsageBook::giveNoticeCall { key: channel.key.to_abi() }).await?;
         }
         vault.members.remove(provider).await?;
-        tracing::info!(vault = %vault.id, provider, "released a holder");
+        tracing::info!(vault = %vault.id, provider = provider.0, "released a holder");
     }
     Ok(())
 }

@@ -1,7 +1,8 @@
 //! Keeps the list of members in step with the chain and with who wants to leave.
 
 use futures::future::join_all;
-use iono_storage_api::{FundView, ServiceError, is_lasting};
+use iono_primitives::ProviderId;
+use iono_storage_api::{Channel, FundView, ServiceError};
 use iono_storage_rules::holders::roster::{
     Size, adopt, forget_records, is_void, released_by_another, review,
 };
@@ -13,7 +14,7 @@ use crate::vault::Vault;
 /// Marks the members that are too many, and returns how many holders are to be added.
 pub(super) async fn count_vacancies(vault: &Vault, view: &FundView) -> Result<usize, ServiceError> {
     for (provider, member) in vault.members.all() {
-        let has_channel = view.channels_of(provider).any(is_lasting);
+        let has_channel = view.channels_of(provider).any(Channel::is_lasting);
         if is_void(&member, has_channel) {
             vault.members.remove(provider).await?;
         }
@@ -28,11 +29,11 @@ pub(super) async fn count_vacancies(vault: &Vault, view: &FundView) -> Result<us
 }
 
 /// Asks a holder whether it is draining. Without an answer, the holder's last one stands.
-async fn ask_whether_it_drains(vault: &Vault, provider: u32) -> Result<(), ServiceError> {
+async fn ask_whether_it_drains(vault: &Vault, provider: ProviderId) -> Result<(), ServiceError> {
     let Ok(holder) = vault.members.holder(provider) else { return Ok(()) };
     let Ok(is_draining) = holder.is_draining().await else { return Ok(()) };
     if is_draining && vault.members.get(provider).is_some_and(|member| !member.notes.is_draining) {
-        tracing::info!(vault = %vault.id, provider, "a holder wants to leave");
+        tracing::info!(vault = %vault.id, provider = provider.0, "a holder wants to leave");
     }
     vault.members.update(provider, |member| member.notes.is_draining = is_draining).await
 }
@@ -64,7 +65,7 @@ pub(crate) async fn follow_chain(
     for (provider, member) in vault.members.all() {
         let channel = view.channel(&Channels::of(vault).holder_key(provider, &member.account));
         let is_closed_without_notice =
-            channel.is_some_and(|channel| channel.closed && channel.closesAt.is_zero());
+            channel.is_some_and(|channel| channel.closed && channel.closes_at.is_none());
         let has_closed_channel = member.account.has_channel() && is_closed_without_notice;
         vault.members.update(provider, |member| member.has_closed_channel = has_closed_channel).await?;
     }

@@ -1,15 +1,18 @@
+use std::time::Duration;
+
 use alloy::primitives::U256;
 use alloy::primitives::aliases::U96;
-use iono_usage::ChannelKey;
+use iono_storage_api::ChannelKey;
 use iono_vault::{Price, Session};
 
 use super::*;
 
-const PROVIDER: u32 = 1;
+const PROVIDER: ProviderId = ProviderId(1);
 const VAULT: B256 = B256::repeat_byte(0xaa);
 const OWN: u8 = 1;
 const OWN_KEY: PublicKey = PublicKey(B256::repeat_byte(OWN));
-const UNIX_NOW: u64 = 1_000_000_000;
+const UNIX_NOW: Timestamp = Timestamp::from_secs(1_000_000_000);
+const SECOND: Duration = Duration::from_secs(1);
 const PIECE: Piece = Piece { root: B256::ZERO, size: 4 * PROOF_BLOCK_BYTES };
 
 fn code<T>(answer: Result<T, ServiceError>) -> Result<T, Code> {
@@ -32,8 +35,8 @@ fn grant(keys: &[u8]) -> Grant {
 #[test]
 fn a_new_vault_needs_a_channel_with_money_and_accepts_the_prices() {
     let prices = |price| Prices { storage: Price(price), traffic: Price(price) };
-    let channel = |fund, provider: u32| {
-        let key = ChannelKey { fund, payee: U160::from(provider), salt: U96::ZERO };
+    let channel = |fund, provider: ProviderId| {
+        let key = ChannelKey { fund, payee: ChannelKey::payee_of(provider), salt: U96::ZERO };
         Channel { key, limit: U256::ONE, ..Channel::default() }
     };
     let usable = || channel(VAULT, PROVIDER);
@@ -42,8 +45,8 @@ fn a_new_vault_needs_a_channel_with_money_and_accepts_the_prices() {
         ("too low a ceiling", Some(usable()), 4, Err(Code::Unpaid)),
         ("no channel", None, 5, Err(Code::Unpaid)),
         ("another fund's", Some(channel(B256::ZERO, PROVIDER)), 5, Err(Code::Unpaid)),
-        ("another provider's", Some(channel(VAULT, 2)), 5, Err(Code::Unpaid)),
-        ("with a notice", Some(Channel { closesAt: U256::ONE, ..usable() }), 5, Err(Code::Unpaid)),
+        ("another provider's", Some(channel(VAULT, ProviderId(2))), 5, Err(Code::Unpaid)),
+        ("with a notice", Some(Channel { closes_at: Some(UNIX_NOW), ..usable() }), 5, Err(Code::Unpaid)),
         ("used up", Some(Channel { paid: U256::ONE, ..usable() }), 5, Err(Code::Unpaid)),
     ] {
         let application = Application { vault: VAULT, channel: channel.as_ref(), ceiling: prices(ceiling) };
@@ -64,8 +67,8 @@ fn a_grant_is_recent_and_names_the_holder_once() {
         ("another vault", Grant { vault: B256::ZERO, ..grant(&[OWN]) }, Err(Code::Invalid)),
         ("an empty piece", Grant { piece: Piece { size: 0, ..PIECE }, ..grant(&[OWN]) }, Err(Code::Invalid)),
         ("an hour old", signed_at(UNIX_NOW - MAX_CLOCK_SKEW), Ok(0)),
-        ("older", signed_at(UNIX_NOW - MAX_CLOCK_SKEW - 1), Err(Code::Invalid)),
-        ("from the future", signed_at(UNIX_NOW + MAX_CLOCK_SKEW + 1), Err(Code::Invalid)),
+        ("older", signed_at(UNIX_NOW - MAX_CLOCK_SKEW - SECOND), Err(Code::Invalid)),
+        ("from the future", signed_at(UNIX_NOW + MAX_CLOCK_SKEW + SECOND), Err(Code::Invalid)),
     ] {
         let admitted = code(admit_grant(&grant, VAULT, OWN_KEY, UNIX_NOW));
         assert_eq!(admitted.map(<[Endpoint]>::len), later_holders, "{what}");
@@ -113,7 +116,7 @@ fn in_arrears_only_the_indexers_audits_are_read() {
 #[test]
 fn a_receipt_is_recent_and_for_this_holder_and_vault() {
     let valid = || Receipt { vault: VAULT, holder: OWN_KEY, session: Session::first_at(UNIX_NOW), bytes: 1 };
-    let old_session = Session::first_at(UNIX_NOW - MAX_CLOCK_SKEW - 1);
+    let old_session = Session::first_at(UNIX_NOW - MAX_CLOCK_SKEW - SECOND);
     for (receipt, expected) in [
         (valid(), Ok(())),
         (Receipt { vault: B256::ZERO, ..valid() }, Err(Code::Invalid)),

@@ -1,16 +1,17 @@
+use alloy::primitives::Address;
 use alloy::primitives::aliases::U160;
-use alloy::primitives::{Address, U256};
 use iono_client::token::Token;
-use iono_usage::{Channel, Fund};
+use iono_storage_api::{Channel, ChannelKey, Fund};
+use iono_time::Timestamp;
 
 use super::*;
 
-const PROVIDER: u32 = 1;
+const PROVIDER: ProviderId = ProviderId(1);
 const SIZE: Size = Size { needed: 3, wanted: 5 };
 
 fn channel() -> Channel {
     let mut channel = Channel::default();
-    channel.key.payee = U160::from(PROVIDER);
+    channel.key.payee = ChannelKey::payee_of(PROVIDER);
     channel
 }
 
@@ -24,10 +25,10 @@ fn fund_with(own: Channel, other_holders: u32) -> FundView {
         spon: false,
         price: 100_000_000,
     };
-    let mut view = FundView { fund: Fund::default(), token, channels: vec![own], now: 1_000_000_000 };
+    let mut view = FundView::new(Fund::default(), token, vec![own], Timestamp::from_secs(1_000_000_000));
     for number in 1..=other_holders {
         let mut other = channel();
-        other.key.payee = U160::from(PROVIDER + number);
+        other.key.payee = U160::from(PROVIDER.0 + number);
         view.channels.push(other);
     }
     view
@@ -35,7 +36,7 @@ fn fund_with(own: Channel, other_holders: u32) -> FundView {
 
 #[test]
 fn only_a_notice_of_the_indexer_beside_enough_holders_is_a_release() {
-    let noticed = || Channel { closesAt: U256::ONE, ..channel() };
+    let noticed = || Channel { closes_at: Some(Timestamp::from_secs(1)), ..channel() };
     for (what, own, other_holders, expected) in [
         ("nobody else offers storage", channel(), 2, Stage::NoReplacement),
         ("there are spare holders", channel(), 4, Stage::Waiting),

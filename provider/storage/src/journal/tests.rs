@@ -1,5 +1,6 @@
 use alloy::primitives::Address;
 use alloy::signers::local::PrivateKeySigner;
+use iono_time::Timestamp;
 use iono_vault::{Rollback, Snapshot, VaultKeys};
 
 use super::*;
@@ -81,6 +82,7 @@ impl Fixture {
     }
 
     async fn pin(&self, freed_after: u64) {
+        let freed_after = Timestamp::from_secs(freed_after);
         pins::pin(&mut self.database.acquire().await.unwrap(), VAULT, freed_after).await.unwrap();
     }
 

@@ -1,6 +1,6 @@
 use alloy::primitives::Address;
 use iono_client::token::Token;
-use iono_usage::Fund;
+use iono_storage_api::Fund;
 
 use super::*;
 
@@ -14,7 +14,7 @@ fn empty_fund() -> FundView {
         spon: false,
         price: 100_000_000,
     };
-    FundView { fund: Fund::default(), token, channels: Vec::new(), now: 0 }
+    FundView::new(Fund::default(), token, Vec::new(), Timestamp::EPOCH)
 }
 
 #[tokio::test]

@@ -1,6 +1,7 @@
-use iono_vault::{Head, SigningKey};
+use iono_vault::{Custody, Head, Signed, SigningKey};
 
 use super::*;
+use crate::fixtures::providers;
 
 const VAULT: B256 = B256::repeat_byte(1);
 const COMMIT: B256 = B256::repeat_byte(2);
@@ -17,7 +18,7 @@ fn statement(signer: u8, vault: B256, commit: Option<B256>) -> Signed<Custody> {
 #[test]
 fn only_a_present_holders_signature_for_this_commit_counts() {
     // Providers 1 and 2 name the same holder, and provider 3 has left.
-    let key_of = |provider| (provider < 3).then(|| key(1).public());
+    let key_of = |provider| (provider < ProviderId(3)).then(|| key(1).public());
     let valid = || statement(1, VAULT, Some(COMMIT));
     for (case, acknowledgements, count) in [
         ("valid", vec![(1, valid())], 1),
@@ -43,16 +44,16 @@ fn missing_copies_may_go_to_holders_without_a_piece_of_the_slice() {
     let held = [(1, vec![whole]), (2, vec![whole, shards[0]]), (3, Vec::new())];
     let mut custodies = Custodies::default();
     for (provider, pieces) in held {
-        custodies.add(provider, pieces);
+        custodies.add(ProviderId(provider), pieces);
     }
 
     let replicated = Slice { piece: whole, shards: Vec::new(), holders: Vec::new(), is_temporary: false };
     assert_eq!(custodies.missing_copies(&replicated, 3), [1]);
-    assert_eq!(custodies.providers_without(&replicated), [3]);
+    assert_eq!(custodies.providers_without(&replicated), providers([3]));
 
     let coded = Slice { shards, ..replicated };
     assert_eq!(custodies.missing_copies(&coded, 5), [0, 1]);
-    assert_eq!(custodies.providers_without(&coded), [1, 3]);
+    assert_eq!(custodies.providers_without(&coded), providers([1, 3]));
 }
 
 #[test]
@@ -61,10 +62,10 @@ fn a_commit_waits_until_every_copy_is_promised() {
     let slices = [Slice { piece, shards: Vec::new(), holders: vec![1, 2, 3], is_temporary: false }];
     let mut custodies = Custodies::default();
     for provider in [1, 2, 2] {
-        custodies.add(provider, [piece]);
+        custodies.add(ProviderId(provider), [piece]);
     }
-    custodies.add(3, [Piece::of(b"another")]);
+    custodies.add(ProviderId(3), [Piece::of(b"another")]);
     assert_eq!(custodies.lacking_pieces(&slices, 3), [piece]);
-    custodies.add(4, [piece]);
+    custodies.add(ProviderId(4), [piece]);
     assert!(custodies.lacking_pieces(&slices, 3).is_empty());
 }

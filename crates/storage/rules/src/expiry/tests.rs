@@ -1,15 +1,14 @@
-use iono_time::DAY;
-
 use super::*;
+use crate::fixtures::{DAY, SECOND};
 
-const NOW: u64 = 1_000_000_000;
+const NOW: Timestamp = Timestamp::from_secs(1_000_000_000);
 
 #[test]
 fn a_piece_is_kept_for_as_long_as_its_disuse_says() {
     for (disuse, kept_days) in [(Disuse::Uncommitted, 7), (Disuse::Freed, 7), (Disuse::Released, 30)] {
         let end = NOW + kept_days * DAY;
         let piece = UnusedPiece { disuse, since: Some(NOW) };
-        assert!(!piece.has_expired(end - 1), "{disuse:?}");
+        assert!(!piece.has_expired(end - SECOND), "{disuse:?}");
         assert!(piece.has_expired(end), "{disuse:?}");
         assert!(!UnusedPiece { disuse, since: None }.has_expired(end), "{disuse:?}");
     }

@@ -8,7 +8,9 @@
 //! Before the questions, the indexer *pushes* the commits that the holder lacks. Refusing them fails the audit, unless
 //! the holder is excused because the vault is unpaid.
 
-use iono_storage_api::{Code, ServiceError};
+use iono_primitives::ProviderId;
+use iono_records::{Failure, RequestError};
+use iono_time::Timestamp;
 use iono_vault::Head;
 
 use super::audit_result::AuditResult;
@@ -20,7 +22,7 @@ use super::questions::OpenAudit;
 const COPIES_PER_TOLERATED_LOSS: u64 = 100_000;
 
 /// Whether a holder that has answered this round's heartbeat is audited now.
-pub fn is_audit_due(member: &Member, is_audit_round: bool, unix_now: u64) -> bool {
+pub fn is_audit_due(member: &Member, is_audit_round: bool, unix_now: Timestamp) -> bool {
     let is_pausing = member.notes.open_audit.is_some_and(|audit| unix_now < audit.pause_ends_at);
     // A slow attempt holds up the audits of all holders, so a pause follows an unanswered one. It applies only to a
     // holder whose copies no longer count, and only between audit rounds.
@@ -63,10 +65,10 @@ pub enum Push {
 
 impl Push {
     /// Judges the answer to the commits, in which a conflict has to be proven. See [`Member::has_excuse`].
-    pub fn of_answer<T>(answer: &Result<T, ServiceError>, has_excuse: bool) -> Self {
+    pub fn of_answer<T>(answer: &Result<T, impl RequestError>, has_excuse: bool) -> Self {
         match AuditResult::of_answer(answer) {
             AuditResult::Passed => Self::Taken,
-            _ if answer.as_ref().is_err_and(|error| error.code == Code::Conflict) => Self::Forked,
+            _ if answer.as_ref().is_err_and(|error| error.failure() == Failure::Conflict) => Self::Forked,
             _ if has_excuse => Self::Excused,
             AuditResult::Unanswered => Self::Unanswered,
             AuditResult::Failed => Self::Refused,
@@ -97,7 +99,7 @@ impl Push {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Visit {
     /// The holder's provider.
-    pub provider: u32,
+    pub provider: ProviderId,
     /// The result of the holder's audit, or `None` if none was due.
     pub verdict: Option<AuditResult>,
     /// The holder has proven its data on questions that it did not know before. Rent is counted only in audit rounds,
@@ -109,13 +111,18 @@ pub struct Visit {
 
 impl Visit {
     /// The visit of a holder for which no audit was due.
-    pub fn without_audit(provider: u32, push: Push) -> Self {
+    pub fn without_audit(provider: ProviderId, push: Push) -> Self {
         Self { provider, verdict: None, earns_rent: false, has_journal: push == Push::Taken }
     }
 
     /// The visit of a holder that was audited. `repeated` is the open audit whose questions were asked again, if there
     /// was one.
-    pub fn after_audit(provider: u32, push: Push, proofs: AuditResult, repeated: Option<&OpenAudit>) -> Self {
+    pub fn after_audit(
+        provider: ProviderId,
+        push: Push,
+        proofs: AuditResult,
+        repeated: Option<&OpenAudit>,
+    ) -> Self {
         let worse_verdict = proofs.max(push.verdict());
         Self {
             provider,

@@ -1,6 +1,6 @@
 //! What an audit has shown of a holder.
 
-use iono_storage_api::{Code, ServiceError};
+use iono_records::{Failure, RequestError};
 
 /// The result of an audit or of one of its checks. The later variant outweighs the earlier, so `max` combines two, and
 /// a holder cannot undo a false answer by falling silent.
@@ -16,7 +16,7 @@ pub enum AuditResult {
 
 impl AuditResult {
     /// What a verified answer, or the lack of one, shows.
-    pub fn of_answer<T>(answer: &Result<T, ServiceError>) -> Self {
+    pub fn of_answer<T>(answer: &Result<T, impl RequestError>) -> Self {
         match answer {
             Ok(_) => Self::Passed,
             Err(error) => Self::of_refusal(error),
@@ -24,11 +24,10 @@ impl AuditResult {
     }
 
     /// What a failed request shows.
-    pub fn of_refusal(error: &ServiceError) -> Self {
-        match error.code {
-            // A holder gives only so many free proofs in one of its rounds, and then asks for a receipt.
-            Code::Unavailable | Code::ReceiptNeeded => Self::Unanswered,
-            _ => Self::Failed,
+    pub fn of_refusal(error: &impl RequestError) -> Self {
+        match error.failure() {
+            Failure::Unanswered => Self::Unanswered,
+            Failure::Conflict | Failure::UnknownPiece | Failure::Refused => Self::Failed,
         }
     }
 }

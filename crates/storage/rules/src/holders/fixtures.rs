@@ -1,7 +1,11 @@
 //! Members for the tests of the rules.
 
-use alloy::primitives::B256;
-use alloy::primitives::aliases::U96;
+use std::time::Duration;
+
+use alloy_primitives::B256;
+use alloy_primitives::aliases::U96;
+use iono_primitives::ProviderId;
+use iono_time::Timestamp;
 use iono_vault::{Price, Prices};
 
 use super::member::{Choice, Member, MemberMap};
@@ -9,7 +13,7 @@ use super::questions::{OpenAudit, Questions};
 
 pub(super) const TERABYTE: u64 = 1_000_000_000_000;
 pub(super) const PRICES: Prices = Prices { storage: Price(300_000_000), traffic: Price(200_000_000) };
-pub(super) const NOW: u64 = 1_000_000_000;
+pub(super) const NOW: Timestamp = Timestamp::from_secs(1_000_000_000);
 
 /// A healthy holder that has a terabyte, and room for another.
 pub(super) fn holder() -> Member {
@@ -32,16 +36,16 @@ pub(super) fn newly_chosen(mut member: Member) -> Member {
     member
 }
 
-pub(super) fn silent_for(seconds: u64) -> Member {
-    let mut member = Member { is_silent: true, unreachable_since: Some(NOW - seconds), ..holder() };
-    member.notes.absent_seconds = seconds;
+pub(super) fn silent_for(time: Duration) -> Member {
+    let mut member = Member { is_silent: true, unreachable_since: Some(NOW - time), ..holder() };
+    member.notes.absent_for = time;
     member
 }
 
-/// A healthy holder that was silent until this many seconds ago.
-pub(super) fn back_for(seconds: u64) -> Member {
+/// A healthy holder that was silent until this long ago.
+pub(super) fn back_for(time: Duration) -> Member {
     let mut member = holder();
-    member.notes.last_silent_at = Some(NOW - seconds);
+    member.notes.last_silent_at = Some(NOW - time);
     member
 }
 
@@ -53,10 +57,10 @@ pub(super) fn draining() -> Member {
 
 /// An attempt at an audit that ended at [`NOW`].
 pub(super) fn attempt(seconds: u64) -> OpenAudit {
-    OpenAudit::after_attempt(Questions::from_seed(B256::repeat_byte(7), 9), seconds, NOW)
+    OpenAudit::after_attempt(Questions::from_seed(B256::repeat_byte(7), 9), Duration::from_secs(seconds), NOW)
 }
 
 /// Members whose providers count from 1.
 pub(super) fn numbered(members: Vec<Member>) -> MemberMap {
-    (1..).zip(members).collect()
+    (1..).map(ProviderId).zip(members).collect()
 }

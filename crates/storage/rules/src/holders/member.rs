@@ -6,10 +6,13 @@
 //! treated apart from missing ones: they give penalty points, and too many make the holder *failed*.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
-use alloy::primitives::B256;
-use iono_storage_api::{FundView, HolderHealth, PreciseAmount};
-use iono_time::{DAY, WEEK};
+use alloy_primitives::B256;
+use iono_primitives::ProviderId;
+use iono_records::{FundState, PreciseAmount};
+use iono_storage_messages::HolderHealth;
+use iono_time::{Timestamp, days};
 use iono_vault::{Endpoint, FormatError, Prices, decode, encode};
 use serde::{Deserialize, Serialize};
 
@@ -17,10 +20,10 @@ use super::audit_result::AuditResult;
 use super::questions::OpenAudit;
 use crate::money::earnings::Account;
 
-/// Shortest absence after which a holder is replaced, in seconds.
-pub const REPLACE_AFTER_SECONDS: u64 = 3 * DAY;
+/// Shortest absence after which a holder is replaced.
+pub const REPLACE_AFTER: Duration = days(3);
 /// A holder is steady when it has not been silent for this time.
-const STEADY_AFTER_SECONDS: u64 = WEEK;
+const STEADY_AFTER: Duration = days(7);
 /// Largest number of audits that one inventory takes. Repairs wait for an inventory, so a holder must not be able to
 /// draw it out. Each audit lists for five minutes.
 const MAX_INVENTORY_AUDITS: u8 = 12;
@@ -41,7 +44,7 @@ const MIN_FREE_BYTES: u64 = 64 << 20;
 const FREE_BYTES_STEP: u64 = 16 << 20;
 
 /// Members by the id of their provider.
-pub type MemberMap = BTreeMap<u32, Member>;
+pub type MemberMap = BTreeMap<ProviderId, Member>;
 
 /// A provider that holds the vault, or has been chosen to. The database has its fields in this order.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -60,8 +63,8 @@ pub struct Member {
     pub free_bytes: u64,
     /// What the holder has sent to readers.
     pub traffic: Traffic,
-    /// Since when the holder has left heartbeats or an audit unanswered, in unix seconds by the indexer's clock.
-    pub unreachable_since: Option<u64>,
+    /// Since when the holder has left heartbeats or an audit unanswered, by the indexer's clock.
+    pub unreachable_since: Option<Timestamp>,
     /// The holder has been unreachable for the setting `silence_seconds`.
     pub is_silent: bool,
     /// An audit is due, and has not been answered yet.
@@ -87,11 +90,12 @@ pub struct Notes {
     /// The place among the fund's channels of the one with which the holder came, or `None` until it has one.
     pub seniority: Option<usize>,
     /// The part of the holder's present absence in which the indexer ran and heard other holders.
-    pub absent_seconds: u64,
-    /// The unix time up to which `absent_seconds` is counted.
-    pub missed_at: Option<u64>,
-    /// The last unix time at which the holder was silent.
-    pub last_silent_at: Option<u64>,
+    #[serde(rename = "absent_seconds", with = "iono_time::seconds")]
+    pub absent_for: Duration,
+    /// The time up to which `absent_for` is counted.
+    pub missed_at: Option<Timestamp>,
+    /// The last time at which the holder was silent.
+    pub last_silent_at: Option<Timestamp>,
     /// The audit that the holder has left unanswered.
     pub open_audit: Option<OpenAudit>,
     /// The root after which the next audit goes on comparing its list of pieces.
@@ -107,11 +111,11 @@ pub struct Notes {
     pub is_excuse_ended: bool,
     /// The chain's time since which the holder has called the vault unpaid, and has not taken the voucher that pays it
     /// in full.
-    pub voucher_missed_since: Option<u64>,
+    pub voucher_missed_since: Option<Timestamp>,
     /// The last commit whose freed copies have been compared with what the holder keeps.
     pub freed_checked_commit: u64,
     /// The chain's time at which [`Member::bytes`] was noted.
-    pub measured_at: Option<u64>,
+    pub measured_at: Option<Timestamp>,
     /// The bytes times seconds for which rent was still waiting at `measured_at`.
     pub waiting_byte_seconds: u128,
     /// The total of the holder's bills that is dealt with.
@@ -132,8 +136,8 @@ pub struct Traffic {
     pub reported: u64,
     /// The holder's first report plus what receipts have shown since, or `None` before that report.
     pub proven: Option<u64>,
-    /// Sessions that began before this unix time are not paid any more.
-    pub paid_before: u64,
+    /// Sessions that began before this time are not paid any more.
+    pub paid_before: Timestamp,
     /// Cycles in a row in which the holder reported more than was proven.
     pub mismatches: u8,
 }
@@ -196,13 +200,11 @@ impl Member {
 
     /// Whether the holder is silent, and its place is kept for its return.
     pub(super) fn is_awaited(&self) -> bool {
-        self.health() == HolderHealth::Silent
-            && !self.is_newcomer()
-            && self.notes.absent_seconds < REPLACE_AFTER_SECONDS
+        self.health() == HolderHealth::Silent && !self.is_newcomer() && self.notes.absent_for < REPLACE_AFTER
     }
 
-    pub(super) fn is_steady(&self, unix_now: u64) -> bool {
-        self.notes.last_silent_at.is_none_or(|silent_at| unix_now >= silent_at + STEADY_AFTER_SECONDS)
+    pub(super) fn is_steady(&self, unix_now: Timestamp) -> bool {
+        self.notes.last_silent_at.is_none_or(|silent_at| unix_now >= silent_at + STEADY_AFTER)
     }
 
     /// Whether the holder wants to leave, or has won its place with lower prices than it then asked for.
@@ -214,10 +216,10 @@ impl Member {
         self.notes.is_draining || has_broken_offer
     }
 
-    /// The rent that the holder will earn in `seconds` if its bytes stay as they are.
-    pub fn expected_rent(&self, seconds: u64, view: &FundView) -> PreciseAmount {
+    /// The rent that the holder will earn in `time` if its bytes stay as they are.
+    pub fn expected_rent(&self, time: Duration, view: &FundState) -> PreciseAmount {
         match self.prices {
-            Some(prices) => view.rent(prices.storage, self.bytes, seconds),
+            Some(prices) => view.rent(prices.storage, self.bytes, time),
             None => PreciseAmount::ZERO,
         }
     }
@@ -306,7 +308,7 @@ impl Member {
     fn end_silence(&mut self) {
         self.unreachable_since = None;
         self.is_silent = false;
-        self.notes.absent_seconds = 0;
+        self.notes.absent_for = Duration::ZERO;
         self.notes.missed_at = None;
     }
 }

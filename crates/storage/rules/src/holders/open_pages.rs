@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use iono_primitives::ProviderId;
 use iono_vault::Piece;
 
 use super::audit_result::AuditResult;
@@ -22,22 +23,22 @@ pub struct Page {
 /// The unanswered page of each holder of a vault.
 #[derive(Debug, Default)]
 pub struct OpenPages {
-    by_provider: BTreeMap<u32, Page>,
+    by_provider: BTreeMap<ProviderId, Page>,
 }
 
 impl OpenPages {
     /// The page that a holder has to answer before it is asked about another.
-    pub fn unanswered(&self, provider: u32) -> Option<Page> {
+    pub fn unanswered(&self, provider: ProviderId) -> Option<Page> {
         self.by_provider.get(&provider).cloned()
     }
 
     /// Notes a page before its requests are sent, since an audit that times out never gets to a verdict.
-    pub fn note_asked(&mut self, provider: u32, page: Page) {
+    pub fn note_asked(&mut self, provider: ProviderId, page: Page) {
         self.by_provider.insert(provider, page);
     }
 
     /// Any answer closes the holder's page, whether it is right or wrong.
-    pub fn note_audit_result(&mut self, provider: u32, result: AuditResult) {
+    pub fn note_audit_result(&mut self, provider: ProviderId, result: AuditResult) {
         if result != AuditResult::Unanswered {
             self.by_provider.remove(&provider);
         }

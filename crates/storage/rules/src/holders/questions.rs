@@ -5,7 +5,10 @@
 //! [`Questions::start_of_sample`]. When a holder lists pieces that the index does not know there, which it does in
 //! *pages* of many at a time, [`Questions::sample_of`] chooses those that it has to prove before the list is believed.
 
-use alloy::primitives::{B256, U256, keccak256};
+use std::time::Duration;
+
+use alloy_primitives::{B256, U256, keccak256};
+use iono_time::Timestamp;
 use iono_vault::{MIN_BILLED_BYTES, Piece, choose};
 use rand::SeedableRng as _;
 use rand::rngs::StdRng;
@@ -86,15 +89,16 @@ impl Questions {
 pub struct OpenAudit {
     /// What the holder is asked again.
     pub questions: Questions,
-    pub(super) pause_ends_at: u64,
+    pub(super) pause_ends_at: Timestamp,
     /// Another audit round has begun, whose audit the holder owes after this one.
     pub(super) is_overtaken: bool,
 }
 
 impl OpenAudit {
     /// What is kept of an attempt that has just ended, if it got no answer.
-    pub fn after_attempt(questions: Questions, attempt_seconds: u64, unix_now: u64) -> Self {
-        Self { questions, pause_ends_at: unix_now + attempt_seconds * PAUSE_FACTOR, is_overtaken: false }
+    pub fn after_attempt(questions: Questions, attempt_time: Duration, unix_now: Timestamp) -> Self {
+        let pause = Duration::from_secs(attempt_time.as_secs() * PAUSE_FACTOR);
+        Self { questions, pause_ends_at: unix_now + pause, is_overtaken: false }
     }
 }
 

@@ -4,8 +4,11 @@
 //! These rules say which providers may take part, and how likely each is to be chosen. A low cost, much free space and
 //! a good uptime raise the chance. Each holder that the vault has in the same region lowers it.
 
-use alloy::primitives::U256;
-use iono_storage_api::{FundView, Offer};
+use std::time::Duration;
+
+use iono_primitives::ProviderId;
+use iono_records::FundState;
+use iono_storage_messages::Offer;
 use iono_vault::{GRACE, MAX_PIECE_BYTES, Prices, choose};
 use rand::Rng;
 
@@ -15,7 +18,7 @@ const WORST_TIER: u8 = 7;
 /// Least room of an offer that is considered, in bytes.
 const MIN_OFFERED_BYTES: u64 = 8 * MAX_PIECE_BYTES as u64;
 /// A former holder is not chosen again for this time. By then it has deleted the vault, and asks for no arrears.
-const RETURN_AFTER_SECONDS: u64 = 2 * GRACE;
+const RETURN_AFTER: Duration = GRACE.saturating_mul(2);
 /// The part of a holder's bytes that is taken to be read in a month, when offers are compared.
 const MONTHLY_READ_PART: f64 = 0.25;
 /// The chance falls with this power of the cost. A provider's profit is then highest at a third above its own costs.
@@ -52,11 +55,9 @@ impl Candidate {
 }
 
 /// Whether a provider has never held the vault, or was released long enough ago.
-pub fn may_join(provider: u32, view: &FundView) -> bool {
+pub fn may_join(provider: ProviderId, view: &FundState) -> bool {
     view.channels_of(provider).all(|channel| {
-        let had_notice = !channel.closesAt.is_zero();
-        let may_return_at = channel.closesAt + U256::from(RETURN_AFTER_SECONDS);
-        channel.closed && had_notice && may_return_at < U256::from(view.now)
+        channel.closed && channel.closes_at.is_some_and(|closes_at| closes_at + RETURN_AFTER < view.now)
     })
 }
 

@@ -5,9 +5,11 @@
 //! *successors*.
 
 use std::ops::Range;
+use std::time::Duration;
 
-use iono_storage_api::HolderHealth;
-use iono_time::{HOUR, WEEK};
+use iono_primitives::ProviderId;
+use iono_storage_messages::HolderHealth;
+use iono_time::{Timestamp, days};
 
 use super::audit::Visit;
 use super::member::{Member, MemberMap};
@@ -15,7 +17,7 @@ use super::roster::Size;
 
 /// Uncounted rent for such a time delays a release. Less is the usual lag between a holder's rounds and the audits. The
 /// upper bound keeps a holder from staying by answering each audit late.
-const AWAITED_RENT_SECONDS: Range<u64> = 2 * HOUR..WEEK;
+const AWAITED_RENT_TIME: Range<Duration> = Duration::from_hours(2)..days(7);
 
 /// The members that get notice now. `is_data_safe` says that healthy holders alone have all wanted copies of every piece.
 pub fn to_release(
@@ -23,8 +25,8 @@ pub fn to_release(
     visits: &[Visit],
     size: Size,
     is_data_safe: bool,
-    unix_now: u64,
-) -> Vec<u32> {
+    unix_now: Timestamp,
+) -> Vec<ProviderId> {
     let with_journal = visits.iter().filter(|visit| visit.has_journal);
     let mut successors: Vec<&Member> =
         with_journal.filter_map(|visit| members.get(&visit.provider)).collect();
@@ -35,14 +37,14 @@ pub fn to_release(
     if !is_data_safe || successors.len() < size.needed || unheard >= size.write_quorum {
         return Vec::new();
     }
-    let may_go = |provider: &u32| may_go(&members[provider], &successors, size, unix_now);
-    let mut released: Vec<u32> = members.keys().copied().filter(may_go).collect();
+    let may_go = |provider: &ProviderId| may_go(&members[provider], &successors, size, unix_now);
+    let mut released: Vec<ProviderId> = members.keys().copied().filter(may_go).collect();
 
     // Of those that have raised their prices, one goes for each replacement, without waiting until all are replaced. If
     // both stayed, the next indexer would not know of the raise, and would release the replacement, which came later.
     let has_raised_prices =
         |member: &Member| member.health() == HolderHealth::Leaving && member.needs_replacement();
-    let waiting: Vec<u32> = visits
+    let waiting: Vec<ProviderId> = visits
         .iter()
         .filter(|visit| visit.has_journal && !released.contains(&visit.provider))
         .map(|visit| visit.provider)
@@ -55,17 +57,17 @@ pub fn to_release(
 
 /// Whether a release waits for money. A released holder gets no more vouchers, so one that leaves in good standing is
 /// paid first. One above the ceiling is not waited for, since its debt would grow at a price that the owner refuses.
-pub fn awaits_payment(member: &Member, is_paid: bool, now: u64) -> bool {
-    let uncounted_seconds = now.saturating_sub(member.account.counted_at.unwrap_or(now));
+pub fn awaits_payment(member: &Member, is_paid: bool, now: Timestamp) -> bool {
+    let uncounted_time = now.saturating_duration_since(member.account.counted_at.unwrap_or(now));
     // After a change of indexer, its debt may be believed only when its old channel has ended.
     let is_debt_unknown = member.has_taken_vault() && !member.account.has_begun();
-    let is_owed = !is_paid || is_debt_unknown || AWAITED_RENT_SECONDS.contains(&uncounted_seconds);
+    let is_owed = !is_paid || is_debt_unknown || AWAITED_RENT_TIME.contains(&uncounted_time);
     is_owed && member.health() == HolderHealth::Leaving && !member.is_too_expensive
 }
 
 /// A released holder cannot be chosen again for two months. So one that could serve again is kept until the vault has
 /// all the holders that it wants. For one that has to go, the spare holders are replacement enough.
-fn may_go(member: &Member, successors: &[&Member], size: Size, unix_now: u64) -> bool {
+fn may_go(member: &Member, successors: &[&Member], size: Size, unix_now: Timestamp) -> bool {
     let is_replaced = successors.len() >= size.wanted;
     match member.health() {
         HolderHealth::Healthy | HolderHealth::Unreachable => false,

@@ -10,9 +10,8 @@
 
 use std::cmp::Reverse;
 
-use alloy::primitives::aliases::U160;
-use iono_storage_api::{FundView, is_lasting};
-use iono_usage::Channel;
+use iono_primitives::ProviderId;
+use iono_records::{Channel, FundState};
 use iono_vault::Descriptor;
 
 use super::member::{Member, MemberMap};
@@ -42,18 +41,18 @@ impl Size {
 
 /// Adds the holders that the fund's channels name, as after the loss of the database, and notes the order in which all
 /// members came. Returns whether any was added.
-pub fn adopt(members: &mut MemberMap, view: &FundView) -> bool {
+pub fn adopt(members: &mut MemberMap, view: &FundState) -> bool {
     let known = members.len();
     for provider in view.providers() {
         // Channels that have ended name the holders of a closed fund, which matters only if no holder is known.
-        if known == 0 || view.channels_of(provider).any(is_lasting) {
+        if known == 0 || view.channels_of(provider).any(Channel::is_lasting) {
             members.entry(provider).or_default();
         }
     }
     for (provider, member) in members.iter_mut() {
         // A closed channel can be that of an earlier stay.
         let is_of_this_stay =
-            |channel: &Channel| channel.key.payee == U160::from(*provider) && !channel.closed;
+            |channel: &Channel| channel.key.provider() == Some(*provider) && !channel.closed;
         let first_channel = view.channels.iter().position(is_of_this_stay);
         member.notes.seniority = member.notes.seniority.or(first_channel);
     }
@@ -61,8 +60,8 @@ pub fn adopt(members: &mut MemberMap, view: &FundView) -> bool {
 }
 
 /// The members that get channels, in the order in which they came. The next indexer reads that order from the channels.
-pub fn by_seniority(members: &MemberMap) -> Vec<u32> {
-    let mut providers: Vec<u32> = members.keys().copied().collect();
+pub fn by_seniority(members: &MemberMap) -> Vec<ProviderId> {
+    let mut providers: Vec<ProviderId> = members.keys().copied().collect();
     providers.retain(|provider| !members[provider].has_closed_channel);
     providers.sort_by_key(|provider| members[provider].notes.seniority.unwrap_or(usize::MAX));
     providers
@@ -77,8 +76,8 @@ pub fn forget_records(members: &mut MemberMap) {
 
 /// The members that an indexer forgets while it does not manage the fund, since the manager has replaced them.
 /// Otherwise it would open new channels to them if it became the manager again.
-pub fn released_by_another(members: &MemberMap, view: &FundView, size: Size) -> Vec<u32> {
-    let is_holder = |provider: &u32| view.channels_of(*provider).any(is_lasting);
+pub fn released_by_another(members: &MemberMap, view: &FundState, size: Size) -> Vec<ProviderId> {
+    let is_holder = |provider: &ProviderId| view.channels_of(*provider).any(Channel::is_lasting);
     // Channels also end when the owner closes the fund, and then nobody has taken the data over.
     if view.providers().into_iter().filter(is_holder).count() < size.wanted {
         return Vec::new();
@@ -128,9 +127,9 @@ pub fn review(members: &mut MemberMap, size: Size) -> usize {
 
 /// The members that could count. First come those that were kept before, then those with room, then those that were
 /// chosen earlier, so that a stand-in does not displace the holder for which it came.
-fn ranked(members: &MemberMap) -> Vec<u32> {
+fn ranked(members: &MemberMap) -> Vec<ProviderId> {
     let could_count = |member: &Member| Member { is_surplus: false, ..member.clone() }.health().counts();
-    let mut providers: Vec<u32> =
+    let mut providers: Vec<ProviderId> =
         members.keys().copied().filter(|provider| could_count(&members[provider])).collect();
     providers.sort_by_key(|provider| {
         let member = &members[provider];
@@ -140,7 +139,7 @@ fn ranked(members: &MemberMap) -> Vec<u32> {
     providers
 }
 
-fn vacancies(members: &MemberMap, kept: &[u32], size: Size) -> usize {
+fn vacancies(members: &MemberMap, kept: &[ProviderId], size: Size) -> usize {
     let with_room = kept.iter().filter(|provider| !members[*provider].is_full()).count();
     if kept.len() < size.wanted {
         // A holder that may come back keeps its place. It gets a stand-in only if writes and repairs need one.

@@ -2,6 +2,8 @@
 
 use std::time::{Duration, Instant};
 
+use iono_primitives::ProviderId;
+
 use super::audit::Visit;
 use super::audit_result::AuditResult;
 
@@ -13,7 +15,7 @@ pub struct Schedule {
     audited_at: Option<Instant>,
     cycle_began_at: Option<Instant>,
     /// The holders that counted at the last repair, or `None` before the first.
-    repaired_with: Option<Vec<u32>>,
+    repaired_with: Option<Vec<ProviderId>>,
 }
 
 impl Schedule {
@@ -49,25 +51,25 @@ impl Schedule {
 
     /// A repair is due when other holders count than at the last one, and after every answer to an audit, also a late
     /// one, since that may have shown lost copies.
-    pub fn is_repair_due(&self, counted_holders: &[u32], visits: &[Visit]) -> bool {
+    pub fn is_repair_due(&self, counted_holders: &[ProviderId], visits: &[Visit]) -> bool {
         self.repaired_with.as_deref() != Some(counted_holders) || visits.iter().any(Visit::has_answered_audit)
     }
 
     /// Whether a paused repair has to begin anew, since pieces may now have fewer copies than those that it is at.
-    pub fn has_new_losses(&self, counted_holders: &[u32], visits: &[Visit]) -> bool {
+    pub fn has_new_losses(&self, counted_holders: &[ProviderId], visits: &[Visit]) -> bool {
         let has_failed = |visit: &Visit| visit.verdict == Some(AuditResult::Failed);
         self.repaired_with.as_deref() != Some(counted_holders) || visits.iter().any(has_failed)
     }
 
     /// A repair that has failed is not repeated before it is due again, since each attempt costs traffic.
-    pub fn note_repair(&mut self, counted_holders: Vec<u32>) {
+    pub fn note_repair(&mut self, counted_holders: Vec<ProviderId>) {
         self.repaired_with = Some(counted_holders);
     }
 }
 
 /// Whether a silent holder is back. It may refuse reads until it has the rent for its absence, which only an audit
 /// round pays.
-pub fn has_any_returned(were_silent: &[u32], visits: &[Visit]) -> bool {
+pub fn has_any_returned(were_silent: &[ProviderId], visits: &[Visit]) -> bool {
     visits
         .iter()
         .any(|visit| were_silent.contains(&visit.provider) && visit.verdict == Some(AuditResult::Passed))

@@ -4,30 +4,32 @@
 //! time of absence runs only in rounds in which another one answers.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
-use iono_time::HOUR;
+use iono_primitives::ProviderId;
+use iono_time::Timestamp;
 
 use super::audit::Visit;
 use super::audit_result::AuditResult;
 use super::member::{Member, MemberMap};
 
 /// If more time lies between two missed answers, the indexer was stopped or cut off, and knows nothing about it.
-const MAX_WATCHED_GAP_SECONDS: u64 = 2 * HOUR;
+const MAX_WATCHED_GAP: Duration = Duration::from_hours(2);
 
 /// The time of a round, and the indexer's grace period.
 #[derive(Debug, Clone, Copy)]
 pub struct Clock {
     /// The time by the indexer's clock.
-    pub unix_now: u64,
+    pub unix_now: Timestamp,
     /// The time of absence after which a holder's copies no longer count.
-    pub silence_seconds: u64,
+    pub silence_timeout: Duration,
 }
 
 /// Notes a round's heartbeats. `free_bytes` has the room of each holder that has answered. In an audit round, each member
 /// owes an audit from then on, whether it has answered or not.
 pub fn note_heartbeats(
     members: &mut MemberMap,
-    free_bytes: &BTreeMap<u32, u64>,
+    free_bytes: &BTreeMap<ProviderId, u64>,
     is_audit_round: bool,
     clock: Clock,
 ) {
@@ -64,11 +66,11 @@ fn note_no_answer(member: &mut Member, does_link_work: bool, clock: Clock) {
         return;
     }
     let missed_before_at = member.notes.missed_at.replace(clock.unix_now).unwrap_or(clock.unix_now);
-    let gap_seconds = clock.unix_now.saturating_sub(missed_before_at);
-    if gap_seconds <= MAX_WATCHED_GAP_SECONDS.max(clock.silence_seconds) {
-        member.notes.absent_seconds += gap_seconds;
+    let gap = clock.unix_now.saturating_duration_since(missed_before_at);
+    if gap <= MAX_WATCHED_GAP.max(clock.silence_timeout) {
+        member.notes.absent_for += gap;
     }
-    if member.notes.absent_seconds >= clock.silence_seconds {
+    if member.notes.absent_for >= clock.silence_timeout {
         member.is_silent = true;
         member.notes.last_silent_at = Some(clock.unix_now);
     }

@@ -8,10 +8,10 @@
 //! The channels are also the chain's only list of a vault's holders. So a new indexer must not end those of the former
 //! one all at once.
 
-use alloy::primitives::aliases::{U96, U160};
-use alloy::primitives::{Address, U256};
-use iono_storage_api::{FundView, PreciseAmount, TokenUnits, is_lasting};
-use iono_usage::{Channel, SignedVoucher};
+use alloy_primitives::aliases::{U96, U160};
+use alloy_primitives::{Address, U256};
+use iono_primitives::ProviderId;
+use iono_records::{Channel, FundState, PreciseAmount, SignedVoucher, TokenUnits};
 
 /// Cents that a new channel reserves, and that a raise adds at least.
 pub const MIN_RESERVE_CENTS: u64 = 10;
@@ -48,12 +48,12 @@ impl Reserve {
     }
 
     /// Whether a channel with this limit needs a raise.
-    pub fn coverage(self, earned: PreciseAmount, limit: TokenUnits, view: &FundView) -> Coverage {
+    pub fn coverage(self, earned: PreciseAmount, limit: TokenUnits, view: &FundState) -> Coverage {
         if limit > view.units(earned + self.minimum) { Coverage::Sufficient } else { Coverage::Short }
     }
 
     /// By how much a channel's limit should rise, if the fund has the money.
-    pub fn wanted_raise(self, earned: PreciseAmount, limit: TokenUnits, view: &FundView) -> TokenUnits {
+    pub fn wanted_raise(self, earned: PreciseAmount, limit: TokenUnits, view: &FundState) -> TokenUnits {
         if self.coverage(earned, limit, view) == Coverage::Sufficient {
             return TokenUnits::ZERO;
         }
@@ -64,29 +64,29 @@ impl Reserve {
 }
 
 /// What the fund's free money and its daily limit allow the indexer to reserve.
-pub fn reservable(view: &FundView) -> TokenUnits {
+pub fn reservable(view: &FundState) -> TokenUnits {
     let fund = &view.fund;
-    let left_today = U256::from(fund.settings.dailyLimit).saturating_sub(fund.reservedToday);
+    let left_today = fund.settings.daily_limit.saturating_sub(fund.reserved_today);
     fund.free.min(left_today)
 }
 
 /// Takes as much of `wanted` from the view's free money as is allowed, and returns that amount.
-pub fn reserve(view: &mut FundView, wanted: TokenUnits) -> TokenUnits {
+pub fn reserve(view: &mut FundState, wanted: TokenUnits) -> TokenUnits {
     let amount = wanted.min(reservable(view));
     view.fund.free -= amount;
-    view.fund.reservedToday += amount;
+    view.fund.reserved_today += amount;
     amount
 }
 
 /// The newest lasting channel to `payee` that `signer` signs for.
-pub fn lasting_channel(view: &FundView, payee: U160, signer: Address) -> Option<&Channel> {
+pub fn lasting_channel(view: &FundState, payee: U160, signer: Address) -> Option<&Channel> {
     view.channels
         .iter()
-        .rfind(|channel| channel.key.payee == payee && channel.signer == signer && is_lasting(channel))
+        .rfind(|channel| channel.key.payee == payee && channel.signer == signer && channel.is_lasting())
 }
 
 /// The salt of a payee's next channel. It follows from the chain, so a repeated attempt opens no second channel.
-pub fn next_salt(view: &FundView, payee: U160) -> U96 {
+pub fn next_salt(view: &FundState, payee: U160) -> U96 {
     let earlier = view.channels.iter().filter(|channel| channel.key.payee == payee);
     match earlier.map(|channel| channel.key.salt).max() {
         Some(highest) => highest.saturating_add(U96::ONE),
@@ -105,9 +105,9 @@ pub fn next_total(
 }
 
 /// The lasting channel with the most money left, if that is more than a little.
-pub fn fullest_channel(view: &FundView) -> Option<&Channel> {
+pub fn fullest_channel(view: &FundState) -> Option<&Channel> {
     let unspent = |channel: &Channel| channel.limit.saturating_sub(channel.paid);
-    let lasting = view.channels.iter().filter(|channel| is_lasting(channel));
+    let lasting = view.channels.iter().filter(|channel| channel.is_lasting());
     let fullest = lasting.max_by_key(|channel| unspent(channel))?;
     (unspent(fullest) >= view.cents(MIN_UNSPENT_CENTS)).then_some(fullest)
 }
@@ -127,17 +127,16 @@ pub enum Ending {
 /// `unheard` those that have not answered this manager yet. They would lose their last vouchers with their channels.
 pub fn ending(
     channel: &Channel,
-    view: &FundView,
+    view: &FundState,
     manager: Address,
-    holders: &[u32],
-    unheard: &[u32],
+    holders: &[ProviderId],
+    unheard: &[ProviderId],
 ) -> Ending {
     if channel.closed {
         return Ending::Keep;
     }
-    let has_notice = !channel.closesAt.is_zero();
-    if has_notice {
-        let is_over = channel.closesAt <= U256::from(view.now);
+    if let Some(closes_at) = channel.closes_at {
+        let is_over = closes_at <= view.now;
         return if is_over { Ending::Close } else { Ending::Keep };
     }
     // The manager gives notice on its own channels when it releases a holder. The rest of this function is about
@@ -147,8 +146,9 @@ pub fn ending(
     }
     // The channels name the holders, so a holder keeps the channel of a former indexer until it has a new one.
     let payee = channel.key.payee;
-    let is_holder = holders.iter().any(|provider| U160::from(*provider) == payee);
-    let is_heard = unheard.iter().all(|provider| U160::from(*provider) != payee);
+    let provider = channel.key.provider();
+    let is_holder = provider.is_some_and(|provider| holders.contains(&provider));
+    let is_heard = provider.is_none_or(|provider| !unheard.contains(&provider));
     let is_replaced = is_heard && lasting_channel(view, payee, manager).is_some();
     if is_replaced || !is_holder || has_to_free_money(channel, view) {
         Ending::GiveNotice
@@ -167,8 +167,8 @@ pub fn is_left_over(voucher: &SignedVoucher, channel: &Channel, manager: Address
 
 /// Whether an old channel has to end to free money. Without free money no new channel can be opened, so the fullest
 /// ends first, while the others name the holders.
-fn has_to_free_money(channel: &Channel, view: &FundView) -> bool {
-    let is_any_ending = view.channels.iter().any(|other| !other.closed && !is_lasting(other));
+fn has_to_free_money(channel: &Channel, view: &FundState) -> bool {
+    let is_any_ending = view.channels.iter().any(|other| !other.closed && !other.is_lasting());
     let is_fullest = fullest_channel(view).is_some_and(|fullest| fullest.key == channel.key);
     view.fund.free.is_zero() && !is_any_ending && is_fullest
 }

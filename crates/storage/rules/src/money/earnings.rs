@@ -1,9 +1,9 @@
 //! What a payee has earned, and how much of that the indexer has signed. Each holder has an account, and so has the
 //! indexer for its fee.
 
-use alloy::primitives::aliases::U96;
-use iono_storage_api::{FundView, PreciseAmount, TokenUnits};
-use iono_usage::Channel;
+use alloy_primitives::aliases::U96;
+use iono_records::{Channel, FundState, PreciseAmount, TokenUnits};
+use iono_time::Timestamp;
 use serde::{Deserialize, Serialize};
 
 /// The totals of a payee's present channel. The database has its fields in this order.
@@ -18,12 +18,12 @@ pub struct Account {
     /// The total of the highest voucher for this channel.
     pub signed: TokenUnits,
     /// The chain's time up to which `earned` includes rent.
-    pub counted_at: Option<u64>,
+    pub counted_at: Option<Timestamp>,
 }
 
 impl Account {
     /// Moves the account to `channel` if that is a later one. What was earned and never signed moves along.
-    pub fn follow(&mut self, channel: &Channel, view: &FundView) {
+    pub fn follow(&mut self, channel: &Channel, view: &FundState) {
         let is_later = self.salt.is_none_or(|salt| salt < channel.key.salt);
         if !is_later {
             return;
@@ -51,29 +51,29 @@ impl Account {
     }
 
     /// Raises the signed total to what is earned, as far as the channel's limit allows. It never falls.
-    pub fn sign_up_to(&mut self, limit: TokenUnits, view: &FundView) {
+    pub fn sign_up_to(&mut self, limit: TokenUnits, view: &FundState) {
         let payable = view.units(self.earned).min(limit);
         self.signed = self.signed.max(payable);
     }
 
     /// Whether all that is earned is signed.
-    pub fn is_paid(&self, view: &FundView) -> bool {
+    pub fn is_paid(&self, view: &FundState) -> bool {
         self.signed >= view.units(self.earned)
     }
 
     /// The part of the debt that a holder claims which this account does not know of yet.
-    pub fn uncounted(&self, claimed_debt: PreciseAmount, view: &FundView) -> PreciseAmount {
+    pub fn uncounted(&self, claimed_debt: PreciseAmount, view: &FundState) -> PreciseAmount {
         claimed_debt.saturating_sub(self.unsigned(view))
     }
 
     /// Takes for earned what the owner has signed beyond the indexer's count. The owner pays only debts, so that is no
     /// advance on later rent. The indexer calls this when it has counted all of the holder's rent and traffic.
-    pub fn accept_owners_payments(&mut self, view: &FundView) {
+    pub fn accept_owners_payments(&mut self, view: &FundState) {
         self.earned = self.earned.max(view.precise(self.signed));
     }
 
     /// What is earned and not signed.
-    pub fn unsigned(&self, view: &FundView) -> PreciseAmount {
+    pub fn unsigned(&self, view: &FundState) -> PreciseAmount {
         self.earned.saturating_sub(view.precise(self.signed))
     }
 }

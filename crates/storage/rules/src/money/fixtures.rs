@@ -1,17 +1,18 @@
 //! Values for the tests of rules. Amounts are written in cents of a token that is worth a dollar.
 
-use alloy::primitives::aliases::{U96, U160};
-use alloy::primitives::{Address, B256, Bytes, U256};
-use iono_client::token::Token;
-use iono_storage_api::{FundView, PreciseAmount, TokenUnits};
-use iono_usage::{Channel, ChannelKey, Fund, SignedVoucher};
+use alloy_primitives::aliases::{U96, U160};
+use alloy_primitives::{Address, B256, Bytes, U256};
+use iono_records::{
+    Channel, ChannelKey, Fund, FundState, PreciseAmount, SignedVoucher, TokenRate, TokenUnits,
+};
+use iono_time::Timestamp;
 use iono_vault::{Price, Prices};
 
 pub(crate) const TERABYTE: u64 = 1_000_000_000_000;
 /// Keeping a terabyte costs a cent an hour, and sending it a dollar.
 pub(crate) const PRICES: Prices = Prices { storage: Price(720_000_000), traffic: Price(100_000_000) };
 pub(crate) const TOKEN_PRICE: u128 = 100_000_000;
-pub(crate) const NOW: u64 = 1_000_000_000;
+pub(crate) const NOW: Timestamp = Timestamp::from_secs(1_000_000_000);
 pub(crate) const MANAGER: Address = Address::repeat_byte(1);
 
 pub(crate) fn precise(cents: u64) -> PreciseAmount {
@@ -23,19 +24,11 @@ pub(crate) fn units(cents: u64) -> TokenUnits {
 }
 
 /// A fund without channels and without a daily limit.
-pub(crate) fn fund(free_cents: u64) -> FundView {
+pub(crate) fn fund(free_cents: u64) -> FundState {
     let mut fund = Fund { free: units(free_cents), ..Fund::default() };
-    fund.settings.dailyLimit = U96::MAX;
-    let token = Token {
-        id: 1,
-        symbol: "USD".to_owned(),
-        asset: Address::ZERO,
-        decimals: 6,
-        enabled: true,
-        spon: false,
-        price: TOKEN_PRICE,
-    };
-    FundView { fund, token, channels: Vec::new(), now: NOW }
+    fund.settings.daily_limit = U256::from(U96::MAX);
+    let rate = TokenRate { decimals: 6, price: TOKEN_PRICE, is_enabled: true };
+    FundState { fund, rate, channels: Vec::new(), now: NOW }
 }
 
 /// A provider's first channel, which [`MANAGER`] signs for.

@@ -8,26 +8,30 @@
 //! No debt is taken over as an amount. It is turned into the time since which the holder is unpaid, and the usual rule
 //! of rent then pays for that time.
 
-use alloy::primitives::U256;
-use iono_storage_api::{FundView, PreciseAmount, Statement, TokenUnits};
-use iono_time::DAY;
+use std::time::Duration;
+
+use alloy_primitives::U256;
+use iono_primitives::ProviderId;
+use iono_records::{FundState, PreciseAmount, TokenUnits};
+use iono_storage_messages::Statement;
+use iono_time::{Timestamp, days};
 use iono_vault::{GRACE, Price};
 
 use super::earnings::Account;
-use super::rent::seconds_to_earn;
+use super::rent::time_to_earn;
 
 /// A holder is believed to have waited for its rent at most this much longer than the median holder.
-const MAX_SECONDS_BEFORE_MEDIAN: u64 = DAY;
+const MAX_TIME_BEFORE_MEDIAN: Duration = days(1);
 /// Longest unpaid time that is believed. Holders keep an unpaid vault no longer.
-const MAX_UNPAID_SECONDS: u64 = 6 * GRACE;
+const MAX_UNPAID_TIME: Duration = GRACE.saturating_mul(6);
 /// Longest unpaid time that is believed if too few holders answer for their median to be trusted.
-const MAX_UNPAID_SECONDS_WITHOUT_QUORUM: u64 = 7 * DAY;
+const MAX_UNPAID_TIME_WITHOUT_QUORUM: Duration = days(7);
 
 /// What a holder says about its account. Nothing proves it.
 #[derive(Debug, Clone, Copy)]
 pub struct Arrears {
     /// The holder's provider.
-    pub provider: u32,
+    pub provider: ProviderId,
     /// The holder's price for storage.
     pub price: Price,
     /// The bytes that the holder bills.
@@ -35,36 +39,36 @@ pub struct Arrears {
     /// All that the holder has no voucher for.
     pub debt: PreciseAmount,
     /// The time up to which the holder has counted its debt.
-    pub counted_at: u64,
+    pub counted_at: Timestamp,
     /// The time at which a voucher last settled the holder's account.
-    pub paid_at: u64,
+    pub paid_at: Timestamp,
 }
 
 impl Arrears {
     /// The time since which the holder misses its rent. Its debt tells that more exactly than `paid_at`, which allows
     /// small arrears and ignores partial payments.
-    fn unpaid_since(&self, view: &FundView) -> u64 {
-        match self.seconds_to_earn(self.debt, view) {
-            Some(seconds) => self.counted_at.saturating_sub(seconds),
+    fn unpaid_since(&self, view: &FundState) -> Timestamp {
+        match self.time_to_earn(self.debt, view) {
+            Some(unpaid_time) => self.counted_at - unpaid_time,
             None => self.paid_at,
         }
     }
 
-    fn seconds_to_earn(&self, amount: PreciseAmount, view: &FundView) -> Option<u64> {
-        seconds_to_earn(amount, self.price, self.bytes, view)
+    fn time_to_earn(&self, amount: PreciseAmount, view: &FundState) -> Option<Duration> {
+        time_to_earn(amount, self.price, self.bytes, view)
     }
 }
 
 /// The earliest time since which a holder is believed to be unpaid on its word. All were paid at about the same time, so
 /// none has waited much longer than most. `paid_times` has the `paid_at` of each holder that answers.
 #[must_use]
-pub fn earliest_believed(mut paid_times: Vec<u64>, quorum: usize, now: u64) -> u64 {
+pub fn earliest_believed(mut paid_times: Vec<Timestamp>, quorum: usize, now: Timestamp) -> Timestamp {
     let has_quorum = paid_times.len() >= quorum;
-    let max_unpaid_seconds = if has_quorum { MAX_UNPAID_SECONDS } else { MAX_UNPAID_SECONDS_WITHOUT_QUORUM };
+    let max_unpaid_time = if has_quorum { MAX_UNPAID_TIME } else { MAX_UNPAID_TIME_WITHOUT_QUORUM };
     paid_times.sort_unstable();
     let Some(median) = paid_times.get(paid_times.len() / 2) else { return now };
-    let earliest = median.saturating_sub(MAX_SECONDS_BEFORE_MEDIAN);
-    earliest.clamp(now.saturating_sub(max_unpaid_seconds), now)
+    let earliest = *median - MAX_TIME_BEFORE_MEDIAN;
+    earliest.clamp(now - max_unpaid_time, now)
 }
 
 /// The result of [`begin_account`].
@@ -73,7 +77,7 @@ pub enum Beginning {
     /// The holder earns from now on.
     Begun {
         /// The time at which the holder is believed to have been paid last.
-        paid_at: u64,
+        paid_at: Timestamp,
     },
     /// The holder has waited longer than most, but could be hiding a later voucher. That shows when its old channel has
     /// ended. Until then its account is unchanged.
@@ -87,8 +91,8 @@ pub fn begin_account(
     account: &mut Account,
     arrears: &Arrears,
     statement: Option<&Statement>,
-    mut earliest: u64,
-    view: &FundView,
+    mut earliest: Timestamp,
+    view: &FundState,
 ) -> Beginning {
     let unpaid_since = arrears.unpaid_since(view);
     if unpaid_since < earliest
@@ -105,8 +109,9 @@ pub fn begin_account(
         earliest = proven_since;
     }
     // Time that this indexer has counted and paid itself is not paid again.
-    let known_paid_until = if account.is_paid(view) { account.counted_at.unwrap_or(0) } else { 0 };
-    let believed = |claimed_time: u64| claimed_time.max(known_paid_until).clamp(earliest, view.now);
+    let known_paid_until =
+        if account.is_paid(view) { account.counted_at.unwrap_or(Timestamp::EPOCH) } else { Timestamp::EPOCH };
+    let believed = |claimed_time: Timestamp| claimed_time.max(known_paid_until).clamp(earliest, view.now);
     account.earned = view.precise(account.signed);
     account.counted_at = Some(believed(unpaid_since));
     Beginning::Begun { paid_at: believed(arrears.paid_at) }
@@ -117,8 +122,8 @@ fn proven_unpaid_since(
     account: &Account,
     arrears: &Arrears,
     statement: &Statement,
-    view: &FundView,
-) -> Option<u64> {
+    view: &FundState,
+) -> Option<Timestamp> {
     let key = &statement.voucher.key;
     view.channels_of(arrears.provider).find(|channel| channel.key == *key)?;
     let mut paid = TokenUnits::ZERO;
@@ -135,8 +140,8 @@ fn proven_unpaid_since(
         paid += total;
     }
     let unpaid = statement.earned.checked_sub(view.precise(paid))?;
-    let since = statement.counted_at.saturating_sub(arrears.seconds_to_earn(unpaid, view)?);
-    Some(since.max(view.now.saturating_sub(MAX_UNPAID_SECONDS)))
+    let since = statement.counted_at - arrears.time_to_earn(unpaid, view)?;
+    Some(since.max(view.now - MAX_UNPAID_TIME))
 }
 
 #[cfg(test)]

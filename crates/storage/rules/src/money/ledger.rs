@@ -11,14 +11,17 @@
 //!
 //! There is no I/O here. All times are the chain's.
 
-use alloy::primitives::U256;
-use iono_storage_api::{Bill, FundView, PreciseAmount, SignedStatement, Statement, TokenUnits};
-use iono_time::DAY;
-use iono_usage::{Channel, SignedVoucher};
+use std::time::Duration;
+
+use alloy_primitives::U256;
+use iono_primitives::ProviderId;
+use iono_records::{Channel, FundState, PreciseAmount, SignedVoucher, TokenUnits};
+use iono_storage_messages::{Bill, SignedStatement, Statement};
+use iono_time::{Timestamp, days};
 use iono_vault::{FormatError, GRACE, Price, Prices, decode, encode};
 use serde::{Deserialize, Serialize};
 
-use super::rent::{Holding, seconds_to_earn};
+use super::rent::{Holding, time_to_earn};
 
 /// The part of its count that the holder goes without, since the indexer counts the bytes at other moments, and pays
 /// nothing for the time of a failed audit.
@@ -27,11 +30,11 @@ const TOLERATED_PERCENT: u64 = 2;
 const CREDIT_CENTS: u64 = 100;
 /// A vault whose fund could pay is kept this many times as long. Its indexer may be lost while its owner is away.
 const FUNDED_GRACE_FACTOR: u64 = 6;
-/// Most seconds that one count adds to the unpaid time, so that one wrong time from an RPC does not delete a vault.
-const MAX_UNPAID_STEP_SECONDS: u64 = DAY;
+/// Most time that one count adds to the unpaid time, so that one wrong time from an RPC does not delete a vault.
+const MAX_UNPAID_STEP: Duration = days(1);
 /// Longest time for which expired pieces wait for a debt within the credit. A small vault owes no more after weeks of a
 /// cut link.
-const SMALL_DEBT_WAIT_SECONDS: u64 = 60 * DAY;
+const SMALL_DEBT_WAIT: Duration = days(60);
 
 /// A vault's money. The database has its fields in this order.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -41,19 +44,20 @@ pub struct Account {
     /// What has been redeemed, or can be with the vouchers.
     pub paid: PreciseAmount,
     /// The time up to which `owed` includes rent.
-    pub counted_at: u64,
+    pub counted_at: Timestamp,
     /// The sent bytes that `owed` includes.
     counted_sent_bytes: u64,
     /// The highest voucher of each channel, with the one that came last at the end.
     vouchers: Vec<SignedVoucher>,
     /// The time at which a voucher last left no more than a day's rent unpaid, or at which the vault came.
-    pub paid_at: u64,
+    pub paid_at: Timestamp,
     /// The vault owes more than its credit.
     pub is_in_arrears: bool,
     /// The fund has no open channel to the holder's provider.
     pub lacks_channel: bool,
     /// The time that counts towards the vault's deletion; see [`Account::is_given_up`].
-    deletion_clock_seconds: u64,
+    #[serde(rename = "deletion_clock_seconds", with = "iono_time::seconds")]
+    deletion_clock: Duration,
     agreement: Agreement,
 }
 
@@ -61,7 +65,7 @@ pub struct Account {
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 struct Agreement {
     /// The time up to which statements have dealt with the rent.
-    until: u64,
+    until: Timestamp,
     /// The part of `owed` that is rent for later time.
     open_rent: PreciseAmount,
     /// The part of `open_rent` that the holder can show data for, and so insists on.
@@ -112,7 +116,7 @@ pub struct Usage {
     /// The billed size of the vault's pieces and journal.
     pub stored_bytes: u64,
     /// The time since the last count for which rent is due.
-    pub seconds: u64,
+    pub billed_time: Duration,
     /// Whether the holder has gone without a count for hours; see
     /// [`Presence::has_missed_rounds`](super::rent::Presence::has_missed_rounds).
     pub has_missed_rounds: bool,
@@ -121,8 +125,8 @@ pub struct Usage {
 }
 
 impl Usage {
-    fn holding_for(self, seconds: u64) -> Holding {
-        Holding { price: self.prices.storage, bytes: self.stored_bytes, seconds }
+    fn holding_for(self, time: Duration) -> Holding {
+        Holding { price: self.prices.storage, bytes: self.stored_bytes, time }
     }
 }
 
@@ -136,7 +140,7 @@ pub struct Redemption<'a> {
 
 impl Account {
     /// The account of a vault that has just come.
-    pub fn opened_at(now: u64) -> Self {
+    pub fn opened_at(now: Timestamp) -> Self {
         let agreement = Agreement { until: now, ..Agreement::default() };
         Self { counted_at: now, paid_at: now, agreement, ..Self::default() }
     }
@@ -164,12 +168,12 @@ impl Account {
 
     /// What the holder asks of the indexer.
     pub fn bill(&self) -> Bill {
-        let seconds_to_deletion = GRACE.saturating_sub(self.deletion_clock_seconds);
+        let time_to_deletion = GRACE.saturating_sub(self.deletion_clock);
         Bill {
             rent: self.agreement.open_rent,
             total_rent: self.agreement.total_rent,
             counted_at: self.counted_at,
-            deletes_at: self.is_unpaid().then_some(self.counted_at + seconds_to_deletion),
+            deletes_at: self.is_unpaid().then_some(self.counted_at + time_to_deletion),
             last_statement: self.agreement.last_statement.clone(),
         }
     }
@@ -177,17 +181,16 @@ impl Account {
     /// The time up to which rent is settled. Pieces that had expired by then are not needed to prove the debt, since
     /// the `billed_bytes` have earned as much since. A small debt may never be paid, so only arrears keep pieces for
     /// more than 60 days.
-    pub fn settled_until(&self, price: Price, billed_bytes: u64, view: &FundView) -> u64 {
+    pub fn settled_until(&self, price: Price, billed_bytes: u64, view: &FundState) -> Timestamp {
         // A voucher is rounded down to the token's smallest unit.
         let debt = self.owed.saturating_sub(self.paid + view.precise(TokenUnits::ONE));
-        let unpaid_seconds = seconds_to_earn(debt, price, billed_bytes, view).unwrap_or(0);
-        let waited_seconds =
-            if self.is_in_arrears { unpaid_seconds } else { unpaid_seconds.min(SMALL_DEBT_WAIT_SECONDS) };
-        view.now.saturating_sub(waited_seconds)
+        let unpaid_time = time_to_earn(debt, price, billed_bytes, view).unwrap_or_default();
+        let waited = if self.is_in_arrears { unpaid_time } else { unpaid_time.min(SMALL_DEBT_WAIT) };
+        view.now - waited
     }
 
     /// The chain's time, as far as the holder knows it without reading the chain.
-    pub fn estimated_now(&self, unix_now: u64) -> u64 {
+    pub fn estimated_now(&self, unix_now: Timestamp) -> Timestamp {
         self.counted_at.max(unix_now)
     }
 
@@ -203,11 +206,11 @@ impl Account {
 
     /// Whether the vault has been unpaid for so long that it is deleted.
     pub fn is_given_up(&self) -> bool {
-        self.deletion_clock_seconds >= GRACE
+        self.deletion_clock >= GRACE
     }
 
     /// Brings the account up to the time of `view`. `provider` is the holder's own.
-    pub fn count(&mut self, usage: Usage, payment: Option<Payment>, provider: u32, view: &FundView) {
+    pub fn count(&mut self, usage: Usage, payment: Option<Payment>, provider: ProviderId, view: &FundState) {
         let was_unpaid = self.is_unpaid();
         let has_taken_voucher =
             payment.as_ref().is_some_and(|payment| self.keep_if_highest(payment.voucher().clone()));
@@ -221,7 +224,7 @@ impl Account {
             .fold(U256::ZERO, U256::saturating_add);
         self.agreement.uncovered = view.precise(uncovered_units);
 
-        let daily_rent = view.rent(usage.prices.storage, usage.stored_bytes, DAY);
+        let daily_rent = view.rent(usage.prices.storage, usage.stored_bytes, days(1));
         let credit = view.precise(view.cents(CREDIT_CENTS)).max(daily_rent);
         if has_taken_voucher && let Some(Payment::Statement(signed)) = payment {
             self.agree(&signed.statement, usage, credit, view);
@@ -233,9 +236,9 @@ impl Account {
         // Only time between two counts that both find the vault unpaid brings its deletion nearer. Before the first of
         // them, it may have been paid until a moment ago.
         if !self.is_unpaid() {
-            self.deletion_clock_seconds = 0;
+            self.deletion_clock = Duration::ZERO;
         } else if was_unpaid {
-            self.deletion_clock_seconds += self.seconds_towards_deletion(usage.seconds, view);
+            self.deletion_clock += self.time_towards_deletion(usage.billed_time, view);
         }
 
         // A voucher is rounded down to the token's smallest unit, which can be more than a small vault's daily rent.
@@ -250,7 +253,7 @@ impl Account {
     pub fn due_redemption(&self, channel: &Channel, min_value: TokenUnits) -> Option<Redemption<'_>> {
         let voucher = self.redeemable_voucher(channel)?;
         let value = self.paid_through(channel) - channel.paid;
-        let is_last_chance = self.is_given_up() || !channel.closesAt.is_zero();
+        let is_last_chance = self.is_given_up() || channel.closes_at.is_some();
         let is_due = !value.is_zero() && (is_last_chance || value >= min_value);
         is_due.then_some(Redemption { voucher, value })
     }
@@ -265,8 +268,8 @@ impl Account {
         true
     }
 
-    fn add_usage(&mut self, usage: Usage, view: &FundView) {
-        let rent = view.rent(usage.prices.storage, usage.stored_bytes, usage.seconds);
+    fn add_usage(&mut self, usage: Usage, view: &FundState) {
+        let rent = view.rent(usage.prices.storage, usage.stored_bytes, usage.billed_time);
         let newly_sent_bytes = usage.total_sent_bytes - self.counted_sent_bytes;
         let traffic = view.cost(usage.prices.traffic, newly_sent_bytes);
         self.owed += rent + traffic;
@@ -274,7 +277,7 @@ impl Account {
         self.counted_sent_bytes = usage.total_sent_bytes;
 
         let agreement = &mut self.agreement;
-        let kept = usage.holding_for(self.counted_at.saturating_sub(agreement.until));
+        let kept = usage.holding_for(self.counted_at.saturating_duration_since(agreement.until));
         agreement.open_rent += rent;
         agreement.total_rent += rent;
         // Pieces expire only in the holder's rounds. One that has missed rounds may have billed pieces that should have
@@ -287,7 +290,7 @@ impl Account {
     ///
     /// Say that the holder has counted 100 cents, 10 of them after the statement's time, and has data to show for 80 of
     /// the other 90. A statement of 85 makes the total 95. One of 70 lacks 10, which are waived or stay a debt.
-    fn agree(&mut self, statement: &Statement, usage: Usage, credit: PreciseAmount, view: &FundView) {
+    fn agree(&mut self, statement: &Statement, usage: Usage, credit: PreciseAmount, view: &FundState) {
         let until = statement.counted_at.min(self.counted_at);
         let Some(channel) = view.channel(&statement.voucher.key) else { return };
         // An older statement, whether delayed or replayed, must not undo what a later one has agreed.
@@ -315,13 +318,13 @@ impl Account {
 
     fn divide_open_rent(
         &self,
-        until: u64,
+        until: Timestamp,
         statement: &Statement,
         usage: Usage,
-        view: &FundView,
+        view: &FundState,
     ) -> DividedRent {
         let Agreement { open_rent, provable_rent, total_rent, .. } = self.agreement;
-        let kept_later = usage.holding_for(self.counted_at - until);
+        let kept_later = usage.holding_for(self.counted_at.saturating_duration_since(until));
         let unbilled_rent = match statement.billed_rent {
             Some(billed_rent) => total_rent.saturating_sub(billed_rent).min(open_rent),
             None if until == self.agreement.until => open_rent,
@@ -369,20 +372,20 @@ impl Account {
     }
 
     /// How much of an unpaid time counts towards the vault's deletion.
-    fn seconds_towards_deletion(&self, unpaid_seconds: u64, view: &FundView) -> u64 {
+    fn time_towards_deletion(&self, unpaid_time: Duration, view: &FundState) -> Duration {
         // The owner cannot add money while the token takes no deposits.
-        if !view.token.enabled {
-            return 0;
+        if !view.rate.is_enabled {
+            return Duration::ZERO;
         }
-        let seconds = unpaid_seconds.min(MAX_UNPAID_STEP_SECONDS);
+        let time = unpaid_time.min(MAX_UNPAID_STEP);
         let fund_money = view.precise(view.fund.free + view.fund.reserved);
         let could_pay = !self.lacks_channel && fund_money + self.paid >= self.owed;
-        if could_pay { seconds / FUNDED_GRACE_FACTOR } else { seconds }
+        if could_pay { Duration::from_secs(time.as_secs() / FUNDED_GRACE_FACTOR) } else { time }
     }
 }
 
 /// What a voucher promises beyond the limit of its channel. A closed channel will never pay that.
-pub fn uncovered_part(voucher: &SignedVoucher, view: &FundView) -> TokenUnits {
+pub fn uncovered_part(voucher: &SignedVoucher, view: &FundState) -> TokenUnits {
     match view.channel(&voucher.key) {
         Some(channel) if channel.closed => TokenUnits::ZERO,
         Some(channel) => U256::from(voucher.total).saturating_sub(channel.limit),

@@ -3,8 +3,10 @@
 //! Only the owner's key can set a limit. The rent is worked out from the owner's own journal and ceiling, so the
 //! indexer cannot have it raised.
 
-use alloy::primitives::U256;
-use iono_storage_api::{FundView, TokenUnits};
+use std::time::Duration;
+
+use alloy_primitives::U256;
+use iono_records::{FundState, TokenUnits};
 use iono_vault::{DATA_SHARDS, MONTH, Price, SHARDS};
 
 /// An automatic limit ends in these digits of the token's smallest unit. The contract has no other place for the
@@ -43,8 +45,8 @@ pub enum DailyLimit {
 impl DailyLimit {
     /// Reads the limit that a fund has on the chain.
     #[must_use]
-    pub fn of(view: &FundView) -> Self {
-        Self::decode(U256::from(view.fund.settings.dailyLimit))
+    pub fn of(view: &FundState) -> Self {
+        Self::decode(view.fund.settings.daily_limit)
     }
 
     fn decode(amount: TokenUnits) -> Self {
@@ -74,14 +76,14 @@ pub fn first(balance: TokenUnits, minimum: TokenUnits) -> TokenUnits {
 /// It has room for a month's rent. So the indexer can pay a vault's debts on the day on which money comes, and a
 /// download of everything does not stop.
 #[must_use]
-pub fn raised(stored: Stored, view: &FundView) -> Option<TokenUnits> {
+pub fn raised(stored: Stored, view: &FundState) -> Option<TokenUnits> {
     let DailyLimit::Automatic(present) = DailyLimit::of(view) else { return None };
     let held_bytes = if stored.is_coded {
         stored.bytes.saturating_mul(SHARDS as u64) / DATA_SHARDS as u64
     } else {
         stored.bytes.saturating_mul(stored.replicas.into())
     };
-    let needed = view.units(view.rent(stored.ceiling, held_bytes, MONTH));
+    let needed = view.units(view.rent(stored.ceiling, held_bytes, Duration::from_secs(MONTH)));
     let headroom = needed * U256::from(HEADROOM_PERCENT) / U256::from(100);
     (present < needed).then(|| marked(needed + headroom))
 }

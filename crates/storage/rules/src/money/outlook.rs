@@ -1,14 +1,15 @@
 //! Tells the owner whether a vault is heading for its deletion, why, and when. It needs no word of the indexer.
 
-use alloy::primitives::U256;
-use iono_storage_api::{FundView, PreciseAmount, TokenUnits};
-use iono_time::DAY;
+use std::time::Duration;
+
+use iono_records::{FundState, PreciseAmount, TokenUnits};
+use iono_time::{Timestamp, days};
 use iono_vault::{Descriptor, GRACE};
 
 use super::channels::reservable;
 
-/// The owner is warned when the fund's money lasts for fewer seconds than this.
-const WARNING_SECONDS: u64 = 14 * DAY;
+/// The owner is warned when the fund's money lasts for less than this.
+const WARNING_TIME: Duration = days(14);
 
 /// What one holder says about the vault's money.
 #[derive(Debug, Clone, Copy)]
@@ -18,7 +19,7 @@ pub struct Creditor {
     /// What the fund has yet to pay out to the holder: its debt, and its voucher as far as that is not redeemed.
     pub outstanding: TokenUnits,
     /// The earliest time at which the holder deletes the vault, if it calls that unpaid.
-    pub deletes_at: Option<u64>,
+    pub deletes_at: Option<Timestamp>,
 }
 
 /// Why holders are not paid, or soon will not be.
@@ -29,7 +30,7 @@ pub enum Cause {
     /// The fund's money ends.
     Money {
         /// For how long the fund still pays the rent.
-        seconds_left: u64,
+        time_left: Duration,
     },
     /// The fund has money, but all of it is in channels that do not pay some holder, such as those of a former indexer.
     Reserved,
@@ -45,12 +46,12 @@ pub struct Danger {
     /// What has to change.
     pub cause: Cause,
     /// The earliest time at which a holder deletes the vault.
-    pub deletes_at: u64,
+    pub deletes_at: Timestamp,
 }
 
 /// The danger to a vault, by its fund and by the holders that answer.
 #[must_use]
-pub fn danger(creditors: &[Creditor], view: &FundView) -> Option<Danger> {
+pub fn danger(creditors: &[Creditor], view: &FundState) -> Option<Danger> {
     let fund = &view.fund;
     // Reserved money counts too, since it pays future rent, but not the part that holders have earned already.
     let mut money = fund.free + fund.reserved;
@@ -60,10 +61,10 @@ pub fn danger(creditors: &[Creditor], view: &FundView) -> Option<Danger> {
         money = money.saturating_sub(creditor.outstanding);
         daily_rent = daily_rent.saturating_add(creditor.daily_rent);
     }
-    let seconds_left = view.precise(money).lasts(DAY, daily_rent).unwrap_or(u64::MAX);
+    let time_left = view.precise(money).lasts_for(days(1), daily_rent).unwrap_or(Duration::MAX);
     let announced = creditors.iter().filter_map(|creditor| creditor.deletes_at).min();
     let is_unpaid = announced.is_some();
-    let is_limit_below_rent = U256::from(fund.settings.dailyLimit) < view.units(daily_rent);
+    let is_limit_below_rent = fund.settings.daily_limit < view.units(daily_rent);
     // A holder waits for money, and the indexer can reserve no more: the fund has none free, or today's limit is used
     // up.
     let is_stuck = is_unpaid && reservable(view).is_zero();
@@ -72,8 +73,8 @@ pub fn danger(creditors: &[Creditor], view: &FundView) -> Option<Danger> {
 
     let cause = if fund.settings.manager.is_zero() {
         Cause::Closed
-    } else if seconds_left < WARNING_SECONDS {
-        Cause::Money { seconds_left }
+    } else if time_left < WARNING_TIME {
+        Cause::Money { time_left }
     } else if (is_stuck || has_too_few_channels) && fund.free.is_zero() {
         Cause::Reserved
     } else if is_stuck || is_limit_below_rent {
@@ -83,8 +84,8 @@ pub fn danger(creditors: &[Creditor], view: &FundView) -> Option<Danger> {
     } else {
         return None;
     };
-    let paid_seconds = if let Cause::Money { seconds_left } = cause { seconds_left } else { 0 };
-    let expected = view.now + paid_seconds + GRACE;
+    let paid_time = if let Cause::Money { time_left } = cause { time_left } else { Duration::ZERO };
+    let expected = view.now + paid_time + GRACE;
     Some(Danger { cause, deletes_at: announced.map_or(expected, |time| time.clamp(view.now, expected)) })
 }
 

@@ -12,14 +12,17 @@
 //!
 //! A holder is *inherited* if it had the vault before this indexer, and has proven nothing to it yet.
 
-use iono_storage_api::{Bill, FundView, PreciseAmount};
-use iono_time::DAY;
+use std::time::Duration;
+
+use iono_records::{FundState, PreciseAmount};
+use iono_storage_messages::Bill;
+use iono_time::{Timestamp, days};
 use iono_vault::Price;
 
 use super::earnings::Account;
 
 /// A holder's rounds may be this late, as after a restart, before it counts as having been away.
-const TOLERATED_DELAY_SECONDS: u64 = 600;
+const TOLERATED_DELAY: Duration = Duration::from_mins(10);
 
 /// Data that is kept for a time.
 #[derive(Debug, Clone, Copy)]
@@ -29,35 +32,35 @@ pub struct Holding {
     /// The billed size of the data.
     pub bytes: u64,
     /// The time for which the data is kept.
-    pub seconds: u64,
+    pub time: Duration,
 }
 
 impl Holding {
     /// The part of a bill that is due for this holding.
     #[must_use]
-    pub fn due(self, billed: PreciseAmount, view: &FundView) -> PreciseAmount {
+    pub fn due(self, billed: PreciseAmount, view: &FundState) -> PreciseAmount {
         billed.min(self.rent(view))
     }
 
-    fn of_mean_size(price: Price, byte_seconds: u128, seconds: u64) -> Self {
-        let mean_bytes = byte_seconds.div_ceil(u128::from(seconds.max(1)));
-        Self { price, bytes: u64::try_from(mean_bytes).unwrap_or(u64::MAX), seconds }
+    fn of_mean_size(price: Price, byte_seconds: u128, time: Duration) -> Self {
+        let mean_bytes = byte_seconds.div_ceil(u128::from(time.as_secs().max(1)));
+        Self { price, bytes: u64::try_from(mean_bytes).unwrap_or(u64::MAX), time }
     }
 
-    fn rent(self, view: &FundView) -> PreciseAmount {
-        view.rent(self.price, self.bytes, self.seconds)
+    fn rent(self, view: &FundState) -> PreciseAmount {
+        view.rent(self.price, self.bytes, self.time)
     }
 }
 
 /// The time in which `bytes` earn `amount`, or `None` if they earn nothing.
-pub(super) fn seconds_to_earn(
+pub(super) fn time_to_earn(
     amount: PreciseAmount,
     price: Price,
     bytes: u64,
-    view: &FundView,
-) -> Option<u64> {
-    let daily_rent = view.rent(price, bytes, DAY);
-    amount.lasts(DAY, daily_rent)
+    view: &FundState,
+) -> Option<Duration> {
+    let daily_rent = view.rent(price, bytes, days(1));
+    amount.lasts_for(days(1), daily_rent)
 }
 
 /// A holder's own record of when it was at work for a vault. It goes by the machine's clock, and is kept in memory.
@@ -66,65 +69,65 @@ pub(super) fn seconds_to_earn(
 /// neither does a broken RPC, but a holder that is stopped, frozen or offline bills nothing.
 #[derive(Debug, Clone, Copy)]
 pub struct Presence {
-    max_gap_seconds: u64,
-    last_seen_unix: Option<u64>,
+    max_gap: Duration,
+    last_seen_at: Option<Timestamp>,
     /// The time since the last count that is not billed.
-    free_seconds: u64,
+    free_time: Duration,
     /// The time since the last count that is billed, at the size `bytes`.
-    noted_seconds: u64,
+    noted_time: Duration,
     bytes: u64,
     has_counted: bool,
 }
 
 impl Presence {
-    /// The record of a holder that has just started, and counts its rent every `round_seconds`.
+    /// The record of a holder that has just started, and counts its rent every `round_interval`.
     #[must_use]
-    pub fn new(round_seconds: u64) -> Self {
+    pub fn new(round_interval: Duration) -> Self {
         Self {
-            max_gap_seconds: 2 * round_seconds + TOLERATED_DELAY_SECONDS,
-            last_seen_unix: None,
-            free_seconds: 0,
-            noted_seconds: 0,
+            max_gap: 2 * round_interval + TOLERATED_DELAY,
+            last_seen_at: None,
+            free_time: Duration::ZERO,
+            noted_time: Duration::ZERO,
             bytes: 0,
             has_counted: false,
         }
     }
 
     /// Notes that the holder is at work, and bills so many bytes.
-    pub fn note(&mut self, bytes: u64, unix_now: u64) {
+    pub fn note(&mut self, bytes: u64, unix_now: Timestamp) {
         // The next count bills all its time at the last size, so time at a smaller size counts only in part.
         if bytes > self.bytes {
-            let equivalent_seconds =
-                (byte_seconds(self.bytes, self.noted_seconds) / u128::from(bytes)) as u64;
-            self.free_seconds += self.noted_seconds - equivalent_seconds;
-            self.noted_seconds = equivalent_seconds;
+            let equivalent_seconds = byte_seconds(self.bytes, self.noted_time) / u128::from(bytes);
+            let equivalent_time = Duration::from_secs(equivalent_seconds as u64);
+            self.free_time += self.noted_time - equivalent_time;
+            self.noted_time = equivalent_time;
         }
         self.bytes = bytes;
-        let gap_seconds = self.last_seen_unix.map_or(0, |last_seen| unix_now.saturating_sub(last_seen));
-        if gap_seconds > self.max_gap_seconds {
-            self.free_seconds += gap_seconds;
+        let gap = unix_now.saturating_duration_since(self.last_seen_at.unwrap_or(unix_now));
+        if gap > self.max_gap {
+            self.free_time += gap;
         } else {
-            self.noted_seconds += gap_seconds;
+            self.noted_time += gap;
         }
-        self.last_seen_unix = Some(unix_now);
+        self.last_seen_at = Some(unix_now);
     }
 
     /// Whether the holder has been asked for its bill for hours since its last count, as while its RPC is down.
     #[must_use]
     pub fn has_missed_rounds(&self) -> bool {
-        self.noted_seconds + self.free_seconds > self.max_gap_seconds
+        self.noted_time + self.free_time > self.max_gap
     }
 
-    /// Notes a count of rent, and returns how many of the chain's `seconds` since the last one are billed.
-    pub fn bill(&mut self, seconds: u64, bytes: u64, unix_now: u64) -> u64 {
+    /// Notes a count of rent, and returns how much of the chain's time that has `elapsed` since the last one is billed.
+    pub fn bill(&mut self, elapsed: Duration, bytes: u64, unix_now: Timestamp) -> Duration {
         self.note(bytes, unix_now);
-        self.noted_seconds = 0;
-        let free_seconds = std::mem::take(&mut self.free_seconds);
+        self.noted_time = Duration::ZERO;
+        let free_time = std::mem::take(&mut self.free_time);
         // This record does not outlast a restart, so the first count cannot know how long the holder was stopped. A
         // short gap is taken for a mere restart, and a longer one is not billed at all.
-        let was_stopped = !self.has_counted && seconds > self.max_gap_seconds;
+        let was_stopped = !self.has_counted && elapsed > self.max_gap;
         self.has_counted = true;
-        if was_stopped { 0 } else { seconds.saturating_sub(free_seconds) }
+        if was_stopped { Duration::ZERO } else { elapsed.saturating_sub(free_time) }
     }
 }
 
@@ -134,7 +137,7 @@ pub struct Measure {
     /// The billed size of the holder's data.
     pub bytes: u64,
     /// The chain's time at which the size was noted.
-    pub at: Option<u64>,
+    pub at: Option<Timestamp>,
     /// The bytes times seconds for which rent was still waiting at that time. They are added up round by round, so that
     /// a holder which lets its rent wait cannot bill all that time at the vault's largest size.
     pub waiting_byte_seconds: u128,
@@ -158,7 +161,7 @@ pub struct Claim {
     /// All that the holder has no voucher for, from its heartbeat.
     pub debt: PreciseAmount,
     /// The time up to which the holder has counted that debt.
-    pub counted_at: u64,
+    pub counted_at: Timestamp,
     /// The holder's bill. A holder of 0.3.0 gives none.
     pub bill: Option<Box<Bill>>,
 }
@@ -171,7 +174,7 @@ pub enum Finding {
     /// The holder has failed an audit.
     Failed {
         /// The most time that one failure costs. Older time still waits for an audit that passes.
-        max_lost_seconds: u64,
+        max_lost_time: Duration,
     },
     /// The holder has proven nothing in this round, but may still get new pieces.
     Unproven,
@@ -202,7 +205,7 @@ pub struct Accrual {
 }
 
 /// Adds to the indexer's account of a holder what the holder has earned in a period.
-pub fn accrue(account: &mut Account, period: &Period, view: &FundView) -> Accrual {
+pub fn accrue(account: &mut Account, period: &Period, view: &FundState) -> Accrual {
     let earlier = period.earlier;
     let unpaid = |measure| Accrual { rent: PreciseAmount::ZERO, measure };
     let Some(counted_at) = account.counted_at else { return unpaid(earlier) };
@@ -218,7 +221,7 @@ pub fn accrue(account: &mut Account, period: &Period, view: &FundView) -> Accrua
             unpaid(Measure { bytes: period.indexed_bytes, ..earlier })
         }
         Finding::Away | Finding::Unproven => unpaid(waiting.measure(waiting.byte_seconds)),
-        Finding::Failed { max_lost_seconds } => unpaid(waiting.forfeit(account, *max_lost_seconds)),
+        Finding::Failed { max_lost_time } => unpaid(waiting.forfeit(account, *max_lost_time)),
         Finding::Proven(claim) => waiting.pay(account, claim, view),
     }
 }
@@ -226,9 +229,9 @@ pub fn accrue(account: &mut Account, period: &Period, view: &FundView) -> Accrua
 /// The time for which a holder has had no rent yet. It runs from `counted_at` over `measured_at` to `now`.
 struct Waiting<'a> {
     period: &'a Period,
-    counted_at: u64,
-    measured_at: u64,
-    now: u64,
+    counted_at: Timestamp,
+    measured_at: Timestamp,
+    now: Timestamp,
     /// The larger of the sizes at `measured_at` and `now`, since it may have changed at any moment between them.
     recent_bytes: u64,
     /// The bytes times seconds of the whole waiting time.
@@ -236,12 +239,12 @@ struct Waiting<'a> {
 }
 
 impl<'a> Waiting<'a> {
-    fn since(counted_at: u64, period: &'a Period, view: &FundView) -> Self {
-        let measured_at = period.earlier.at.unwrap_or(0).max(counted_at);
+    fn since(counted_at: Timestamp, period: &'a Period, view: &FundState) -> Self {
+        let measured_at = period.earlier.at.unwrap_or(Timestamp::EPOCH).max(counted_at);
         let now = view.now.max(measured_at);
         let recent_bytes = period.indexed_bytes.max(period.earlier.bytes);
-        let byte_seconds =
-            period.earlier.waiting_byte_seconds + byte_seconds(recent_bytes, now - measured_at);
+        let byte_seconds = period.earlier.waiting_byte_seconds
+            + byte_seconds(recent_bytes, now.saturating_duration_since(measured_at));
         Self { period, counted_at, measured_at, now, recent_bytes, byte_seconds }
     }
 
@@ -256,22 +259,24 @@ impl<'a> Waiting<'a> {
     }
 
     /// Drops the time of a failed audit. Lost copies earn nothing for the rest either.
-    fn forfeit(&self, account: &mut Account, max_lost_seconds: u64) -> Measure {
-        let lost_until = self.now.min(self.counted_at + max_lost_seconds);
+    fn forfeit(&self, account: &mut Account, max_lost_time: Duration) -> Measure {
+        let lost_until = self.now.min(self.counted_at + max_lost_time);
         account.counted_at = Some(lost_until);
         if self.period.earlier.is_inherited() {
             return self.period.earlier;
         }
-        let of_remaining_copies = byte_seconds(self.period.indexed_bytes, self.now - lost_until);
+        let of_remaining_copies =
+            byte_seconds(self.period.indexed_bytes, self.now.saturating_duration_since(lost_until));
         self.measure(self.byte_seconds.min(of_remaining_copies))
     }
 
     /// Credits what is due of a claim. The time after the claim goes on waiting.
-    fn pay(&self, account: &mut Account, claim: &Claim, view: &FundView) -> Accrual {
+    fn pay(&self, account: &mut Account, claim: &Claim, view: &FundState) -> Accrual {
         let asked = Asked::of(claim, account, self.period, view);
         let until = asked.until.clamp(self.counted_at, self.now);
         let claimed_byte_seconds = self.byte_seconds_until(until);
-        let shown = Holding::of_mean_size(self.period.price, claimed_byte_seconds, until - self.counted_at);
+        let claimed_time = until.saturating_duration_since(self.counted_at);
+        let shown = Holding::of_mean_size(self.period.price, claimed_byte_seconds, claimed_time);
         let rent = shown.due(asked.rent, view);
         account.earned += rent;
         account.counted_at = Some(until);
@@ -291,18 +296,18 @@ impl<'a> Waiting<'a> {
 
     /// The most bytes times seconds that can fall before `until`. Nothing says how the time before `measured_at` is
     /// divided.
-    fn byte_seconds_until(&self, until: u64) -> u128 {
-        let later_seconds = self.now - until.max(self.measured_at);
-        self.byte_seconds - byte_seconds(self.recent_bytes, later_seconds)
+    fn byte_seconds_until(&self, until: Timestamp) -> u128 {
+        let later_time = self.now.saturating_duration_since(until.max(self.measured_at));
+        self.byte_seconds - byte_seconds(self.recent_bytes, later_time)
     }
 
     /// The holding of the billed time after `now`. A bill can be newer than the indexer's view of the chain, and that
     /// part of it is left for the next round.
-    fn holding_after_now(&self, until: u64) -> Holding {
+    fn holding_after_now(&self, until: Timestamp) -> Holding {
         Holding {
             price: self.period.price,
             bytes: self.recent_bytes,
-            seconds: until.saturating_sub(self.now),
+            time: until.saturating_duration_since(self.now),
         }
     }
 }
@@ -313,18 +318,18 @@ fn unspent(byte_seconds: u128, rent: PreciseAmount, full_rent: PreciseAmount) ->
     byte_seconds.saturating_sub(spent)
 }
 
-pub(crate) fn byte_seconds(bytes: u64, seconds: u64) -> u128 {
-    u128::from(bytes) * u128::from(seconds)
+pub(crate) fn byte_seconds(bytes: u64, time: Duration) -> u128 {
+    u128::from(bytes) * u128::from(time.as_secs())
 }
 
 /// The rent that a holder wants for the time up to `until`.
 struct Asked {
     rent: PreciseAmount,
-    until: u64,
+    until: Timestamp,
 }
 
 impl Asked {
-    fn of(claim: &Claim, account: &Account, period: &Period, view: &FundView) -> Self {
+    fn of(claim: &Claim, account: &Account, period: &Period, view: &FundState) -> Self {
         let unknown_debt = account.uncounted(claim.debt, view);
         match &claim.bill {
             // A bill has only the rent after the last statement. A former indexer may have stated rent and not paid it,
@@ -339,9 +344,9 @@ impl Asked {
             // A holder of 0.3.0 gives no bill, and its debt alone can be too low. It also gets a share of the pay for
             // other holders' traffic, and takes that money for rent.
             None => {
-                let seconds = view.now.saturating_sub(account.counted_at.unwrap_or(view.now));
+                let time = view.now.saturating_duration_since(account.counted_at.unwrap_or(view.now));
                 let kept =
-                    Holding { price: period.price, bytes: period.indexed_bytes.min(claim.bytes), seconds };
+                    Holding { price: period.price, bytes: period.indexed_bytes.min(claim.bytes), time };
                 Self { rent: kept.rent(view).max(unknown_debt), until: view.now }
             }
         }

@@ -3,8 +3,8 @@
 //!
 //! A channel's *debt* is what its payee has earned beyond the channel's limit. Its *reserve* is money for future rent.
 
-use alloy::primitives::U256;
-use iono_storage_api::{FundView, PreciseAmount, TokenUnits};
+use alloy_primitives::U256;
+use iono_records::{FundState, PreciseAmount, TokenUnits};
 
 use super::channels::{Reserve, reservable};
 
@@ -22,7 +22,7 @@ pub struct Need {
 /// By how much each channel is raised. Debts come first, and then reserves. If money is short, each payee gets the same
 /// fraction of what it lacks.
 #[must_use]
-pub fn raises(needs: &[Need], view: &FundView) -> Vec<TokenUnits> {
+pub fn raises(needs: &[Need], view: &FundState) -> Vec<TokenUnits> {
     let mut debts = Vec::new();
     let mut reserves = Vec::new();
     for need in needs {
@@ -56,7 +56,7 @@ pub fn share(budget: TokenUnits, wanted: &[TokenUnits]) -> Vec<TokenUnits> {
 
 /// Whether it is the daily limit that bounds what the indexer can reserve today, and not the fund's money.
 #[must_use]
-pub fn is_bound_by_limit(view: &FundView) -> bool {
+pub fn is_bound_by_limit(view: &FundState) -> bool {
     reservable(view) < view.fund.free
 }
 

@@ -1,6 +1,6 @@
 //! The sum that an owner has to add, so that a vault which is short of money works again.
 
-use iono_storage_api::TokenUnits;
+use iono_records::TokenUnits;
 
 /// What the fund needs for one holder, and what it has set aside for it.
 #[derive(Debug, Clone, Copy)]

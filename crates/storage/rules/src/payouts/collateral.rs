@@ -4,9 +4,8 @@
 //! The rent is reckoned at the *nominal price*, a reference price that governance publishes on the chain, and not at
 //! the holder's own. While the fund is too small for the collateral, uploads stop, but rent, reads and removals go on.
 
-use alloy::primitives::U256;
-use iono_storage_api::{FundView, TokenUnits, is_lasting};
-use iono_usage::Channel;
+use alloy_primitives::U256;
+use iono_records::{Channel, FundState, TokenUnits};
 use iono_vault::Price;
 
 use crate::holders::MemberMap;
@@ -21,13 +20,13 @@ pub struct Gap {
 }
 
 /// Finds what the channels of the holders that count lack.
-pub fn gaps(members: &MemberMap, nominal_price: Price, view: &FundView) -> Vec<Gap> {
+pub fn gaps(members: &MemberMap, nominal_price: Price, view: &FundState) -> Vec<Gap> {
     let mut gaps = Vec::new();
     for (provider, member) in members {
         let channel =
             view.channels_of(*provider).find(|channel| Some(channel.key.salt) == member.account.salt);
         let Some(channel) = channel else { continue };
-        if !member.health().counts() || !is_lasting(channel) {
+        if !member.health().counts() || !channel.is_lasting() {
             continue;
         }
         let collateral = view.units(view.cost(nominal_price, member.bytes));
@@ -40,13 +39,13 @@ pub fn gaps(members: &MemberMap, nominal_price: Price, view: &FundView) -> Vec<G
 }
 
 /// What the fund's free money lacks for the gaps. Uploads stop unless it is zero.
-pub fn shortfall(gaps: &[Gap], view: &FundView) -> TokenUnits {
+pub fn shortfall(gaps: &[Gap], view: &FundState) -> TokenUnits {
     let all_missing: TokenUnits = gaps.iter().map(|gap| gap.missing).sum();
     all_missing.saturating_sub(view.fund.free)
 }
 
 /// By how much the channel of each gap is raised now, if there is no [`shortfall`].
-pub fn raises(gaps: &[Gap], view: &FundView) -> Vec<TokenUnits> {
+pub fn raises(gaps: &[Gap], view: &FundState) -> Vec<TokenUnits> {
     // Rent comes first, so collateral takes at most half of what can be reserved.
     let budget = reservable(view) / U256::from(2);
     raises_for(gaps, budget, view.cents(MIN_RESERVE_CENTS))

@@ -5,11 +5,14 @@
 //! indexer *raises* by reserving more of the fund's money for it. Rent *waits* while the holder has earned it but has
 //! not billed it yet.
 
-use iono_storage_api::{FundView, PreciseAmount, Statement};
-use iono_time::{DAY, HOUR};
-use iono_usage::SignedVoucher;
+use std::time::Duration;
 
-use crate::holders::{Member, REPLACE_AFTER_SECONDS};
+use iono_primitives::ProviderId;
+use iono_records::{FundState, PreciseAmount, SignedVoucher};
+use iono_storage_messages::Statement;
+use iono_time::{HOUR, Timestamp, days};
+
+use crate::holders::{Member, REPLACE_AFTER};
 use crate::money::channels::Reserve;
 
 /// Whether a holder gets vouchers. Its health does not matter: what it has earned stays its own.
@@ -22,23 +25,24 @@ pub fn is_payable(member: &Member) -> bool {
 
 /// Whether a holder's channel has paid out all its money. The indexer then raises the channel even if the holder does
 /// not answer, because a holder that has lost its disk takes the vault again only if its channel has money.
-pub fn has_spent_channel(provider: u32, member: &Member, view: &FundView) -> bool {
+pub fn has_spent_channel(provider: ProviderId, member: &Member, view: &FundState) -> bool {
     let channel = view.channels_of(provider).find(|channel| Some(channel.key.salt) == member.account.salt);
     channel.is_some_and(|channel| channel.paid >= channel.limit)
 }
 
 /// What a holder's channel has to cover before its [`reserve`]. Rent that still waits counts here, or scarce money would
 /// go to the holder whose bill has come first.
-pub fn expected_earnings(member: &Member, view: &FundView) -> PreciseAmount {
+pub fn expected_earnings(member: &Member, view: &FundState) -> PreciseAmount {
     let Some(prices) = member.prices else { return member.account.earned };
     let byte_hours = member.notes.waiting_byte_seconds / u128::from(HOUR);
-    let waiting_rent = view.rent(prices.storage, u64::try_from(byte_hours).unwrap_or(u64::MAX), HOUR);
+    let byte_hours = u64::try_from(byte_hours).unwrap_or(u64::MAX);
+    let waiting_rent = view.rent(prices.storage, byte_hours, Duration::from_hours(1));
     member.account.earned + waiting_rent
 }
 
 /// What a holder's channel keeps for its future rent.
-pub fn reserve(member: &Member, view: &FundView) -> Reserve {
-    Reserve::for_rent(member.expected_rent(DAY, view))
+pub fn reserve(member: &Member, view: &FundState) -> Reserve {
+    Reserve::for_rent(member.expected_rent(days(1), view))
 }
 
 /// The statement that goes with a voucher for the account's signed total.
@@ -46,7 +50,7 @@ pub fn statement(member: &Member, voucher: SignedVoucher) -> Statement {
     Statement {
         voucher,
         earned: member.account.earned,
-        counted_at: member.account.counted_at.unwrap_or(0),
+        counted_at: member.account.counted_at.unwrap_or(Timestamp::EPOCH),
         billed_rent: member.notes.billed_rent,
         sent_bytes: member.traffic.reported.max(member.traffic.proven.unwrap_or(0)),
     }
@@ -58,7 +62,7 @@ pub fn statement(member: &Member, voucher: SignedVoucher) -> Statement {
 ///
 /// An honest holder takes no voucher while its RPC is down. A dishonest one could keep the voucher and deny it, so
 /// this is tolerated only for as long as an outage.
-pub fn note_full_payment(member: &mut Member, is_delivered: bool, now: u64) -> bool {
+pub fn note_full_payment(member: &mut Member, is_delivered: bool, now: Timestamp) -> bool {
     if is_delivered {
         return true;
     }
@@ -67,8 +71,8 @@ pub fn note_full_payment(member: &mut Member, is_delivered: bool, now: u64) -> b
 }
 
 /// Whether a holder has missed its full payment, and that is still tolerated.
-pub(super) fn awaits_voucher(member: &Member, now: u64) -> bool {
-    member.notes.voucher_missed_since.is_some_and(|since| now < since + REPLACE_AFTER_SECONDS)
+pub(super) fn awaits_voucher(member: &Member, now: Timestamp) -> bool {
+    member.notes.voucher_missed_since.is_some_and(|since| now < since + REPLACE_AFTER)
 }
 
 /// Notes that a holder calls the vault paid. That counts only in a round whose audit it has passed, for which it needs the

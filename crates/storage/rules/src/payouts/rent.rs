@@ -5,7 +5,10 @@
 //! for some days, its *retention*. These days begin only when the holder can know of it, so a holder that was away
 //! bills such copies for longer, and has to show that it still has them.
 
-use iono_storage_api::{FundView, PreciseAmount};
+use std::time::Duration;
+
+use iono_records::{FundState, PreciseAmount};
+use iono_time::Timestamp;
 
 use super::payout::awaits_voucher;
 use crate::holders::{AuditResult, Member, Visit};
@@ -16,18 +19,18 @@ pub fn finding(
     member: &Member,
     visit: Option<&Visit>,
     claim: Option<Claim>,
-    max_lost_seconds: u64,
+    max_lost_time: Duration,
 ) -> Finding {
     match visit {
         Some(visit) if visit.earns_rent => claim.map_or(Finding::Unproven, Finding::Proven),
-        Some(visit) if visit.verdict == Some(AuditResult::Failed) => Finding::Failed { max_lost_seconds },
+        Some(visit) if visit.verdict == Some(AuditResult::Failed) => Finding::Failed { max_lost_time },
         None if member.is_silent => Finding::Away,
         _ => Finding::Unproven,
     }
 }
 
 /// Changes a holder's record by a finding, and returns its new rent. See [`Period::indexed_bytes`].
-pub fn apply(member: &mut Member, indexed_bytes: u64, finding: Finding, view: &FundView) -> PreciseAmount {
+pub fn apply(member: &mut Member, indexed_bytes: u64, finding: Finding, view: &FundState) -> PreciseAmount {
     let Some(prices) = member.prices else { return PreciseAmount::ZERO };
     let earlier = Measure {
         bytes: member.bytes,
@@ -48,7 +51,7 @@ pub fn apply(member: &mut Member, indexed_bytes: u64, finding: Finding, view: &F
 /// or that refuses the journal because it is unpaid, does not learn what has been freed, and keeps it for longer.
 ///
 /// It takes a passed audit. Otherwise the copies could leave the index before the holder [has shown](must_show_unused) them.
-pub fn begins_retention(member: &Member, visit: Option<&Visit>, view: &FundView) -> bool {
+pub fn begins_retention(member: &Member, visit: Option<&Visit>, view: &FundState) -> bool {
     // A holder without the journal does not know what has been freed. Its retention begins all the same if nothing
     // excuses that, or it could refuse commits and bill the freed copies for good.
     let is_earning = member.has_taken_vault() && member.account.has_begun();
@@ -76,10 +79,10 @@ pub fn forfeit_missing(member: &mut Member, missing_bytes: u64, remaining_bytes:
 
     let Some(counted_at) = member.account.counted_at else { return };
     let notes = &mut member.notes;
-    let seconds = notes.measured_at.unwrap_or(0).saturating_sub(counted_at);
+    let waited = notes.measured_at.unwrap_or(Timestamp::EPOCH).saturating_duration_since(counted_at);
     let excess_byte_seconds =
-        notes.waiting_byte_seconds.saturating_sub(byte_seconds(remaining_bytes, seconds));
-    notes.waiting_byte_seconds -= excess_byte_seconds.min(byte_seconds(missing_bytes, seconds));
+        notes.waiting_byte_seconds.saturating_sub(byte_seconds(remaining_bytes, waited));
+    notes.waiting_byte_seconds -= excess_byte_seconds.min(byte_seconds(missing_bytes, waited));
 }
 
 #[cfg(test)]

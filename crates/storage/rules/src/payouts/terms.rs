@@ -5,9 +5,10 @@
 //! unpaid rent. The indexer asks for that when it begins the holder's account, and again after payments that it does
 //! not know.
 
-use iono_storage_api::{FundView, Statement, TokenUnits};
-use iono_usage::Channel;
-use iono_vault::{Price, Prices, SESSION_SECONDS};
+use iono_records::{Channel, FundState, TokenUnits};
+use iono_storage_messages::Statement;
+use iono_time::Timestamp;
+use iono_vault::{Price, Prices, SESSION_LENGTH};
 
 use crate::holders::{Choice, Member};
 use crate::money::handover::{Arrears, Beginning, begin_account};
@@ -29,7 +30,7 @@ pub struct History {
     /// The holder's last statement, if the signatures of that are valid.
     pub statement: Option<Statement>,
     /// The round's [`earliest_believed`](crate::money::handover::earliest_believed).
-    pub earliest: u64,
+    pub earliest: Timestamp,
 }
 
 /// What a holder has said of its terms in an audit round.
@@ -49,7 +50,13 @@ pub fn needs_history(member: &Member) -> bool {
 }
 
 /// Brings a holder's record up to its answer. `ceiling` is the owner's.
-pub fn learn(member: &mut Member, answer: &TermsResponse, ceiling: Prices, view: &FundView, unix_now: u64) {
+pub fn learn(
+    member: &mut Member,
+    answer: &TermsResponse,
+    ceiling: Prices,
+    view: &FundState,
+    unix_now: Timestamp,
+) {
     // The holder may have a higher voucher than the indexer knows of, as when the owner has paid it directly. A voucher
     // states a total, so the next one has to continue from there.
     member.account.signed = member.account.signed.max(answer.payment.total);
@@ -94,7 +101,7 @@ pub fn take_anew(member: &mut Member, asked_now: Prices) {
 }
 
 /// Moves a holder's account to its lasting channel. If an earlier one has ended, another indexer may have paid meanwhile.
-pub fn follow_channel(member: &mut Member, channel: &Channel, view: &FundView) {
+pub fn follow_channel(member: &mut Member, channel: &Channel, view: &FundState) {
     if member.account.salt.is_some_and(|salt| salt < channel.key.salt) {
         forget(member);
     }
@@ -112,12 +119,18 @@ pub fn forget(member: &mut Member) {
 }
 
 /// Lets a holder's traffic be unpaid from its last payment on, which was at the chain's time `paid_at`.
-fn begin_traffic(member: &mut Member, payment: ProvenPayment, paid_at: u64, view: &FundView, unix_now: u64) {
+fn begin_traffic(
+    member: &mut Member,
+    payment: ProvenPayment,
+    paid_at: Timestamp,
+    view: &FundState,
+    unix_now: Timestamp,
+) {
     member.account.traffic = member.account.traffic.max(view.precise(payment.traffic));
     // Sessions go by the readers' clocks and not by the chain's. One that began before the last payment can have gone
     // on after it.
-    let seconds_since_payment = view.now - paid_at;
-    member.traffic.paid_before = unix_now.saturating_sub(seconds_since_payment + SESSION_SECONDS);
+    let time_since_payment = view.now.saturating_duration_since(paid_at);
+    member.traffic.paid_before = unix_now - time_since_payment - SESSION_LENGTH;
 }
 
 /// Sets the prices at which a holder is paid: what it asked for at first, within the owner's ceiling. So a holder

@@ -1,42 +1,36 @@
 //! One fund in `UsageBook`. A call that the contract would revert fails the history.
 
-use alloy::primitives::{Address, U256};
-use iono_client::token::Token;
-use iono_storage_api::{FundView, TokenUnits, is_lasting};
-use iono_time::DAY;
-use iono_usage::{Channel, ChannelKey, Fund, SignedVoucher};
+use std::time::Duration;
 
-pub(crate) const START: u64 = 20_000 * DAY;
+use alloy_primitives::{Address, U256};
+use iono_records::{Channel, ChannelKey, Fund, FundState, SignedVoucher, TokenRate, TokenUnits};
+use iono_time::{Timestamp, days};
+
+use crate::time::day_number;
+
+pub(crate) const START: Timestamp = Timestamp::from_secs(days(20_000).as_secs());
 /// A dollar, in the units of prices.
 pub(crate) const DOLLAR: u64 = 100_000_000;
 /// The contract's `USAGE_NOTICE`.
-pub(crate) const NOTICE_SECONDS: u64 = 3 * DAY;
+pub(crate) const NOTICE_PERIOD: Duration = days(3);
 
 pub(crate) struct Chain {
-    pub(crate) view: FundView,
-    pinged_at: u64,
+    pub(crate) view: FundState,
+    pinged_at: Timestamp,
     /// The time of a request for rent that no payment has answered.
-    rent_requested_at: Option<u64>,
+    rent_requested_at: Option<Timestamp>,
 }
 
 impl Chain {
     pub(crate) fn new() -> Self {
-        let token = Token {
-            id: 1,
-            symbol: "USD".to_owned(),
-            asset: Address::ZERO,
-            decimals: 6,
-            enabled: true,
-            spon: false,
-            price: DOLLAR.into(),
-        };
-        let view = FundView { fund: Fund::default(), token, channels: Vec::new(), now: START };
+        let rate = TokenRate { decimals: 6, price: DOLLAR.into(), is_enabled: true };
+        let view = FundState { fund: Fund::default(), rate, channels: Vec::new(), now: START };
         Self { view, pinged_at: START, rent_requested_at: None }
     }
 
-    pub(crate) fn advance_to(&mut self, now: u64) {
-        if now / DAY != self.view.now / DAY {
-            self.view.fund.reservedToday = U256::ZERO;
+    pub(crate) fn advance_to(&mut self, now: Timestamp) {
+        if day_number(now) != day_number(self.view.now) {
+            self.view.fund.reserved_today = U256::ZERO;
         }
         self.view.now = now;
     }
@@ -49,13 +43,13 @@ impl Chain {
 
     pub(crate) fn raise(&mut self, key: &ChannelKey, amount: TokenUnits) {
         let channel = self.channel(key);
-        assert!(is_lasting(channel), "an ending channel is raised");
+        assert!(channel.is_lasting(), "an ending channel is raised");
         channel.limit += amount;
         let fund = &mut self.view.fund;
         fund.free = fund.free.checked_sub(amount).expect("the fund has the money");
         fund.reserved += amount;
-        fund.reservedToday += amount;
-        assert!(fund.reservedToday <= U256::from(fund.settings.dailyLimit), "the daily limit is exceeded");
+        fund.reserved_today += amount;
+        assert!(fund.reserved_today <= fund.settings.daily_limit, "the daily limit is exceeded");
     }
 
     pub(crate) fn redeem(&mut self, voucher: &SignedVoucher) {
@@ -71,13 +65,13 @@ impl Chain {
     }
 
     pub(crate) fn give_notice(&mut self, key: &ChannelKey) {
-        self.channel(key).closesAt = U256::from(self.view.now + NOTICE_SECONDS);
+        self.channel(key).closes_at = Some(self.view.now + NOTICE_PERIOD);
     }
 
     pub(crate) fn close(&mut self, key: &ChannelKey) {
-        let now = U256::from(self.view.now);
+        let now = self.view.now;
         let channel = self.channel(key);
-        assert!(!is_lasting(channel) && channel.closesAt <= now, "the notice is not over");
+        assert!(channel.closes_at.is_some_and(|closes_at| closes_at <= now), "the notice is not over");
         channel.closed = true;
         let freed = channel.limit - channel.paid;
         self.view.fund.reserved -= freed;
@@ -102,8 +96,8 @@ impl Chain {
     }
 
     fn update_takeover(&mut self) {
-        let since = self.pinged_at.min(self.rent_requested_at.unwrap_or(u64::MAX));
-        self.view.fund.takeOverAt = U256::from(since + NOTICE_SECONDS);
+        let since = self.pinged_at.min(self.rent_requested_at.unwrap_or(Timestamp::MAX));
+        self.view.fund.take_over_at = since + NOTICE_PERIOD;
     }
 
     fn channel(&mut self, key: &ChannelKey) -> &mut Channel {

@@ -2,9 +2,11 @@
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
+use std::time::Duration;
 
-use iono_storage_api::{PreciseAmount, TokenUnits};
-use iono_time::{DAY, HOUR};
+use iono_primitives::ProviderId;
+use iono_records::{PreciseAmount, TokenUnits};
+use iono_time::{Timestamp, days};
 use iono_vault::{Prices, Slice};
 
 use crate::client::Client;
@@ -13,18 +15,19 @@ use crate::indexer::Indexer;
 use crate::journal::Journal;
 use crate::meter::Meter;
 use crate::network::Party;
+use crate::time::HOUR;
 use crate::world::World;
 
-const STATED_OUTAGE_SECONDS: u64 = 3 * DAY;
-pub(crate) const STATED_RETENTION_SECONDS: u64 = 7 * DAY;
+const STATED_OUTAGE: Duration = days(3);
+pub(crate) const STATED_RETENTION: Duration = days(7);
 /// Both sides sample a holder's bytes once an hour, so a season's pay may differ from the meter by this much rent.
-const SAMPLING_SECONDS: u64 = 6 * HOUR;
+const SAMPLING_TIME: Duration = Duration::from_hours(6);
 
 /// What has happened to a provider since it was chosen.
 #[derive(Debug, Default)]
 struct Tenure {
     /// The last round in which the manager could reach it, and it could reach the chain.
-    reached_at: u64,
+    reached_at: Timestamp,
     /// Why it may be released.
     reason: Option<&'static str>,
     has_lost_data: bool,
@@ -35,17 +38,17 @@ struct Tenure {
 
 #[derive(Default)]
 pub(crate) struct Tenures {
-    by_provider: BTreeMap<u32, Tenure>,
+    by_provider: BTreeMap<ProviderId, Tenure>,
 }
 
 impl Tenures {
-    pub(crate) fn note_loss(&mut self, provider: u32) {
+    pub(crate) fn note_loss(&mut self, provider: ProviderId) {
         let tenure = self.by_provider.entry(provider).or_default();
         tenure.has_lost_data = true;
         tenure.reason = Some("releases after a loss of data");
     }
 
-    pub(crate) fn has_changed_price(&self, provider: u32) -> bool {
+    pub(crate) fn has_changed_price(&self, provider: ProviderId) -> bool {
         self.by_provider.get(&provider).is_some_and(|tenure| tenure.has_changed_price)
     }
 
@@ -67,8 +70,7 @@ impl Tenures {
             let reaches = |other| world.network.connects(Party::Holder(provider), other);
             if reaches(Party::Indexer(world.manager())) && reaches(Party::Chain) {
                 tenure.reached_at = now;
-            } else if now - tenure.reached_at >= STATED_OUTAGE_SECONDS && !is_managers_outage(world, manager)
-            {
+            } else if now >= tenure.reached_at + STATED_OUTAGE && !is_managers_outage(world, manager) {
                 tenure.reason = Some("releases after a long outage");
             }
         }
@@ -134,7 +136,7 @@ pub(crate) fn slice_is_whole(world: &mut World, slice: &Slice, what: &str) {
     let keepers = world.holders.values().filter(|holder| !holder.held(slice.pieces()).is_empty()).count();
     assert!(is_read, "{moment}: {what} is unreadable, and {keepers} holders have {:#}", slice.piece.root);
     for piece in slice.pieces() {
-        let is_keeper = |provider: &&u32| {
+        let is_keeper = |provider: &&ProviderId| {
             let file = world.holders.get(provider).and_then(|holder| holder.files.get(&piece.root));
             file.is_some_and(File::is_live)
         };
@@ -153,11 +155,11 @@ pub(crate) fn undo_time_is_kept(world: &mut World, journal: &Journal, owner: &Cl
     for slice in journal.kept_slices().values() {
         slice_is_whole(world, slice, "a slice that is not freed");
     }
-    let notice_seconds = u64::from(undo_days) * DAY - STATED_RETENTION_SECONDS;
+    let notice_period = days(undo_days.into()) - STATED_RETENTION;
     for commit in journal.commits() {
         let Some(slice) = &commit.freed else { continue };
         let noticed_at = owner.noticed_at.get(&slice.piece.root).copied().unwrap_or(commit.signed_at);
-        let is_in_time = noticed_at + notice_seconds <= commit.signed_at;
+        let is_in_time = noticed_at + notice_period <= commit.signed_at;
         assert!(is_in_time, "{}: {:#} is freed too early", world.moment(), slice.piece.root);
     }
 }
@@ -192,11 +194,11 @@ pub(crate) fn rent_is_agreed(world: &mut World, manager: &Indexer, tenures: &Ten
         assert!(member.account.is_paid(view), "{moment}: holder {provider} is not paid what it has earned");
         assert!(paid == owed, "{moment}: holder {provider} counts {owed}, and the indexer {paid}");
 
-        let sampling = u128::from(meter.peak_bytes) * u128::from(SAMPLING_SECONDS);
+        let sampling = u128::from(meter.peak_bytes) * u128::from(SAMPLING_TIME.as_secs());
         let unprovable = if has_new_manager { meter.deleted_unpaid } else { 0 };
         let cost = |byte_seconds: u128, token_price: &u128| {
-            let byte_hours = (byte_seconds / u128::from(HOUR)) as u64;
-            let rent = holder.prices.storage.rent(byte_hours, HOUR, *token_price);
+            let byte_hours = (byte_seconds / u128::from(HOUR.as_secs())) as u64;
+            let rent = holder.prices.storage.rent(byte_hours, HOUR.as_secs(), *token_price);
             view.units(PreciseAmount::from_attotokens(rent))
         };
         let least = cost(meter.least.saturating_sub(sampling + unprovable), season.token_prices.end());

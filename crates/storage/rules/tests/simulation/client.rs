@@ -7,15 +7,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::slice::from_ref;
 
-use alloy::primitives::B256;
-use iono_storage_api::{Code, NoticeChange};
+use alloy_primitives::B256;
+use iono_primitives::ProviderId;
+use iono_storage_api::Code;
+use iono_storage_messages::NoticeChange;
 use iono_storage_rules::custody::Custodies;
 use iono_storage_rules::freeing::SliceState;
 use iono_storage_rules::holders::repair::wanted_copies;
 use iono_storage_rules::journal::{Comparison, JournalDecision, reading_order, support};
 use iono_storage_rules::money::limit::{self, Stored};
 use iono_storage_rules::undo::Upkeep;
-use iono_time::DAY;
+use iono_time::Timestamp;
 use iono_vault::{DATA_SHARDS, Head, MAX_PIECE_BYTES, Piece, RETENTION, SHARDS, Slice};
 use rand::RngExt as _;
 use rand::seq::SliceRandom as _;
@@ -25,6 +27,7 @@ pub(crate) use self::undo::change_undo_time;
 use crate::indexer::{self, Indexer};
 use crate::journal::{Commit, Content, Journal, Name};
 use crate::network::{Aborted, Party, Step};
+use crate::time::day_number;
 use crate::world::World;
 
 /// What a holder has answered to a sync.
@@ -43,12 +46,12 @@ pub(crate) enum Change {
 #[derive(Default)]
 pub(crate) struct Client {
     pub(crate) cache: Journal,
-    asked_former: BTreeSet<u32>,
+    asked_former: BTreeSet<ProviderId>,
     freed_by_day: BTreeMap<u64, u64>,
     /// Its commits free no slice that they leave unused, since the vault's undo time needs notices.
     pub(crate) gives_notices: bool,
     /// When the first notice for each slice was sent.
-    pub(crate) noticed_at: BTreeMap<B256, u64>,
+    pub(crate) noticed_at: BTreeMap<B256, Timestamp>,
     /// What a read of each name may give: its acknowledged content, or that of a later write which has failed.
     pub(crate) expected: BTreeMap<Name, Vec<Content>>,
 }
@@ -214,8 +217,8 @@ impl Client {
     pub(crate) fn fit_daily_limit(&mut self, world: &mut World) -> Step {
         let added_bytes = self.cache.slice_bytes(|commit| &commit.added) * world.scale;
         let freed_bytes = self.cache.slice_bytes(|commit| &commit.freed) * world.scale;
-        self.freed_by_day.entry(world.now() / DAY).or_insert(freed_bytes);
-        let expired = self.freed_by_day.range(..=(world.now() - RETENTION) / DAY).next_back();
+        self.freed_by_day.entry(day_number(world.now())).or_insert(freed_bytes);
+        let expired = self.freed_by_day.range(..=day_number(world.now() - RETENTION)).next_back();
         let expired_bytes = expired.or(self.freed_by_day.first_key_value()).map_or(0, |(_, bytes)| *bytes);
         let stored = Stored {
             bytes: added_bytes - expired_bytes,
@@ -225,7 +228,7 @@ impl Client {
         };
         let Some(raised) = limit::raised(stored, world.view()) else { return Ok(()) };
         world.note("raised limits", raised);
-        world.transact(Party::Client, |chain| chain.view.fund.settings.dailyLimit = raised.to())
+        world.transact(Party::Client, |chain| chain.view.fund.settings.daily_limit = raised)
     }
 }
 
@@ -251,6 +254,6 @@ pub(crate) fn upload(world: &mut World, manager: &Indexer) -> Step<Change> {
             holders.push(world.store(Party::Client, piece, &mut candidates)?.ok_or(Aborted)?);
         }
     }
-    slice.holders = holders;
+    slice.holders = holders.into_iter().map(|provider| provider.0).collect();
     Ok(Change::Put(Rc::new(slice)))
 }

@@ -1,29 +1,32 @@
 //! A history is a row of seasons. Each has a storm of writes and faults, and then a calm in which all parties are back.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
-use alloy::primitives::B256;
-use iono_storage_rules::undo::{needs_notices, notice_seconds};
-use iono_time::{DAY, HOUR};
+use alloy_primitives::B256;
+use iono_primitives::ProviderId;
+use iono_storage_rules::undo::{needs_notices, notice_period};
+use iono_time::days;
 use iono_vault::{Price, UndoTime};
 use rand::RngExt as _;
 use rand::seq::{IndexedRandom as _, IteratorRandom as _};
 
-use crate::chain::{DOLLAR, NOTICE_SECONDS, START};
-use crate::checks::{self, STATED_RETENTION_SECONDS, Season};
+use crate::chain::{DOLLAR, NOTICE_PERIOD, START};
+use crate::checks::{self, STATED_RETENTION, Season};
 use crate::client::{self, Change};
 use crate::journal::Name;
 use crate::lock::{self, Lock};
 use crate::network::{Crash, Cut, Party, Step};
 use crate::parties::Parties;
+use crate::time::{DAY, HOUR, SECOND};
 use crate::world::{Tally, World, account_of};
 
 const NAMES: Name = 8;
-const MAX_OUTAGE_SECONDS: u64 = 40 * DAY;
+const MAX_OUTAGE: Duration = days(40);
 /// So many holders may lose data in a season. The calm is the time for repairs.
 const MAX_LOSERS: usize = 2;
 /// After a takeover some rent is paid only when the old channels have ended.
-const CALM_SECONDS: u64 = NOTICE_SECONDS + DAY;
+const CALM_TIME: Duration = NOTICE_PERIOD.saturating_add(DAY);
 
 /// How far the owner is in dealing with a thief. It repeats `lock` and `unlock` until they succeed.
 enum Incident {
@@ -39,7 +42,7 @@ pub(crate) struct History {
     has_standby: bool,
     has_stable_token: bool,
     season: Season,
-    losers: BTreeSet<u32>,
+    losers: BTreeSet<ProviderId>,
     /// The undo time that the owner signs at first. A vault without one has given out no credential.
     undo_time: Option<UndoTime>,
     incident: Incident,
@@ -48,7 +51,7 @@ pub(crate) struct History {
 }
 
 fn new_season(world: &World) -> Season {
-    let price = world.view().token.price;
+    let price = world.view().rate.price;
     Season { first_manager: world.manager(), token_prices: price..=price }
 }
 
@@ -75,7 +78,7 @@ impl History {
             assert!(self.change_undo_time(|_| time).is_ok(), "a new vault takes no undo time");
             self.parties.client.gives_notices = needs_notices(time);
         }
-        while self.parties.world.now() < START + min_days * DAY {
+        while self.parties.world.now() < START + days(min_days) {
             self.begin_season();
             self.storm();
             self.calm();
@@ -89,7 +92,7 @@ impl History {
         self.losers.clear();
         // After a takeover the owner names the former manager as the standby, with the database that it has.
         if self.has_standby && world.view().fund.settings.standby.is_zero() {
-            world.descriptor.revision = world.now();
+            world.descriptor.revision = world.now().as_secs();
             world.chain.view.fund.settings.standby = account_of(1 - world.manager());
         }
         self.parties.top_up();
@@ -192,7 +195,7 @@ impl History {
         let roots = client.cache.kept_slices().into_keys().collect();
         if client.give_notices(world, &mut indexers[world.manager()], roots).is_ok() {
             world.note("false notices", ());
-            self.parties.pass(notice_seconds(self.undo_time.unwrap_or_default()) + 2 * HOUR);
+            self.parties.pass(notice_period(self.undo_time.unwrap_or_default()) + 2 * HOUR);
         }
     }
 
@@ -200,7 +203,7 @@ impl History {
         let parties = &mut self.parties;
         parties.world.network.crashes.clear();
         while let Some(time) = parties.world.network.next_return() {
-            parties.pass(time - parties.world.now());
+            parties.pass(time.saturating_duration_since(parties.world.now()));
         }
         parties.world.note("calms", ());
         parties.pass(HOUR);
@@ -214,7 +217,7 @@ impl History {
             parties.world.note("forced recoveries", ());
         }
         parties.top_up();
-        parties.pass(CALM_SECONDS);
+        parties.pass(CALM_TIME);
         if matches!(self.incident, Incident::Locking | Incident::Unlocking) {
             self.repeat_lock_or_unlock();
             let is_done = matches!(self.incident, Incident::None | Incident::Locked(_));
@@ -223,11 +226,11 @@ impl History {
                 "{}: a lock or its end fails, with all parties there",
                 self.parties.world.moment()
             );
-            self.parties.pass(CALM_SECONDS);
+            self.parties.pass(CALM_TIME);
         }
         let has_unlocked = std::mem::take(&mut self.has_unlocked);
         if has_unlocked {
-            self.parties.pass(STATED_RETENTION_SECONDS + DAY);
+            self.parties.pass(STATED_RETENTION + DAY);
         }
         self.check(has_unlocked);
     }
@@ -249,15 +252,15 @@ impl History {
         parties.tenures.renew(manager);
     }
 
-    /// A time from a second up to `max_seconds`. Seconds, hours, days and weeks are all common.
-    fn duration(&mut self, max_seconds: u64) -> u64 {
+    /// A time from a second up to `max`. Seconds, hours, days and weeks are all common.
+    fn duration(&mut self, max: Duration) -> Duration {
         let random = &mut self.parties.world.random;
-        let bounds = [1, 600, 4 * HOUR, DAY, 3 * DAY, 10 * DAY, max_seconds];
+        let bounds = [SECOND, Duration::from_mins(10), 4 * HOUR, DAY, 3 * DAY, 10 * DAY, max];
         let bound = *bounds.choose(random).expect("not empty");
-        random.random_range(1..=bound.min(max_seconds))
+        Duration::from_secs(random.random_range(1..=bound.min(max).as_secs()))
     }
 
-    fn some_holder(&mut self) -> u32 {
+    fn some_holder(&mut self) -> ProviderId {
         let world = &mut self.parties.world;
         world.view().providers().into_iter().choose(&mut world.random).expect("the vault has holders")
     }
@@ -284,8 +287,8 @@ impl History {
         if is_slow {
             self.cut();
             // The client commits no upload that is older.
-            let seconds = self.duration(3 * DAY);
-            self.parties.pass(seconds);
+            let time = self.duration(3 * DAY);
+            self.parties.pass(time);
         }
         if is_interrupted {
             self.crash(4 * self.parties.world.descriptor.wanted_holders() as u32 + 4);
@@ -319,15 +322,15 @@ impl History {
     fn crash(&mut self, max_steps: u32) {
         let party = self.some_party();
         let steps_left = self.parties.world.random.random_range(0..max_steps);
-        let down_seconds = if party == Party::Client { 1 } else { self.duration(MAX_OUTAGE_SECONDS) };
-        self.plan(Crash { party, steps_left, down_seconds });
+        let downtime = if party == Party::Client { SECOND } else { self.duration(MAX_OUTAGE) };
+        self.plan(Crash { party, steps_left, downtime });
     }
 
     fn stop_several_holders(&mut self) {
-        let down_seconds = self.duration(MAX_OUTAGE_SECONDS);
+        let downtime = self.duration(MAX_OUTAGE);
         for _ in 0..4 {
             let party = Party::Holder(self.some_holder());
-            self.plan(Crash { party, steps_left: 0, down_seconds });
+            self.plan(Crash { party, steps_left: 0, downtime });
         }
     }
 
@@ -347,12 +350,12 @@ impl History {
             1 => Some(Party::Chain),
             _ => Some(self.some_party()),
         };
-        let seconds = self.duration(MAX_OUTAGE_SECONDS);
+        let time = self.duration(MAX_OUTAGE);
         let world = &mut self.parties.world;
-        world.network.cuts.push(Cut { party, from, until: world.now() + seconds });
+        world.network.cuts.push(Cut { party, from, until: world.now() + time });
         world.note(
             "cut links",
-            format_args!("{party:?} from {from:?} for {:.3} days", seconds as f64 / DAY as f64),
+            format_args!("{party:?} from {from:?} for {:.3} days", time.div_duration_f64(DAY)),
         );
     }
 
@@ -382,9 +385,9 @@ impl History {
         world.change_offer(provider);
         world.nominal_price = Price(world.random.random_range(DOLLAR..15 * DOLLAR));
         if !self.has_stable_token {
-            world.chain.view.token.price = world.random.random_range(DOLLAR / 2..2 * DOLLAR).into();
+            world.chain.view.rate.price = world.random.random_range(DOLLAR / 2..2 * DOLLAR).into();
         }
-        let price = world.view().token.price;
+        let price = world.view().rate.price;
         let so_far = &self.season.token_prices;
         self.season.token_prices = price.min(*so_far.start())..=price.max(*so_far.end());
         world.note("changes of prices", price);

@@ -2,25 +2,29 @@
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
+use std::time::Duration;
 
-use alloy::primitives::{Address, B256};
-use iono_storage_api::{Bill, Code, FundView, SignedStatement, TokenUnits};
+use alloy_primitives::{Address, B256};
+use iono_primitives::ProviderId;
+use iono_records::{FundState, SignedVoucher, TokenUnits};
+use iono_storage_api::Code;
+use iono_storage_messages::{Bill, SignedStatement};
 use iono_storage_rules::expiry::{Disuse, Fate, Marks, UnusedPiece};
 use iono_storage_rules::money::handover::Arrears;
 use iono_storage_rules::money::ledger::{Account, Payment, Usage};
 use iono_storage_rules::money::rent::Presence;
 use iono_storage_rules::pins::pins_freed_after;
-use iono_time::HOUR;
-use iono_usage::SignedVoucher;
+use iono_time::Timestamp;
 use iono_vault::{Head, Piece, Prices, UndoTime};
 
 use crate::chain::Chain;
 use crate::journal::{Commit, Journal};
 use crate::meter::Meter;
 use crate::network::{Network, Party, Step};
+use crate::time::HOUR;
 
 // These are the shipped settings.
-const ROUND_SECONDS: u64 = HOUR;
+const ROUND_INTERVAL: Duration = HOUR;
 const MIN_REDEEM_CENTS: u64 = 100;
 
 #[derive(Debug, Default)]
@@ -31,7 +35,7 @@ pub(crate) struct File {
     is_released: bool,
     is_expired: bool,
     promised_commit: Option<u64>,
-    unused_since: Option<u64>,
+    unused_since: Option<Timestamp>,
     /// An indexer has heard of this copy. One whose confirmation was lost earns nothing if it is freed before an audit.
     is_recorded: bool,
 }
@@ -67,7 +71,7 @@ pub(crate) struct State {
 }
 
 pub(crate) struct Holder {
-    provider: u32,
+    provider: ProviderId,
     scale: u64,
     pub(crate) prices: Prices,
     /// The fund's manager when it was last read.
@@ -79,7 +83,7 @@ pub(crate) struct Holder {
     /// Whether each piece that the journal names has been freed.
     named: BTreeMap<B256, bool>,
     presence: Presence,
-    pub(crate) next_round_at: u64,
+    pub(crate) next_round_at: Timestamp,
     pub(crate) meter: Meter,
     /// What the provider had been paid when the meter started.
     pub(crate) paid_before_meter: TokenUnits,
@@ -87,11 +91,11 @@ pub(crate) struct Holder {
 
 impl Holder {
     pub(crate) fn new(
-        provider: u32,
+        provider: ProviderId,
         prices: Prices,
         scale: u64,
-        first_round_at: u64,
-        view: &FundView,
+        first_round_at: Timestamp,
+        view: &FundState,
     ) -> Self {
         Self {
             provider,
@@ -103,15 +107,15 @@ impl Holder {
             undo_time: None,
             files: BTreeMap::new(),
             named: BTreeMap::new(),
-            presence: Presence::new(ROUND_SECONDS),
+            presence: Presence::new(ROUND_INTERVAL),
             next_round_at: first_round_at,
             meter: Meter::starting_at(view.now, 0),
             paid_before_meter: view.channels_of(provider).map(|channel| channel.paid).sum(),
         }
     }
 
-    pub(crate) fn restart(&mut self, now: u64) {
-        self.presence = Presence::new(ROUND_SECONDS);
+    pub(crate) fn restart(&mut self, now: Timestamp) {
+        self.presence = Presence::new(ROUND_INTERVAL);
         self.next_round_at = now;
     }
 
@@ -151,7 +155,7 @@ impl Holder {
     pub(crate) fn round(&mut self, chain: &mut Chain, network: &mut Network) -> Step<bool> {
         let party = Party::Holder(self.provider);
         let now = chain.view.now;
-        self.next_round_at = now + ROUND_SECONDS;
+        self.next_round_at = now + ROUND_INTERVAL;
         network.step(party, now)?;
         self.meter.note_awake(self.billed_bytes(), now);
         if !network.connects(party, Party::Chain) {
@@ -174,7 +178,7 @@ impl Holder {
         Ok(self.account.is_given_up())
     }
 
-    fn remove_expired(&mut self, view: &FundView) {
+    fn remove_expired(&mut self, view: &FundState) {
         let now = view.now;
         let settled_until = self.account.settled_until(self.prices.storage, self.billed_bytes(), view);
         self.pin_if_locked();
@@ -199,13 +203,14 @@ impl Holder {
         });
     }
 
-    pub(crate) fn count(&mut self, payment: Option<Payment>, view: &FundView) {
+    pub(crate) fn count(&mut self, payment: Option<Payment>, view: &FundState) {
         let has_missed_rounds = self.presence.has_missed_rounds();
-        let seconds = self.presence.bill(view.now - self.account.counted_at, self.billed_bytes(), view.now);
+        let elapsed = view.now.saturating_duration_since(self.account.counted_at);
+        let billed_time = self.presence.bill(elapsed, self.billed_bytes(), view.now);
         let usage = Usage {
             prices: self.prices,
             stored_bytes: self.billed_bytes(),
-            seconds,
+            billed_time,
             has_missed_rounds,
             total_sent_bytes: 0,
         };
@@ -213,12 +218,12 @@ impl Holder {
         self.manager = view.fund.settings.manager;
     }
 
-    pub(crate) fn bill(&mut self, now: u64) -> Bill {
+    pub(crate) fn bill(&mut self, now: Timestamp) -> Bill {
         self.presence.note(self.billed_bytes(), now);
         self.account.bill()
     }
 
-    pub(crate) fn settle(&mut self, signed: SignedStatement, view: &FundView) {
+    pub(crate) fn settle(&mut self, signed: SignedStatement, view: &FundState) {
         let statement = &signed.statement;
         if TokenUnits::from(statement.voucher.total) >= view.units(statement.earned) {
             self.meter.paid_until = statement.counted_at;
@@ -251,7 +256,7 @@ impl Holder {
         self.undo_time.is_some_and(|time| time.is_locked)
     }
 
-    pub(crate) fn take_undo_time(&mut self, offered: UndoTime, now: u64) {
+    pub(crate) fn take_undo_time(&mut self, offered: UndoTime, now: Timestamp) {
         if self.undo_time.is_some_and(|kept| kept.revision >= offered.revision) {
             return;
         }
@@ -272,7 +277,7 @@ impl Holder {
         }
     }
 
-    fn unpin(&mut self, now: u64) {
+    fn unpin(&mut self, now: Timestamp) {
         for (root, file) in &mut self.files {
             if !file.is_freed && self.named.get(root) == Some(&true) {
                 file.is_freed = true;
@@ -309,7 +314,7 @@ impl Holder {
         Ok(self.held(pieces))
     }
 
-    pub(crate) fn append(&mut self, journal: &Journal, now: u64) -> Result<(), Code> {
+    pub(crate) fn append(&mut self, journal: &Journal, now: Timestamp) -> Result<(), Code> {
         self.require_paid()?;
         for commit in self.journal.follow(journal)? {
             for piece in commit.added_pieces() {
@@ -333,7 +338,7 @@ impl Holder {
     }
 
     /// Takes one commit from the client, and returns those of its pieces that the holder has.
-    pub(crate) fn append_one(&mut self, commit: &Rc<Commit>, now: u64) -> Result<Vec<Piece>, Code> {
+    pub(crate) fn append_one(&mut self, commit: &Rc<Commit>, now: Timestamp) -> Result<Vec<Piece>, Code> {
         if self.undo_time.is_some() {
             return Err(Code::Forbidden);
         }
@@ -343,7 +348,7 @@ impl Holder {
         Ok(self.held(commit.added_pieces()))
     }
 
-    pub(crate) fn release(&mut self, root: B256, now: u64) {
+    pub(crate) fn release(&mut self, root: B256, now: Timestamp) {
         self.change(root, |file| {
             file.is_released = file.is_committed;
             file.unused_since.get_or_insert(now);

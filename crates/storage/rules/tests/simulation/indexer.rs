@@ -12,15 +12,16 @@ mod undo;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
+use iono_primitives::ProviderId;
 use iono_storage_api::Code;
 use iono_storage_rules::holders::roster::{self, Size};
 use iono_storage_rules::holders::schedule::{self, Schedule};
 use iono_storage_rules::holders::silence::{self, Clock};
 use iono_storage_rules::holders::{Member, MemberMap};
 use iono_storage_rules::money::channels::fullest_channel;
+use iono_time::Timestamp;
 
 use iono_storage_rules::standby::{RentSurvey, Role, is_newly_named, misses_rent};
-use iono_time::{HOUR, MINUTE};
 use iono_vault::UndoTime;
 
 pub(crate) use self::commits::{append, collect_promises};
@@ -29,15 +30,16 @@ pub(crate) use self::undo::{change_notices, notices, take_undo_time};
 use crate::chain::{Chain, START};
 use crate::holder::State;
 use crate::network::{Party, Step};
+use crate::time::HOUR;
 use crate::world::{FREE_BYTES, World, account_of};
 
 // These are the shipped settings.
-const HEARTBEAT_SECONDS: u64 = MINUTE;
-const CYCLE_SECONDS: u64 = 10 * MINUTE;
-const AUDIT_SECONDS: u64 = HOUR;
-const SILENCE_SECONDS: u64 = HOUR;
+const HEARTBEAT_INTERVAL: Duration = Duration::from_mins(1);
+const CYCLE_INTERVAL: Duration = Duration::from_mins(10);
+const AUDIT_INTERVAL: Duration = HOUR;
+const SILENCE_TIMEOUT: Duration = HOUR;
 
-type States = BTreeMap<u32, State>;
+type States = BTreeMap<ProviderId, State>;
 
 pub(crate) struct Indexer {
     number: usize,
@@ -49,7 +51,7 @@ pub(crate) struct Indexer {
     /// The revision of the undo time after which the rent of freed copies has last begun anew.
     followed_revision: u64,
     memory: Memory,
-    pub(crate) next_round_at: u64,
+    pub(crate) next_round_at: Timestamp,
 }
 
 /// What a crash loses.
@@ -57,34 +59,34 @@ struct Memory {
     schedule: Schedule,
     /// The instant that stands for the beginning of the history.
     epoch: Instant,
-    next_audits_at: u64,
+    next_audits_at: Timestamp,
     is_caught_up: bool,
     is_dismissed: bool,
     /// The holders that have shown their unused copies.
-    checked: BTreeSet<u32>,
-    pinning_holders: BTreeSet<u32>,
-    rent_requested_at: u64,
+    checked: BTreeSet<ProviderId>,
+    pinning_holders: BTreeSet<ProviderId>,
+    rent_requested_at: Timestamp,
     was_collateral_short: bool,
 }
 
 impl Memory {
     fn new() -> Self {
         Self {
-            schedule: Schedule::new(Duration::from_secs(AUDIT_SECONDS), Duration::from_secs(CYCLE_SECONDS)),
+            schedule: Schedule::new(AUDIT_INTERVAL, CYCLE_INTERVAL),
             epoch: Instant::now(),
-            next_audits_at: 0,
+            next_audits_at: Timestamp::EPOCH,
             is_caught_up: false,
             is_dismissed: false,
             checked: BTreeSet::new(),
             pinning_holders: BTreeSet::new(),
-            rent_requested_at: 0,
+            rent_requested_at: Timestamp::EPOCH,
             was_collateral_short: false,
         }
     }
 }
 
 fn clock(world: &World) -> Clock {
-    Clock { unix_now: world.now(), silence_seconds: SILENCE_SECONDS }
+    Clock { unix_now: world.now(), silence_timeout: SILENCE_TIMEOUT }
 }
 
 impl Indexer {
@@ -102,25 +104,25 @@ impl Indexer {
         }
     }
 
-    pub(crate) fn restart(&mut self, now: u64) {
+    pub(crate) fn restart(&mut self, now: Timestamp) {
         self.memory = Memory::new();
         self.next_round_at = now;
     }
 
     /// Has the next heartbeat take place. Those between audits are skipped while nothing happens.
-    pub(crate) fn stir(&mut self, now: u64) {
-        self.next_round_at = self.next_round_at.min(now + HEARTBEAT_SECONDS);
+    pub(crate) fn stir(&mut self, now: Timestamp) {
+        self.next_round_at = self.next_round_at.min(now + HEARTBEAT_INTERVAL);
     }
 
-    pub(crate) fn counted(&self) -> Vec<u32> {
+    pub(crate) fn counted(&self) -> Vec<ProviderId> {
         self.providers_where(|member| member.health().counts())
     }
 
     pub(crate) fn round(&mut self, world: &mut World) -> Step {
-        let instant = self.memory.epoch + Duration::from_secs(world.now() - START);
+        let instant = self.memory.epoch + world.now().saturating_duration_since(START);
         let are_audits_due = self.memory.schedule.are_audits_due(instant);
         if are_audits_due {
-            self.memory.next_audits_at = world.now() + AUDIT_SECONDS;
+            self.memory.next_audits_at = world.now() + AUDIT_INTERVAL;
         }
         self.next_round_at = self.memory.next_audits_at;
         world.step(self.party)?;
@@ -145,7 +147,7 @@ impl Indexer {
         commits::catch_up(self, world)?;
         let offered_commit = self.index.journal.head().number;
         if is_audit_round {
-            let answering: Vec<u32> = states.keys().copied().collect();
+            let answering: Vec<ProviderId> = states.keys().copied().collect();
             let uninformed = undo::spread(self, world, &answering)?;
             states.retain(|provider, _| !uninformed.contains(provider));
             pins::follow_lock(self, world, &answering)?;
@@ -196,7 +198,7 @@ impl Indexer {
             self.index = Index::default();
             self.memory.is_caught_up = false;
         }
-        if role_so_far.takes_over(world.view().fund.takeOverAt, world.now())
+        if role_so_far.takes_over(world.view().fund.take_over_at, world.now())
             && !is_newly_named(world.descriptor.revision, world.now())
         {
             world.transact(self.party, |chain| chain.hand_to(account))?;
@@ -249,15 +251,15 @@ impl Indexer {
         Ok(states)
     }
 
-    fn providers_where(&self, is_wanted: impl Fn(&Member) -> bool) -> Vec<u32> {
+    fn providers_where(&self, is_wanted: impl Fn(&Member) -> bool) -> Vec<ProviderId> {
         self.members.iter().filter(|(_, member)| is_wanted(member)).map(|(provider, _)| *provider).collect()
     }
 
-    fn member(&mut self, provider: u32) -> &mut Member {
+    fn member(&mut self, provider: ProviderId) -> &mut Member {
         self.members.get_mut(&provider).expect("a member")
     }
 
-    fn remove(&mut self, provider: u32) {
+    fn remove(&mut self, provider: ProviderId) {
         self.members.remove(&provider);
         self.index.copies.retain(|copy| copy.provider != provider);
     }

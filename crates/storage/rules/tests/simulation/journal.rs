@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use iono_storage_api::Code;
 use iono_storage_rules::journal::Place;
+use iono_time::Timestamp;
 use iono_vault::{Head, Piece, Slice};
 
 const COMMIT_BYTES: u64 = 400;
@@ -17,7 +18,7 @@ pub(crate) type Content = Option<Rc<Slice>>;
 pub(crate) struct Commit {
     pub(crate) previous: Head,
     pub(crate) head: Head,
-    pub(crate) signed_at: u64,
+    pub(crate) signed_at: Timestamp,
     /// The object that it changes, or `None` if it only frees a slice.
     pub(crate) name: Option<Name>,
     pub(crate) content: Content,

@@ -2,27 +2,29 @@
 
 use std::collections::BTreeMap;
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
+use iono_primitives::ProviderId;
+use iono_time::Timestamp;
 use iono_vault::Piece;
 
-use crate::checks::{STATED_RETENTION_SECONDS, Tenures, slice_is_whole};
+use crate::checks::{STATED_RETENTION, Tenures, slice_is_whole};
 use crate::journal::Journal;
 use crate::world::{World, restores};
 
 /// A lock that most holders have taken.
 pub(crate) struct Lock {
-    locked_at: u64,
+    locked_at: Timestamp,
     /// The pieces that each holder had at the lock or after the last calm, unless it has lost data since. A freed slice
     /// is not repaired before a lock, so it may have had few copies then.
-    files: BTreeMap<u32, Vec<B256>>,
+    files: BTreeMap<ProviderId, Vec<B256>>,
 }
 
 impl Lock {
-    pub(crate) fn begin(world: &World, locked_at: u64) -> Self {
+    pub(crate) fn begin(world: &World, locked_at: Timestamp) -> Self {
         Self { locked_at, files: files_of_holders(world) }
     }
 
-    pub(crate) fn note_loss(&mut self, provider: u32) {
+    pub(crate) fn note_loss(&mut self, provider: ProviderId) {
         self.files.remove(&provider);
     }
 
@@ -30,7 +32,7 @@ impl Lock {
     pub(crate) fn check_pinned(&mut self, world: &mut World, journal: &Journal) {
         for commit in journal.commits() {
             let Some(slice) = &commit.freed else { continue };
-            if commit.signed_at + STATED_RETENTION_SECONDS <= self.locked_at {
+            if commit.signed_at + STATED_RETENTION <= self.locked_at {
                 continue;
             }
             let was_kept = |piece: &Piece| self.files.values().any(|roots| roots.contains(&piece.root));
@@ -46,7 +48,7 @@ impl Lock {
     }
 }
 
-fn files_of_holders(world: &World) -> BTreeMap<u32, Vec<B256>> {
+fn files_of_holders(world: &World) -> BTreeMap<ProviderId, Vec<B256>> {
     let mut files = BTreeMap::new();
     for provider in world.view().providers() {
         if let Some(holder) = world.holders.get(&provider) {

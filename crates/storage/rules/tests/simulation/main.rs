@@ -25,6 +25,7 @@ mod lock;
 mod meter;
 mod network;
 mod parties;
+mod time;
 mod world;
 
 use std::ops::Range;

@@ -1,13 +1,17 @@
 //! Who runs, and who reaches whom.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
+
+use iono_primitives::ProviderId;
+use iono_time::Timestamp;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Party {
     Chain,
     Client,
     Indexer(usize),
-    Holder(u32),
+    Holder(ProviderId),
 }
 
 /// The party's round or command ends here. What it has written so far stays.
@@ -19,7 +23,7 @@ pub(crate) type Step<T = ()> = Result<T, Aborted>;
 pub(crate) struct Crash {
     pub(crate) party: Party,
     pub(crate) steps_left: u32,
-    pub(crate) down_seconds: u64,
+    pub(crate) downtime: Duration,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -27,7 +31,7 @@ pub(crate) struct Cut {
     pub(crate) party: Party,
     /// The link's other end, or `None` for all links of the party.
     pub(crate) from: Option<Party>,
-    pub(crate) until: u64,
+    pub(crate) until: Timestamp,
 }
 
 #[derive(Default)]
@@ -35,12 +39,12 @@ pub(crate) struct Network {
     pub(crate) crashes: Vec<Crash>,
     pub(crate) cuts: Vec<Cut>,
     /// The parties that are down, with the time of their next start.
-    pub(crate) restarts: BTreeMap<Party, u64>,
+    pub(crate) restarts: BTreeMap<Party, Timestamp>,
 }
 
 impl Network {
     /// A moment at which a party can crash. There is one before and after each request and transaction.
-    pub(crate) fn step(&mut self, party: Party, now: u64) -> Step {
+    pub(crate) fn step(&mut self, party: Party, now: Timestamp) -> Step {
         if !self.is_running(party) {
             return Err(Aborted);
         }
@@ -52,7 +56,7 @@ impl Network {
             return Ok(());
         }
         let crash = self.crashes.remove(position);
-        self.restarts.insert(party, now + crash.down_seconds);
+        self.restarts.insert(party, now + crash.downtime);
         Err(Aborted)
     }
 
@@ -68,7 +72,7 @@ impl Network {
     }
 
     /// The time at which the next outage ends.
-    pub(crate) fn next_return(&self) -> Option<u64> {
+    pub(crate) fn next_return(&self) -> Option<Timestamp> {
         self.cuts.iter().map(|cut| cut.until).chain(self.restarts.values().copied()).min()
     }
 }

@@ -1,15 +1,17 @@
 //! Lets time pass: the daemons make their rounds, outages end, and the owner answers warnings about money.
 
-use iono_storage_api::TokenUnits;
+use std::time::Duration;
+
+use iono_records::TokenUnits;
 use iono_storage_rules::money::limit::{self, MIN_AUTOMATIC_CENTS};
 use iono_storage_rules::money::outlook::{Cause, Creditor, danger};
-use iono_time::DAY;
-use rand::RngExt as _;
+use iono_time::{Timestamp, days};
 
 use crate::checks::Tenures;
 use crate::client::Client;
 use crate::indexer::Indexer;
 use crate::network::Party;
+use crate::time::{DAY, random_duration};
 use crate::world::{World, account_of};
 
 const FIRST_DEPOSIT_CENTS: u64 = 2_000;
@@ -21,8 +23,8 @@ pub(crate) struct Parties {
     pub(crate) indexers: [Indexer; 2],
     pub(crate) client: Client,
     pub(crate) tenures: Tenures,
-    next_day_at: u64,
-    top_up_at: Option<u64>,
+    next_day_at: Timestamp,
+    top_up_at: Option<Timestamp>,
 }
 
 impl Parties {
@@ -30,7 +32,7 @@ impl Parties {
         world.chain.hand_to(account_of(0));
         let view = &mut world.chain.view;
         view.fund.free = view.cents(FIRST_DEPOSIT_CENTS);
-        view.fund.settings.dailyLimit = limit::first(view.fund.free, view.cents(MIN_AUTOMATIC_CENTS)).to();
+        view.fund.settings.daily_limit = limit::first(view.fund.free, view.cents(MIN_AUTOMATIC_CENTS));
         Self {
             next_day_at: world.now() + DAY,
             world,
@@ -41,14 +43,15 @@ impl Parties {
         }
     }
 
-    pub(crate) fn pass(&mut self, seconds: u64) {
-        let end = self.world.now() + seconds;
+    pub(crate) fn pass(&mut self, time: Duration) {
+        let end = self.world.now() + time;
         self.stir();
         while self.world.now() < end {
             let holders = self.world.holders.values().map(|holder| holder.next_round_at);
             let indexers = self.indexers.iter().map(|indexer| indexer.next_round_at);
             let next_return = self.world.network.next_return();
-            let now = holders.chain(indexers).chain(next_return).fold(end.min(self.next_day_at), u64::min);
+            let now =
+                holders.chain(indexers).chain(next_return).fold(end.min(self.next_day_at), Timestamp::min);
             self.world.chain.advance_to(now);
             if next_return == Some(now) {
                 self.end_outages(now);
@@ -70,7 +73,7 @@ impl Parties {
         }
     }
 
-    fn end_outages(&mut self, now: u64) {
+    fn end_outages(&mut self, now: Timestamp) {
         self.world.network.cuts.retain(|cut| cut.until > now);
         for (party, restart_at) in self.world.network.restarts.clone() {
             if restart_at > now {
@@ -89,7 +92,7 @@ impl Parties {
         self.stir();
     }
 
-    fn run_rounds(&mut self, now: u64) {
+    fn run_rounds(&mut self, now: Timestamp) {
         let World { holders, chain, network, .. } = &mut self.world;
         holders
             .retain(|_, holder| holder.next_round_at > now || !holder.round(chain, network).unwrap_or(false));
@@ -124,15 +127,16 @@ impl Parties {
     fn heed_warning(&mut self) {
         let now = self.world.now();
         let Some(danger) = danger(&self.creditors(), self.world.view()) else { return };
-        let seconds_left = match danger.cause {
-            Cause::Money { seconds_left } => seconds_left,
-            Cause::Reserved => 0,
+        let time_left = match danger.cause {
+            Cause::Money { time_left } => time_left,
+            Cause::Reserved => Duration::ZERO,
             Cause::Closed | Cause::DailyLimit | Cause::Indexer => return,
         };
-        let planned_at =
-            *self.top_up_at.get_or_insert_with(|| now + self.world.random.random_range(0..30 * DAY));
-        if now >= planned_at.min(danger.deletes_at - LAST_TOP_UP_DAYS * DAY) {
-            if seconds_left == 0 {
+        let planned_at = *self
+            .top_up_at
+            .get_or_insert_with(|| now + random_duration(&mut self.world.random, Duration::ZERO..30 * DAY));
+        if now >= planned_at.min(danger.deletes_at - days(LAST_TOP_UP_DAYS)) {
+            if time_left.is_zero() {
                 self.world.note("top-ups after the money had ended", danger);
             }
             self.top_up();

@@ -3,9 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
 
-use alloy::primitives::{Address, B256};
-use iono_storage_api::{Code, FundView, is_lasting};
-use iono_time::{DAY, HOUR};
+use alloy_primitives::{Address, B256};
+use iono_primitives::ProviderId;
+use iono_records::FundState;
+use iono_storage_api::Code;
+use iono_time::Timestamp;
 use iono_vault::{DATA_SHARDS, Descriptor, Manager, Piece, Price, Prices, PublicKey, Slice, UndoTime};
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom as _;
@@ -14,6 +16,7 @@ use rand::{RngExt as _, SeedableRng as _};
 use crate::chain::{Chain, DOLLAR, START};
 use crate::holder::{Holder, State};
 use crate::network::{Network, Party, Step};
+use crate::time::{DAY, HOUR, SECOND, random_duration};
 
 pub(crate) const FREE_BYTES: u64 = 100 << 40;
 const FIRST_NOMINAL_PRICE: Price = Price(10 * DOLLAR);
@@ -43,11 +46,11 @@ pub(crate) struct World {
     /// Each slice is billed like so many, so that a few of them make a vault of terabytes.
     pub(crate) scale: u64,
     /// What each provider asks of a new vault.
-    pub(crate) offers: BTreeMap<u32, Prices>,
+    pub(crate) offers: BTreeMap<ProviderId, Prices>,
     /// The holders that have the vault.
-    pub(crate) holders: BTreeMap<u32, Holder>,
+    pub(crate) holders: BTreeMap<ProviderId, Holder>,
     /// The holders that have got notice since the checks last looked.
-    pub(crate) released: BTreeSet<u32>,
+    pub(crate) released: BTreeSet<ProviderId>,
     pub(crate) tally: Tally,
     pub(crate) is_traced: bool,
 }
@@ -83,21 +86,21 @@ impl World {
             is_traced,
         };
         for provider in 1..=providers {
-            world.change_offer(provider);
+            world.change_offer(ProviderId(provider));
         }
         world
     }
 
-    pub(crate) fn change_offer(&mut self, provider: u32) {
+    pub(crate) fn change_offer(&mut self, provider: ProviderId) {
         let storage = Price(self.random.random_range(2 * DOLLAR..=FIRST_NOMINAL_PRICE.0));
         self.offers.insert(provider, Prices { storage, traffic: Price(2 * DOLLAR) });
     }
 
-    pub(crate) fn view(&self) -> &FundView {
+    pub(crate) fn view(&self) -> &FundState {
         &self.chain.view
     }
 
-    pub(crate) fn now(&self) -> u64 {
+    pub(crate) fn now(&self) -> Timestamp {
         self.chain.view.now
     }
 
@@ -108,7 +111,11 @@ impl World {
 
     /// The beginning of a message.
     pub(crate) fn moment(&self) -> String {
-        format!("seed {}, day {:.3}", self.seed, (self.now() - START) as f64 / DAY as f64)
+        format!(
+            "seed {}, day {:.3}",
+            self.seed,
+            self.now().saturating_duration_since(START).div_duration_f64(DAY)
+        )
     }
 
     pub(crate) fn note(&mut self, what: &'static str, detail: impl Debug) {
@@ -118,7 +125,7 @@ impl World {
         }
     }
 
-    pub(crate) fn note_recorded(&mut self, provider: u32, piece: Piece) {
+    pub(crate) fn note_recorded(&mut self, provider: ProviderId, piece: Piece) {
         self.holders.entry(provider).and_modify(|holder| holder.note_recorded(piece.root));
     }
 
@@ -152,8 +159,8 @@ impl World {
     pub(crate) fn ask<T>(
         &mut self,
         from: Party,
-        provider: u32,
-        serve: impl FnOnce(&mut Holder, &FundView) -> Result<T, Code>,
+        provider: ProviderId,
+        serve: impl FnOnce(&mut Holder, &FundState) -> Result<T, Code>,
     ) -> RequestResult<T> {
         self.send(from, Party::Holder(provider), |world| {
             let holder = world.holders.get_mut(&provider).ok_or(Code::UnknownVault)?;
@@ -164,20 +171,20 @@ impl World {
         })
     }
 
-    pub(crate) fn state(&mut self, from: Party, provider: u32) -> RequestResult<State> {
+    pub(crate) fn state(&mut self, from: Party, provider: ProviderId) -> RequestResult<State> {
         self.send(from, Party::Holder(provider), |world| {
             world.holders.get(&provider).map(Holder::state).ok_or(Code::UnknownVault)
         })
     }
 
-    pub(crate) fn attach(&mut self, from: Party, provider: u32) -> RequestResult<State> {
+    pub(crate) fn attach(&mut self, from: Party, provider: ProviderId) -> RequestResult<State> {
         if let Err(code) = self.send(from, Party::Holder(provider), |world| world.take_vault(provider))? {
             return Ok(Err(code));
         }
         self.ask(from, provider, |holder, _| Ok(holder.state()))
     }
 
-    fn take_vault(&mut self, provider: u32) -> Result<(), Code> {
+    fn take_vault(&mut self, provider: ProviderId) -> Result<(), Code> {
         let view = &self.chain.view;
         if !self.network.connects(Party::Holder(provider), Party::Chain) {
             return Err(Code::Unavailable);
@@ -186,16 +193,21 @@ impl World {
             holder.count(None, view);
             return Ok(());
         }
-        if !view.channels_of(provider).any(|channel| is_lasting(channel) && channel.paid < channel.limit) {
+        if !view.channels_of(provider).any(|channel| channel.is_lasting() && channel.paid < channel.limit) {
             return Err(Code::Unpaid);
         }
-        let first_round_at = view.now + self.random.random_range(1..HOUR);
+        let first_round_at = view.now + random_duration(&mut self.random, SECOND..HOUR);
         let holder = Holder::new(provider, self.offers[&provider], self.scale, first_round_at, view);
         self.holders.insert(provider, holder);
         Ok(())
     }
 
-    pub(crate) fn give_undo_time(&mut self, from: Party, provider: u32, time: UndoTime) -> RequestResult {
+    pub(crate) fn give_undo_time(
+        &mut self,
+        from: Party,
+        provider: ProviderId,
+        time: UndoTime,
+    ) -> RequestResult {
         self.ask(from, provider, |holder, view| {
             holder.take_undo_time(time, view.now);
             Ok(())
@@ -207,7 +219,7 @@ impl World {
         &mut self,
         from: Party,
         slice: &Slice,
-        providers: impl IntoIterator<Item = u32>,
+        providers: impl IntoIterator<Item = ProviderId>,
     ) -> Step<bool> {
         let mut pieces = Vec::new();
         for provider in providers {
@@ -226,11 +238,11 @@ impl World {
         &mut self,
         from: Party,
         piece: Piece,
-        candidates: &mut Vec<u32>,
-    ) -> Step<Option<u32>> {
+        candidates: &mut Vec<ProviderId>,
+    ) -> Step<Option<ProviderId>> {
         while !candidates.is_empty() {
             let provider = candidates.remove(0);
-            let store = |holder: &mut Holder, _: &FundView| {
+            let store = |holder: &mut Holder, _: &FundState| {
                 let is_locked_out = from == Party::Client && holder.is_locked();
                 if is_locked_out { Err(Code::Forbidden) } else { holder.store(piece) }
             };

@@ -8,7 +8,7 @@ use iono_client::{Error, ErrorKind, Result};
 use iono_storage::{
     Condition, Effect, Expected, Listing, Vault, Version, VersionPlace, Write, WriteError, written_at,
 };
-use iono_time::DAY;
+use iono_time::{DAY, Timestamp};
 use iono_vault::{Object, ObjectName};
 
 use super::rules::{Rules, VersionStatus};
@@ -25,6 +25,7 @@ const VERSIONS_PER_COMMIT: usize = 1_000;
 /// Things expire only at midnight, so all machines together search a bucket once a day, and after a change of its rules.
 /// Other calls send no request. The next call repeats a search that was interrupted.
 pub fn expire(vault: &Arc<Vault>, now: u64) -> BoxFuture<'_, Result<usize>> {
+    let now = Timestamp::from_secs(now);
     Box::pin(async move {
         let mut removed = 0;
         let mut first_failure = None;
@@ -40,7 +41,7 @@ pub fn expire(vault: &Arc<Vault>, now: u64) -> BoxFuture<'_, Result<usize>> {
     })
 }
 
-async fn expire_in(vault: &Arc<Vault>, record_name: ObjectName, now: u64) -> Result<usize> {
+async fn expire_in(vault: &Arc<Vault>, record_name: ObjectName, now: Timestamp) -> Result<usize> {
     let Some(record) = vault.object(&record_name).await? else { return Ok(0) };
     let Some(mut search) = Search::if_due(vault, record_name, record, now)? else { return Ok(0) };
     let outcome = search.run().await;
@@ -61,7 +62,7 @@ struct Search<'a> {
     /// that its owner has taken back.
     same_settings: Condition,
     rules: Rules,
-    now: u64,
+    now: Timestamp,
     /// The value of [`SEARCHED_HEADER`] after the search.
     searched: String,
     removed: usize,
@@ -72,15 +73,16 @@ impl<'a> Search<'a> {
         vault: &'a Arc<Vault>,
         record_name: ObjectName,
         record: Object,
-        now: u64,
+        now: Timestamp,
     ) -> Result<Option<Self>> {
         let Some(xml) = record.headers.get(RULES_HEADER) else { return Ok(None) };
+        let today = now.as_secs() / DAY;
         // Each change of a bucket's settings gives its record a new ETag.
-        let searched = format!("{} {}", record.etag, now / DAY);
+        let searched = format!("{} {today}", record.etag);
         let last = record.headers.get(SEARCHED_HEADER).and_then(|last| last.split_once(' '));
-        if last.is_some_and(|(etag, day)| {
-            etag == record.etag && day.parse().is_ok_and(|day: u64| day >= now / DAY)
-        }) {
+        if last
+            .is_some_and(|(etag, day)| etag == record.etag && day.parse().is_ok_and(|day: u64| day >= today))
+        {
             return Ok(None);
         }
         let bucket = record_name.to_string().split_off(ObjectName::BUCKETS.len());
@@ -154,7 +156,7 @@ impl<'a> Search<'a> {
         let mut records = self.vault.entries(&folder);
         while let Some(record) = records.try_next().await? {
             let key_and_id = record.name.to_string().split_off(folder.len());
-            if self.rules.has_upload_expired(&key_and_id, record.modified, self.now)
+            if self.rules.has_upload_expired(&key_and_id, Timestamp::from_secs(record.modified), self.now)
                 && let Some(upload) = Upload::from_record(record.name)
             {
                 let mut write = upload.removal();
@@ -186,7 +188,7 @@ impl Walk {
         if version.is_latest && !version.is_marker() {
             placed.push((version.clone(), VersionStatus::Current));
         } else if let Some(successor) = &self.previous {
-            let replaced_at = written_at(&successor.object);
+            let replaced_at = Timestamp::from_secs(written_at(&successor.object));
             placed.push((
                 version.clone(),
                 VersionStatus::Earlier { replaced_at, newer_versions: self.earlier_versions },

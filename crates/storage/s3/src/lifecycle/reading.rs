@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use iono_time::DAY;
+use iono_time::{DAY, Timestamp};
 use s3s::dto::{
     BucketLifecycleConfiguration, ExpirationStatus, LifecycleExpiration, LifecycleRule,
     LifecycleRuleAndOperator, LifecycleRuleFilter, NoncurrentVersionExpiration, Tag,
@@ -97,7 +97,7 @@ fn latest_expiry(written: LifecycleExpiration) -> S3Result<Option<LatestExpiry>>
     match (written.days, written.date, written.expired_object_delete_marker) {
         (Some(_), None, None | Some(false)) => Ok(Some(LatestExpiry::AfterDays(days(written.days)?))),
         (None, Some(date), None | Some(false)) => match unix_seconds(&date)? {
-            time if time.is_multiple_of(DAY) => Ok(Some(LatestExpiry::At(time))),
+            time if time.is_multiple_of(DAY) => Ok(Some(LatestExpiry::At(Timestamp::from_secs(time)))),
             _ => Err(s3_error!(InvalidArgument, "a rule's date is at midnight in UTC")),
         },
         (None, None, Some(removes_markers)) => Ok(removes_markers.then_some(LatestExpiry::LoneMarkers)),

@@ -1,7 +1,7 @@
-//! Decides what has expired. All times are unix seconds.
+//! Decides what has expired.
 
 use iono_storage::written_at;
-use iono_time::DAY;
+use iono_time::{DAY, Timestamp};
 use iono_vault::Object;
 use s3s::dto::Tag;
 
@@ -30,7 +30,7 @@ pub(super) struct Filter {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum LatestExpiry {
     AfterDays(u64),
-    At(u64),
+    At(Timestamp),
     /// Objects stay, and a marker goes as soon as no version is left behind it.
     LoneMarkers,
 }
@@ -50,7 +50,7 @@ pub(super) enum VersionStatus {
     /// It is a delete marker, and its key has no other version.
     LoneMarker,
     Earlier {
-        replaced_at: u64,
+        replaced_at: Timestamp,
         /// The number of earlier versions that are newer than it. Markers do not count, or some removals in a row
         /// would push out all content.
         newer_versions: u64,
@@ -58,12 +58,18 @@ pub(super) enum VersionStatus {
 }
 
 impl Rules {
-    pub(super) fn has_expired(&self, key: &str, object: &Object, status: VersionStatus, now: u64) -> bool {
+    pub(super) fn has_expired(
+        &self,
+        key: &str,
+        object: &Object,
+        status: VersionStatus,
+        now: Timestamp,
+    ) -> bool {
         self.0.iter().filter_map(|rule| rule.expiry(key, object, status)).any(|expires_at| expires_at <= now)
     }
 
     /// When a current object expires, and the id of the rule that says so.
-    pub(super) fn expiry_of_current(&self, key: &str, object: &Object) -> Option<(u64, &str)> {
+    pub(super) fn expiry_of_current(&self, key: &str, object: &Object) -> Option<(Timestamp, &str)> {
         self.0
             .iter()
             .filter_map(|rule| Some((rule.expiry(key, object, VersionStatus::Current)?, rule.id.as_str())))
@@ -74,26 +80,29 @@ impl Rules {
         self.0.iter().any(|rule| rule.earlier.is_some() && !rule.filter.tags.is_empty())
     }
 
-    pub(super) fn has_upload_expired(&self, key: &str, began_at: u64, now: u64) -> bool {
+    pub(super) fn has_upload_expired(&self, key: &str, began_at: Timestamp, now: Timestamp) -> bool {
         let applying = self.0.iter().filter(|rule| key.starts_with(&rule.filter.prefix));
         applying.filter_map(|rule| rule.upload_days).any(|days| midnight_after(began_at, days) <= now)
     }
 }
 
 impl Rule {
-    fn expiry(&self, key: &str, object: &Object, status: VersionStatus) -> Option<u64> {
+    fn expiry(&self, key: &str, object: &Object, status: VersionStatus) -> Option<Timestamp> {
         if !self.filter.covers(key, object) {
             return None;
         }
+        let written_at = Timestamp::from_secs(written_at(object));
         if let VersionStatus::Earlier { replaced_at, newer_versions } = status {
             let expiry = self.earlier.filter(|expiry| newer_versions >= expiry.kept_versions)?;
             // A program of 0.3.0 may have replaced it with a clock that was far behind.
-            return Some(midnight_after(replaced_at.max(written_at(object)), expiry.days));
+            return Some(midnight_after(replaced_at.max(written_at), expiry.days));
         }
         match self.latest? {
-            LatestExpiry::AfterDays(days) => Some(midnight_after(written_at(object), days)),
+            LatestExpiry::AfterDays(days) => Some(midnight_after(written_at, days)),
             LatestExpiry::At(time) => Some(time),
-            LatestExpiry::LoneMarkers => matches!(status, VersionStatus::LoneMarker).then_some(0),
+            LatestExpiry::LoneMarkers => {
+                matches!(status, VersionStatus::LoneMarker).then_some(Timestamp::EPOCH)
+            }
         }
     }
 }
@@ -107,8 +116,9 @@ impl Filter {
     }
 }
 
-/// The unix time at which something expires `days` after `time`. S3 adds the days, and then goes on to the next
+/// The time at which something expires `days` after `time`. S3 adds the days, and then goes on to the next
 /// midnight in UTC.
-fn midnight_after(time: u64, days: u64) -> u64 {
-    (time / DAY + days + 1).saturating_mul(DAY)
+fn midnight_after(time: Timestamp, days: u64) -> Timestamp {
+    let day_of_expiry = time.as_secs() / DAY + days + 1;
+    Timestamp::from_secs(day_of_expiry.saturating_mul(DAY))
 }

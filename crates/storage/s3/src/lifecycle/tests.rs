@@ -1,4 +1,4 @@
-use iono_time::{DAY, HOUR};
+use iono_time::{DAY, HOUR, Timestamp};
 
 use super::rules::VersionStatus;
 use super::*;
@@ -25,12 +25,15 @@ fn rule(status: &str, filter: &str, action: &str) -> S3Result<Rules> {
 fn day_of_expiry(rules: &Rules, status: VersionStatus) -> Option<u64> {
     let mut object = Object { modified: 10 * DAY + HOUR, ..object(&[100]) };
     object.headers.extend(tags::kept(Some("kind=a+b&other=1")).unwrap());
-    (11..100).find(|day| rules.has_expired("logs/a", &object, status, day * DAY))
+    (11..100).find(|day| rules.has_expired("logs/a", &object, status, Timestamp::from_secs(day * DAY)))
 }
 
 #[test]
 fn each_action_ends_only_its_kind_of_version() {
-    let earlier = |day, newer_versions| VersionStatus::Earlier { replaced_at: day * DAY, newer_versions };
+    let earlier = |day, newer_versions| VersionStatus::Earlier {
+        replaced_at: Timestamp::from_secs(day * DAY),
+        newer_versions,
+    };
     for (action, status, expected) in [
         (THREE_DAYS, VersionStatus::Current, Some(14)),
         (THREE_DAYS, VersionStatus::LoneMarker, Some(14)),
@@ -52,9 +55,10 @@ fn each_action_ends_only_its_kind_of_version() {
         assert_eq!(day_of_expiry(&rule("Disabled", ALL, action).unwrap(), status), None);
     }
     let rules = rule("Enabled", "<Prefix>logs/</Prefix>", UPLOADS).unwrap();
-    assert!(rules.has_upload_expired("logs/a", HOUR, 2 * DAY));
-    assert!(!rules.has_upload_expired("logs/a", HOUR, 2 * DAY - 1));
-    assert!(!rules.has_upload_expired("other", HOUR, 2 * DAY));
+    let [began_at, midnight, just_before] = [HOUR, 2 * DAY, 2 * DAY - 1].map(Timestamp::from_secs);
+    assert!(rules.has_upload_expired("logs/a", began_at, midnight));
+    assert!(!rules.has_upload_expired("logs/a", began_at, just_before));
+    assert!(!rules.has_upload_expired("other", began_at, midnight));
 }
 
 #[test]

@@ -1,6 +1,11 @@
 use super::*;
 
-const OPEN: LinkUse = LinkUse { ending: None, has_copy: true, readable_until: 100, has_downloads_left: true };
+const OPEN: LinkUse = LinkUse {
+    ending: None,
+    has_copy: true,
+    readable_until: Timestamp::from_secs(100),
+    has_downloads_left: true,
+};
 
 #[test]
 fn a_link_ends_by_time_by_downloads_or_by_hand() {
@@ -14,6 +19,6 @@ fn a_link_ends_by_time_by_downloads_or_by_hand() {
         (LinkUse { ending: Ending::parse("removed"), ..OPEN }, 100, LinkState::Removed),
         (LinkUse { ending: Ending::parse(""), ..OPEN }, 99, LinkState::Open),
     ] {
-        assert_eq!(link.state(now), state, "{link:?} at {now}");
+        assert_eq!(link.state(Timestamp::from_secs(now)), state, "{link:?} at {now}");
     }
 }

@@ -1,16 +1,17 @@
 use super::*;
 
-const START: u64 = 1_000_000;
+const START: Timestamp = Timestamp::from_secs(1_000_000);
+const SECOND: Duration = Duration::from_secs(1);
 
 #[test]
 fn a_receipt_has_the_total_of_its_session() {
-    for (what, seconds_later, total) in
-        [("the same session", SESSION_SECONDS - 1, 30), ("a new session", SESSION_SECONDS, 20)]
+    for (what, later, total) in
+        [("the same session", SESSION_LENGTH - SECOND, 30), ("a new session", SESSION_LENGTH, 20)]
     {
         let mut counts = Counts { unsigned_bytes: 10, ..Counts::default() };
         counts.sign(START);
         counts.unsigned_bytes = 20;
-        counts.sign(START + seconds_later);
+        counts.sign(START + later);
         assert_eq!(counts.signed_bytes, total, "{what}");
     }
 }
@@ -26,10 +27,10 @@ fn a_receipt_is_needed_until_the_holder_confirms_it() {
 
 #[test]
 fn a_claim_is_believed_once_in_the_time_of_a_session() {
-    for (seconds_later, believed_claims) in [(SESSION_SECONDS - 1, 1), (SESSION_SECONDS, 2)] {
+    for (later, believed_claims) in [(SESSION_LENGTH - SECOND, 1), (SESSION_LENGTH, 2)] {
         let mut counts = Counts::default();
         counts.accept_claim(START);
-        counts.accept_claim(START + seconds_later);
+        counts.accept_claim(START + later);
         assert_eq!(counts.unsigned_bytes, believed_claims * UNRECEIPTED_BYTES);
     }
 }

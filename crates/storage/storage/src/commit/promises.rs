@@ -5,6 +5,7 @@
 
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
+use iono_primitives::ProviderId;
 use iono_storage_api::{Code, Promise, ServiceError, Sources as _};
 use iono_storage_rules::custody::Custodies;
 use iono_vault::{Piece, Slice};
@@ -62,7 +63,7 @@ impl Promises {
     }
 }
 
-async fn ask(holders: &Holders, provider: u32, request: Promise) -> Result<Vec<Piece>, ServiceError> {
+async fn ask(holders: &Holders, provider: ProviderId, request: Promise) -> Result<Vec<Piece>, ServiceError> {
     let holder = holders.present(provider).ok_or_else(|| Code::Unavailable.because("it has left"))?;
     let answer = holder.promise(&request).await;
     if answer.as_ref().is_err_and(|error| error.code == Code::Unavailable) {

@@ -46,7 +46,7 @@ pub(super) async fn require_majority(
             return Err(Code::Unavailable.because(message));
         };
         if let Ok(signed) = answer {
-            acknowledgements.push((provider, signed));
+            acknowledgements.push((provider.0, signed));
             custodies = verify(holders, commit, &acknowledgements);
         }
     }

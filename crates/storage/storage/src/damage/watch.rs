@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use iono_storage_rules::undo::earliest_time;
-use iono_time::{DAY, HOUR};
+use iono_time::{DAY, HOUR, Timestamp};
 use iono_vault::{Head, MAX_CLOCK_SKEW, UndoTime};
 use serde::{Deserialize, Serialize};
 
@@ -153,7 +153,7 @@ impl Watch {
 
     /// Takes the time that the next commit claims. `run` is the one whose start or end it records.
     pub(super) fn begin_commit(&mut self, claimed_time: Option<u64>, run: Option<&Run>, now: u64) {
-        let believable_time = claimed_time.filter(|time| *time <= now + MAX_CLOCK_SKEW);
+        let believable_time = claimed_time.filter(|time| *time <= now + MAX_CLOCK_SKEW.as_secs());
         self.time = self.time.max(believable_time.unwrap_or(0));
         if let Some(run) = run {
             self.written_at = Some(self.time);
@@ -205,7 +205,8 @@ impl Watch {
     pub(super) fn note_check(&mut self, undo_time: UndoTime, now: u64) {
         self.time = self.time.max(now);
         let reach = UndoTime { kept_since: 0, ..undo_time };
-        self.damages.retain(|damage| damage.began_at >= earliest_time(reach, now));
+        let earliest = earliest_time(reach, Timestamp::from_secs(now)).as_secs();
+        self.damages.retain(|damage| damage.began_at >= earliest);
         for damage in &mut self.damages {
             // What was removed before the undo time was raised has only the holders' week for certain.
             let is_before_raise = damage.began_at < undo_time.kept_since;

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use iono_primitives::ProviderId;
 use rand::{Rng, RngExt as _};
 
 /// Free space beyond this gives no advantage, so a holder cannot draw all writes by claiming a huge disk.
@@ -28,11 +29,11 @@ pub(super) struct RankingStatus {
 /// The providers of `among` that can take a piece. Those with fewer failures come first. Among equals the order is
 /// random, and favours those with more room.
 pub(super) fn for_writing(
-    standings: &BTreeMap<u32, RankingStatus>,
-    among: &[u32],
+    standings: &BTreeMap<ProviderId, RankingStatus>,
+    among: &[ProviderId],
     piece_bytes: u32,
     random: &mut impl Rng,
-) -> Vec<u32> {
+) -> Vec<ProviderId> {
     let candidates =
         standings.iter().filter(|(provider, status)| !status.is_former && among.contains(provider));
     let weighted =
@@ -63,11 +64,11 @@ struct ReadRank {
 
 /// All providers, in the order in which they are asked for a piece. `preferred` are those that took the piece first.
 pub(super) fn for_reading(
-    standings: &BTreeMap<u32, RankingStatus>,
-    preferred: &[u32],
+    standings: &BTreeMap<ProviderId, RankingStatus>,
+    preferred: &[ProviderId],
     random: &mut impl Rng,
-) -> Vec<u32> {
-    let mut providers: Vec<u32> = standings.keys().copied().collect();
+) -> Vec<ProviderId> {
+    let mut providers: Vec<ProviderId> = standings.keys().copied().collect();
     providers.sort_by_cached_key(|provider| {
         let status = standings[provider];
         ReadRank {

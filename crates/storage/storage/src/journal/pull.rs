@@ -3,8 +3,7 @@
 use std::cmp::Reverse;
 
 use futures::future::join_all;
-use iono_storage_api::{Code, Holder, ServiceError};
-use iono_storage_rules::journal::unproven;
+use iono_storage_api::{Code, Holder, ServiceError, unproven};
 use iono_storage_rules::snapshot::{hides, is_abandoned, verified_rollbacks};
 use iono_vault::{Head, Rollback, Snapshot};
 use tokio::sync::OnceCell;

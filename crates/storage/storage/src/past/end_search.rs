@@ -39,7 +39,8 @@ impl EndSearch {
     pub(super) fn add(&mut self, changes: &[Change]) -> ControlFlow<()> {
         let follows_wanted = self.last_shown == self.last_wanted;
         self.last_shown += 1;
-        let believable = self.newest_time.saturating_sub(MAX_CLOCK_SKEW)..=self.now + MAX_CLOCK_SKEW;
+        let max_skew = MAX_CLOCK_SKEW.as_secs();
+        let believable = self.newest_time.saturating_sub(max_skew)..=self.now + max_skew;
         match clock::time_of(changes).filter(|time| believable.contains(time)) {
             Some(time) if time > self.wanted_time => return ControlFlow::Break(()),
             Some(time) => {

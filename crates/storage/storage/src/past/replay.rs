@@ -23,7 +23,8 @@ pub(super) async fn replay(
     if let Some(origin) = commits::origin(&source.holder, &past.keys).await? {
         Download::fetch(past, &source.holder, origin).await?;
         // A later record comes from a machine with a wrong clock.
-        start_time = past.newest_record_time(origin.signed_at.saturating_add(MAX_CLOCK_SKEW)).await?;
+        start_time =
+            past.newest_record_time(origin.signed_at.saturating_add(MAX_CLOCK_SKEW.as_secs())).await?;
     }
     let mut reached = past.head().await?;
     let last_wanted = match moment {

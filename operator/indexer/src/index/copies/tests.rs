@@ -11,11 +11,11 @@ async fn the_list_of_a_holder_that_has_lost_its_disk_is_compared_in_parts() {
     let copies = Copies::new(B256::ZERO, database);
     let page = [root(count), root(count + 1)];
 
-    let first = copies.compare(1, B256::ZERO, &page, 0).await.unwrap();
+    let first = copies.compare(ProviderId(1), B256::ZERO, &page, 0).await.unwrap();
     assert_eq!(first.lost.len(), MAX_COMPARED_COPIES);
     assert!(first.unknown.is_empty());
 
-    let second = copies.compare(1, first.continues_after.unwrap(), &page, 0).await.unwrap();
+    let second = copies.compare(ProviderId(1), first.continues_after.unwrap(), &page, 0).await.unwrap();
     assert_eq!(second.lost, [root(count - 1)]);
     assert_eq!(second.unknown, BTreeSet::from([root(count + 1)]));
     assert_eq!(second.continues_after, None);

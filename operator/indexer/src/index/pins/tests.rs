@@ -1,3 +1,5 @@
+use iono_primitives::ProviderId;
+use iono_time::Timestamp;
 use iono_vault::{DATA_SHARDS, Piece, SHARDS};
 
 use super::*;
@@ -32,7 +34,7 @@ async fn index_that_has_freed(slice: &Slice, copies: &[(u32, B256)]) -> Index {
     let index = Index::new(VAULT, &database);
     slices::add_without_copies(&mut database.acquire().await.unwrap(), VAULT, slice, 1).await.unwrap();
     for (provider, root) in copies {
-        index.copies.add(*provider, &[*root]).await.unwrap();
+        index.copies.add(ProviderId(*provider), &[*root]).await.unwrap();
     }
     slices::free(&mut database.acquire().await.unwrap(), VAULT, slice.piece.root, FREEING_COMMIT)
         .await
@@ -55,19 +57,19 @@ async fn a_pinned_slice_is_repaired_once_a_holder_shows_it_and_freed_again_after
     assert!(!needs_repair(&index).await);
     assert!(index.pins.awaits_holders().await.unwrap());
 
-    index.copies.add(1, &[root(1)]).await.unwrap();
+    index.copies.add(ProviderId(1), &[root(1)]).await.unwrap();
     assert!(needs_repair(&index).await);
     assert!(!index.pins.awaits_holders().await.unwrap());
     for provider in 2..=5 {
-        index.copies.add(provider, &[root(1)]).await.unwrap();
+        index.copies.add(ProviderId(provider), &[root(1)]).await.unwrap();
     }
     assert!(index.pieces.with_surplus().await.unwrap().is_empty());
 
     index.pins.unpin_all().await.unwrap();
     assert!(!needs_repair(&index).await);
-    let freed = index.unused.first_freed(1, B256::ZERO, 0).await.unwrap().unwrap();
+    let freed = index.unused.first_freed(ProviderId(1), B256::ZERO, 0).await.unwrap().unwrap();
     assert_eq!(freed.freed_by(), FREEING_COMMIT);
-    assert_eq!(index.unused.awaiting_retention(1, B256::ZERO).await.unwrap(), [piece(1)]);
+    assert_eq!(index.unused.awaiting_retention(ProviderId(1), B256::ZERO).await.unwrap(), [piece(1)]);
 }
 
 #[tokio::test]
@@ -75,13 +77,13 @@ async fn too_few_shards_of_a_pinned_slice_are_neither_repaired_nor_awaited_nor_r
     let index = index_that_has_freed(&coded(100), &[]).await;
     index.pins.pin_freed(&[coded(100)]).await.unwrap();
     for number in 1..DATA_SHARDS {
-        index.copies.add(number as u32, &[root(number)]).await.unwrap();
+        index.copies.add(ProviderId(number as u32), &[root(number)]).await.unwrap();
     }
     assert!(!needs_repair(&index).await);
     assert!(!index.pins.awaits_holders().await.unwrap());
     assert!(index.pieces.with_surplus().await.unwrap().is_empty());
 
-    index.copies.add(DATA_SHARDS as u32, &[root(DATA_SHARDS)]).await.unwrap();
+    index.copies.add(ProviderId(DATA_SHARDS as u32), &[root(DATA_SHARDS)]).await.unwrap();
     assert!(index.pins.awaits_holders().await.unwrap());
     assert!(needs_repair(&index).await);
 }
@@ -90,17 +92,17 @@ async fn too_few_shards_of_a_pinned_slice_are_neither_repaired_nor_awaited_nor_r
 async fn a_holder_that_has_passed_an_audit_without_a_pinned_copy_is_not_awaited() {
     let index = index_that_has_freed(&replicated(1), &[(1, root(1))]).await;
     index.pins.pin_freed(&[replicated(1)]).await.unwrap();
-    index.unused.begin_retention(1, FREEING_COMMIT, 1_000).await.unwrap();
+    index.unused.begin_retention(ProviderId(1), FREEING_COMMIT, Timestamp::from_secs(1_000)).await.unwrap();
     assert!(!index.pins.awaits_holders().await.unwrap());
 }
 
 #[tokio::test]
 async fn a_new_record_renews_the_rent_of_freed_copies() {
     let index = index_that_has_freed(&replicated(1), &[(1, root(1))]).await;
-    index.unused.begin_retention(1, FREEING_COMMIT, 1_000).await.unwrap();
+    index.unused.begin_retention(ProviderId(1), FREEING_COMMIT, Timestamp::from_secs(1_000)).await.unwrap();
     index.pins.renew_freed_copies(1).await.unwrap();
-    index.unused.forget_expired(1_000 + RETENTION).await.unwrap();
-    assert_eq!(index.unused.awaiting_retention(1, B256::ZERO).await.unwrap(), [piece(1)]);
+    index.unused.forget_expired(Timestamp::from_secs(1_000) + RETENTION).await.unwrap();
+    assert_eq!(index.unused.awaiting_retention(ProviderId(1), B256::ZERO).await.unwrap(), [piece(1)]);
 }
 
 #[tokio::test]

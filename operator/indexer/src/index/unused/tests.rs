@@ -2,7 +2,7 @@ use sqlx::any::AnyPoolOptions;
 
 use super::*;
 
-const PROVIDER: u32 = 1;
+const PROVIDER: ProviderId = ProviderId(1);
 
 #[tokio::test]
 async fn retention_waits_for_a_commit_that_the_holder_was_not_offered() {
@@ -15,7 +15,7 @@ async fn retention_waits_for_a_commit_that_the_holder_was_not_offered() {
         unused.add(PROVIDER, &[UnusedCopy { piece, number: -i64::from(commit) }]).await.unwrap();
     }
 
-    let now = 1_000;
+    let now = Timestamp::from_secs(1_000);
     unused.begin_retention(PROVIDER, 2, now).await.unwrap();
     unused.forget_expired(now + RETENTION).await.unwrap();
 

@@ -1,5 +1,3 @@
-use alloy::primitives::U256;
-
 use super::*;
 use crate::fixtures::{NOW, channel, fund, precise, units};
 
@@ -7,14 +5,14 @@ use crate::fixtures::{NOW, channel, fund, precise, units};
 fn the_fee_is_a_share_and_a_monthly_part() {
     for (percent, monthly_cents, cents) in [(0, 0, 0), (5, 0, 10), (0, 60, 30), (5, 60, 40)] {
         let fee = Fee { setup_cents: 0, monthly_cents, percent };
-        assert_eq!(earned_fee(fee, precise(200), MONTH / 2, &fund(0)), precise(cents));
+        assert_eq!(earned_fee(fee, precise(200), Duration::from_secs(MONTH / 2), &fund(0)), precise(cents));
     }
 }
 
 #[test]
 fn a_small_fee_waits_unless_its_channel_ends() {
     let lasting = Channel { paid: units(50), ..channel(1, 999) };
-    let ending = Channel { closesAt: U256::from(NOW), ..lasting.clone() };
+    let ending = Channel { closes_at: Some(NOW), ..lasting.clone() };
     let closed = Channel { closed: true, ..lasting.clone() };
     for (channel, signed, expected) in [
         (&lasting, 149, false),

@@ -52,8 +52,10 @@ fn the_first_cycle_pays_no_more_than_the_holder_misses() {
 
 #[test]
 fn a_session_is_settled_when_it_is_old_and_has_been_read() {
-    let old = NOW - MAX_SESSION_AGE_SECONDS;
-    for (read_until, paid_before) in [(None, old), (Some(NOW), old), (Some(old - 5), old - 5)] {
+    let old = NOW - MAX_SESSION_AGE;
+    for (read_until, paid_before) in
+        [(None, old), (Some(NOW), old), (Some(old - Duration::from_secs(5)), old - Duration::from_secs(5))]
+    {
         let mut member = holder_after_first_cycle(0);
         credit(&mut member, PRICES.traffic, Evidence { read_until, ..HONEST }, &fund(0), NOW);
         assert_eq!(member.traffic.paid_before, paid_before);
@@ -62,10 +64,13 @@ fn a_session_is_settled_when_it_is_old_and_has_been_read() {
 
 #[test]
 fn the_other_holders_share_a_tenth_by_their_bytes() {
-    let mut others = MemberMap::from([(1, holder()), (2, Member { bytes: 4 * TERABYTE, ..holder() })]);
+    let mut others = MemberMap::from([
+        (ProviderId(1), holder()),
+        (ProviderId(2), Member { bytes: 4 * TERABYTE, ..holder() }),
+    ]);
     assert_eq!(share_with_others(&mut others, precise(100)), precise(10));
-    assert_eq!(others[&1].account.earned, precise(2));
-    assert_eq!(others[&2].account.traffic, precise(8));
+    assert_eq!(others[&ProviderId(1)].account.earned, precise(2));
+    assert_eq!(others[&ProviderId(2)].account.traffic, precise(8));
 }
 
 #[test]

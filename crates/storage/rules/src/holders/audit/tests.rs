@@ -1,5 +1,7 @@
-use alloy::primitives::B256;
-use iono_storage_api::Code;
+use std::time::Duration;
+
+use alloy_primitives::B256;
+use iono_storage_api::{Code, ServiceError};
 
 use super::*;
 use crate::holders::AuditResult::{Failed, Passed, Unanswered};
@@ -23,9 +25,14 @@ fn a_silent_holder_is_asked_again_soon_unless_its_attempts_are_slow() {
         ("a very slow attempt", true, 600, 3_000, false, false),
         ("an audit round asks all", true, 600, 3_000, true, true),
     ] {
-        let mut member = Member { owes_audit: true, unreachable_since: Some(0), is_silent, ..holder() };
+        let mut member =
+            Member { owes_audit: true, unreachable_since: Some(Timestamp::EPOCH), is_silent, ..holder() };
         member.notes.open_audit = Some(attempt(attempt_seconds));
-        assert_eq!(is_audit_due(&member, is_audit_round, NOW + seconds_later), is_due, "{what}");
+        assert_eq!(
+            is_audit_due(&member, is_audit_round, NOW + Duration::from_secs(seconds_later)),
+            is_due,
+            "{what}"
+        );
     }
 }
 
@@ -43,7 +50,7 @@ fn a_late_answer_passes_and_earns_no_rent() {
         ("has a commit that was left behind", Push::Forked, Passed, None, Passed, true),
         ("refuses commits, then is silent", Push::Refused, Unanswered, None, Failed, false),
     ] {
-        let visit = Visit::after_audit(1, push, proofs, repeated);
+        let visit = Visit::after_audit(ProviderId(1), push, proofs, repeated);
         assert_eq!(visit.verdict, Some(verdict), "{what}");
         assert_eq!(visit.earns_rent, earns_rent, "{what}");
     }

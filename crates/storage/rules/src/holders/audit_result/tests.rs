@@ -1,3 +1,5 @@
+use iono_storage_api::Code;
+
 use super::*;
 
 #[test]

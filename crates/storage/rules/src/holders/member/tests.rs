@@ -50,8 +50,11 @@ fn the_worst_finding_decides_the_health() {
         (holder(), HolderHealth::Healthy),
         (Member { penalty: TOLERATED_PENALTY, traffic: mismatches(2), ..holder() }, HolderHealth::Healthy),
         (Member { prices: None, ..holder() }, HolderHealth::Unreachable),
-        (Member { unreachable_since: Some(0), ..holder() }, HolderHealth::Unreachable),
-        (Member { is_too_expensive: true, unreachable_since: Some(0), ..holder() }, HolderHealth::Leaving),
+        (Member { unreachable_since: Some(Timestamp::EPOCH), ..holder() }, HolderHealth::Unreachable),
+        (
+            Member { is_too_expensive: true, unreachable_since: Some(Timestamp::EPOCH), ..holder() },
+            HolderHealth::Leaving,
+        ),
         (Member { is_surplus: true, ..holder() }, HolderHealth::Leaving),
         (Member { is_silent: true, is_surplus: true, ..holder() }, HolderHealth::Silent),
         (Member { penalty: TOLERATED_PENALTY + 1, is_silent: true, ..holder() }, HolderHealth::Failed),

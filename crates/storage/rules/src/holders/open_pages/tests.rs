@@ -1,4 +1,4 @@
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 
 use super::*;
 
@@ -13,12 +13,12 @@ fn a_stalled_sample_of_removed_data_stays_open() {
         ("a loss is admitted", Some(AuditResult::Failed), false),
     ] {
         let mut pages = OpenPages::default();
-        pages.note_asked(1, page.clone());
+        pages.note_asked(ProviderId(1), page.clone());
         // Another holder's answer changes nothing.
-        pages.note_audit_result(2, AuditResult::Passed);
+        pages.note_audit_result(ProviderId(2), AuditResult::Passed);
         if let Some(result) = result {
-            pages.note_audit_result(1, result);
+            pages.note_audit_result(ProviderId(1), result);
         }
-        assert_eq!(pages.unanswered(1).as_ref(), stays_open.then_some(&page), "{what}");
+        assert_eq!(pages.unanswered(ProviderId(1)).as_ref(), stays_open.then_some(&page), "{what}");
     }
 }

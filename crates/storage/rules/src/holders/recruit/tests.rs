@@ -6,7 +6,7 @@ use super::*;
 
 fn asking(storage: u64, traffic: u64) -> Candidate {
     let prices = Prices { storage: Price(storage), traffic: Price(traffic) };
-    Candidate { offer: Offer { provider: 1, prices, free: 1 << 40 }, region: 3, trust_tier: 7 }
+    Candidate { offer: Offer { provider: ProviderId(1), prices, free: 1 << 40 }, region: 3, trust_tier: 7 }
 }
 
 #[test]

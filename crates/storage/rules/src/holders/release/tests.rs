@@ -1,20 +1,26 @@
-use iono_time::DAY;
 use iono_vault::{Price, Prices};
 
 use super::*;
+use crate::fixtures::{DAY, HOUR, SECOND, WEEK};
 use crate::holders::fixtures::{NOW, PRICES, back_for, draining, holder, newly_chosen, numbered, silent_for};
 
 const SIZE: Size = Size { needed: 3, wanted: 5, write_quorum: 3 };
 
 /// Whether the first of `members` is released, if the vault has `healthy` more holders.
 fn is_released(members: Vec<Member>, healthy: usize, is_data_safe: bool, has_journal: bool) -> bool {
-    released(members, healthy, is_data_safe, has_journal).contains(&1)
+    released(members, healthy, is_data_safe, has_journal).contains(&ProviderId(1))
 }
 
-fn released(mut members: Vec<Member>, healthy: usize, is_data_safe: bool, has_journal: bool) -> Vec<u32> {
+fn released(
+    mut members: Vec<Member>,
+    healthy: usize,
+    is_data_safe: bool,
+    has_journal: bool,
+) -> Vec<ProviderId> {
     members.extend(vec![holder(); healthy]);
     let members = numbered(members);
-    let visit = |provider: &u32| Visit { provider: *provider, verdict: None, earns_rent: false, has_journal };
+    let visit =
+        |provider: &ProviderId| Visit { provider: *provider, verdict: None, earns_rent: false, has_journal };
     let visits: Vec<Visit> = members.keys().map(visit).collect();
     to_release(&members, &visits, SIZE, is_data_safe, NOW)
 }
@@ -25,7 +31,7 @@ fn nobody_is_released_before_its_replacement_holds_the_data() {
     forked.notes.is_forked = true;
     for (what, member, fewest_healthy) in [
         ("healthy", holder(), None),
-        ("it may come back", silent_for(3 * DAY - 1), None),
+        ("it may come back", silent_for(3 * DAY - SECOND), None),
         ("it is gone", silent_for(3 * DAY), Some(5)),
         ("it failed audits", Member { penalty: u8::MAX, ..holder() }, Some(5)),
         ("it is full", Member { is_surplus: true, free_bytes: 0, ..holder() }, Some(5)),
@@ -44,7 +50,7 @@ fn nobody_is_released_before_its_replacement_holds_the_data() {
 #[test]
 fn a_stand_in_stays_until_the_others_have_been_back_for_a_week() {
     let stand_in = || Member { is_surplus: true, ..holder() };
-    assert!(!is_released(vec![stand_in(), back_for(WEEK - 1)], 4, true, true));
+    assert!(!is_released(vec![stand_in(), back_for(WEEK - SECOND)], 4, true, true));
     assert!(is_released(vec![stand_in(), back_for(WEEK)], 4, true, true));
 }
 
@@ -71,15 +77,15 @@ fn a_new_indexer_releases_no_quorum_that_it_has_never_heard() {
 #[test]
 fn a_holder_in_good_standing_is_paid_before_its_release() {
     let leaving = || Member { is_surplus: true, ..draining() };
-    for (what, mut member, is_paid, uncounted_seconds, awaits) in [
+    for (what, mut member, is_paid, uncounted_time, awaits) in [
         ("all is paid", leaving(), true, HOUR, false),
-        ("the fund is short", leaving(), false, 0, true),
+        ("the fund is short", leaving(), false, Duration::ZERO, true),
         ("its rent waits for an audit", leaving(), true, DAY, true),
         ("it is always late", leaving(), true, WEEK, false),
-        ("it is too expensive", Member { is_too_expensive: true, ..holder() }, false, 0, false),
+        ("it is too expensive", Member { is_too_expensive: true, ..holder() }, false, Duration::ZERO, false),
         ("it is gone", silent_for(3 * DAY), false, 3 * DAY, false),
     ] {
-        member.account.counted_at = Some(NOW - uncounted_seconds);
+        member.account.counted_at = Some(NOW - uncounted_time);
         assert_eq!(awaits_payment(&member, is_paid, NOW), awaits, "{what}");
     }
     assert!(awaits_payment(&leaving(), true, NOW), "a new indexer has yet to begin its account");

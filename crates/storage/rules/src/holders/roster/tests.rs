@@ -1,7 +1,7 @@
-use iono_time::{DAY, HOUR};
 use iono_vault::{Price, Prices};
 
 use super::*;
+use crate::fixtures::{DAY, HOUR, SECOND, providers};
 use crate::holders::fixtures::{PRICES, draining, holder, newly_chosen, numbered, silent_for};
 use crate::money::fixtures::{channel, fund};
 
@@ -15,7 +15,7 @@ fn surplus_of(members: Vec<Member>) -> Vec<u32> {
     let mut members = numbered(members);
     review(&mut members, SIZE);
     members.retain(|_, member| member.is_surplus);
-    members.into_keys().collect()
+    members.into_keys().map(|provider| provider.0).collect()
 }
 
 #[test]
@@ -38,7 +38,7 @@ fn holders_are_added_while_too_few_count_or_have_room() {
     for (what, members, expected) in [
         ("a new vault", vec![], 2),
         ("all is well", vec![holder(), holder()], 0),
-        ("one may come back", vec![holder(), silent_for(3 * DAY - 1)], 0),
+        ("one may come back", vec![holder(), silent_for(3 * DAY - SECOND)], 0),
         ("one is gone", vec![holder(), silent_for(3 * DAY)], 1),
         ("repairs need a stand-in", vec![full(), silent_for(HOUR)], 1),
         ("one drains", vec![holder(), draining()], 1),
@@ -90,9 +90,9 @@ fn a_holder_that_asks_for_more_than_it_offered_is_replaced() {
 }
 
 /// A fund with channels to these providers, of which the first `ended` are closed.
-fn fund_with(providers: &[u32], ended: usize) -> FundView {
+fn fund_with(numbers: &[u32], ended: usize) -> FundState {
     let mut view = fund(0);
-    for (place, provider) in providers.iter().enumerate() {
+    for (place, provider) in numbers.iter().enumerate() {
         view.channels.push(Channel { closed: place < ended, ..channel(*provider, 1) });
     }
     view
@@ -105,14 +105,14 @@ fn a_new_indexer_tells_a_stand_in_by_the_order_of_the_channels() {
     assert!(adopt(&mut members, &view));
     assert!(!adopt(&mut members, &view));
     review(&mut members, SIZE);
-    assert!(members[&1].is_surplus, "{members:?}");
-    assert_eq!(by_seniority(&members), [3, 2, 1]);
+    assert!(members[&ProviderId(1)].is_surplus, "{members:?}");
+    assert_eq!(by_seniority(&members), providers([3, 2, 1]));
 }
 
 #[test]
 fn a_former_manager_forgets_only_holders_that_were_replaced() {
     let members = numbered(vec![holder(), holder()]);
-    assert_eq!(released_by_another(&members, &fund_with(&[1, 2, 3], 1), SIZE), [1]);
+    assert_eq!(released_by_another(&members, &fund_with(&[1, 2, 3], 1), SIZE), providers([1]));
     for ended in [1, 2] {
         assert!(released_by_another(&members, &fund_with(&[1, 2], ended), SIZE).is_empty());
     }

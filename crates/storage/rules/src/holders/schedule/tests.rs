@@ -1,11 +1,12 @@
 use super::*;
+use crate::fixtures::providers;
 
 const AUDIT_INTERVAL: Duration = Duration::from_secs(3_600);
 const CYCLE_INTERVAL: Duration = Duration::from_secs(600);
 const SECOND: Duration = Duration::from_secs(1);
 
 fn visit(verdict: Option<AuditResult>) -> Visit {
-    Visit { provider: 1, verdict, earns_rent: false, has_journal: true }
+    Visit { provider: ProviderId(1), verdict, earns_rent: false, has_journal: true }
 }
 
 #[test]
@@ -29,7 +30,7 @@ fn audits_and_cycles_are_due_at_first_and_after_their_intervals() {
 #[test]
 fn repairs_and_releases_follow_a_late_answer() {
     let mut schedule = Schedule::new(AUDIT_INTERVAL, CYCLE_INTERVAL);
-    schedule.note_repair(vec![1, 2]);
+    schedule.note_repair(providers([1, 2]));
     for (result, are_due) in [
         (None, false),
         (Some(AuditResult::Unanswered), false),
@@ -37,7 +38,7 @@ fn repairs_and_releases_follow_a_late_answer() {
         (Some(AuditResult::Failed), true),
     ] {
         let visits = [visit(None), visit(result)];
-        assert_eq!(schedule.is_repair_due(&[1, 2], &visits), are_due, "{result:?}");
+        assert_eq!(schedule.is_repair_due(&providers([1, 2]), &visits), are_due, "{result:?}");
         assert_eq!(are_releases_due(false, &visits), are_due, "{result:?}");
         assert!(are_releases_due(true, &visits), "{result:?}");
     }
@@ -46,16 +47,16 @@ fn repairs_and_releases_follow_a_late_answer() {
 #[test]
 fn a_repair_begins_anew_with_other_holders_or_after_a_failed_audit() {
     let mut schedule = Schedule::new(AUDIT_INTERVAL, CYCLE_INTERVAL);
-    schedule.note_repair(vec![1, 2]);
-    assert!(schedule.is_repair_due(&[1], &[]));
-    assert!(schedule.has_new_losses(&[1], &[]));
-    assert!(schedule.has_new_losses(&[1, 2], &[visit(Some(AuditResult::Failed))]));
-    assert!(!schedule.has_new_losses(&[1, 2], &[visit(Some(AuditResult::Passed))]));
+    schedule.note_repair(providers([1, 2]));
+    assert!(schedule.is_repair_due(&providers([1]), &[]));
+    assert!(schedule.has_new_losses(&providers([1]), &[]));
+    assert!(schedule.has_new_losses(&providers([1, 2]), &[visit(Some(AuditResult::Failed))]));
+    assert!(!schedule.has_new_losses(&providers([1, 2]), &[visit(Some(AuditResult::Passed))]));
 }
 
 #[test]
 fn a_silent_holder_has_returned_when_it_passes_its_audit() {
-    assert!(has_any_returned(&[1], &[visit(Some(AuditResult::Passed))]));
-    assert!(!has_any_returned(&[1], &[visit(Some(AuditResult::Unanswered))]));
-    assert!(!has_any_returned(&[2], &[visit(Some(AuditResult::Passed))]));
+    assert!(has_any_returned(&providers([1]), &[visit(Some(AuditResult::Passed))]));
+    assert!(!has_any_returned(&providers([1]), &[visit(Some(AuditResult::Unanswered))]));
+    assert!(!has_any_returned(&providers([2]), &[visit(Some(AuditResult::Passed))]));
 }

@@ -1,11 +1,12 @@
-use iono_storage_api::HolderHealth::{self, Healthy, Silent, Unreachable};
-use iono_time::{DAY, MINUTE};
+use iono_storage_messages::HolderHealth;
+use iono_storage_messages::HolderHealth::{Healthy, Silent, Unreachable};
 
 use super::*;
+use crate::fixtures::{DAY, HOUR, MINUTE};
 use crate::holders::fixtures::{TERABYTE, attempt, holder, newly_chosen, numbered};
 
-const ALL: [u32; 5] = [1, 2, 3, 4, 5];
-const OTHERS: [u32; 4] = [2, 3, 4, 5];
+const ALL: [ProviderId; 5] = [ProviderId(1), ProviderId(2), ProviderId(3), ProviderId(4), ProviderId(5)];
+const OTHERS: [ProviderId; 4] = [ProviderId(2), ProviderId(3), ProviderId(4), ProviderId(5)];
 
 /// An indexer with the shipped intervals.
 struct Indexer {
@@ -15,14 +16,17 @@ struct Indexer {
 
 impl Indexer {
     fn of_five(member: Member) -> Self {
-        Self { members: numbered(vec![member; 5]), clock: Clock { unix_now: 0, silence_seconds: HOUR } }
+        Self {
+            members: numbered(vec![member; 5]),
+            clock: Clock { unix_now: Timestamp::EPOCH, silence_timeout: HOUR },
+        }
     }
 
     /// The `reachable` holders answer heartbeats, and the `proving` ones audits too.
-    fn run(&mut self, seconds: u64, reachable: &[u32], proving: &[u32]) {
+    fn run(&mut self, time: Duration, reachable: &[ProviderId], proving: &[ProviderId]) {
         let free_bytes = reachable.iter().map(|provider| (*provider, TERABYTE)).collect();
-        for _ in 0..seconds / MINUTE {
-            let is_audit_round = self.clock.unix_now.is_multiple_of(HOUR);
+        for _ in 0..time.as_secs() / MINUTE.as_secs() {
+            let is_audit_round = self.clock.unix_now.as_secs().is_multiple_of(HOUR.as_secs());
             note_heartbeats(&mut self.members, &free_bytes, is_audit_round, self.clock);
             let mut visits = Vec::new();
             for &provider in reachable {
@@ -48,15 +52,15 @@ impl Indexer {
 #[test]
 fn no_number_of_outages_costs_a_holder_its_place() {
     let mut indexer = Indexer::of_five(holder());
-    for seconds in [2 * HOUR, 2 * HOUR, 2 * HOUR, 2 * HOUR, 3 * DAY] {
-        indexer.run(seconds, &OTHERS, &OTHERS);
-        assert!(indexer.members[&1].is_awaited(), "{:?}", indexer.members[&1]);
+    for outage in [2 * HOUR, 2 * HOUR, 2 * HOUR, 2 * HOUR, 3 * DAY] {
+        indexer.run(outage, &OTHERS, &OTHERS);
+        assert!(indexer.members[&ProviderId(1)].is_awaited(), "{:?}", indexer.members[&ProviderId(1)]);
         indexer.run(MINUTE, &ALL, &ALL);
         assert_eq!(indexer.healths(), [Healthy; 5]);
-        assert_eq!(indexer.members[&1].penalty, 0);
+        assert_eq!(indexer.members[&ProviderId(1)].penalty, 0);
     }
     indexer.run(3 * DAY + MINUTE, &OTHERS, &OTHERS);
-    assert!(!indexer.members[&1].is_awaited());
+    assert!(!indexer.members[&ProviderId(1)].is_awaited());
 }
 
 #[test]
@@ -82,7 +86,7 @@ fn the_indexers_own_outage_neither_adds_to_an_absence_nor_ends_it() {
     indexer.clock.unix_now += 40 * DAY;
     indexer.run(MINUTE, &OTHERS, &OTHERS);
     assert_eq!(indexer.healths()[0], Silent);
-    assert_eq!(indexer.members[&1].notes.absent_seconds, 2 * HOUR);
+    assert_eq!(indexer.members[&ProviderId(1)].notes.absent_for, 2 * HOUR);
 }
 
 #[test]

@@ -1,4 +1,7 @@
+use iono_time::Timestamp;
+
 use super::*;
+use crate::fixtures::{SECOND, providers};
 use crate::money::fixtures::{MANAGER, NOW, channel, fund, precise, units};
 
 fn of_former_indexer(provider: u32, limit_cents: u64) -> Channel {
@@ -24,8 +27,8 @@ fn no_more_is_reserved_than_the_fund_and_the_day_allow() {
         [(500, 500, 0, 100), (40, 500, 0, 40), (500, 500, 470, 30)]
     {
         let mut view = fund(free);
-        view.fund.settings.dailyLimit = units(daily_limit).to();
-        view.fund.reservedToday = units(reserved_today);
+        view.fund.settings.daily_limit = units(daily_limit);
+        view.fund.reserved_today = units(reserved_today);
         assert_eq!(reserve(&mut view, units(100)), units(reserved));
         assert_eq!(view.fund.free, units(free - reserved));
     }
@@ -33,9 +36,9 @@ fn no_more_is_reserved_than_the_fund_and_the_day_allow() {
 
 #[test]
 fn a_former_indexers_channel_ends_when_it_is_not_needed_to_name_a_holder() {
-    let holders = [1, 2];
+    let holders = providers([1, 2]);
     let with_notice =
-        |closes_at: u64| Channel { closesAt: U256::from(closes_at), ..of_former_indexer(1, 500) };
+        |closes_at: Timestamp| Channel { closes_at: Some(closes_at), ..of_former_indexer(1, 500) };
     // Each case is about its first channel.
     for (what, free, channels, expected) in [
         ("its own", 0, vec![channel(1, 500)], Ending::Keep),
@@ -45,13 +48,13 @@ fn a_former_indexers_channel_ends_when_it_is_not_needed_to_name_a_holder() {
         ("of no holder", 100, vec![of_former_indexer(3, 500)], Ending::GiveNotice),
         ("the fullest", 0, vec![of_former_indexer(1, 500), of_former_indexer(2, 400)], Ending::GiveNotice),
         ("not the fullest", 0, vec![of_former_indexer(2, 400), of_former_indexer(1, 500)], Ending::Keep),
-        ("another is ending", 0, vec![of_former_indexer(2, 400), with_notice(NOW + 1)], Ending::Keep),
-        ("its notice runs", 100, vec![with_notice(NOW + 1)], Ending::Keep),
+        ("another is ending", 0, vec![of_former_indexer(2, 400), with_notice(NOW + SECOND)], Ending::Keep),
+        ("its notice runs", 100, vec![with_notice(NOW + SECOND)], Ending::Keep),
         ("its notice is over", 100, vec![with_notice(NOW)], Ending::Close),
         ("closed", 100, vec![Channel { closed: true, ..with_notice(NOW) }], Ending::Keep),
     ] {
-        let view = FundView { channels, ..fund(free) };
-        assert_eq!(ending(&view.channels[0], &view, MANAGER, &holders, &[2]), expected, "{what}");
+        let view = FundState { channels, ..fund(free) };
+        assert_eq!(ending(&view.channels[0], &view, MANAGER, &holders, &providers([2])), expected, "{what}");
     }
 }
 

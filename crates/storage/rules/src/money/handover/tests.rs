@@ -1,8 +1,8 @@
-use alloy::primitives::aliases::U96;
-use iono_time::HOUR;
-use iono_usage::Channel;
+use alloy_primitives::aliases::U96;
+use iono_records::Channel;
 
 use super::*;
+use crate::fixtures::{DAY, HOUR};
 use crate::money::fixtures::{NOW, PRICES, TERABYTE, channel, fund, precise, units, voucher};
 
 const QUORUM: usize = 3;
@@ -11,14 +11,14 @@ fn account(earned_cents: u64, signed_cents: u64) -> Account {
     Account { earned: precise(earned_cents), signed: units(signed_cents), ..Account::default() }
 }
 
-fn days_ago(days: u64) -> u64 {
+fn days_ago(days: u32) -> Timestamp {
     NOW - days * DAY
 }
 
 /// The claim of a holder with a terabyte, which earns a cent an hour. It was last paid in full three hours ago.
 fn claim(debt_cents: u64) -> Arrears {
     Arrears {
-        provider: 1,
+        provider: ProviderId(1),
         price: PRICES.storage,
         bytes: TERABYTE,
         debt: precise(debt_cents),
@@ -77,7 +77,7 @@ fn a_holder_that_was_cut_off_is_believed_by_its_last_statement() {
         ("it was away while it could redeem", ended(0), Some(42)),
         ("it has hidden a later statement", ended(49), Some(1)),
     ] {
-        let view = FundView { channels: vec![old_channel, new_channel.clone()], ..fund(0) };
+        let view = FundState { channels: vec![old_channel, new_channel.clone()], ..fund(0) };
         let mut account = Account { salt: Some(U96::ONE), ..Account::default() };
         let beginning = begin_account(&mut account, &claim(9_999), Some(&statement), days_ago(1), &view);
         assert_eq!(account.counted_at, unpaid_days.map(days_ago), "{what}");

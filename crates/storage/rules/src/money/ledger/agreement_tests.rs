@@ -1,14 +1,14 @@
 //! A holder's account beside the indexer's, hour by hour.
 
-use alloy::primitives::Bytes;
-use iono_time::HOUR;
+use alloy_primitives::Bytes;
 
 use super::*;
+use crate::fixtures::HOUR;
 use crate::money::earnings;
 use crate::money::fixtures::{NOW, PRICES, TERABYTE, channel, fund, precise, voucher};
 use crate::money::rent::{Claim, Finding, Measure, Period, Presence, accrue};
 
-const PROVIDER: u32 = 1;
+const PROVIDER: ProviderId = ProviderId(1);
 /// They cost ten cents an hour.
 const BYTES: u64 = 10 * TERABYTE;
 
@@ -23,7 +23,7 @@ enum Fault {
 }
 
 struct Pair {
-    view: FundView,
+    view: FundState,
     holder: Account,
     presence: Presence,
     indexer: earnings::Account,
@@ -33,7 +33,7 @@ struct Pair {
 impl Pair {
     fn new() -> Self {
         Self {
-            view: FundView { channels: vec![channel(PROVIDER, 1_000_000)], ..fund(0) },
+            view: FundState { channels: vec![channel(PROVIDER.0, 1_000_000)], ..fund(0) },
             holder: Account::opened_at(NOW),
             presence: Presence::new(HOUR),
             indexer: earnings::Account { counted_at: Some(NOW), ..earnings::Account::default() },
@@ -81,9 +81,15 @@ impl Pair {
 
     fn count(&mut self, payment: Option<Payment>) {
         let has_missed_rounds = self.presence.has_missed_rounds();
-        let seconds = self.presence.bill(self.view.now - self.holder.counted_at, BYTES, self.view.now);
-        let usage =
-            Usage { prices: PRICES, stored_bytes: BYTES, seconds, has_missed_rounds, total_sent_bytes: 0 };
+        let elapsed = self.view.now.saturating_duration_since(self.holder.counted_at);
+        let billed_time = self.presence.bill(elapsed, BYTES, self.view.now);
+        let usage = Usage {
+            prices: PRICES,
+            stored_bytes: BYTES,
+            billed_time,
+            has_missed_rounds,
+            total_sent_bytes: 0,
+        };
         self.holder.count(usage, payment, PROVIDER, &self.view);
     }
 }
@@ -118,7 +124,7 @@ fn both_sides_agree_to_the_unit_after_any_outage() {
                 let mut pair = Pair::new();
                 pair.pass(5, Fault::None);
                 pair.pass(hours, fault);
-                pair.view.token.price = pair.view.token.price * price_percent / 100;
+                pair.view.rate.price = pair.view.rate.price * price_percent / 100;
                 pair.pass(1, Fault::None);
                 assert_eq!(pair.view.units(pair.holder.owed), pair.indexer.signed, "{what}");
                 assert!(!pair.holder.is_unpaid() && pair.holder.agreement.waived.is_zero(), "{what}");
@@ -157,8 +163,13 @@ fn a_false_statement_gains_little() {
 fn a_statement_takes_back_no_rent_that_was_paid_for_removed_data() {
     let mut pair = Pair::new();
     pair.pass(100, Fault::IndexerAbsent);
-    let emptied =
-        Usage { prices: PRICES, stored_bytes: 0, seconds: 0, has_missed_rounds: false, total_sent_bytes: 0 };
+    let emptied = Usage {
+        prices: PRICES,
+        stored_bytes: 0,
+        billed_time: Duration::ZERO,
+        has_missed_rounds: false,
+        total_sent_bytes: 0,
+    };
     pair.holder.count(emptied, Some(Payment::Voucher(voucher(1_000))), PROVIDER, &pair.view);
     pair.indexer.signed = pair.view.units(precise(1_000));
     pair.indexer.counted_at = Some(pair.view.now);

@@ -1,29 +1,28 @@
-use iono_time::HOUR;
-
 use super::*;
+use crate::fixtures::{DAY, HOUR};
 use crate::money::channels::next_total;
 use crate::money::fixtures::{self, NOW, PRICES, TERABYTE, precise, units, voucher};
 
-const PROVIDER: u32 = 1;
+const PROVIDER: ProviderId = ProviderId(1);
 
 /// A lasting channel with a limit of 1,000 cents.
 fn channel() -> Channel {
-    fixtures::channel(PROVIDER, 1_000)
+    fixtures::channel(PROVIDER.0, 1_000)
 }
 
-fn fund(free_cents: u64, channel: Channel) -> FundView {
-    FundView { channels: vec![channel], ..fixtures::fund(free_cents) }
+fn fund(free_cents: u64, channel: Channel) -> FundState {
+    FundState { channels: vec![channel], ..fixtures::fund(free_cents) }
 }
 
 fn payment(cents: u64) -> Payment {
     Payment::Voucher(voucher(cents))
 }
 
-fn usage(terabytes: u64, hours: u64) -> Usage {
+fn usage(terabytes: u64, hours: u32) -> Usage {
     Usage {
         prices: PRICES,
         stored_bytes: terabytes * TERABYTE,
-        seconds: hours * HOUR,
+        billed_time: hours * HOUR,
         has_missed_rounds: false,
         total_sent_bytes: 0,
     }
@@ -41,7 +40,11 @@ fn rent_is_settled_as_far_as_the_remaining_data_proves_the_debt() {
     ] {
         let account = Account { owed: precise(debt_cents), is_in_arrears, ..Account::default() };
         let until = account.settled_until(PRICES.storage, TERABYTE / 10, &fund(0, channel()));
-        assert_eq!((NOW - until).div_ceil(HOUR), unsettled_hours, "{what}");
+        assert_eq!(
+            NOW.saturating_duration_since(until).as_secs().div_ceil(HOUR.as_secs()),
+            unsettled_hours,
+            "{what}"
+        );
     }
 }
 
@@ -95,7 +98,7 @@ fn a_vault_may_owe_a_dollar_or_a_days_rent() {
 #[test]
 fn only_a_voucher_that_leaves_at_most_a_day_settles_the_account() {
     // The vault owes 100 cents. A day's rent is 24, and the holder tolerates 2% of what is paid.
-    for (cents, paid_at) in [(None, 0), (Some(74), 0), (Some(75), NOW)] {
+    for (cents, paid_at) in [(None, Timestamp::EPOCH), (Some(74), Timestamp::EPOCH), (Some(75), NOW)] {
         let mut account = Account::default();
         account.count(usage(1, 100), cents.map(payment), PROVIDER, &fund(0, channel()));
         assert_eq!(account.paid_at, paid_at, "{cents:?}");
@@ -106,7 +109,7 @@ fn only_a_voucher_that_leaves_at_most_a_day_settles_the_account() {
 fn unpaid_time_counts_slowly_while_the_fund_could_pay() {
     let closed = || Channel { closed: true, ..channel() };
     let mut without_deposits = fund(0, channel());
-    without_deposits.token.enabled = false;
+    without_deposits.rate.is_enabled = false;
     for (what, view, hours, counted_hours) in [
         ("the fund is empty", fund(0, channel()), 12, 12),
         ("the fund could pay", fund(9_999, channel()), 12, 2),
@@ -118,22 +121,19 @@ fn unpaid_time_counts_slowly_while_the_fund_could_pay() {
         account.count(usage(1, 200), None, PROVIDER, &view);
         assert!(account.is_unpaid(), "{what}");
         assert_eq!(
-            account.deletion_clock_seconds, 0,
+            account.deletion_clock,
+            Duration::ZERO,
             "{what}: the time begins with the count that finds it unpaid"
         );
         account.count(usage(1, hours), None, PROVIDER, &view);
-        assert_eq!(account.deletion_clock_seconds, counted_hours * HOUR, "{what}");
+        assert_eq!(account.deletion_clock, counted_hours * HOUR, "{what}");
     }
 }
 
 #[test]
 fn a_payment_saves_a_vault_from_its_deletion() {
-    let mut account = Account {
-        owed: precise(500),
-        is_in_arrears: true,
-        deletion_clock_seconds: GRACE,
-        ..Account::default()
-    };
+    let mut account =
+        Account { owed: precise(500), is_in_arrears: true, deletion_clock: GRACE, ..Account::default() };
     assert!(account.is_given_up());
     account.count(usage(1, 0), Some(payment(500)), PROVIDER, &fund(0, channel()));
     assert!(!account.is_unpaid());
@@ -143,18 +143,17 @@ fn a_payment_saves_a_vault_from_its_deletion() {
 #[test]
 fn a_small_voucher_is_redeemed_only_at_the_last_chance() {
     let lasting = Channel { paid: units(50), ..channel() };
-    let ending = Channel { closesAt: U256::from(NOW), ..lasting.clone() };
+    let ending = Channel { closes_at: Some(NOW), ..lasting.clone() };
     let closed = Channel { closed: true, ..lasting.clone() };
-    for (what, cents, channel, deletion_clock_seconds, value) in [
-        ("too small", 149, &lasting, 0, None),
-        ("worth its gas", 150, &lasting, 0, Some(100)),
-        ("the channel has a notice", 51, &ending, 0, Some(1)),
+    for (what, cents, channel, deletion_clock, value) in [
+        ("too small", 149, &lasting, Duration::ZERO, None),
+        ("worth its gas", 150, &lasting, Duration::ZERO, Some(100)),
+        ("the channel has a notice", 51, &ending, Duration::ZERO, Some(1)),
         ("the vault is given up", 51, &lasting, GRACE, Some(1)),
-        ("redeemed already", 50, &ending, 0, None),
-        ("too late", 500, &closed, 0, None),
+        ("redeemed already", 50, &ending, Duration::ZERO, None),
+        ("too late", 500, &closed, Duration::ZERO, None),
     ] {
-        let account =
-            Account { vouchers: vec![voucher(cents)], deletion_clock_seconds, ..Account::default() };
+        let account = Account { vouchers: vec![voucher(cents)], deletion_clock, ..Account::default() };
         let redemption = account.due_redemption(channel, units(100));
         assert_eq!(redemption.map(|redemption| redemption.value), value.map(units), "{what}");
     }
@@ -162,7 +161,7 @@ fn a_small_voucher_is_redeemed_only_at_the_last_chance() {
 
 #[test]
 fn a_lagging_rpc_does_not_make_the_owner_pay_twice() {
-    let before_raise = || fund(0, fixtures::channel(PROVIDER, 100));
+    let before_raise = || fund(0, fixtures::channel(PROVIDER.0, 100));
     for (what, at_payment, later) in [
         ("it lags when the voucher comes", before_raise(), before_raise()),
         ("a later round reads an older block", fund(0, channel()), before_raise()),
@@ -180,7 +179,7 @@ fn a_lagging_rpc_does_not_make_the_owner_pay_twice() {
 #[test]
 fn a_released_account_keeps_its_debt_and_its_voucher() {
     let released_fields =
-        (precise(70), precise(50), NOW, 9_u64, vec![voucher(50)], NOW - DAY, true, false, DAY);
+        (precise(70), precise(50), NOW, 9_u64, vec![voucher(50)], NOW - DAY, true, false, DAY.as_secs());
     let account = Account::from_record(&encode(&released_fields)).unwrap();
     assert_eq!(account.last_voucher().unwrap().total, voucher(50).total);
     assert_eq!(account.bill().rent, precise(20));

@@ -26,7 +26,7 @@ fn only_an_automatic_limit_follows_the_rent() {
         ("the fund is closed", replicated, units(0), None),
     ] {
         let mut view = fund(0);
-        view.fund.settings.dailyLimit = present.to();
+        view.fund.settings.daily_limit = present;
         assert_eq!(raised(stored, &view), cents.map(automatic), "{what}");
     }
 }

@@ -1,11 +1,14 @@
+use alloy_primitives::U256;
+
 use super::*;
+use crate::fixtures::DAY;
 use crate::money::fixtures::{MANAGER, NOW, channel, fund, precise, units};
 
-fn managed(free_cents: u64, limit_cents: u64, reserved_today_cents: u64) -> FundView {
+fn managed(free_cents: u64, limit_cents: u64, reserved_today_cents: u64) -> FundState {
     let mut view = fund(free_cents);
     view.fund.settings.manager = MANAGER;
-    view.fund.settings.dailyLimit = units(limit_cents).to();
-    view.fund.reservedToday = units(reserved_today_cents);
+    view.fund.settings.daily_limit = units(limit_cents);
+    view.fund.reserved_today = units(reserved_today_cents);
     view
 }
 
@@ -14,9 +17,9 @@ fn a_danger_has_its_true_cause_and_its_date() {
     let paid = Creditor { daily_rent: precise(10), outstanding: units(0), deletes_at: None };
     let unpaid = Creditor { outstanding: units(200), deletes_at: Some(NOW + 5 * DAY), ..paid };
     let liar =
-        Creditor { daily_rent: PreciseAmount::MAX, outstanding: U256::MAX, deletes_at: Some(u64::MAX) };
-    let in_days = |days: u64, cause| Some(Danger { cause, deletes_at: NOW + days * DAY });
-    let money_for = |days: u64| Cause::Money { seconds_left: days * DAY };
+        Creditor { daily_rent: PreciseAmount::MAX, outstanding: U256::MAX, deletes_at: Some(Timestamp::MAX) };
+    let in_days = |days: u32, cause| Some(Danger { cause, deletes_at: NOW + days * DAY });
+    let money_for = |days: u32| Cause::Money { time_left: days * DAY };
     let mut all_reserved = managed(0, 50, 0);
     all_reserved.fund.reserved = units(999);
     for (what, other, view, expected) in [
@@ -40,7 +43,7 @@ fn a_danger_has_its_true_cause_and_its_date() {
 fn a_deposit_that_opens_too_few_channels_is_a_lack_of_money() {
     for (holders, cause) in [(1, Some(Cause::Reserved)), (3, None)] {
         let channels = (1..=holders).map(|provider| channel(provider, 10)).collect();
-        let view = FundView { channels, ..managed(0, 200, 0) };
+        let view = FundState { channels, ..managed(0, 200, 0) };
         assert_eq!(danger(&[], &view).map(|danger| danger.cause), cause, "{holders} holders");
     }
 }

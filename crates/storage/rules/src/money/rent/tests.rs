@@ -1,6 +1,5 @@
-use iono_time::HOUR;
-
 use super::*;
+use crate::fixtures::{DAY, HOUR};
 use crate::money::fixtures::{NOW, PRICES, TERABYTE, fund, precise};
 
 /// An account whose rent has waited for ten hours.
@@ -66,7 +65,7 @@ fn a_holder_gets_what_it_bills_up_to_the_price_of_its_data() {
 
 #[test]
 fn a_failed_audit_costs_its_time_and_an_unanswered_one_nothing() {
-    let failed = || Finding::Failed { max_lost_seconds: 2 * HOUR };
+    let failed = || Finding::Failed { max_lost_time: 2 * HOUR };
     for (what, first, cents) in [
         ("no answer to the audit", period(2, 2, Finding::Unproven), 20),
         ("no answer at all", period(2, 2, Finding::Away), 20),
@@ -91,10 +90,10 @@ fn a_holder_whose_total_has_begun_anew_gets_its_open_rent() {
 
 #[test]
 fn a_holder_bills_only_the_time_in_which_it_was_at_work() {
-    assert_eq!(Presence::new(HOUR).bill(3 * DAY, 1, NOW), 0, "it was stopped");
+    assert_eq!(Presence::new(HOUR).bill(3 * DAY, 1, NOW), Duration::ZERO, "it was stopped");
     let mut presence = Presence::new(HOUR);
     assert_eq!(presence.bill(HOUR, 1, NOW), HOUR, "it has restarted");
-    assert_eq!(presence.bill(3 * DAY, 1, NOW + 3 * DAY), 0, "it was frozen or offline");
+    assert_eq!(presence.bill(3 * DAY, 1, NOW + 3 * DAY), Duration::ZERO, "it was frozen or offline");
     for hour in 1..24 {
         presence.note(1, NOW + 3 * DAY + hour * HOUR);
     }
@@ -119,7 +118,7 @@ fn rent_that_waits_follows_a_vault_that_shrinks() {
         let mut earlier = Measure { bytes: 60 * TERABYTE, at: Some(start), ..Measure::default() };
         for hour in 1..1_000 {
             let terabytes = if hour < 100 { 60 } else { 1 };
-            let view = FundView { now: start + hour * HOUR, ..fund(0) };
+            let view = FundState { now: start + hour * HOUR, ..fund(0) };
             earlier =
                 accrue(&mut account, &Period { earlier, ..period(0, terabytes, finding.clone()) }, &view)
                     .measure;

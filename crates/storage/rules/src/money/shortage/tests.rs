@@ -33,7 +33,7 @@ fn no_unit_is_left_over() {
 fn the_cause_of_a_shortage_is_the_limit_only_while_money_is_free() {
     for (free_cents, expected) in [(0, false), (1, true)] {
         let mut view = fund(free_cents);
-        view.fund.reservedToday = U256::from(view.fund.settings.dailyLimit);
+        view.fund.reserved_today = view.fund.settings.daily_limit;
         assert_eq!(is_bound_by_limit(&view), expected, "{free_cents} cents are free");
     }
 }

@@ -1,6 +1,7 @@
-use alloy::primitives::aliases::U96;
+use alloy_primitives::aliases::U96;
 
 use super::*;
+use crate::fixtures::DAY;
 use crate::money::earnings::Account;
 use crate::money::fixtures::{NOW, PRICES, channel, fund, units};
 
@@ -25,9 +26,9 @@ fn a_holder_gets_vouchers_while_it_has_a_channel() {
 #[test]
 fn a_channel_is_spent_when_it_has_paid_its_limit() {
     for (paid_cents, is_spent) in [(9, false), (10, true)] {
-        let mut view = FundView { channels: vec![channel(1, 10)], ..fund(0) };
+        let mut view = FundState { channels: vec![channel(1, 10)], ..fund(0) };
         view.channels[0].paid = units(paid_cents);
-        assert_eq!(has_spent_channel(1, &holder(), &view), is_spent);
+        assert_eq!(has_spent_channel(ProviderId(1), &holder(), &view), is_spent);
     }
 }
 
@@ -37,6 +38,10 @@ fn a_holder_may_miss_its_voucher_for_as_long_as_an_outage() {
     for (day, is_delivered, is_judged) in
         [(10, false, false), (12, false, false), (12, true, true), (13, false, true)]
     {
-        assert_eq!(note_full_payment(&mut member, is_delivered, day * DAY), is_judged, "day {day}");
+        assert_eq!(
+            note_full_payment(&mut member, is_delivered, Timestamp::EPOCH + day * DAY),
+            is_judged,
+            "day {day}"
+        );
     }
 }

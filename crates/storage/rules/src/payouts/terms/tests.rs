@@ -1,15 +1,14 @@
-use iono_time::HOUR;
-
 use super::*;
+use crate::fixtures::HOUR;
 use crate::money::fixtures::{NOW, fund};
 
-const UNIX_NOW: u64 = 2_000_000_000;
+const UNIX_NOW: Timestamp = Timestamp::from_secs(2_000_000_000);
 
 #[test]
 fn receipts_count_from_one_session_before_the_last_payment() {
     let mut member = Member::default();
     begin_traffic(&mut member, ProvenPayment::default(), NOW - 3 * HOUR, &fund(0), UNIX_NOW);
-    assert_eq!(member.traffic.paid_before, UNIX_NOW - 3 * HOUR - SESSION_SECONDS);
+    assert_eq!(member.traffic.paid_before, UNIX_NOW - 3 * HOUR - SESSION_LENGTH);
 }
 
 #[test]

@@ -3,6 +3,7 @@
 use std::rc::Rc;
 use std::slice::from_ref;
 
+use iono_primitives::ProviderId;
 use iono_storage_api::Code;
 use iono_storage_rules::custody::Custodies;
 use iono_storage_rules::journal::majority;
@@ -15,7 +16,7 @@ use crate::world::{RequestResult, World};
 
 pub(super) const ATTEMPTS: usize = 3;
 
-pub(super) fn writable_providers(world: &mut World, manager: &Indexer) -> Step<Vec<u32>> {
+pub(super) fn writable_providers(world: &mut World, manager: &Indexer) -> Step<Vec<ProviderId>> {
     let to = Party::Indexer(world.manager());
     world.send(Party::Client, to, |_| Ok(manager.counted()))?.map_err(|_| Aborted)
 }
@@ -115,7 +116,7 @@ fn copy_missing(
     world: &mut World,
     slice: &Slice,
     custodies: &Custodies,
-    mut candidates: Vec<u32>,
+    mut candidates: Vec<ProviderId>,
 ) -> Step<Custodies> {
     let mut copies = Custodies::default();
     for (&piece, missing) in

@@ -22,7 +22,7 @@ pub(crate) fn change_undo_time(
     let latest = records.into_iter().flatten().max_by_key(|time| time.revision);
     let mut time = change(latest.unwrap_or_default());
     if latest != Some(time) {
-        time.revision = world.now().max(time.revision + 1);
+        time.revision = world.now().as_secs().max(time.revision + 1);
     }
     let to = Party::Indexer(world.manager());
     let take =

@@ -1,11 +1,15 @@
 //! Visits and audits, as in `operator/indexer/src/audit`. A holder has so few pieces here that the samples cover all.
 
-use alloy::primitives::B256;
+use std::time::Duration;
+
+use alloy_primitives::B256;
+use iono_primitives::ProviderId;
 use iono_storage_rules::holders::audit::{Push, is_audit_due, judge_admitted_loss};
 use iono_storage_rules::holders::questions::{OpenAudit, Questions};
 use iono_storage_rules::holders::{AuditResult, Member, Visit, silence};
 use iono_storage_rules::payouts::{rent, terms};
 use iono_storage_rules::pins::has_been_locked;
+use iono_time::Timestamp;
 use iono_vault::{GRACE, Head, RETENTION};
 
 use super::index::{Index, Kept, PlacedCopy};
@@ -21,7 +25,8 @@ pub(super) fn visit_all(
     is_audit_round: bool,
 ) -> Step<Vec<Visit>> {
     let head = indexer.index.journal.head();
-    let attempt = OpenAudit::after_attempt(Questions::from_seed(B256::ZERO, head.number), 0, world.now());
+    let attempt =
+        OpenAudit::after_attempt(Questions::from_seed(B256::ZERO, head.number), Duration::ZERO, world.now());
     let mut visits = Vec::new();
     for (&provider, state) in states {
         let exchanged =
@@ -60,7 +65,7 @@ pub(super) fn visit_all(
     Ok(visits)
 }
 
-fn audit(indexer: &mut Indexer, world: &mut World, provider: u32, head: Head) -> Step<AuditResult> {
+fn audit(indexer: &mut Indexer, world: &mut World, provider: ProviderId, head: Head) -> Step<AuditResult> {
     if !indexer.memory.checked.contains(&provider) && indexer.members[&provider].is_unmeasured() {
         indexer.member(provider).begin_inventory();
     }
@@ -112,7 +117,7 @@ fn audit(indexer: &mut Indexer, world: &mut World, provider: u32, head: Head) ->
 
 fn compare_lists(
     index: &mut Index,
-    provider: u32,
+    provider: ProviderId,
     holder: &Holder,
     head: Head,
     is_taking_inventory: bool,
@@ -142,10 +147,10 @@ fn compare_lists(
     judge_admitted_loss(lost_copies, copies.len() as u64)
 }
 
-fn follow_freeing(index: &mut Index, provider: u32, holder: &Holder, checked_commit: u64, scale: u64) {
+fn follow_freeing(index: &mut Index, provider: ProviderId, holder: &Holder, checked_commit: u64, scale: u64) {
     for copy in &mut index.copies {
         if copy.provider == provider && copy.freed_by > Some(checked_commit) {
-            copy.kept = Kept::ForSeconds(RETENTION);
+            copy.kept = Kept::For(RETENTION);
         }
     }
     if holder.billed_bytes() <= index.billed_bytes(provider, holder.account.counted_at, scale) {
@@ -158,32 +163,39 @@ fn follow_freeing(index: &mut Index, provider: u32, holder: &Holder, checked_com
     }
 }
 
-fn forfeit_missing(index: &mut Index, provider: u32, member: &mut Member, holder: &Holder, scale: u64) {
+fn forfeit_missing(
+    index: &mut Index,
+    provider: ProviderId,
+    member: &mut Member,
+    holder: &Holder,
+    scale: u64,
+) {
     let is_missing = |copy: &mut PlacedCopy| {
         copy.provider == provider
-            && matches!(copy.kept, Kept::ForSeconds(_))
+            && matches!(copy.kept, Kept::For(_))
             && holder.prove(copy.piece.root).is_err()
     };
     let missing = index.copies.extract_if(.., is_missing);
     let missing_bytes = missing.map(|copy| u64::from(copy.piece.size) * scale).sum();
-    let remaining_bytes = index.billed_bytes(provider, member.account.counted_at.unwrap_or(0), scale);
+    let remaining_bytes =
+        index.billed_bytes(provider, member.account.counted_at.unwrap_or(Timestamp::EPOCH), scale);
     rent::forfeit_missing(member, missing_bytes, remaining_bytes);
 }
 
-fn forget_deleted(index: &mut Index, provider: u32, holder: &Holder) {
+fn forget_deleted(index: &mut Index, provider: ProviderId, holder: &Holder) {
     let is_freed = |copy: &PlacedCopy| copy.provider == provider && copy.freed_by.is_some();
     let deleted = index.copies.iter().filter(|copy| is_freed(copy) && holder.prove(copy.piece.root).is_err());
     let last_deleted = deleted.filter_map(|copy| copy.freed_by).max();
     index.copies.retain(|copy| !is_freed(copy) || copy.freed_by > last_deleted);
 }
 
-fn add_unused(index: &mut Index, provider: u32, holder: &Holder) {
+fn add_unused(index: &mut Index, provider: ProviderId, holder: &Holder) {
     for (&root, _) in holder.files.iter().filter(|(_, file)| file.is_unused()) {
         if index.copy(provider, root).is_some_and(|copy| copy.kept != Kept::InUse) {
             continue;
         }
         if let Some(piece) = index.piece(root) {
-            index.set(provider, piece, Kept::ForSeconds(GRACE));
+            index.set(provider, piece, Kept::For(GRACE));
         } else {
             index.add_freed(provider, root);
         }

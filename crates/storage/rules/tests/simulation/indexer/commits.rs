@@ -3,6 +3,7 @@
 use std::rc::Rc;
 use std::slice::from_ref;
 
+use iono_primitives::ProviderId;
 use iono_storage_api::Code;
 use iono_storage_rules::custody::Custodies;
 use iono_storage_rules::holders::repair::is_beyond_repair;
@@ -85,7 +86,7 @@ fn has_unsent_commit_lost_pieces(
     let Some(slice) = unsent.and_then(|commit| commit.added.as_ref()) else { return Ok(false) };
     let mut proofs = Vec::new();
     for (number, piece) in slice.pieces().iter().enumerate() {
-        for &provider in slice.holders_of(number) {
+        for provider in slice.providers_of(number) {
             proofs.push(world.ask(indexer.party, provider, |holder, _| holder.prove(piece.root))?);
         }
     }
@@ -150,7 +151,7 @@ pub(crate) fn collect_promises(
     slice: &Slice,
 ) -> Step<Custodies> {
     let mut promises = Custodies::default();
-    let mut named = slice.holders.clone();
+    let mut named: Vec<ProviderId> = slice.providers().collect();
     named.retain(|provider| indexer.members.contains_key(provider));
     let mut others = indexer.counted();
     others.retain(|provider| !named.contains(provider));
@@ -187,7 +188,7 @@ fn replicate(indexer: &Indexer, world: &mut World, commit: &Commit) -> Step<Cust
 pub(super) fn exchange(
     indexer: &mut Indexer,
     world: &mut World,
-    provider: u32,
+    provider: ProviderId,
     holders_head: Head,
 ) -> RequestResult {
     let head = indexer.index.journal.head();

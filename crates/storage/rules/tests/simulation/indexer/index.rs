@@ -2,9 +2,12 @@
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
+use std::time::Duration;
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
+use iono_primitives::ProviderId;
 use iono_storage_api::Code;
+use iono_time::Timestamp;
 use iono_vault::{Piece, RETENTION, Slice};
 
 use crate::journal::{Commit, Journal};
@@ -13,13 +16,13 @@ use crate::journal::{Commit, Journal};
 pub(super) enum Kept {
     InUse,
     /// The copy is unused, and this time has yet to begin.
-    ForSeconds(u64),
-    Until(u64),
+    For(Duration),
+    Until(Timestamp),
 }
 
 #[derive(Clone, Copy)]
 pub(super) struct PlacedCopy {
-    pub(super) provider: u32,
+    pub(super) provider: ProviderId,
     pub(super) piece: Piece,
     /// The number of the commit that names this holder, or 0 for a later copy.
     pub(super) added_by: u64,
@@ -41,7 +44,7 @@ pub(super) struct Pin {
 
 #[derive(Default)]
 pub(super) struct KeptNotice {
-    pub(super) seen_at: Option<u64>,
+    pub(super) seen_at: Option<Timestamp>,
     pub(super) is_due: bool,
 }
 
@@ -68,7 +71,7 @@ impl Index {
         if let Some(slice) = &commit.added {
             self.slices.push(Rc::clone(slice));
             for (number, &piece) in slice.pieces().iter().enumerate() {
-                for &provider in slice.holders_of(number) {
+                for provider in slice.providers_of(number) {
                     let added_by = commit.head.number;
                     self.copies.push(PlacedCopy {
                         provider,
@@ -94,7 +97,7 @@ impl Index {
         for copy in &mut self.copies {
             if copy.freed_by.is_none() && freed.pieces().contains(&copy.piece) {
                 copy.freed_by = Some(commit);
-                copy.kept = Kept::ForSeconds(RETENTION);
+                copy.kept = Kept::For(RETENTION);
             }
         }
     }
@@ -109,11 +112,11 @@ impl Index {
         self.slices.iter().flat_map(|slice| slice.pieces()).find(|piece| piece.root == root).copied()
     }
 
-    pub(super) fn copy(&mut self, provider: u32, root: B256) -> Option<&mut PlacedCopy> {
+    pub(super) fn copy(&mut self, provider: ProviderId, root: B256) -> Option<&mut PlacedCopy> {
         self.copies.iter_mut().find(|copy| copy.provider == provider && copy.piece.root == root)
     }
 
-    pub(super) fn set(&mut self, provider: u32, piece: Piece, kept: Kept) {
+    pub(super) fn set(&mut self, provider: ProviderId, piece: Piece, kept: Kept) {
         match self.copy(provider, piece.root) {
             Some(copy) => {
                 copy.kept = kept;
@@ -125,7 +128,7 @@ impl Index {
         }
     }
 
-    pub(super) fn add_freed(&mut self, provider: u32, root: B256) {
+    pub(super) fn add_freed(&mut self, provider: ProviderId, root: B256) {
         if self.copy(provider, root).is_none()
             && let Some(freed) = self.freed.get(&root)
         {
@@ -134,16 +137,16 @@ impl Index {
                 piece: freed.piece,
                 added_by: 0,
                 freed_by: Some(freed.commit),
-                kept: Kept::ForSeconds(RETENTION),
+                kept: Kept::For(RETENTION),
             });
         }
     }
 
-    pub(super) fn remove(&mut self, provider: u32, piece: Piece) {
+    pub(super) fn remove(&mut self, provider: ProviderId, piece: Piece) {
         self.copies.retain(|copy| copy.provider != provider || copy.piece != piece);
     }
 
-    pub(super) fn in_use_at(&self, provider: u32) -> Vec<PlacedCopy> {
+    pub(super) fn in_use_at(&self, provider: ProviderId) -> Vec<PlacedCopy> {
         self.copies
             .iter()
             .filter(|copy| copy.provider == provider && copy.kept == Kept::InUse)
@@ -151,31 +154,31 @@ impl Index {
             .collect()
     }
 
-    pub(super) fn holders_of(&self, piece: Piece) -> Vec<u32> {
+    pub(super) fn holders_of(&self, piece: Piece) -> Vec<ProviderId> {
         let copies =
             self.copies.iter().filter(|copy| copy.piece.size == piece.size && copy.piece.root == piece.root);
         copies.filter(|copy| copy.kept == Kept::InUse).map(|copy| copy.provider).collect()
     }
 
-    pub(super) fn billed_bytes(&self, provider: u32, since: u64, scale: u64) -> u64 {
+    pub(super) fn billed_bytes(&self, provider: ProviderId, since: Timestamp, scale: u64) -> u64 {
         let billed = self.copies.iter().filter(|copy| copy.provider == provider && !copy.has_expired(since));
         self.journal.bytes() + billed.map(|copy| u64::from(copy.piece.size) * scale).sum::<u64>()
     }
 
-    pub(super) fn begin_retention(&mut self, provider: u32, offered_commit: u64, now: u64) {
+    pub(super) fn begin_retention(&mut self, provider: ProviderId, offered_commit: u64, now: Timestamp) {
         for copy in &mut self.copies {
-            if let Kept::ForSeconds(seconds) = copy.kept
+            if let Kept::For(time) = copy.kept
                 && copy.provider == provider
                 && copy.freed_by <= Some(offered_commit)
             {
-                copy.kept = Kept::Until(now + seconds);
+                copy.kept = Kept::Until(now + time);
             }
         }
     }
 }
 
 impl PlacedCopy {
-    pub(super) fn has_expired(&self, now: u64) -> bool {
+    pub(super) fn has_expired(&self, now: Timestamp) -> bool {
         matches!(self.kept, Kept::Until(end) if end <= now)
     }
 }

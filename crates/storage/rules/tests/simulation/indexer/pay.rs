@@ -1,8 +1,10 @@
 //! Counts and pays rent, as in `operator/indexer/src/pay`.
 
-use alloy::primitives::aliases::{U96, U160};
-use alloy::primitives::{B256, Bytes, U256};
-use iono_storage_api::{SignedStatement, TokenUnits, is_lasting};
+use alloy_primitives::aliases::U96;
+use alloy_primitives::{B256, Bytes, U256};
+use iono_primitives::ProviderId;
+use iono_records::{ChannelKey, SignedVoucher, TokenUnits};
+use iono_storage_messages::SignedStatement;
 use iono_storage_rules::holders::{AuditResult, Member, Visit};
 use iono_storage_rules::money::channels::is_left_over;
 use iono_storage_rules::money::handover::{Arrears, earliest_believed};
@@ -11,22 +13,21 @@ use iono_storage_rules::money::shortage::{self, Need};
 use iono_storage_rules::payouts::terms::{self, History, ProvenPayment, TermsResponse};
 use iono_storage_rules::payouts::{collateral, payout, rent};
 use iono_storage_rules::standby::is_takeover_near;
-use iono_usage::{ChannelKey, SignedVoucher};
 
-use super::{AUDIT_SECONDS, Indexer, States};
+use super::{AUDIT_INTERVAL, Indexer, States};
 use crate::chain::Chain;
 use crate::network::{Party, Step};
 use crate::world::{World, account_of};
 
-fn key(provider: u32, member: &Member) -> ChannelKey {
+fn key(provider: ProviderId, member: &Member) -> ChannelKey {
     ChannelKey {
         fund: B256::ZERO,
-        payee: U160::from(provider),
+        payee: ChannelKey::payee_of(provider),
         salt: member.account.salt.unwrap_or_default(),
     }
 }
 
-pub(super) fn voucher(provider: u32, member: &Member) -> SignedVoucher {
+pub(super) fn voucher(provider: ProviderId, member: &Member) -> SignedVoucher {
     SignedVoucher {
         key: key(provider, member),
         total: member.account.signed.to(),
@@ -130,21 +131,27 @@ fn begin_retentions(indexer: &mut Indexer, world: &World, visits: &[Visit], offe
     }
 }
 
-fn count(indexer: &mut Indexer, world: &World, provider: u32, visit: Option<&Visit>, claim: Option<Claim>) {
+fn count(
+    indexer: &mut Indexer,
+    world: &World,
+    provider: ProviderId,
+    visit: Option<&Visit>,
+    claim: Option<Claim>,
+) {
     let Some(counted_at) = indexer.members[&provider].account.counted_at else { return };
     let indexed_bytes = indexer.index.billed_bytes(provider, counted_at, world.scale);
     let member = indexer.member(provider);
-    let finding = rent::finding(member, visit, claim, 2 * AUDIT_SECONDS);
+    let finding = rent::finding(member, visit, claim, 2 * AUDIT_INTERVAL);
     rent::apply(member, indexed_bytes, finding, world.view());
 }
 
-fn raise_low_channels(indexer: &Indexer, world: &mut World, payees: &[u32]) -> Step {
+fn raise_low_channels(indexer: &Indexer, world: &mut World, payees: &[ProviderId]) -> Step {
     let view = world.view();
     let mut keys = Vec::new();
     let mut needs = Vec::new();
     for provider in payees {
         let member = &indexer.members[provider];
-        if let Some(channel) = view.channel(&key(*provider, member)).filter(|channel| is_lasting(channel)) {
+        if let Some(channel) = view.channel(&key(*provider, member)).filter(|channel| channel.is_lasting()) {
             let earned = payout::expected_earnings(member, view);
             keys.push(channel.key.clone());
             needs.push(Need { limit: channel.limit, earned, reserve: payout::reserve(member, view) });
@@ -161,7 +168,7 @@ fn raise(indexer: &Indexer, world: &mut World, key: &ChannelKey, amount: TokenUn
 }
 
 /// Returns false if the statement was not confirmed.
-fn pay(indexer: &mut Indexer, world: &mut World, provider: u32, is_proven: bool) -> Step<bool> {
+fn pay(indexer: &mut Indexer, world: &mut World, provider: ProviderId, is_proven: bool) -> Step<bool> {
     let member = indexer.member(provider);
     let view = world.view();
     let Some(channel) = view.channel(&key(provider, member)).filter(|channel| !channel.closed) else {
@@ -183,7 +190,7 @@ fn pay(indexer: &mut Indexer, world: &mut World, provider: u32, is_proven: bool)
     Ok(answer.is_ok())
 }
 
-fn penalise_if_still_unpaid(indexer: &mut Indexer, world: &mut World, provider: u32) -> Step {
+fn penalise_if_still_unpaid(indexer: &mut Indexer, world: &mut World, provider: ProviderId) -> Step {
     if world.state(indexer.party, provider)?.is_ok_and(|state| state.is_unpaid) {
         indexer.member(provider).penalise();
         world.note("disputes", provider);
@@ -194,7 +201,7 @@ fn penalise_if_still_unpaid(indexer: &mut Indexer, world: &mut World, provider: 
 }
 
 fn prevent_takeover(indexer: &Indexer, world: &mut World) -> Step {
-    let is_near = |world: &World| is_takeover_near(world.view().fund.takeOverAt, world.now());
+    let is_near = |world: &World| is_takeover_near(world.view().fund.take_over_at, world.now());
     if world.view().fund.settings.standby.is_zero() || !is_near(world) {
         return Ok(());
     }

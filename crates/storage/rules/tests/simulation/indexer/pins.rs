@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 use std::collections::btree_map::Entry;
 use std::rc::Rc;
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
+use iono_primitives::ProviderId;
 use iono_storage_rules::pins::{has_been_locked, pieces_to_restore};
 use iono_vault::{RETENTION, Slice};
 
@@ -13,7 +14,7 @@ use super::index::{Index, Kept, Pin, PlacedCopy};
 use crate::network::Step;
 use crate::world::World;
 
-pub(super) fn follow_lock(indexer: &mut Indexer, world: &mut World, providers: &[u32]) -> Step {
+pub(super) fn follow_lock(indexer: &mut Indexer, world: &mut World, providers: &[ProviderId]) -> Step {
     let time = indexer.undo_time.unwrap_or_default();
     if has_been_locked(time) && time.revision > indexer.followed_revision {
         renew_freed_copies(indexer);
@@ -37,7 +38,7 @@ fn renew_freed_copies(indexer: &mut Indexer) {
         member.notes.freed_checked_commit = 0;
     }
     for copy in indexer.index.copies.iter_mut().filter(|copy| copy.freed_by.is_some()) {
-        copy.kept = Kept::ForSeconds(RETENTION);
+        copy.kept = Kept::For(RETENTION);
     }
 }
 

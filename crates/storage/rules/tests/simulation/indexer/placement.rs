@@ -1,8 +1,8 @@
 //! Chooses and releases holders, as in `placement` and `channels.rs` of `operator/indexer`.
 
-use alloy::primitives::B256;
-use alloy::primitives::aliases::U160;
-use iono_storage_api::{HolderHealth, Offer, is_lasting};
+use alloy_primitives::B256;
+use iono_records::{Channel, ChannelKey};
+use iono_storage_messages::{HolderHealth, Offer};
 use iono_storage_rules::holders::recruit::{self, Candidate};
 use iono_storage_rules::holders::release::{awaits_payment, to_release};
 use iono_storage_rules::holders::repair::wanted_copies;
@@ -10,7 +10,6 @@ use iono_storage_rules::holders::roster::{self, Size};
 use iono_storage_rules::holders::{Choice, Visit};
 use iono_storage_rules::money::channels::{self, Ending, MIN_RESERVE_CENTS};
 use iono_storage_rules::payouts::terms::follow_channel;
-use iono_usage::ChannelKey;
 
 use super::{Indexer, pay, pins};
 use crate::network::{Party, Step};
@@ -21,7 +20,7 @@ pub(super) fn choose_holders(indexer: &mut Indexer, world: &mut World) -> Step {
         indexer.memory.is_caught_up = false;
     }
     indexer.members.retain(|provider, member| {
-        !roster::is_void(member, world.view().channels_of(*provider).any(is_lasting))
+        !roster::is_void(member, world.view().channels_of(*provider).any(Channel::is_lasting))
     });
     let vacancies = roster::review(&mut indexer.members, Size::of(&world.descriptor));
     if vacancies > 0 && !channels::reservable(world.view()).is_zero() {
@@ -59,7 +58,7 @@ fn fill(indexer: &mut Indexer, world: &mut World, vacancies: usize) -> Step {
 fn open_channels(indexer: &mut Indexer, world: &mut World) -> Step {
     let signer = account_of(indexer.number);
     for provider in roster::by_seniority(&indexer.members) {
-        let payee = U160::from(provider);
+        let payee = ChannelKey::payee_of(provider);
         let view = world.view();
         if channels::lasting_channel(view, payee, signer).is_none() {
             let key = ChannelKey { fund: B256::ZERO, payee, salt: channels::next_salt(view, payee) };
@@ -112,7 +111,7 @@ pub(super) fn release_holders(indexer: &mut Indexer, world: &mut World, visits: 
         }
         world.released.insert(provider);
         world.note("released holders", format_args!("{provider}, {:?}", member.health()));
-        let lasting = world.view().channels_of(provider).filter(|channel| is_lasting(channel));
+        let lasting = world.view().channels_of(provider).filter(|channel| channel.is_lasting());
         for key in lasting.map(|channel| channel.key.clone()).collect::<Vec<_>>() {
             world.transact(indexer.party, |chain| chain.give_notice(&key))?;
         }

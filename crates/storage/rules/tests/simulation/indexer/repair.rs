@@ -1,5 +1,6 @@
 //! Makes and releases copies, as in `repair.rs` and `surplus.rs` of `operator/indexer`.
 
+use iono_primitives::ProviderId;
 use iono_storage_rules::holders::repair::{Surplus, missing_copies, surplus, targets, wanted_copies};
 use iono_storage_rules::holders::roster::Size;
 use iono_storage_rules::pins::occupied_holders;
@@ -21,7 +22,7 @@ pub(super) fn restore_copies(indexer: &mut Indexer, world: &mut World, states: &
                 continue;
             }
             let is_pinned = index.pins.contains_key(&slice.piece.root);
-            let mut by_piece: Vec<Vec<u32>> =
+            let mut by_piece: Vec<Vec<ProviderId>> =
                 slice.pieces().iter().map(|piece| index.holders_of(*piece)).collect();
             let holders = if is_pinned && !slice.shards.is_empty() {
                 for holders in &mut by_piece {
@@ -76,7 +77,7 @@ fn release(indexer: &mut Indexer, world: &mut World, piece: Piece, surplus: Surp
         }
     }
     for provider in surplus.released {
-        indexer.index.set(provider, piece, Kept::ForSeconds(GRACE));
+        indexer.index.set(provider, piece, Kept::For(GRACE));
         let answer = world.ask(indexer.party, provider, |holder, view| {
             holder.release(piece.root, view.now);
             Ok(())

@@ -1,8 +1,11 @@
 //! Enforces the undo time and passes its record on, as in `undo.rs` and `index/undo.rs` of `operator/indexer`.
 
-use iono_storage_api::{Notice, NoticeChange};
+use iono_primitives::ProviderId;
+use iono_storage_api::require_unlocked;
+use iono_storage_messages::{Notice, NoticeChange};
 use iono_storage_rules::pins::has_been_locked;
-use iono_storage_rules::undo::{needs_notices, notice_seconds, require_unlocked};
+use iono_storage_rules::undo::{needs_notices, notice_period};
+use iono_time::Timestamp;
 use iono_vault::UndoTime;
 
 use super::{Indexer, pins};
@@ -17,7 +20,11 @@ pub(crate) fn take_undo_time(indexer: &mut Indexer, world: &mut World, time: Und
 }
 
 /// Returns the holders that may have missed a lock or its end.
-pub(super) fn spread(indexer: &mut Indexer, world: &mut World, providers: &[u32]) -> Step<Vec<u32>> {
+pub(super) fn spread(
+    indexer: &mut Indexer,
+    world: &mut World,
+    providers: &[ProviderId],
+) -> Step<Vec<ProviderId>> {
     let mut uninformed = Vec::new();
     let mut answers = Vec::new();
     for &provider in providers {
@@ -36,7 +43,11 @@ pub(super) fn spread(indexer: &mut Indexer, world: &mut World, providers: &[u32]
     Ok(if has_been_locked(latest) { uninformed } else { Vec::new() })
 }
 
-pub(super) fn ask(indexer: &Indexer, world: &mut World, provider: u32) -> RequestResult<Option<UndoTime>> {
+pub(super) fn ask(
+    indexer: &Indexer,
+    world: &mut World,
+    provider: ProviderId,
+) -> RequestResult<Option<UndoTime>> {
     world.ask(indexer.party, provider, |holder, _| Ok(holder.undo_time))
 }
 
@@ -85,10 +96,10 @@ pub(crate) fn change_notices(indexer: &mut Indexer, change: &NoticeChange) {
     }
 }
 
-pub(super) fn age_notices(indexer: &mut Indexer, now: u64) {
-    let seconds = notice_seconds(indexer.undo_time.unwrap_or_default());
+pub(super) fn age_notices(indexer: &mut Indexer, now: Timestamp) {
+    let period = notice_period(indexer.undo_time.unwrap_or_default());
     for notice in indexer.index.notices.values_mut() {
         let seen_at = *notice.seen_at.get_or_insert(now);
-        notice.is_due |= seen_at + seconds <= now;
+        notice.is_due |= seen_at + period <= now;
     }
 }

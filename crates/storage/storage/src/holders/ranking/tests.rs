@@ -11,14 +11,17 @@ const GOOD: RankingStatus = RankingStatus {
 #[test]
 fn writes_go_to_present_holders_with_room_and_last_to_those_that_failed() {
     let standings = BTreeMap::from([
-        (1, RankingStatus { failures: 2, ..GOOD }),
-        (2, RankingStatus { failures: 1, ..GOOD }),
-        (3, GOOD),
-        (4, RankingStatus { is_former: true, ..GOOD }),
-        (5, RankingStatus { free_bytes: Some(100), ..GOOD }),
-        (6, GOOD),
+        (ProviderId(1), RankingStatus { failures: 2, ..GOOD }),
+        (ProviderId(2), RankingStatus { failures: 1, ..GOOD }),
+        (ProviderId(3), GOOD),
+        (ProviderId(4), RankingStatus { is_former: true, ..GOOD }),
+        (ProviderId(5), RankingStatus { free_bytes: Some(100), ..GOOD }),
+        (ProviderId(6), GOOD),
     ]);
-    assert_eq!(for_writing(&standings, &[1, 2, 3, 4, 5], 100, &mut rand::rng()), [3, 2, 1]);
+    assert_eq!(
+        for_writing(&standings, &[1, 2, 3, 4, 5].map(ProviderId), 100, &mut rand::rng()),
+        [3, 2, 1].map(ProviderId)
+    );
 }
 
 #[test]
@@ -35,25 +38,28 @@ fn the_weight_is_the_root_of_the_room_that_is_left() {
 fn reads_go_by_presence_then_failures_then_preference_then_speed() {
     let slow = RankingStatus { latency: Some(Duration::from_secs(1)), ..GOOD };
     let standings = BTreeMap::from([
-        (1, RankingStatus { is_former: true, ..GOOD }),
-        (2, RankingStatus { failures: 1, ..GOOD }),
-        (3, RankingStatus { latency: None, ..GOOD }),
-        (4, slow),
-        (5, GOOD),
-        (6, slow),
+        (ProviderId(1), RankingStatus { is_former: true, ..GOOD }),
+        (ProviderId(2), RankingStatus { failures: 1, ..GOOD }),
+        (ProviderId(3), RankingStatus { latency: None, ..GOOD }),
+        (ProviderId(4), slow),
+        (ProviderId(5), GOOD),
+        (ProviderId(6), slow),
     ]);
-    assert_eq!(for_reading(&standings, &[1, 2, 6], &mut rand::rng()), [6, 5, 4, 3, 2, 1]);
+    assert_eq!(
+        for_reading(&standings, &[1, 2, 6].map(ProviderId), &mut rand::rng()),
+        [6, 5, 4, 3, 2, 1].map(ProviderId)
+    );
 }
 
 #[test]
 fn among_equally_near_holders_the_least_busy_is_read_first() {
     let standings = BTreeMap::from([
-        (1, RankingStatus { latency: Some(Duration::from_secs(1)), ..GOOD }),
-        (2, RankingStatus { running_reads: 2, ..GOOD }),
-        (3, RankingStatus { running_reads: 1, ..GOOD }),
-        (4, GOOD),
+        (ProviderId(1), RankingStatus { latency: Some(Duration::from_secs(1)), ..GOOD }),
+        (ProviderId(2), RankingStatus { running_reads: 2, ..GOOD }),
+        (ProviderId(3), RankingStatus { running_reads: 1, ..GOOD }),
+        (ProviderId(4), GOOD),
     ]);
-    assert_eq!(for_reading(&standings, &[], &mut rand::rng()), [4, 3, 2, 1]);
+    assert_eq!(for_reading(&standings, &[], &mut rand::rng()), [4, 3, 2, 1].map(ProviderId));
 }
 
 #[test]

@@ -1,13 +1,12 @@
 //! The messages by which a holder and an indexer agree on what a vault owes. All times are the chain's.
 
-use alloy::primitives::{Address, B256, Bytes, Signature, keccak256};
-use alloy::signers::SignerSync as _;
-use alloy::signers::local::PrivateKeySigner;
-use iono_usage::SignedVoucher;
+use alloy_primitives::{Address, B256, Bytes, Signature, keccak256};
+use alloy_signer::SignerSync as _;
+use alloy_signer_local::PrivateKeySigner;
+use iono_records::{PreciseAmount, SignedVoucher};
+use iono_time::Timestamp;
 use iono_vault::{FormatError, encode};
 use serde::{Deserialize, Serialize};
-
-use crate::amounts::PreciseAmount;
 
 /// The rent that a holder asks for.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -17,9 +16,9 @@ pub struct Bill {
     /// All rent that the holder has ever counted. An indexer pays its increase, so a lost statement repeats no rent.
     pub total_rent: PreciseAmount,
     /// The time up to which the holder has counted that rent.
-    pub counted_at: u64,
+    pub counted_at: Timestamp,
     /// The earliest time at which the holder deletes the vault, if that is unpaid.
-    pub deletes_at: Option<u64>,
+    pub deletes_at: Option<Timestamp>,
     /// The statement that the holder got last. It shows another indexer since when the holder waits.
     pub last_statement: Option<SignedStatement>,
 }
@@ -32,7 +31,7 @@ pub struct Statement {
     /// All that the holder has earned in the voucher's channel.
     pub earned: PreciseAmount,
     /// The time up to which `earned` includes rent.
-    pub counted_at: u64,
+    pub counted_at: Timestamp,
     /// The [`Bill::total_rent`] that is dealt with, if this indexer has paid a bill.
     pub billed_rent: Option<PreciseAmount>,
     /// The holder's total of sent bytes up to which `earned` includes traffic.

@@ -2,16 +2,16 @@
 
 use std::collections::{BTreeMap, HashSet};
 
-use alloy::primitives::{Address, B256};
-use iono_usage::{ChannelKey, SignedVoucher};
+use alloy_primitives::{Address, B256};
+use iono_primitives::ProviderId;
+use iono_records::{ChannelKey, PreciseAmount, SignedVoucher, TokenUnits};
+use iono_time::Timestamp;
 use iono_vault::{
     Custody, Head, Piece, Prices, Rollback, Signed, SignedDescriptor, SignedUndoTime, Snapshot,
 };
 use serde::{Deserialize, Serialize};
 
-use crate::amounts::{PreciseAmount, TokenUnits};
-
-/// A page of commits ends with the one that reaches this size. It fits into [`crate::MAX_BODY_BYTES`].
+/// A page of commits ends with the one that reaches this size. It fits into the largest body.
 pub const PAGE_BYTES: usize = 1 << 20;
 /// Largest number of commits, roots or receipts in a page.
 pub const PAGE_ITEMS: usize = 2_000;
@@ -20,7 +20,7 @@ pub const PAGE_ITEMS: usize = 2_000;
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Offer {
     /// The provider that gets the rent.
-    pub provider: u32,
+    pub provider: ProviderId,
     /// The prices, which stay the same for a vault that it has taken.
     pub prices: Prices,
     /// Bytes that the holder can still take.
@@ -56,11 +56,11 @@ pub struct HolderState {
     /// The voucher that the holder got last.
     pub voucher: Option<SignedVoucher>,
     /// The chain's time at which a voucher last settled the holder's account, or at which it took the vault.
-    pub paid_at: u64,
+    pub paid_at: Timestamp,
     /// What the holder is owed and has no voucher for, in 1e-18 whole tokens.
     pub debt: PreciseAmount,
     /// The chain's time up to which the holder has counted its debt.
-    pub counted_at: u64,
+    pub counted_at: Timestamp,
     /// The debt is above its credit, or it has no open channel. It then takes no pieces and no commits.
     pub is_unpaid: bool,
 }

@@ -1,6 +1,5 @@
-use iono_records::{decode, encode};
-
 use super::*;
+use crate::{decode, encode};
 
 /// Compiles only if the type lacks the trait. With the trait both implementations apply, and `Marker` is ambiguous.
 macro_rules! assert_lacks_trait {

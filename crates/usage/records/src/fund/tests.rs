@@ -1,16 +1,15 @@
-use alloy::primitives::Address;
+use alloy_primitives::aliases::U160;
 
 use super::*;
 
 const DOLLAR: u128 = 100_000_000;
 
-fn token(decimals: u8, price: u128) -> Token {
-    let symbol = "TEST".to_owned();
-    Token { id: 1, symbol, asset: Address::ZERO, decimals, enabled: true, spon: false, price }
+fn token(decimals: u8, price: u128) -> TokenRate {
+    TokenRate { decimals, price, is_enabled: true }
 }
 
-fn view(token: Token, channels: Vec<Channel>) -> FundView {
-    FundView { fund: Fund::default(), token, channels, now: 0 }
+fn view(rate: TokenRate, channels: Vec<Channel>) -> FundState {
+    FundState { fund: Fund::default(), rate, channels, now: Timestamp::EPOCH }
 }
 
 fn open(provider: u32) -> Channel {
@@ -19,7 +18,7 @@ fn open(provider: u32) -> Channel {
 }
 
 fn with_notice(provider: u32) -> Channel {
-    Channel { closesAt: U256::from(1_000), ..open(provider) }
+    Channel { closes_at: Some(Timestamp::from_secs(1_000)), ..open(provider) }
 }
 
 fn closed(provider: u32) -> Channel {
@@ -42,7 +41,7 @@ fn providers_are_those_with_lasting_channels_or_else_all() {
     ];
     for (channels, expected) in cases {
         let providers = view(token(6, DOLLAR), channels).providers();
-        assert_eq!(Vec::from_iter(providers), expected);
+        assert_eq!(providers, expected.into_iter().map(ProviderId).collect());
     }
 }
 
@@ -59,7 +58,7 @@ fn cents_follow_the_decimals_and_the_price_of_the_token() {
         (token(0, 0), 1, 1_000_000),
     ];
     for (token, amount, units) in cases {
-        assert_eq!(cents(&token, amount), U256::from(units), "{amount} cents in {token:?}");
+        assert_eq!(token.cents(amount), U256::from(units), "{amount} cents in {token:?}");
     }
 }
 

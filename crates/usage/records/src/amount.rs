@@ -1,19 +1,23 @@
-//! Money in the unit in which rent is counted.
+//! The two units in which money is counted.
 
 use std::iter::Sum;
 use std::ops::{Add, AddAssign, Div, Mul, Sub};
+use std::time::Duration;
 
-use alloy::primitives::U256;
+use alloy_primitives::U256;
 use serde::{Deserialize, Serialize};
 
 #[cfg(test)]
 mod tests;
 
+/// An amount in the token's smallest unit, which channels and vouchers use. It is the chain's own type.
+pub type TokenUnits = U256;
+
 /// An amount in attotokens, which are 1e-18 whole tokens whatever decimals the token has. Rent is counted in this unit,
 /// because an hour of it can be less than the token's smallest unit.
 ///
 /// The chain's amounts are a `U256` in the token's smallest unit, and do not mix with this type.
-/// [`FundView::units`](crate::FundView::units) and [`FundView::precise`](crate::FundView::precise) convert between
+/// [`FundState::units`](crate::FundState::units) and [`FundState::precise`](crate::FundState::precise) convert between
 /// the two. The operators wrap around like those of `U256`, so an amount that a peer claims needs the saturating forms.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(transparent)]
@@ -84,6 +88,13 @@ impl PreciseAmount {
     pub fn lasts(self, period: u64, cost: Self) -> Option<u64> {
         let time = self.buys(period.into(), cost)?;
         Some(u64::try_from(time).unwrap_or(u64::MAX))
+    }
+
+    /// Returns for how long the amount lasts if each `period` costs `cost`, rounded down to whole seconds. The result
+    /// is `None` if `cost` is zero.
+    #[must_use]
+    pub fn lasts_for(self, period: Duration, cost: Self) -> Option<Duration> {
+        self.lasts(period.as_secs(), cost).map(Duration::from_secs)
     }
 }
 
