@@ -1,6 +1,7 @@
 //! A call, and the budget that pays for it, as `FunctionBook` hashes them.
 
-use alloy::primitives::{Address, B256, U256};
+use alloy_primitives::{Address, B256, U256};
+use iono_time::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use crate::signing::{Domain, hash, word};
@@ -79,6 +80,12 @@ pub struct Call {
 }
 
 impl Call {
+    /// The call's [`time`](Self::time) as a point in time.
+    #[must_use]
+    pub fn timestamp(&self) -> Timestamp {
+        Timestamp::from_secs(self.time)
+    }
+
     /// The call's id, which is the hash of all its fields.
     #[must_use]
     pub fn id(&self) -> B256 {

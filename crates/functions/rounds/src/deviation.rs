@@ -1,6 +1,6 @@
 //! Outputs that may differ a little: lists of signed 256-bit integers, as Solidity encodes them (SS-6).
 
-use alloy::primitives::{I256, U256};
+use alloy_primitives::{I256, U256};
 use serde::{Deserialize, Serialize};
 
 /// The basis points of a whole.

@@ -1,6 +1,6 @@
 //! What nodes send each other. Every signature covers chain, contract and call, and so version and input.
 
-use alloy::primitives::{Address, B256, keccak256};
+use alloy_primitives::{Address, B256, keccak256};
 use serde::{Deserialize, Serialize};
 
 use crate::node_result::NodeResult;

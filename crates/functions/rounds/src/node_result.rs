@@ -1,6 +1,6 @@
 //! What one node has computed.
 
-use alloy::primitives::{B256, Bytes, keccak256};
+use alloy_primitives::{B256, Bytes, keccak256};
 use serde::{Deserialize, Serialize};
 
 use crate::signing::{hash, word};

@@ -5,7 +5,7 @@
 
 mod types;
 
-use alloy::primitives::{I256, U256};
+use alloy_primitives::{I256, U256};
 use serde::{Deserialize, Serialize};
 
 pub use self::types::FieldType;

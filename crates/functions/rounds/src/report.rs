@@ -1,6 +1,6 @@
 //! What a round ends with.
 
-use alloy::primitives::{Address, B256, Bytes, keccak256};
+use alloy_primitives::{Address, B256, Bytes, keccak256};
 use serde::{Deserialize, Serialize};
 
 use crate::nodes::{NodeSet, quorum};

@@ -6,7 +6,7 @@
 //! for a *false* reveal, which does not match the commitment that it names. An exclusion is never undone, so all honest
 //! nodes end with the same set, in whatever order the messages arrive.
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 
 use crate::message::{Body, Reveal, Signed};
 use crate::nodes::NodeSet;

@@ -13,7 +13,7 @@ mod steps;
 use std::sync::Arc;
 use std::time::Duration;
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 
 use crate::message::{Body, Packet, Salt, Signed};
 use crate::node_result::NodeResult;

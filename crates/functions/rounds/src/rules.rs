@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use alloy::primitives::Address;
+use alloy_primitives::Address;
 
 use crate::deviation::Deviation;
 use crate::node_result::NodeResult;

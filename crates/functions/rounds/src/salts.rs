@@ -10,7 +10,7 @@
 
 use std::time::Duration;
 
-use alloy::primitives::{B256, keccak256};
+use alloy_primitives::{B256, keccak256};
 
 use crate::message::Salt;
 use crate::nodes::NodeSet;

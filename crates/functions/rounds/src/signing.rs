@@ -1,8 +1,8 @@
 //! Signatures in the EIP-712 domain of `FunctionBook`.
 
-use alloy::primitives::{Address, B256, FixedBytes, keccak256};
-use alloy::signers::SignerSync as _;
-use alloy::signers::local::PrivateKeySigner;
+use alloy_primitives::{Address, B256, FixedBytes, keccak256};
+use alloy_signer::SignerSync;
+use alloy_signer::k256::ecdsa::SigningKey;
 
 pub(crate) const SIGNATURE_BYTES: usize = 65;
 
@@ -44,16 +44,16 @@ pub(crate) fn word(number: impl Into<u128>) -> B256 {
     B256::left_padding_from(&number.into().to_be_bytes())
 }
 
-/// Signs a digest.
+/// Signs a digest with a key in memory, such as a `PrivateKeySigner`.
 #[must_use]
-pub fn sign(key: &PrivateKeySigner, digest: B256) -> Signature {
+pub fn sign(key: &impl SignerSync, digest: B256) -> Signature {
     key.sign_hash_sync(&digest).expect("a valid key signs every digest").as_bytes().into()
 }
 
 /// Recovers the signer of a digest. `None` also for those forms of a signature that the contracts refuse.
 #[must_use]
 pub fn recover(digest: B256, signature: &Signature) -> Option<Address> {
-    let parsed = alloy::primitives::Signature::from_raw_array(&signature.0).ok()?;
+    let parsed = alloy_primitives::Signature::from_raw_array(&signature.0).ok()?;
     // A report with one signature that the contract refuses could not be delivered. So a node must not count such a
     // vote towards its quorum, although the signer could be recovered from it.
     let is_canonical = matches!(signature[64], 27 | 28) && parsed.normalize_s().is_none();
@@ -74,11 +74,13 @@ pub trait Scheme: Send + Sync {
 }
 
 /// The signatures that the contracts check.
-pub struct Ecdsa(pub PrivateKeySigner);
+pub struct Ecdsa(pub SigningKey);
 
 impl Scheme for Ecdsa {
     fn sign(&self, digest: B256) -> Signature {
-        sign(&self.0, digest)
+        let signed =
+            self.0.sign_prehash_recoverable(digest.as_slice()).expect("a valid key signs every digest");
+        alloy_primitives::Signature::from(signed).as_bytes().into()
     }
 
     fn verify(&self, key: Address, digest: B256, signature: &Signature) -> bool {
@@ -86,6 +88,7 @@ impl Scheme for Ecdsa {
     }
 
     fn secret(&self) -> B256 {
-        hash(&[keccak256("ionosphere/functions/salts"), self.0.to_bytes()])
+        let private_key = B256::from_slice(&self.0.to_bytes());
+        hash(&[keccak256("ionosphere/functions/salts"), private_key])
     }
 }

@@ -6,7 +6,7 @@
 //! their median. A node is paid if it is among them and has committed in time. Each reveal carries the *list* of the
 //! commits that its sender had received before it closed that list, and these lists show who was in time.
 
-use alloy::primitives::{B256, Bytes, keccak256};
+use alloy_primitives::{B256, Bytes, keccak256};
 
 use crate::deviation::lower_median;
 use crate::message::Reveal;

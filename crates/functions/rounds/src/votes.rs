@@ -7,7 +7,7 @@
 
 use std::collections::VecDeque;
 
-use alloy::primitives::Bytes;
+use alloy_primitives::Bytes;
 
 use crate::report::{Outcome, Report, Signatures};
 use crate::signing::Signature;

@@ -2,7 +2,7 @@
 
 use std::assert_matches;
 
-use alloy::primitives::{B256, keccak256};
+use alloy_primitives::{B256, keccak256};
 use iono_rounds::{Action, Body, Commit, Packet, Reveal, Salt};
 
 use crate::group::{Group, false_salt, set};

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use alloy::primitives::{Address, B256};
+use alloy_primitives::{Address, B256};
 use iono_rounds::{Deviation, Domain, NodeResult, Packet, Prices, Round, Rules, Scheme, Setup, Signature};
 
 /// Accepts every signature, so that changed packets get past that check.

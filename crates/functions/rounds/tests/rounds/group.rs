@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use iono_rounds::{Action, Body, Commit, NodeSet, Outcome, Packet, Reveal, Round, Salt, Setup, Signed};
 
 use crate::keys::{RULES, WAIT, answer, setups};

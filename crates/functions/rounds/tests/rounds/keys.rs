@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use alloy::primitives::{Address, B256, Bytes, I256};
+use alloy_primitives::{Address, B256, Bytes, I256};
 use iono_rounds::{Body, Commit, Domain, NodeResult, Prices, Reveal, Rules, Scheme, Setup, Signature};
 
 pub(crate) const WAIT: Duration = Duration::from_millis(1_600);

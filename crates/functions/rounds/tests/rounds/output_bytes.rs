@@ -1,7 +1,7 @@
 //! Reads bytes as an output with declared types, and compares with Alloy. The fuzz target uses this file too.
 
-use alloy::primitives::{Bytes, I256, U256};
-use alloy::sol_types::SolValue as _;
+use alloy_primitives::{Bytes, I256, U256};
+use alloy_sol_types::SolValue as _;
 use iono_rounds::{Deviation, Field, OutputTypes, Tolerance};
 
 /// The values of the output that [`is_accepted`] expects.

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use alloy::primitives::{Bytes, I256, U256};
-use alloy::sol_types::SolValue as _;
+use alloy_primitives::{Bytes, I256, U256};
+use alloy_sol_types::SolValue as _;
 use iono_rounds::{Deviation, Field, FieldType, NodeResult, Outcome, OutputTypes, Rules, Setup, Status};
 use rand::rngs::SmallRng;
 use rand::{RngExt as _, SeedableRng as _};

@@ -1,6 +1,6 @@
 //! Seeded tests of deviations and of bytes from outside.
 
-use alloy::primitives::{I256, U256, U512};
+use alloy_primitives::{I256, U256, U512};
 use iono_rounds::{Action, Body, Deviation, Packet};
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom as _;

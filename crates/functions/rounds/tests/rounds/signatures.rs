@@ -2,9 +2,11 @@
 
 use std::sync::Arc;
 
-use alloy::primitives::{Address, B256, U256, uint};
 use alloy::signers::local::PrivateKeySigner;
-use iono_rounds::{Body, Domain, Ecdsa, Outcome, Packet, Round, Setup, Signature, Signed, recover};
+use alloy_primitives::{Address, B256, U256, keccak256, uint};
+use iono_rounds::{
+    Body, Domain, Ecdsa, Outcome, Packet, Round, Scheme as _, Setup, Signature, Signed, recover, sign,
+};
 
 use crate::group::{CALL, Group};
 use crate::keys::{RULES, answer, commit_and_reveal, output};
@@ -20,7 +22,7 @@ fn setups(chain_id: u64, book: Address) -> Vec<Arc<Setup>> {
         domain,
         keys: keys.clone(),
         me,
-        scheme: Arc::new(Ecdsa(signer(me))),
+        scheme: Arc::new(Ecdsa(signer(me).into_credential())),
         rules: RULES,
         output: None,
     };
@@ -31,6 +33,18 @@ fn accepts(setup: &Arc<Setup>, call: B256, packet: Packet) -> bool {
     let mut round = Round::new(setup.clone(), call);
     round.receive(packet);
     round.outcome().is_some() || round.committed().count() > 0
+}
+
+#[test]
+fn a_node_signs_as_its_hot_key_does_and_derives_its_salts_from_that_key() {
+    let private_key = B256::repeat_byte(1);
+    let hot_key = PrivateKeySigner::from_bytes(&private_key).unwrap();
+    let scheme = Ecdsa(hot_key.credential().clone());
+    for digest in (0..8).map(B256::repeat_byte) {
+        assert_eq!(scheme.sign(digest), sign(&hot_key, digest));
+    }
+    let label = keccak256("ionosphere/functions/salts");
+    assert_eq!(scheme.secret(), keccak256([label.0, private_key.0].concat()));
 }
 
 #[test]

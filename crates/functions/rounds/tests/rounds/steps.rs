@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 use std::time::Duration;
 
-use alloy::primitives::{B256, keccak256};
+use alloy_primitives::{B256, keccak256};
 use iono_rounds::{Action, Body, Deviation, NodeResult, Packet, Reveal, Rules, Status};
 
 use crate::group::{CALL, Group, false_salt, set};

@@ -1,6 +1,6 @@
 //! What must hold after a round. Liars can sign anything, so every report is checked that they could complete.
 
-use alloy::primitives::keccak256;
+use alloy_primitives::keccak256;
 use iono_rounds::{Body, NodeResult, Report, Status, quorum};
 
 use super::liar::Lie;

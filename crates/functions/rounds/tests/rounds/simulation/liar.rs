@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use alloy::primitives::{B256, keccak256};
+use alloy_primitives::{B256, keccak256};
 use iono_rounds::{
     Body, NodeResult, NodeSet, Outcome, Packet, Report, Reveal, Setup, Signatures, Signed, Status, quorum,
 };

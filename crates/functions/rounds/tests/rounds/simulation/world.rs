@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::sync::Arc;
 
-use alloy::primitives::B256;
+use alloy_primitives::B256;
 use iono_rounds::{Action, Body, NodeResult, NodeSet, Packet, Report, Round, Setup, Signed};
 use rand::RngExt as _;
 use rand::rngs::SmallRng;
