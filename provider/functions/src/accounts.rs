@@ -152,7 +152,7 @@ impl Accounts {
         }
         let state = self.version.state();
         let shares = contract::shares(&state.record, call.id(), report.bill, report.paid);
-        self.ledgers.change(call, shares.len(), |ledger| ledger.count(call.time, &shares));
+        self.ledgers.change(call, shares.len(), |ledger| ledger.count(call.timestamp(), &shares));
         self.credit.lock().count(&call.account, shares[self.version.me]);
 
         let ended = EndedCall {
@@ -179,7 +179,7 @@ impl Accounts {
 
     /// Tells anybody what the nodes have earned from an account. Only its caller also gets the signed cap.
     pub(crate) fn statement(&self, request: &StatementRequest) -> Statement {
-        let time = self.version.context.now();
+        let time = self.version.context.now().as_secs();
         let sender = request.token.and_then(|token| recover(self.version.access_digest(), &token));
         let is_caller = sender == Some(request.account.caller);
         let of_ledger = |ledger: &Ledger| {

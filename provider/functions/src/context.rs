@@ -16,9 +16,10 @@ use iono_chain::{Rpc, SendError, Sender};
 use iono_host::node::HostNode;
 use iono_rounds::Domain;
 use iono_telemetry::Shutdown;
+use iono_time::Timestamp;
 use tokio::sync::Semaphore;
 
-use crate::feed::{Feed, Head};
+use crate::feed::{Feed, Head, SECOND};
 use crate::prices::Prices;
 use crate::workload::Workloads;
 
@@ -95,16 +96,16 @@ impl Context {
         self.former_keys.iter().find(|key| key.address() == joined_with).unwrap_or(&self.key)
     }
 
-    /// Unix seconds by this machine, or by the chain if that is ahead.
-    pub(crate) fn now(&self) -> u64 {
-        iono_time::unix_now().max(self.feed.head().timestamp)
+    /// The present by this machine's clock, or by the chain if that is ahead.
+    pub(crate) fn now(&self) -> Timestamp {
+        Timestamp::now().max(self.feed.head().timestamp)
     }
 
     /// The feed's head, after a wait for a newer one if the RPC may no longer have its state.
     pub(crate) async fn recent_head(&self) -> Head {
         let is_fast_chain = self.rpc.block_scale().is_above_one();
         if is_fast_chain && self.feed.head_age() > MAX_STATE_AGE {
-            let newer_head = self.wait_for_block_at(self.feed.head().timestamp + 1);
+            let newer_head = self.wait_for_block_after(self.feed.head().timestamp);
             let _ = tokio::time::timeout(NEW_HEAD_TIMEOUT, newer_head).await;
         }
         self.feed.head()
@@ -115,9 +116,9 @@ impl Context {
         self.recent_head().await.number.into()
     }
 
-    /// Waits until the feed has a block with this unix time or a later one. It ends a rest when that block is due.
-    pub(crate) async fn wait_for_block_at(&self, time: u64) {
-        let after_head = Duration::from_secs(time.saturating_sub(self.feed.head().timestamp));
+    /// Waits until the feed has a block with this time or a later one. It ends a rest when that block is due.
+    pub(crate) async fn wait_for_block_at(&self, time: Timestamp) {
+        let after_head = time.saturating_duration_since(self.feed.head().timestamp);
         let until_due = after_head.saturating_sub(self.feed.head_age());
         let wake_when_due = async {
             tokio::time::sleep(until_due).await;
@@ -133,13 +134,18 @@ impl Context {
         }
     }
 
-    /// Waits until the feed has another head than `seen`. If a block is `needed_at` a unix time, a rest ends then.
-    pub(crate) async fn wait_for_next_head(&self, seen: Head, needed_at: Option<u64>) {
+    /// Waits until the feed has a block with a later time than this one.
+    pub(crate) async fn wait_for_block_after(&self, time: Timestamp) {
+        self.wait_for_block_at(time + SECOND).await;
+    }
+
+    /// Waits until the feed has another head than `seen`. If a block is `needed_at` some time, a rest ends then.
+    pub(crate) async fn wait_for_next_head(&self, seen: Head, needed_at: Option<Timestamp>) {
         let next_head = self.feed.wait_until(|head| *head != seen);
         let Some(needed_at) = needed_at else { return next_head.await };
         tokio::select! {
             () = next_head => {}
-            () = self.wait_for_block_at(needed_at.max(seen.timestamp + 1)) => {}
+            () = self.wait_for_block_at(needed_at.max(seen.timestamp + SECOND)) => {}
         }
     }
 

@@ -8,16 +8,17 @@ use anyhow::Result;
 use iono_bindings::IFunctionBook::{IFunctionBookEvents as Event, Posted, Requested};
 use iono_functions::contract;
 use iono_rounds::{Kind, MAX_NODES, Packet, Signed};
+use iono_time::Timestamp;
 
 use crate::accounts::Accounts;
 use crate::feed::{Cursor, Head};
 use crate::rounds::{Job, Origin, Rounds};
-use crate::version::{ReadPeers, Version};
+use crate::version::{ReadPeers, Version, time_if_set};
 
 /// How often the version, the budgets and the peers' addresses are read again without any event.
-const FULL_READ_INTERVAL: Duration = Duration::from_secs(3_600);
+const FULL_READ_INTERVAL: Duration = Duration::from_hours(1);
 /// The interval of full reads while a peer is unreachable. It is shorter, since the peer may have moved.
-const FULL_READ_INTERVAL_IF_UNREACHABLE: Duration = Duration::from_secs(120);
+const FULL_READ_INTERVAL_IF_UNREACHABLE: Duration = Duration::from_mins(2);
 /// The most messages that are taken from one post.
 const MAX_POSTED_MESSAGES: usize = 2 * MAX_NODES;
 
@@ -31,8 +32,8 @@ pub(crate) struct EventFollower {
     confirmed: Cursor,
     /// Whether the version may have changed since it was read. No request starts while this is set.
     is_stale: bool,
-    /// The unix time at which the function's next version starts. That changes this one without an event.
-    next_version_starts_at: Option<u64>,
+    /// The time at which the function's next version starts. That changes this one without an event.
+    next_version_starts_at: Option<Timestamp>,
     fully_read_at: Instant,
 }
 
@@ -60,8 +61,8 @@ impl EventFollower {
         }
     }
 
-    /// The unix time at which a block is needed even if it has no event.
-    fn block_needed_at(&self, head: Head) -> Option<u64> {
+    /// The time at which a block is needed even if it has no event.
+    fn block_needed_at(&self, head: Head) -> Option<Timestamp> {
         if self.is_stale || self.has_unconfirmed_request(head) {
             return Some(head.timestamp);
         }
@@ -153,12 +154,12 @@ impl EventFollower {
     }
 
     /// When the function's next version starts; `None` unless there is one and all its nodes have joined.
-    async fn read_start_of_next_version(&self) -> Result<Option<u64>> {
+    async fn read_start_of_next_version(&self) -> Result<Option<Timestamp>> {
         let Some(next) = self.version.state().next_version() else { return Ok(None) };
         let context = &self.version.context;
         let block = context.head_block().await;
         let record = context.book.versionOf(next).block(block).call().await?;
-        Ok(Some(record.startsAt).filter(|time| *time != 0))
+        Ok(time_if_set(record.startsAt))
     }
 
     fn start_confirmed_requests(&mut self, head: Head) {
@@ -179,7 +180,8 @@ impl EventFollower {
 
     fn is_to_run(&self, request: &Requested, head: Head) -> bool {
         // A request that is overdue by less than its timeout still starts, so that this node expires it.
-        let ignored_from = request.details.time + 2 * self.version.state().timeout_secs();
+        let requested_at = Timestamp::from_secs(request.details.time);
+        let ignored_from = requested_at + 2 * self.version.state().timeout();
         request.details.version == self.version.id
             && !self.version.context.feed.has_ended(request.call)
             && head.timestamp < ignored_from

@@ -15,12 +15,15 @@ use iono_bindings::IFunctionBook::IFunctionBookEvents as Event;
 use iono_chain::{Follower, LogSelection, MAX_REST, Rpc, Update};
 use iono_database::{BlockRef, StoredLog};
 use iono_host::node::HostNode;
+use iono_time::Timestamp;
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 
+/// The smallest difference between two times on the chain.
+pub(crate) const SECOND: Duration = Duration::from_secs(1);
 /// How long events are kept.
-const KEPT_TIME: Duration = Duration::from_secs(3_600);
+const KEPT_TIME: Duration = Duration::from_hours(1);
 /// The fewest blocks that are kept, since a call may wait for almost as many confirmations.
 const MIN_KEPT_BLOCKS: u64 = 256;
 /// The block time that is assumed while it is unknown. It is that of Base, so that slower chains keep too much.
@@ -33,8 +36,8 @@ const PRUNE_INTERVAL_BLOCKS: u64 = 256;
 pub(crate) struct Head {
     /// The block's number, or 0 until the feed has caught up.
     pub(crate) number: u64,
-    /// The block's time in unix seconds.
-    pub(crate) timestamp: u64,
+    /// The block's time.
+    pub(crate) timestamp: Timestamp,
     /// The number of re-orgs so far. After one, readers begin again.
     pub(crate) rollbacks: u64,
 }
@@ -156,7 +159,8 @@ impl Feed {
                     }
                     if update.is_caught_up() || self.has_caught_up() {
                         *self.head_read_at.lock() = Some(Instant::now());
-                        self.head.send_replace(Head { number: to.number, timestamp: *timestamp, rollbacks });
+                        let timestamp = Timestamp::from_secs(*timestamp);
+                        self.head.send_replace(Head { number: to.number, timestamp, rollbacks });
                     }
                 }
             }

@@ -14,11 +14,11 @@ use std::time::Duration;
 
 use alloy::primitives::U256;
 use iono_bindings::{FunctionTerms, IFunctionBook};
-use iono_functions::contract::is_current;
 use iono_functions::definition::Definition;
 use iono_functions::manifest::{replaceable_code, secrets_if_equal, shares_its_core};
 use iono_functions::standing::Standing;
 use iono_rounds::Call;
+use iono_time::Timestamp;
 
 use self::terms::{GasCosts, Objection};
 use self::work_price::min_second_price;
@@ -36,7 +36,7 @@ const RETRY_STEP: Duration = Duration::from_secs(5);
 const FAILURES_PER_RETRY_STEP: u32 = 6;
 const MAX_RETRY_STEPS: u32 = 12;
 /// How long a function's flags, bond and source are not read again.
-const STANDING_LIFE_SECS: u64 = 300;
+const STANDING_LIFE: Duration = Duration::from_mins(5);
 
 /// Why a node does not serve. The text is shown in its status.
 enum Obstacle {
@@ -59,13 +59,13 @@ pub(crate) struct Joiner {
     readiness: Arc<Readiness>,
     /// The function's standing as it was last read.
     standing: Option<Standing>,
-    /// When the standing was last read, in unix seconds.
-    standing_read_at: u64,
+    /// When the standing was last read.
+    standing_read_at: Timestamp,
 }
 
 impl Joiner {
     pub(crate) fn new(version: Arc<Version>, readiness: Arc<Readiness>) -> Self {
-        Self { version, readiness, standing: None, standing_read_at: 0 }
+        Self { version, readiness, standing: None, standing_read_at: Timestamp::EPOCH }
     }
 
     /// Joins the version, and keeps checking that the node may serve it. Never returns.
@@ -180,14 +180,9 @@ impl Joiner {
 
         let host = &self.version.context.host;
         let spon_price = host.view().tokens.first().map_or(0, |spon| spon.price);
-        let age_secs = now.saturating_sub(state.info.createdAt);
-        let is_trusted = standing.is_trusted(age_secs, spon_price);
-        workload.relay(
-            &definition.hosts,
-            &host.config().functions,
-            is_trusted,
-            is_current(&state.record, now),
-        );
+        let age = now.saturating_duration_since(Timestamp::from_secs(state.info.createdAt));
+        let is_trusted = standing.is_trusted(age.as_secs(), spon_price);
+        workload.relay(&definition.hosts, &host.config().functions, is_trusted, state.takes_calls_at(now));
         Ok(workload)
     }
 
@@ -196,7 +191,7 @@ impl Joiner {
         let context = &self.version.context;
         let now = context.now();
         if let Some(standing) = &self.standing
-            && now < self.standing_read_at + STANDING_LIFE_SECS
+            && now < self.standing_read_at + STANDING_LIFE
         {
             return Ok(standing.clone());
         }
@@ -249,7 +244,7 @@ impl Joiner {
 
     async fn gas_costs(&self, state: &State) -> anyhow::Result<GasCosts> {
         let version = &self.version;
-        let one_native_token = version.context.prices.one_native_token(state.info.token)?;
+        let one_native_token = version.context.prices.one_native_token(state.token())?;
         let node_gas = version.context.prices.node_gas().await?;
         let report_gas = node_gas.report(state.record.terms.callbackGas, state.node_count(), 0);
         Ok(GasCosts {
@@ -267,7 +262,7 @@ impl Joiner {
         }
         let context = &self.version.context;
         let unknown = |error| Obstacle::Waiting(format!("waits for prices: {error}"));
-        let one_dollar = context.prices.one_dollar(state.info.token).map_err(unknown)?;
+        let one_dollar = context.prices.one_dollar(state.token()).map_err(unknown)?;
         let needed =
             self.version.split.gross(min_second_price(context.host.config().prices.cpu.0, one_dollar));
         // The terms can cap a call's bill below what the definition's price says.

@@ -7,6 +7,7 @@ use anyhow::Result;
 use iono_database::Change;
 use iono_functions::backlog::{MAX_ASKED, StatusRequest, StatusWithQueue};
 use iono_functions::wire::NodeStatus;
+use iono_time::Timestamp;
 
 use crate::access::Access;
 use crate::accounts::Accounts;
@@ -90,7 +91,7 @@ impl Member {
             () = collector.run() => {}
         }
         let mut deletions = accounts.ledgers.deletions();
-        deletions.extend(rounds.forget_overdue(u64::MAX));
+        deletions.extend(rounds.forget_overdue(Timestamp::MAX));
         deletions.push(Timers::deletion(version.id));
         queue.forget_version(version.id);
         deletions

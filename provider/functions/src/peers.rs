@@ -73,7 +73,7 @@ impl Peers {
         &self,
         context: &Context,
         version: B256,
-        leases: &[u64],
+        leases: &[LeaseId],
         me: Option<usize>,
     ) -> Result<Self> {
         // A peer could name a private address to reach into this provider's network. But a provider that is itself
@@ -84,7 +84,7 @@ impl Peers {
             if Some(node) == me {
                 continue;
             }
-            let provider = context.host.reader.lease_words(LeaseId(*lease)).await?.provider;
+            let provider = context.host.reader.lease_words(*lease).await?.provider;
             if provider == 0 {
                 continue;
             }

@@ -17,7 +17,7 @@ use parking_lot::Mutex;
 const GAS_PRICE_LIFE: Duration = Duration::from_secs(12);
 /// How long the measured gas of a slot is cached. Only an upgrade of the chain changes the gas of a slot, but a node
 /// runs for months.
-const NODE_GAS_LIFE: Duration = Duration::from_secs(iono_time::HOUR);
+const NODE_GAS_LIFE: Duration = Duration::from_hours(1);
 const WEI_PER_NATIVE_TOKEN: u64 = 10_u64.pow(18);
 const ATTODOLLARS_PER_DOLLAR: u64 = 10_u64.pow(18);
 /// The market states a token's price in units of 1e-8 dollars.
@@ -65,23 +65,23 @@ impl Prices {
     }
 
     /// What this much gas costs now.
-    pub(crate) async fn gas_cost(&self, gas: u64, token: u16) -> Result<U256> {
+    pub(crate) async fn gas_cost(&self, gas: u64, token: TokenId) -> Result<U256> {
         let wei = U256::from(gas) * self.recent_gas_price().await?.total();
         Ok(wei.saturating_mul(self.one_native_token(token)?) / U256::from(WEI_PER_NATIVE_TOKEN))
     }
 
     /// What one of the chain's native tokens is worth, by the market's feed or else by `functions.native_price`.
-    pub(crate) fn one_native_token(&self, token: u16) -> Result<U256> {
+    pub(crate) fn one_native_token(&self, token: TokenId) -> Result<U256> {
         let voted = self.voted_word(token)?;
         let configured = self.host.config().functions.native_price;
         let view = self.host.view();
         // The contract repays by the feeds, so the owner's own price of SPON does not count here.
-        let current = with_current_price(TokenId(token), voted, &view.feeds, None);
+        let current = with_current_price(token, voted, &view.feeds, None);
         Ok(value_of_attodollars(native_price(&view.feeds, configured).0, current))
     }
 
     /// A dollar at the voted price, by which owners set the prices of work.
-    pub(crate) fn one_dollar(&self, token: u16) -> Result<U256> {
+    pub(crate) fn one_dollar(&self, token: TokenId) -> Result<U256> {
         Ok(value_of_attodollars(U256::from(ATTODOLLARS_PER_DOLLAR), self.voted_word(token)?))
     }
 
@@ -112,8 +112,8 @@ impl Prices {
         Ok(price)
     }
 
-    fn voted_word(&self, token: u16) -> Result<TokenWord> {
-        self.host.view().tokens.get(usize::from(token)).copied().context("the token is not known yet")
+    fn voted_word(&self, token: TokenId) -> Result<TokenWord> {
+        self.host.view().tokens.get(usize::from(token.0)).copied().context("the token is not known yet")
     }
 }
 

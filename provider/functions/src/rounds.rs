@@ -11,11 +11,13 @@ mod saved;
 
 use std::collections::HashMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use alloy::primitives::B256;
 use anyhow::Result;
 use iono_database::Change;
 use iono_rounds::{Kind, Outcome, Packet};
+use iono_time::Timestamp;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use tracing::{Instrument as _, Span};
@@ -32,7 +34,7 @@ use crate::readiness::Readiness;
 use crate::version::Version;
 
 /// How long after its own time a signed call can still start a round.
-pub(crate) const SIGNED_CALL_LIFE_SECS: u64 = 60;
+pub(crate) const SIGNED_CALL_LIFE: Duration = Duration::from_mins(1);
 
 /// Gets a round's outcome. If the round ends without one, the channel closes while it still has `None`.
 pub(crate) type OutcomeWatch = watch::Receiver<Option<Outcome>>;
@@ -55,9 +57,9 @@ pub(crate) struct Rounds {
 #[derive(Default)]
 struct Table {
     open: HashMap<B256, OpenRound>,
-    /// Signed calls and triggers that have started, each with the last unix second at which it could come again.
+    /// Signed calls and triggers that have started, each with the last time at which it could come again.
     /// They must not run twice, since they would be counted twice. The contract itself ends a request only once.
-    started: HashMap<B256, u64>,
+    started: HashMap<B256, Timestamp>,
     early: EarlyPackets,
 }
 
@@ -95,8 +97,8 @@ impl Rounds {
         }
         let remember_until = match call.account.kind {
             Kind::Request => None,
-            Kind::Trigger => Some(state.deadline(call.time)),
-            Kind::Signed => Some(call.time + SIGNED_CALL_LIFE_SECS),
+            Kind::Trigger => Some(state.deadline(call.timestamp())),
+            Kind::Signed => Some(call.timestamp() + SIGNED_CALL_LIFE),
         };
         if let Some(until) = remember_until
             && table.started.insert(id, until).is_some()
@@ -136,8 +138,8 @@ impl Rounds {
         }
     }
 
-    /// Forgets the calls that cannot come again after this unix time. Returns the changes that delete their reveals.
-    pub(crate) fn forget_overdue(&self, now: u64) -> Vec<Change> {
+    /// Forgets the calls that cannot come again after this time. Returns the changes that delete their reveals.
+    pub(crate) fn forget_overdue(&self, now: Timestamp) -> Vec<Change> {
         self.table.lock().started.retain(|_, until| *until >= now);
         self.saved_reveals.forget_overdue(now)
     }

@@ -24,6 +24,7 @@ use anyhow::Result;
 use iono_bindings::IFunctionBook;
 use iono_functions::contract;
 use iono_rounds::{Account, quorum};
+use iono_time::Timestamp;
 
 use self::claims::{ClaimSchedule, Lifetime, Stage};
 use self::leaving::Departure;
@@ -113,7 +114,7 @@ impl Collector {
                     let error = format!("{error:#}");
                     tracing::warn!(version = %version.id, error, "earnings cannot be claimed yet");
                     claims.note_failure(now);
-                    tokio::time::sleep(Duration::from_secs(claims::RETRY_SECS)).await;
+                    tokio::time::sleep(claims::RETRY_PAUSE).await;
                 }
             }
         }
@@ -137,7 +138,7 @@ impl Collector {
     async fn look_at_all_accounts(
         &self,
         all: &mut HashMap<Account, Progress>,
-        now: u64,
+        now: Timestamp,
         stage: Stage,
     ) -> Look {
         let ledgers = self.accounts.ledgers.snapshot();
@@ -204,7 +205,7 @@ impl Collector {
             Decision::Wait(Reason::NothingDue | Reason::StillTooSmall) => return Ok(Look::NotSettled),
             Decision::Wait(Reason::BudgetOutdated | Reason::JustAttempted) => return Ok(Look::Postponed),
         };
-        let one_dollar = version.context.prices.one_dollar(state.info.token)?;
+        let one_dollar = version.context.prices.one_dollar(state.token())?;
         // This comes before the comparison with gas, which may need a request to the chain.
         if !rules::exceeds_minimum(facts.due, one_dollar, urgency) {
             return Ok(Look::NotSettled);
@@ -229,7 +230,13 @@ impl Collector {
     }
 
     /// Compares the ledger with the peers' once for each period whose calls have all ended.
-    async fn adopt_missed_calls(&self, ledger: &Ledger, progress: &mut Progress, state: &State, now: u64) {
+    async fn adopt_missed_calls(
+        &self,
+        ledger: &Ledger,
+        progress: &mut Progress,
+        state: &State,
+        now: Timestamp,
+    ) {
         let period = first_open_period(now);
         if progress.compared_before >= period || !ledger.has_calls_since(progress.compared_before) {
             return;

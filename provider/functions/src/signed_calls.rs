@@ -6,25 +6,26 @@
 
 use std::net::IpAddr;
 use std::sync::Arc;
+use std::time::Duration;
 
 use alloy::primitives::keccak256;
-use iono_functions::contract::is_current;
 use iono_functions::wire::{self, SignedCall};
 use iono_lease_api::ApiError;
 use iono_rounds::{Kind, recover};
 use iono_runner_api::MAX_BYTES;
+use iono_time::Timestamp;
 use tokio::sync::Semaphore;
 
 use crate::accounts::Accounts;
 use crate::context::MAX_REVEALS;
 use crate::readiness::Readiness;
-use crate::rounds::{Job, Origin, OutcomeWatch, RevealSlots, Rounds, SIGNED_CALL_LIFE_SECS, SentBy};
+use crate::rounds::{Job, Origin, OutcomeWatch, RevealSlots, Rounds, SIGNED_CALL_LIFE, SentBy};
 use crate::version::Version;
 
 /// How far a call's time may be ahead of this node's clock.
-const MAX_AHEAD_SECS: u64 = 30;
+const MAX_AHEAD: Duration = Duration::from_secs(30);
 /// How far a call's time may be before this node's start, since a caller's clock may be behind.
-const MAX_BEFORE_START_SECS: u64 = 2;
+const MAX_BEFORE_START: Duration = Duration::from_secs(2);
 /// One version gets a quarter of the provider's room for reveals, so that it cannot crowd out the others.
 const MAX_REVEALS_OF_VERSION: usize = MAX_REVEALS / 4;
 
@@ -80,9 +81,9 @@ impl SignedCalls {
             // Another request may have started it just now.
             return self.rounds.watch(id).ok_or_else(ended);
         }
-        if !is_timely(call.time, now, self.version.loaded_at)
+        if !is_timely(call.timestamp(), now, self.version.loaded_at)
             || self.accounts.ledgers.may_have_counted(&call)
-            || !is_current(&state.record, now)
+            || !state.takes_calls_at(now)
         {
             let why = format!("the version or the time is not that of {now}");
             return Err(ApiError::conflict(wire::OUTDATED, why, ""));
@@ -121,14 +122,14 @@ impl SignedCalls {
     }
 }
 
-/// Whether this node would remember the call if it had already run. All times are unix seconds.
+/// Whether this node would remember the call if it had already run.
 ///
 /// A node remembers a signed call only for the call's life, and not across a restart. It refuses all others, so that
 /// nobody can have a call run and paid twice.
-fn is_timely(call_time: u64, now: u64, started_at: u64) -> bool {
-    let oldest_alive = now.saturating_sub(SIGNED_CALL_LIFE_SECS);
-    let oldest_since_start = started_at.saturating_sub(MAX_BEFORE_START_SECS);
-    call_time >= oldest_alive && call_time >= oldest_since_start && call_time <= now + MAX_AHEAD_SECS
+fn is_timely(call_time: Timestamp, now: Timestamp, started_at: Timestamp) -> bool {
+    let oldest_alive = now - SIGNED_CALL_LIFE;
+    let oldest_since_start = started_at - MAX_BEFORE_START;
+    call_time >= oldest_alive && call_time >= oldest_since_start && call_time <= now + MAX_AHEAD
 }
 
 fn ended() -> ApiError {

@@ -110,11 +110,11 @@ impl TriggerWatcher {
         Timing {
             now: self.version.context.feed.head().timestamp,
             version: self.version.id,
-            starts_at: state.record.startsAt,
+            starts_at: state.starts_at(),
             ends_at: state.ends_at(),
             is_closed: state.info.current.is_zero(),
-            timeout_secs: state.timeout_secs(),
-            round_secs: definition.round_time().as_secs(),
+            timeout: state.timeout(),
+            round_time: definition.round_time(),
             triggers: sources.iter().map(|source| source.id).collect(),
         }
     }

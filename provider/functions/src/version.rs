@@ -1,6 +1,7 @@
 //! One version of a function, and this provider's place in it. All tasks of a member read the chain's state here.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use alloy::primitives::{Address, B256, U256};
 use anyhow::{Result, bail};
@@ -9,8 +10,9 @@ use iono_functions::definition::{Code, FullDefinition};
 use iono_functions::gas::{GasObstacle, GasPrice, Meter, ReportCost, price_without_gas};
 use iono_functions::split::Split;
 use iono_functions::{contract, wire};
-use iono_primitives::{LeaseId, LeaseState};
+use iono_primitives::{LeaseId, LeaseState, TokenId};
 use iono_rounds::{Call, Ecdsa, Kind, Setup};
+use iono_time::Timestamp;
 use parking_lot::RwLock;
 
 use crate::context::Context;
@@ -28,8 +30,8 @@ pub(crate) struct Version {
     pub(crate) me: usize,
     /// What the owner has published, or why that cannot be read.
     pub(crate) definition: Result<FullDefinition, String>,
-    /// When this process loaded the version, in unix seconds. An earlier call may have run before a restart.
-    pub(crate) loaded_at: u64,
+    /// When this process loaded the version. An earlier call may have run before a restart.
+    pub(crate) loaded_at: Timestamp,
     /// The part of its earnings that the market takes from a node.
     pub(crate) split: Split,
     quotes: Quotes,
@@ -59,6 +61,21 @@ pub(crate) enum ReadPeers {
     IfOneIsMissing,
 }
 
+/// A time of the contract, which stores 0 for one that is not decided yet.
+pub(crate) fn time_if_set(unix_seconds: u64) -> Option<Timestamp> {
+    (unix_seconds != 0).then_some(Timestamp::from_secs(unix_seconds))
+}
+
+/// The time from a call's time to its deadline in this version.
+pub(crate) fn timeout_of(record: &FunctionVersion) -> Duration {
+    Duration::from_secs(record.terms.timeout.into())
+}
+
+/// The leases of a version's nodes, in the order of the nodes.
+pub(crate) fn leases_of(record: &FunctionVersion) -> Vec<LeaseId> {
+    record.nodes.iter().map(|node| LeaseId(node.lease)).collect()
+}
+
 impl State {
     pub(crate) fn node_count(&self) -> usize {
         self.record.nodes.len()
@@ -69,9 +86,24 @@ impl State {
         self.record.startsAt != 0
     }
 
-    /// The unix time at which the version ends, once it is replaced or closed. That may be in the future.
-    pub(crate) fn ends_at(&self) -> Option<u64> {
-        Some(self.record.endsAt).filter(|time| *time != 0)
+    /// When the version starts. It is 1970 until all nodes have joined.
+    pub(crate) fn starts_at(&self) -> Timestamp {
+        Timestamp::from_secs(self.record.startsAt)
+    }
+
+    /// Whether a call with this time belongs to the version.
+    pub(crate) fn takes_calls_at(&self, time: Timestamp) -> bool {
+        contract::is_current(&self.record, time.as_secs())
+    }
+
+    /// The token in which the function pays.
+    pub(crate) fn token(&self) -> TokenId {
+        TokenId(self.info.token)
+    }
+
+    /// The time at which the version ends, once it is replaced or closed. That may be in the future.
+    pub(crate) fn ends_at(&self) -> Option<Timestamp> {
+        time_if_set(self.record.endsAt)
     }
 
     /// The function's version that is published and has not started. It may be this one.
@@ -79,14 +111,14 @@ impl State {
         Some(self.info.next).filter(|id| !id.is_zero())
     }
 
-    /// The seconds from a call's time to its deadline.
-    pub(crate) fn timeout_secs(&self) -> u64 {
-        self.record.terms.timeout.into()
+    /// The time from a call's time to its deadline.
+    pub(crate) fn timeout(&self) -> Duration {
+        timeout_of(&self.record)
     }
 
-    /// The last unix second at which the contract takes the report of a call with this time.
-    pub(crate) fn deadline(&self, call_time: u64) -> u64 {
-        call_time + self.timeout_secs()
+    /// The last second at which the contract takes the report of a call with this time.
+    pub(crate) fn deadline(&self, call_time: Timestamp) -> Timestamp {
+        call_time + self.timeout()
     }
 
     /// The keys and rules for a round of this kind of call. `None` while this node can take part in none.
@@ -139,12 +171,12 @@ impl Version {
         if record.id.is_zero() {
             // A re-org has removed the version. Until it returns, it counts as one that has ended without a start.
             let ends_at = old.ends_at().unwrap_or_else(|| context.now());
-            record = FunctionVersion { startsAt: 0, endsAt: ends_at, ..old.record.clone() };
+            record = FunctionVersion { startsAt: 0, endsAt: ends_at.as_secs(), ..old.record.clone() };
         } else if record.endsAt == 0 && info.current != self.id && info.next != self.id {
             bail!("the RPC's answers disagree");
         }
 
-        let leases: Vec<u64> = record.nodes.iter().map(|node| node.lease).collect();
+        let leases = leases_of(&record);
         let is_peer_missing = old.peers.iter().count() + 1 < leases.len();
         let peers = if read_peers == ReadPeers::Always || is_peer_missing {
             old.peers.reload(context, self.id, &leases, Some(self.me)).await?
@@ -168,7 +200,7 @@ impl Version {
                 domain: self.context.domain,
                 keys: keys.clone(),
                 me: self.me,
-                scheme: Arc::new(Ecdsa(key.clone())),
+                scheme: Arc::new(Ecdsa(key.credential().clone())),
                 rules: definition.rules(&record.terms, kind),
                 output: definition.output.clone(),
             })
@@ -193,7 +225,7 @@ impl Version {
 
     /// What this node has to earn, in the function's token, to pay for this much gas now.
     pub(crate) async fn earnings_to_cover_gas(&self, gas: u64) -> Result<U256> {
-        let token = self.state().info.token;
+        let token = self.state().token();
         let cost = self.context.prices.gas_cost(gas, token).await?;
         Ok(self.split.gross(cost))
     }
@@ -225,7 +257,7 @@ impl Version {
             gas,
             gas_price,
             data_price: self.quotes.meter.data_price(&quote, state.node_count(), output_bytes).await?,
-            one_native_token: self.split.gross(prices.one_native_token(state.info.token)?),
+            one_native_token: self.split.gross(prices.one_native_token(state.token())?),
             repaid_price: quote.price,
             cap: self.quotes.meter.cap(&state.record, request).await?,
         };

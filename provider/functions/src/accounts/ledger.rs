@@ -10,21 +10,28 @@
 //! A total is *vouched for* if more nodes state at least that much than may lie, so that an honest node has counted it.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use alloy::primitives::U256;
 use iono_functions::wire::vouched;
 use iono_rounds::{Account, Call, Signature};
+use iono_time::Timestamp;
 use serde::{Deserialize, Serialize};
 
-const PERIOD_SECS: u64 = 600;
+const PERIOD: Duration = Duration::from_mins(10);
 /// Every call ends within an hour, so a period has no open calls this many periods later.
 const OPEN_PERIODS: u64 = 7;
 /// This many ended periods are not merged, since a peer whose clock is behind may still ask for them.
 const KEPT_PERIODS: u64 = 12;
 
-/// The first period that may still have open calls at this unix time.
-pub(crate) fn first_open_period(now: u64) -> u64 {
-    (now / PERIOD_SECS).saturating_sub(OPEN_PERIODS)
+/// The number of the period that has this time.
+fn period_of(time: Timestamp) -> u64 {
+    time.as_secs() / PERIOD.as_secs()
+}
+
+/// The first period that may still have open calls at this time.
+pub(crate) fn first_open_period(now: Timestamp) -> u64 {
+    period_of(now).saturating_sub(OPEN_PERIODS)
 }
 
 /// The most that a caller allows one node to get for all calls of the account, with the caller's signature.
@@ -42,9 +49,9 @@ pub(crate) struct Ledger {
     pub(crate) call: Call,
     /// The highest cap that the caller has signed.
     pub(crate) cap: Option<Cap>,
-    /// The time of the latest call that was counted, in unix seconds.
+    /// The time of the latest call that was counted.
     #[serde(default)]
-    pub(super) latest: u64,
+    pub(super) latest: Timestamp,
     /// What each node has earned in each period. The first entry includes all earlier periods.
     periods: BTreeMap<u64, Vec<U256>>,
     /// The number of nodes.
@@ -53,7 +60,7 @@ pub(crate) struct Ledger {
 
 impl Ledger {
     pub(super) fn new(call: Call, nodes: usize) -> Self {
-        Self { call, cap: None, latest: 0, periods: BTreeMap::new(), nodes }
+        Self { call, cap: None, latest: Timestamp::EPOCH, periods: BTreeMap::new(), nodes }
     }
 
     pub(crate) fn account(&self) -> Account {
@@ -68,9 +75,9 @@ impl Ledger {
         }
     }
 
-    /// Counts what each node gets for a call of this unix time.
-    pub(super) fn count(&mut self, time: u64, shares: &[U256]) {
-        self.add(time / PERIOD_SECS, shares);
+    /// Counts what each node gets for a call of this time.
+    pub(super) fn count(&mut self, time: Timestamp, shares: &[U256]) {
+        self.add(period_of(time), shares);
         self.latest = self.latest.max(time);
     }
 

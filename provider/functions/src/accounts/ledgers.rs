@@ -6,6 +6,7 @@ use alloy::primitives::B256;
 use anyhow::Result;
 use iono_database::{Change, SharedStore};
 use iono_rounds::{Account, Call};
+use iono_time::Timestamp;
 use parking_lot::Mutex;
 
 use super::ledger::Ledger;
@@ -18,8 +19,8 @@ pub(crate) struct Ledgers {
     by_account: Mutex<HashMap<Account, Ledger>>,
     /// Accounts whose ledger was changed or removed since the last save.
     unsaved: Mutex<HashSet<Account>>,
-    /// For each account, the unix time of the latest call that was counted before this start.
-    counted_until: HashMap<Account, u64>,
+    /// For each account, the time of the latest call that was counted before this start.
+    counted_until: HashMap<Account, Timestamp>,
 }
 
 impl Ledgers {
@@ -39,7 +40,7 @@ impl Ledgers {
 
     /// Whether the stored ledger may have counted this call before a restart.
     pub(crate) fn may_have_counted(&self, call: &Call) -> bool {
-        self.counted_until.get(&call.account).is_some_and(|latest| call.time <= *latest)
+        self.counted_until.get(&call.account).is_some_and(|latest| call.timestamp() <= *latest)
     }
 
     pub(super) fn contains(&self, account: &Account) -> bool {

@@ -15,7 +15,7 @@ use anyhow::{Result, bail, ensure};
 use iono_bindings::{IArbiter, IFunctionBook, IFunctionJudge, SignedReveal};
 use iono_functions::contract;
 use iono_rounds::{Body, Call, Kind, NodeSet, Outcome, Round, Signed, quorum};
-use iono_time::HOUR;
+use iono_time::Timestamp;
 use parking_lot::Mutex;
 use tracing::Instrument as _;
 
@@ -37,8 +37,8 @@ const ALL_NODES: NodeSet = NodeSet(u16::MAX);
 pub(super) struct Delivery {
     version: Arc<Version>,
     accounts: Arc<Accounts>,
-    /// When this node has posted messages, in unix seconds.
-    post_times: Mutex<Vec<u64>>,
+    /// When this node has posted messages.
+    post_times: Mutex<Vec<Timestamp>>,
 }
 
 /// What became of a transaction that ends a call.
@@ -56,7 +56,7 @@ impl Delivery {
     /// Delivers the report, if there is one. A request that stays open is expired, which frees its reserve.
     pub(super) async fn end_on_chain(&self, job: &Job, outcome: Option<Outcome>) {
         let call = &job.call;
-        let deadline = self.version.state().deadline(call.time);
+        let deadline = self.version.state().deadline(call.timestamp());
         let is_delivered = match outcome {
             Some(outcome) => self.deliver_report(job, &outcome, deadline).await,
             None => false,
@@ -67,7 +67,7 @@ impl Delivery {
     }
 
     /// Sends a report until the call has ended or is overdue. Returns whether this node has delivered it.
-    async fn deliver_report(&self, job: &Job, outcome: &Outcome, deadline: u64) -> bool {
+    async fn deliver_report(&self, job: &Job, outcome: &Outcome, deadline: Timestamp) -> bool {
         let call = &job.call;
         let feed = &self.version.context.feed;
         let id = call.id();
@@ -121,12 +121,12 @@ impl Delivery {
         Ok((!is_covered).then(|| "the budget of triggers may not repay its gas".to_owned()))
     }
 
-    async fn expire_when_overdue(&self, call: &Call, deadline: u64) {
+    async fn expire_when_overdue(&self, call: &Call, deadline: Timestamp) {
         let feed = &self.version.context.feed;
         let id = call.id();
         // The contract expires a call only after its deadline. Until then another node may still deliver it.
         tokio::select! {
-            () = self.version.context.wait_for_block_at(deadline + 1) => {}
+            () = self.version.context.wait_for_block_after(deadline) => {}
             () = feed.wait_until(|_| feed.has_ended(id)) => {}
         }
         self.wait_for_turn(id, ALL_NODES).await;
@@ -191,7 +191,7 @@ impl Delivery {
     fn take_post_allowance(&self) -> bool {
         let now = self.version.context.now();
         let mut post_times = self.post_times.lock();
-        post_times.retain(|time| time + HOUR > now);
+        post_times.retain(|time| *time + Duration::from_hours(1) > now);
         if post_times.len() >= MAX_POSTS_PER_HOUR {
             return false;
         }
@@ -228,7 +228,7 @@ impl Delivery {
         let all_but_liar = NodeSet(!(1 << liar));
         self.wait_for_turn(id, all_but_liar).await;
         // A signed call's time can be ahead of the newest block.
-        context.wait_for_block_at(call.time).await;
+        context.wait_for_block_at(call.timestamp()).await;
         let arbiter = IArbiter::new(arbiter, context.rpc.provider());
         for _ in 0..PROOF_ATTEMPTS {
             let slashable = arbiter.slashableNow(U256::from(provider)).call().await;

@@ -65,7 +65,7 @@ impl Driver {
         let rules = self.setup.rules;
         let definition = version.definition.as_ref().ok()?;
         let round_time = definition.round_time();
-        let deadline = version.state().deadline(self.call.time);
+        let deadline = version.state().deadline(self.call.timestamp());
         let share = job.take_share();
         let mut computing = Box::pin(compute::answer(definition, &readiness, job, share, rules.max_output));
         let mut has_computed = false;
@@ -172,7 +172,7 @@ impl Driver {
             return Ok(());
         }
         let version = &self.rounds.version;
-        let deadline = version.state().deadline(self.call.time);
+        let deadline = version.state().deadline(self.call.timestamp());
         self.rounds.saved_reveals.save(&version.context.host.store, self.id, reveal, deadline).await?;
         fail_point("functions.reveal_stored");
         Ok(())

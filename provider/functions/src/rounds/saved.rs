@@ -7,6 +7,7 @@ use alloy::primitives::B256;
 use anyhow::Result;
 use iono_database::{Change, SharedStore};
 use iono_rounds::Signed;
+use iono_time::Timestamp;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
@@ -20,8 +21,8 @@ pub(super) struct SavedReveals {
 
 #[derive(Serialize, Deserialize)]
 struct SavedReveal {
-    /// The call's deadline, in unix seconds.
-    until: u64,
+    /// The call's deadline.
+    until: Timestamp,
     message: Signed,
 }
 
@@ -47,7 +48,7 @@ impl SavedReveals {
         store: &SharedStore,
         call: B256,
         message: Signed,
-        deadline: u64,
+        deadline: Timestamp,
     ) -> Result<()> {
         let saved = SavedReveal { until: deadline, message };
         let change = Change::put(REVEALS, self.document_key(call), &saved)?;
@@ -55,8 +56,8 @@ impl SavedReveals {
         Ok(store.change(&[change]).await?)
     }
 
-    /// Forgets the reveals whose deadline is before this unix time. Returns the changes that delete them.
-    pub(super) fn forget_overdue(&self, now: u64) -> Vec<Change> {
+    /// Forgets the reveals whose deadline is before this time. Returns the changes that delete them.
+    pub(super) fn forget_overdue(&self, now: Timestamp) -> Vec<Change> {
         let mut by_call = self.by_call.lock();
         let overdue = by_call.extract_if(|_, saved| saved.until < now);
         overdue.map(|(call, _)| Change::delete(REVEALS, self.document_key(call))).collect()

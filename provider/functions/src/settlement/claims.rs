@@ -3,25 +3,27 @@
 //!
 //! A node cannot leave as soon as its own work ends: each of its peers needs the signatures of a quorum to settle what
 //! a budget owes it.
-//!
-//! All times are unix seconds.
 
-use iono_time::{DAY, HOUR};
+use std::time::Duration;
+
+use iono_time::{Timestamp, days};
 
 /// The gas of a claim's transaction.
 const CLAIM_GAS: u64 = 120_000;
 /// A node that goes on serving claims only earnings above this multiple of the gas.
 const SERVING_GAS_MULTIPLE: u64 = 10;
+/// How often a node looks whether its earnings are worth a claim.
+pub(super) const CLAIM_INTERVAL: Duration = days(1);
 /// How long a node waits after a claim has failed.
-pub(super) const RETRY_SECS: u64 = 20;
+pub(super) const RETRY_PAUSE: Duration = Duration::from_secs(20);
 /// How long a node stays after its version has ended. Its peers need its signature to settle, for as long
 /// as the contract's `BUDGET_NOTICE`.
-const STAY_AFTER_VERSION_SECS: u64 = 3 * DAY;
+const STAY_AFTER_VERSION: Duration = days(3);
 /// How long a node stays after the end of a version without a start, which owes nothing. A re-org may undo its end, or
 /// may have removed its publication and its start for a few blocks only.
-const STAY_AFTER_UNSTARTED_SECS: u64 = HOUR;
+const STAY_AFTER_UNSTARTED: Duration = Duration::from_hours(1);
 /// How long a node stays after its lease has ended, while the version goes on with the other nodes.
-const STAY_AFTER_LEASE_SECS: u64 = 30 * DAY;
+const STAY_AFTER_LEASE: Duration = days(30);
 
 /// The times that say how far a node is in its life.
 #[derive(Debug, Clone, Copy)]
@@ -29,9 +31,9 @@ pub(super) struct Lifetime {
     /// Whether all nodes have joined. A version without that has had no calls.
     pub(super) has_version_started: bool,
     /// When the version ends, once it is replaced or closed. That may be in the future.
-    pub(super) version_ends_at: Option<u64>,
+    pub(super) version_ends_at: Option<Timestamp>,
     /// When the node last saw its lease active. Until then, it is when the member started.
-    pub(super) lease_seen_at: u64,
+    pub(super) lease_seen_at: Timestamp,
 }
 
 /// How far a node is in its life.
@@ -45,11 +47,10 @@ pub(super) enum Stage {
 }
 
 impl Lifetime {
-    pub(super) fn stage(&self, now: u64) -> Stage {
-        let stay_secs =
-            if self.has_version_started { STAY_AFTER_VERSION_SECS } else { STAY_AFTER_UNSTARTED_SECS };
-        let is_version_over = self.version_ends_at.is_some_and(|ends_at| now > ends_at + stay_secs);
-        let is_lease_over = now > self.lease_seen_at + STAY_AFTER_LEASE_SECS;
+    pub(super) fn stage(&self, now: Timestamp) -> Stage {
+        let stay = if self.has_version_started { STAY_AFTER_VERSION } else { STAY_AFTER_UNSTARTED };
+        let is_version_over = self.version_ends_at.is_some_and(|ends_at| now > ends_at + stay);
+        let is_lease_over = now > self.lease_seen_at + STAY_AFTER_LEASE;
         let has_lease = self.lease_seen_at == now;
         if is_version_over || is_lease_over {
             Stage::Leaving
@@ -76,17 +77,17 @@ impl Stage {
 /// each settlement while it ends, and when it leaves.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct ClaimSchedule {
-    pub(super) next_at: u64,
+    pub(super) next_at: Timestamp,
     was_ending: bool,
 }
 
 impl ClaimSchedule {
-    pub(super) fn new(next_at: u64) -> Self {
+    pub(super) fn new(next_at: Timestamp) -> Self {
         Self { next_at, was_ending: false }
     }
 
     /// Whether the node looks at its earnings now. A change of the stage is a reason only once.
-    pub(super) fn take_turn(&mut self, now: u64, stage: Stage) -> bool {
+    pub(super) fn take_turn(&mut self, now: Timestamp, stage: Stage) -> bool {
         if now >= self.next_at || stage == Stage::Leaving {
             return true;
         }
@@ -95,7 +96,7 @@ impl ClaimSchedule {
         has_stage_changed
     }
 
-    pub(super) fn note_settlement(&mut self, now: u64, stage: Stage) {
+    pub(super) fn note_settlement(&mut self, now: Timestamp, stage: Stage) {
         if stage.is_ending() {
             // The settlement has added to the earnings, and an ending node does not wait for more to come.
             self.next_at = now;
@@ -103,12 +104,12 @@ impl ClaimSchedule {
     }
 
     /// The node has claimed, or has found its earnings too small.
-    pub(super) fn note_success(&mut self, now: u64) {
-        self.next_at = now + DAY;
+    pub(super) fn note_success(&mut self, now: Timestamp) {
+        self.next_at = now + CLAIM_INTERVAL;
     }
 
-    pub(super) fn note_failure(&mut self, now: u64) {
-        self.next_at = now + RETRY_SECS;
+    pub(super) fn note_failure(&mut self, now: Timestamp) {
+        self.next_at = now + RETRY_PAUSE;
     }
 }
 

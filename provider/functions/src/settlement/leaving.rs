@@ -1,27 +1,29 @@
 //! Keeps a node from leaving while it may still be paid. Its ledgers go with it, and they have the callers' signatures.
 
-use iono_time::DAY;
+use std::time::Duration;
+
+use iono_time::{Timestamp, days};
 
 use super::claims::Stage;
 
 /// How long a node that would leave goes on trying to settle. Its peers may have left for good, and nothing is settled
 /// without them.
-const LAST_ATTEMPTS_SECS: u64 = 3 * DAY;
+const LAST_ATTEMPTS_TIME: Duration = days(3);
 
 #[derive(Debug, Default)]
 pub(super) struct Departure {
-    /// The unix time since which the node would leave. A restart begins anew, since nothing was tried meanwhile.
-    due_since: Option<u64>,
+    /// The time since which the node would leave. A restart begins anew, since nothing was tried meanwhile.
+    due_since: Option<Timestamp>,
 }
 
 impl Departure {
     /// The stage by which the node acts, after it has looked at its accounts.
-    pub(super) fn postpone(&mut self, stage: Stage, has_unfinished_account: bool, now: u64) -> Stage {
+    pub(super) fn postpone(&mut self, stage: Stage, has_unfinished_account: bool, now: Timestamp) -> Stage {
         if stage != Stage::Leaving {
             self.due_since = None;
             return stage;
         }
-        let gives_up_at = *self.due_since.get_or_insert(now) + LAST_ATTEMPTS_SECS;
+        let gives_up_at = *self.due_since.get_or_insert(now) + LAST_ATTEMPTS_TIME;
         if has_unfinished_account && now < gives_up_at { Stage::Ending } else { Stage::Leaving }
     }
 }
@@ -30,18 +32,20 @@ impl Departure {
 mod tests {
     use super::Stage::*;
     use super::*;
+    use crate::feed::SECOND;
 
     #[test]
     fn a_node_stays_while_a_settlement_fails() {
         let mut departure = Departure::default();
         let looks = [
-            ("it serves", Serving, true, 0, Serving),
-            ("it returns after a month", Leaving, true, 30 * DAY, Ending),
-            ("it goes on failing", Leaving, true, 33 * DAY - 1, Ending),
-            ("all is settled", Leaving, false, 33 * DAY - 1, Leaving),
-            ("its peers stay away", Leaving, true, 33 * DAY, Leaving),
+            ("it serves", Serving, true, Duration::ZERO, Serving),
+            ("it returns after a month", Leaving, true, days(30), Ending),
+            ("it goes on failing", Leaving, true, days(33) - SECOND, Ending),
+            ("all is settled", Leaving, false, days(33) - SECOND, Leaving),
+            ("its peers stay away", Leaving, true, days(33), Leaving),
         ];
-        for (case, stage, has_unfinished_account, now, expected) in looks {
+        for (case, stage, has_unfinished_account, elapsed, expected) in looks {
+            let now = Timestamp::EPOCH + elapsed;
             assert_eq!(departure.postpone(stage, has_unfinished_account, now), expected, "{case}");
         }
     }

@@ -11,19 +11,21 @@
 //!
 //! If so, it has a quorum sign its total, and settles unless what they sign is no more than the gas costs.
 //!
-//! All times are unix seconds, and all amounts are in the smallest unit of the function's token.
+//! All amounts are in the smallest unit of the function's token.
+
+use std::time::Duration;
 
 use alloy::primitives::{B256, U256};
-use iono_time::DAY;
+use iono_time::{Timestamp, days};
 
 /// How long a node leaves an account alone after a failure.
-const PAUSE_AFTER_FAILURE_SECS: u64 = 20;
+const PAUSE_AFTER_FAILURE: Duration = Duration::from_secs(20);
 /// The shortest time between two attempts to settle one account.
-const PAUSE_AFTER_ATTEMPT_SECS: u64 = 10;
+const PAUSE_AFTER_ATTEMPT: Duration = Duration::from_secs(10);
 /// How long a node waits before it compares an unchanged sum with the gas price again.
-const PAUSE_AFTER_TOO_SMALL_SECS: u64 = 300;
+const PAUSE_AFTER_TOO_SMALL: Duration = Duration::from_mins(5);
 /// How long a node believes its own mined settlement while the RPC does not show it.
-const MINED_IS_BELIEVED_SECS: u64 = 600;
+const MINED_IS_BELIEVED_FOR: Duration = Duration::from_mins(10);
 
 /// What limits the part of its earnings that a node can collect from an account.
 #[derive(Debug, Clone, Copy)]
@@ -48,7 +50,7 @@ impl Limits {
 /// What a node knows about an account at one moment.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Facts {
-    pub(super) now: u64,
+    pub(super) now: Timestamp,
     /// What a settlement would pay this node now.
     pub(super) due: U256,
     /// Whether the RPC still shows the budget as it was before this account began.
@@ -106,14 +108,14 @@ pub(super) fn decide(facts: &Facts, history: &History) -> Decision {
     if facts.is_budget_outdated {
         return Decision::Wait(Reason::BudgetOutdated);
     }
-    if facts.now < history.signed_or_first_seen_at + PAUSE_AFTER_ATTEMPT_SECS {
+    if facts.now < history.signed_or_first_seen_at + PAUSE_AFTER_ATTEMPT {
         return Decision::Wait(Reason::JustAttempted);
     }
     let urgency = urgency(facts, history);
     if let Some(last) = history.too_small
         && last.due == facts.due
         && last.urgency == urgency
-        && facts.now < last.at + PAUSE_AFTER_TOO_SMALL_SECS
+        && facts.now < last.at + PAUSE_AFTER_TOO_SMALL
     {
         return Decision::Wait(Reason::StillTooSmall);
     }
@@ -129,7 +131,7 @@ fn urgency(facts: &Facts, history: &History) -> Urgency {
         Urgency::AwaitsReserve
     } else if facts.due > facts.reserve_per_node / U256::from(2) {
         Urgency::OutgrowsReserve
-    } else if facts.now >= history.signed_or_first_seen_at + DAY {
+    } else if facts.now >= history.signed_or_first_seen_at + days(1) {
         Urgency::Daily
     } else {
         Urgency::Routine
@@ -158,8 +160,8 @@ pub(super) fn is_worth_gas(due: U256, break_even: U256, urgency: Urgency) -> boo
 #[derive(Debug, Clone, Copy)]
 pub(super) struct History {
     /// When a quorum last signed this node's total. Until then, it is when the node first looked at the account.
-    pub(super) signed_or_first_seen_at: u64,
-    failed_at: Option<u64>,
+    pub(super) signed_or_first_seen_at: Timestamp,
+    failed_at: Option<Timestamp>,
     mined: Option<Mined>,
     too_small: Option<TooSmall>,
     /// The successor that was waiting when the node last settled, or found the sum not worth the gas.
@@ -169,7 +171,7 @@ pub(super) struct History {
 /// The node's last settlement.
 #[derive(Debug, Clone, Copy)]
 struct Mined {
-    at: u64,
+    at: Timestamp,
     /// What the account has paid the node in all, this settlement included.
     paid_in_all: U256,
 }
@@ -177,13 +179,13 @@ struct Mined {
 /// The last sum that was not worth the gas.
 #[derive(Debug, Clone, Copy)]
 struct TooSmall {
-    at: u64,
+    at: Timestamp,
     due: U256,
     urgency: Urgency,
 }
 
 impl History {
-    pub(super) fn new(now: u64) -> Self {
+    pub(super) fn new(now: Timestamp) -> Self {
         Self {
             signed_or_first_seen_at: now,
             failed_at: None,
@@ -194,20 +196,20 @@ impl History {
     }
 
     /// Whether the node leaves the account alone, because something has just failed.
-    pub(super) fn is_paused(&self, now: u64) -> bool {
-        self.failed_at.is_some_and(|failed_at| now < failed_at + PAUSE_AFTER_FAILURE_SECS)
+    pub(super) fn is_paused(&self, now: Timestamp) -> bool {
+        self.failed_at.is_some_and(|failed_at| now < failed_at + PAUSE_AFTER_FAILURE)
     }
 
     /// What the account has paid this node in all. An RPC may be late with the node's last settlement, so that
     /// counts for a while. After that the chain alone counts, since a re-org may have removed the settlement.
-    pub(super) fn already_paid(&self, paid_on_chain: U256, now: u64) -> U256 {
+    pub(super) fn already_paid(&self, paid_on_chain: U256, now: Timestamp) -> U256 {
         match self.mined {
-            Some(mined) if now < mined.at + MINED_IS_BELIEVED_SECS => paid_on_chain.max(mined.paid_in_all),
+            Some(mined) if now < mined.at + MINED_IS_BELIEVED_FOR => paid_on_chain.max(mined.paid_in_all),
             _ => paid_on_chain,
         }
     }
 
-    pub(super) fn note_failure(&mut self, now: u64) {
+    pub(super) fn note_failure(&mut self, now: Timestamp) {
         self.failed_at = Some(now);
     }
 
@@ -216,7 +218,7 @@ impl History {
         self.handled_successor = facts.successor;
     }
 
-    pub(super) fn note_attempt(&mut self, now: u64) {
+    pub(super) fn note_attempt(&mut self, now: Timestamp) {
         self.signed_or_first_seen_at = now;
     }
 

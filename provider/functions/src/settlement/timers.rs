@@ -7,34 +7,36 @@ use alloy::primitives::B256;
 use anyhow::Result;
 use iono_database::{Change, SharedStore};
 use iono_rounds::Account;
+use iono_time::Timestamp;
 use serde::{Deserialize, Serialize};
+
+use super::claims::CLAIM_INTERVAL;
 
 /// The kind of the documents, of which each has the timers of one version.
 const TIMERS: &str = "function_timers";
 
-/// The timers of a version's settlements and claims, which survive a restart. They are stored as JSON, and all times
-/// are unix seconds.
+/// The timers of a version's settlements and claims, which survive a restart. They are stored as JSON.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Timers {
     /// When the node next looks whether its earnings are worth a claim.
-    pub(super) next_claim_at: u64,
+    pub(super) next_claim_at: Timestamp,
     /// When the node last saw its lease active. `None` while the lease is active.
-    pub(super) lease_lost_at: Option<u64>,
+    pub(super) lease_lost_at: Option<Timestamp>,
     /// For each budget, when the day until its next settlement began.
-    day_starts: BTreeMap<B256, u64>,
+    day_starts: BTreeMap<B256, Timestamp>,
 }
 
 impl Timers {
-    pub(super) fn new(next_claim_at: u64, lease_lost_at: Option<u64>) -> Self {
+    pub(super) fn new(next_claim_at: Timestamp, lease_lost_at: Option<Timestamp>) -> Self {
         Self { next_claim_at, lease_lost_at, day_starts: BTreeMap::new() }
     }
 
     /// Reads a version's timers from the store. Without a document, all timers begin now.
-    pub(crate) async fn load(store: &SharedStore, version: B256, now: u64) -> Result<Self> {
+    pub(crate) async fn load(store: &SharedStore, version: B256, now: Timestamp) -> Result<Self> {
         match store.document(TIMERS, &version.to_string()).await? {
             Some(document) => Ok(serde_json::from_value(document.body)?),
             None => {
-                let timers = Self::new(now + iono_time::DAY, None);
+                let timers = Self::new(now + CLAIM_INTERVAL, None);
                 timers.save(store, version).await?;
                 Ok(timers)
             }
@@ -49,11 +51,11 @@ impl Timers {
         Change::delete(TIMERS, version)
     }
 
-    pub(super) fn day_start(&self, account: &Account) -> Option<u64> {
+    pub(super) fn day_start(&self, account: &Account) -> Option<Timestamp> {
         self.day_starts.get(&key_of(account)).copied()
     }
 
-    pub(super) fn set_day_start(&mut self, account: &Account, time: u64) {
+    pub(super) fn set_day_start(&mut self, account: &Account, time: Timestamp) {
         self.day_starts.insert(key_of(account), time);
     }
 }

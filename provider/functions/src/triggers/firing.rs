@@ -1,6 +1,7 @@
 //! A tick, a log or a draw that asks for a call.
 
 use alloy::primitives::{B256, Bytes};
+use iono_time::Timestamp;
 use serde::{Deserialize, Serialize};
 
 /// One occasion on which a trigger has fired. It is stored as JSON.
@@ -16,8 +17,8 @@ pub(super) struct Firing {
     /// Names its trigger with the filter, in the same way in every version.
     pub(super) trigger: B256,
     pub(super) cause: Cause,
-    /// When the trigger fired, in unix seconds.
-    pub(super) time: u64,
+    /// When the trigger fired.
+    pub(super) time: Timestamp,
     /// The block of a log or a draw. For a tick, it is the block at which this node has noticed it.
     pub(super) block: u64,
     pub(super) input: Bytes,
@@ -49,7 +50,7 @@ impl Firing {
             version_number: 1,
             trigger: B256::ZERO,
             cause: Cause::Log { index_in_block: number },
-            time: 1_000,
+            time: Timestamp::from_secs(1_000),
             block: 100,
             input: Bytes::from_static(b"input"),
         }

@@ -13,6 +13,7 @@ use alloy::primitives::{B256, Bytes};
 use iono_functions::backlog::{DropReason, DroppedTriggers, QueueReport};
 use iono_functions::definition::MAX_CHAIN_BYTES;
 use iono_rounds::tolerated;
+use iono_time::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use super::firing::{Cause, Firing};
@@ -51,10 +52,10 @@ pub(super) struct Progress {
 /// How far the chain was searched for the triggers of one version.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Searched {
-    /// Firings before this unix time are ignored. The node has no record of them, and they may have run.
-    pub(super) since: u64,
-    /// The last unix second that was searched for ticks.
-    pub(super) time: u64,
+    /// Firings before this time are ignored. The node has no record of them, and they may have run.
+    pub(super) since: Timestamp,
+    /// The last second that was searched for ticks.
+    pub(super) time: Timestamp,
     /// The last block that was searched for logs and draws.
     pub(super) block: u64,
 }
@@ -84,8 +85,8 @@ struct End {
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Due {
     pub(super) firing: Firing,
-    /// The time that the trigger's call gets, in unix seconds.
-    pub(super) call_time: u64,
+    /// The time that the trigger's call gets.
+    pub(super) call_time: Timestamp,
     /// The length of its output, if an earlier run has shown that. Otherwise it is 0.
     pub(super) output_bytes: usize,
 }
@@ -98,7 +99,7 @@ impl Entry {
 
 impl Queue {
     /// Adds what a search has found. Searches overlap, so most firings are known.
-    pub(super) fn add(&mut self, mut firings: Vec<Firing>, now: u64) {
+    pub(super) fn add(&mut self, mut firings: Vec<Firing>, now: Timestamp) {
         firings.sort_by_key(Firing::place);
         let mut open_count = self.open().count();
         let mut open_bytes: usize = self.open().map(|entry| entry.firing.input.len()).sum();
@@ -166,7 +167,7 @@ impl Queue {
 
     /// Drops what cannot wait any longer. Returns the triggers that this version can start, oldest first.
     pub(super) fn review(&mut self, timing: &Timing) -> Vec<Due> {
-        let mut last_fired_at: HashMap<B256, u64> = HashMap::new();
+        let mut last_fired_at: HashMap<B256, Timestamp> = HashMap::new();
         for Entry { firing, .. } in self.entries.values() {
             let time = last_fired_at.entry(firing.trigger).or_default();
             *time = firing.time.max(*time);
@@ -204,7 +205,7 @@ impl Queue {
     }
 
     /// Lets a trigger wait again, because its call is overdue. `output_bytes` is `None` if that had no result.
-    pub(super) fn put_back(&mut self, nonce: B256, output_bytes: Option<usize>, now: u64) {
+    pub(super) fn put_back(&mut self, nonce: B256, output_bytes: Option<usize>, now: Timestamp) {
         let Some(entry) = self.entries.get_mut(&nonce) else { return };
         entry.running = None;
         if let Some(bytes) = output_bytes {
@@ -269,7 +270,7 @@ impl Queue {
             let done = reports.iter().flatten().filter(is_done).count();
             // A peer has never had what fired before its first search, nor perhaps what an earlier version has left.
             let has_had_it = |report: &&QueueReport| {
-                firing.version == timing.version && report.searched_since <= firing.time
+                firing.version == timing.version && Timestamp::from_secs(report.searched_since) <= firing.time
             };
             let ended = reports.iter().flatten().filter(is_done).filter(has_had_it).count();
             // More peers have ended it than may lie, so an honest one has, and it is not counted as dropped. If instead
@@ -287,13 +288,17 @@ impl Queue {
         let is_delivered = |nonce: &B256| self.entries.get(nonce).and_then(Entry::delivered_as).is_some();
         QueueReport {
             open: self.open().count() as u64,
-            oldest_at: self.open().map(|entry| entry.firing.time).min(),
+            oldest_at: self.open().map(|entry| entry.firing.time.as_secs()).min(),
             oldest_block: self.open().map(|entry| entry.firing.block).min(),
             is_taking_over: !self.progress.taken_over.contains(&version),
             obstacle: self.obstacle.clone(),
             dropped: self.progress.dropped.clone(),
             searched_block: self.progress.searched.get(&version).map_or(0, |searched| searched.block),
-            searched_since: self.progress.searched.get(&version).map_or(0, |searched| searched.since),
+            searched_since: self
+                .progress
+                .searched
+                .get(&version)
+                .map_or(0, |searched| searched.since.as_secs()),
             open_of_asked: asked.iter().copied().filter(is_open).collect(),
             delivered_of_asked: asked.iter().copied().filter(is_delivered).collect(),
         }
@@ -304,16 +309,17 @@ impl Queue {
         self.entries.values().filter(|entry| entry.end.is_none())
     }
 
-    fn give_up(&mut self, nonce: B256, reason: DropReason, now: u64) {
+    fn give_up(&mut self, nonce: B256, reason: DropReason, now: Timestamp) {
         self.finish(nonce);
         metrics::counter!("iono_function_triggers_skipped_total").increment(1);
         tracing::debug!(%nonce, %reason, "a trigger is dropped");
+        let last_at = now.as_secs();
         match self.progress.dropped.iter_mut().find(|dropped| dropped.reason == reason) {
             Some(dropped) => {
                 dropped.count += 1;
-                dropped.last_at = now;
+                dropped.last_at = last_at;
             }
-            None => self.progress.dropped.push(DroppedTriggers { reason, count: 1, last_at: now }),
+            None => self.progress.dropped.push(DroppedTriggers { reason, count: 1, last_at }),
         }
     }
 

@@ -89,7 +89,7 @@ impl RunningCalls {
             queue.note_delivered(call.nonce, head.number);
         } else if outcome.as_ref().is_some_and(is_silent) {
             queue.finish(call.nonce);
-        } else if head.timestamp > self.version.state().deadline(call.time) {
+        } else if head.timestamp > self.version.state().deadline(call.timestamp()) {
             queue.put_back(call.nonce, outcome.map(|outcome| outcome.output.len()), head.timestamp);
         }
     }
@@ -119,7 +119,7 @@ impl RunningCalls {
             Err(why) => return Ok(Start::AllWait(why)),
         };
         let first_call = self.first_call(&firing).await?;
-        let call = Call { version: self.version.id, time: call_time, ..first_call };
+        let call = Call { version: self.version.id, time: call_time.as_secs(), ..first_call };
         // It may have been delivered while this node was away, or by a call with another time. It then
         // must not wait for gas or money.
         let context = &self.version.context;
@@ -153,7 +153,7 @@ impl RunningCalls {
         let mut call = Call {
             version: self.version.id,
             account: Account { payer: owner, caller: Address::ZERO, kind: Kind::Trigger, epoch: 0 },
-            time: firing.time,
+            time: firing.time.as_secs(),
             nonce: firing.nonce,
             input: keccak256(&firing.input),
         };

@@ -12,23 +12,23 @@ use anyhow::{Context as _, Result};
 use futures::future::try_join_all;
 use iono_bindings::IFunctionBook::IFunctionBookEvents as Event;
 use iono_chain::{LogReader, MAX_REST};
-use iono_functions::contract::is_current;
 use iono_functions::database::Query;
 use iono_functions::definition::{FullDefinition, Topics};
 use iono_functions::trigger::{Schedule, Trigger, draw};
 use iono_rounds::Call;
+use iono_time::Timestamp;
 
 use super::block_hashes::{BlockHashes, read_headers};
 use super::firing::{Cause, Firing};
 use super::margins::Margins;
 use super::queue::Searched;
 use super::stored::StoredQueue;
-use super::timing::MAX_WAIT_SECS;
-use crate::feed::{Head, blocks_in};
+use super::timing::MAX_WAIT;
+use crate::feed::{Head, SECOND, blocks_in};
 use crate::version::Version;
 
 /// How much of a schedule a node makes up for after an outage.
-const MAX_LATE_SECS: u64 = 60;
+const MAX_TICK_DELAY: Duration = Duration::from_mins(1);
 /// The most new blocks of one search. It stands for no time: it limits the memory and the requests of a node that
 /// catches up, and such a node searches again at the next head.
 pub(super) const MAX_NEW_BLOCKS: u64 = 256;
@@ -111,13 +111,13 @@ pub(super) struct Search {
     version: Arc<Version>,
     queue: Arc<StoredQueue>,
     confirmations: u32,
-    /// The unix times of the blocks that are being searched, by their numbers.
-    block_times: HashMap<u64, u64>,
+    /// The times of the blocks that are being searched, by their numbers.
+    block_times: HashMap<u64, Timestamp>,
     block_hashes: BlockHashes,
     /// The head at the last search of blocks that has succeeded. `None` after a start.
     last_head: Option<Head>,
-    /// The head's unix time when the search last reached the confirmed block, or 0.
-    caught_up_at: u64,
+    /// The head's time when the search last reached the confirmed block. It is 1970 until then.
+    caught_up_at: Timestamp,
 }
 
 impl Search {
@@ -129,7 +129,7 @@ impl Search {
             block_times: HashMap::new(),
             block_hashes: BlockHashes::default(),
             last_head: None,
-            caught_up_at: 0,
+            caught_up_at: Timestamp::EPOCH,
         }
     }
 
@@ -141,8 +141,8 @@ impl Search {
         }
     }
 
-    /// The unix time at which the search needs another block than `head`, even if the feed has no event by then.
-    pub(super) fn block_needed_at(&self, sources: &[Source], head: Head) -> Option<u64> {
+    /// The time at which the search needs another block than `head`, even if the feed has no event by then.
+    pub(super) fn block_needed_at(&self, sources: &[Source], head: Head) -> Option<Timestamp> {
         if sources.is_empty() || !self.can_find_more(head) {
             return None;
         }
@@ -156,8 +156,8 @@ impl Search {
         let stored = self.queue.lock().progress.searched.get(&self.version.id).copied();
         let state = self.version.state();
         let mut searched = stored.unwrap_or(Searched {
-            since: head.timestamp.saturating_sub(state.timeout_secs()),
-            time: 0,
+            since: head.timestamp - state.timeout(),
+            time: Timestamp::EPOCH,
             block: head.confirmed_block(self.confirmations),
         });
         // Before the start, this only notes where the search will begin.
@@ -176,14 +176,14 @@ impl Search {
     }
 
     fn add_ticks(&self, sources: &[Source], searched: &mut Searched, head: Head) {
-        let first_time = (searched.time + 1).max(head.timestamp.saturating_sub(MAX_LATE_SECS));
+        let first_time = (searched.time + SECOND).max(head.timestamp - MAX_TICK_DELAY);
         let state = self.version.state();
         for source in sources {
             let Trigger::Cron { schedule, input } = &source.trigger else { continue };
             let Ok(schedule) = Schedule::parse(schedule) else { continue };
-            let is_tick = |time: &u64| schedule.has(*time) && is_current(&state.record, *time);
-            let ticks = (first_time..=head.timestamp).filter(is_tick).map(|time| Firing {
-                nonce: source.trigger.nonce(&time.to_be_bytes()),
+            let times = ticks_between(&schedule, first_time, head.timestamp);
+            let ticks = times.filter(|time| state.takes_calls_at(*time)).map(|time| Firing {
+                nonce: source.trigger.nonce(&time.as_secs().to_be_bytes()),
                 version: self.version.id,
                 trigger: source.id,
                 version_number: state.record.number,
@@ -206,7 +206,7 @@ impl Search {
         let is_after_reorg = self.is_behind_reorg(head);
         let margins = Margins::on_chain_with(self.version.context.rpc.block_scale());
         let confirmed_block = head.confirmed_block(self.confirmations);
-        let max_late = blocks_in(&self.version.context.rpc, Duration::from_secs(MAX_WAIT_SECS));
+        let max_late = blocks_in(&self.version.context.rpc, MAX_WAIT);
         let blocks = window(searched.block, confirmed_block, margins, is_after_reorg, max_late);
         let blocks = blocks.context("the RPC is far behind")?;
         if is_after_reorg {
@@ -224,7 +224,7 @@ impl Search {
             }
         }
         let state = self.version.state();
-        found.retain(|firing| firing.time >= searched.since && is_current(&state.record, firing.time));
+        found.retain(|firing| firing.time >= searched.since && state.takes_calls_at(firing.time));
 
         let mut queue = self.queue.lock();
         if is_after_reorg {
@@ -272,7 +272,7 @@ impl Search {
             let transaction = log.transaction_hash.context("a log without a block")?;
             let block = log.block_number.context("a log without a block")?;
             let time = match log.block_timestamp {
-                Some(time) => time,
+                Some(time) => Timestamp::from_secs(time),
                 None => self.time_of(block)?,
             };
             firings.push(Firing {
@@ -345,24 +345,32 @@ impl Search {
     async fn read_times(&mut self, blocks: BTreeSet<u64>) -> Result<()> {
         let unknown = blocks.into_iter().filter(|block| !self.block_times.contains_key(block)).collect();
         let headers = read_headers(unknown, self.version.context.rpc.provider()).await?;
-        self.block_times.extend(headers.iter().map(|header| (header.number, header.timestamp)));
+        for header in headers {
+            self.block_times.insert(header.number, Timestamp::from_secs(header.timestamp));
+        }
         Ok(())
     }
 
-    /// A block's time in unix seconds, which must have been read.
-    fn time_of(&self, block: u64) -> Result<u64> {
+    /// A block's time, which must have been read.
+    fn time_of(&self, block: u64) -> Result<Timestamp> {
         self.block_times.get(&block).copied().context("the RPC has answered with another block")
     }
 }
 
-/// The unix time of the next block in which these sources have to be looked for, if it comes before a rest would end.
+/// The ticks of a schedule from `first` to `last`, both included.
+fn ticks_between(schedule: &Schedule, first: Timestamp, last: Timestamp) -> impl Iterator<Item = Timestamp> {
+    let seconds = first.as_secs()..=last.as_secs();
+    seconds.filter(|second| schedule.has(*second)).map(Timestamp::from_secs)
+}
+
+/// The time of the next block in which these sources have to be looked for, if it comes before a rest would end.
 /// Draws are in no hurry: nobody knows of them before the search, and the first node to find one wakes its peers.
-fn next_search_time(sources: &[Source], head_time: u64) -> Option<u64> {
+fn next_search_time(sources: &[Source], head_time: Timestamp) -> Option<Timestamp> {
     let due_at = |source: &Source| match &source.trigger {
-        Trigger::Log { .. } => Some(head_time + LOG_SEARCH_INTERVAL.as_secs()),
+        Trigger::Log { .. } => Some(head_time + LOG_SEARCH_INTERVAL),
         Trigger::Cron { schedule, .. } => {
             let schedule = Schedule::parse(schedule).ok()?;
-            (head_time + 1..=head_time + TICK_HORIZON.as_secs()).find(|time| schedule.has(*time))
+            ticks_between(&schedule, head_time + SECOND, head_time + TICK_HORIZON).next()
         }
         Trigger::Random(_) => None,
     };
@@ -370,9 +378,9 @@ fn next_search_time(sources: &[Source], head_time: u64) -> Option<u64> {
 }
 
 /// Whether the search goes on although the version has ended. A version's last logs get their confirmations by its last
-/// deadline, and a node that was away finds them later still. All times are unix seconds.
-fn goes_on_after_end(last_deadline: u64, caught_up_at: u64, now: u64) -> bool {
-    caught_up_at <= last_deadline && now <= last_deadline + MAX_WAIT_SECS
+/// deadline, and a node that was away finds them later still.
+fn goes_on_after_end(last_deadline: Timestamp, caught_up_at: Timestamp, now: Timestamp) -> bool {
+    caught_up_at <= last_deadline && now <= last_deadline + MAX_WAIT
 }
 
 /// The blocks of the next search. `None` if the chain is so much shorter than what was searched that the search

@@ -14,14 +14,15 @@ use iono_functions::backlog::{MAX_ASKED, QueueReport, StatusRequest, StatusWithQ
 use iono_functions::contract::is_current;
 use iono_functions::wire;
 use iono_rounds::{quorum, tolerated};
+use iono_time::Timestamp;
 
 use super::firing::Firing;
 use super::search::{MAX_NEW_BLOCKS, Search, Source};
 use super::stored::StoredQueue;
-use super::timing::MAX_WAIT_SECS;
+use super::timing::MAX_WAIT;
 use crate::feed::{Head, blocks_in};
 use crate::peers::Peers;
-use crate::version::Version;
+use crate::version::{Version, leases_of, timeout_of};
 
 const RETRY_PAUSE: Duration = Duration::from_secs(60);
 /// So many attempts need answers from a quorum of the former nodes. Later ones need a single answer.
@@ -67,11 +68,11 @@ impl Takeover<'_> {
         let feed = &version.context.feed;
         let has_begun = |head: &Head| {
             let state = version.state();
-            state.has_started() && head.timestamp >= state.record.startsAt
+            state.has_started() && head.timestamp >= state.starts_at()
         };
         feed.wait_until(has_begun).await;
         let mut attempts = 0;
-        while feed.head().timestamp <= version.state().record.startsAt + MAX_WAIT_SECS {
+        while feed.head().timestamp <= version.state().starts_at() + MAX_WAIT {
             let Err(error) = self.attempt(attempts < ATTEMPTS_WITH_QUORUM).await else { return };
             if attempts == ATTEMPTS_WITH_QUORUM {
                 tracing::warn!(version = %version.id, %error, "waiting logs cannot be taken over yet");
@@ -86,14 +87,14 @@ impl Takeover<'_> {
         let earlier = self.earlier_versions().await?;
         let Some(last) = earlier.first() else { return Ok(()) };
         // Until then, a log that is open may still get its result from that version.
-        let last_deadline = last.record.endsAt + u64::from(last.record.terms.timeout);
-        context.wait_for_block_at(last_deadline + 1).await;
+        let last_deadline = Timestamp::from_secs(last.record.endsAt) + timeout_of(&last.record);
+        context.wait_for_block_after(last_deadline).await;
         // A provider that has served that version has these logs already, since its versions share one queue.
         if last.record.nodes.iter().any(|node| node.provider == context.host.host_id.provider.0) {
             return Ok(());
         }
 
-        let leases: Vec<u64> = last.record.nodes.iter().map(|node| node.lease).collect();
+        let leases = leases_of(&last.record);
         let former = FormerNodes {
             peers: Peers::default().reload(context, last.id, &leases, None).await?,
             count: leases.len(),
@@ -104,7 +105,7 @@ impl Takeover<'_> {
             return Ok(());
         };
         let last_block = context.feed.head().confirmed_block(self.confirmations);
-        let max_late_blocks = blocks_in(&context.rpc, Duration::from_secs(MAX_WAIT_SECS));
+        let max_late_blocks = blocks_in(&context.rpc, MAX_WAIT);
         // The oldest block is only the word of a former node. No log waits for more than a day, so a liar cannot make
         // this node search further back.
         let first_block = oldest_block.max(last_block.saturating_sub(max_late_blocks));
@@ -126,7 +127,7 @@ impl Takeover<'_> {
     /// The versions whose logs may still wait, newest first.
     async fn earlier_versions(&self) -> Result<Vec<Earlier>> {
         let context = &self.version.context;
-        let oldest_time = context.feed.head().timestamp.saturating_sub(MAX_WAIT_SECS);
+        let oldest_time = context.feed.head().timestamp - MAX_WAIT;
         let mut id = self.version.state().record.previous;
         let block = context.head_block().await;
         let mut earlier = Vec::new();
@@ -135,7 +136,8 @@ impl Takeover<'_> {
             let previous = record.previous;
             // A version that was replaced before its start has had no triggers.
             let has_taken_calls = is_current(&record, record.startsAt);
-            let is_oldest = previous.is_zero() || (has_taken_calls && record.startsAt <= oldest_time);
+            let started_at = Timestamp::from_secs(record.startsAt);
+            let is_oldest = previous.is_zero() || (has_taken_calls && started_at <= oldest_time);
             if has_taken_calls {
                 earlier.push(Earlier { id, record });
             }
@@ -165,7 +167,7 @@ impl FormerNodes {
 
 /// Gives a log the version that took calls at its time, since its idempotency keys follow from that.
 fn as_it_fired(log: Firing, earlier: &[Earlier]) -> Option<Firing> {
-    let then = earlier.iter().find(|version| is_current(&version.record, log.time))?;
+    let then = earlier.iter().find(|version| is_current(&version.record, log.time.as_secs()))?;
     Some(Firing { version: then.id, version_number: then.record.number, ..log })
 }
 

@@ -5,38 +5,38 @@
 //! The contract takes a report only for a few minutes after its call's time. So a firing that has waited longer is
 //! *late*, and gets a call with a later time. That time moves in steps, so that nodes arrive at the same call without
 //! a message.
-//!
-//! All times are unix seconds.
+
+use std::time::Duration;
 
 use alloy::primitives::B256;
 use iono_functions::backlog::DropReason;
-use iono_time::DAY;
+use iono_time::{Timestamp, days};
 
 use super::firing::{Cause, Firing};
 
 /// The longest time that a firing waits.
-pub(super) const MAX_WAIT_SECS: u64 = DAY;
+pub(super) const MAX_WAIT: Duration = days(1);
 
 /// What decides about waiting firings, as one version sees it at one block.
 #[derive(Debug, Clone)]
 pub(super) struct Timing {
-    pub(super) now: u64,
+    pub(super) now: Timestamp,
     pub(super) version: B256,
-    pub(super) starts_at: u64,
-    pub(super) ends_at: Option<u64>,
+    pub(super) starts_at: Timestamp,
+    pub(super) ends_at: Option<Timestamp>,
     /// Whether the function has no version that takes calls.
     pub(super) is_closed: bool,
-    /// The seconds from a call's time to its deadline.
-    pub(super) timeout_secs: u64,
+    /// The time from a call's time to its deadline.
+    pub(super) timeout: Duration,
     /// The longest time of a round.
-    pub(super) round_secs: u64,
+    pub(super) round_time: Duration,
     /// The version's triggers, as [`Firing::trigger`] names them.
     pub(super) triggers: Vec<B256>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum TriggerDecision {
-    Run { call_time: u64 },
+    Run { call_time: Timestamp },
     LeaveToOtherVersion,
     Drop(DropReason),
 }
@@ -44,8 +44,8 @@ pub(super) enum TriggerDecision {
 impl Timing {
     /// Decides what happens to a waiting firing. `has_fired_again` says whether the same trigger has a newer firing.
     pub(super) fn decide(&self, firing: &Firing, has_fired_again: bool) -> TriggerDecision {
-        let waited_secs = self.now.saturating_sub(firing.time);
-        if waited_secs > MAX_WAIT_SECS {
+        let waited = self.now.saturating_duration_since(firing.time);
+        if waited > MAX_WAIT {
             return TriggerDecision::Drop(DropReason::WaitedTooLong);
         }
         let fired_in_this_version = firing.version == self.version;
@@ -77,7 +77,8 @@ impl Timing {
             // All ticks of a schedule have the same input, and the payer would pay for each.
             Cause::Tick if has_fired_again => TriggerDecision::Drop(DropReason::Overtaken),
             Cause::Tick | Cause::Log { .. } => {
-                let latest_step = self.now - waited_secs % self.step_secs();
+                let since_latest_step = Duration::from_secs(waited.as_secs() % self.step().as_secs());
+                let latest_step = self.now - since_latest_step;
                 TriggerDecision::Run { call_time: latest_step.max(self.starts_at) }
             }
         }
@@ -85,31 +86,32 @@ impl Timing {
 
     /// Whether it is too late to start a call that has the firing's own time.
     pub(super) fn is_late(&self, firing: &Firing) -> bool {
-        self.now >= firing.time + self.step_secs()
+        self.now >= firing.time + self.step()
     }
 
     pub(super) fn takes_calls(&self) -> bool {
         self.starts_at <= self.now && self.ends_at.is_none_or(|ends_at| self.now < ends_at)
     }
 
-    /// The seconds by which the time of a late call advances. A step is shorter than the timeout, so that a call which
-    /// starts at its end can still be delivered.
-    fn step_secs(&self) -> u64 {
-        let margin_secs = self.round_secs.min(self.timeout_secs / 3);
-        (self.timeout_secs - margin_secs).max(1)
+    /// The whole seconds by which the time of a late call advances. A step is shorter than the timeout, so that a call
+    /// which starts at its end can still be delivered.
+    fn step(&self) -> Duration {
+        let margin = self.round_time.min(self.timeout / 3);
+        let step_secs = self.timeout.as_secs() - margin.as_secs();
+        Duration::from_secs(step_secs.max(1))
     }
 
     /// A version with the default timeout, whose steps have 222 seconds.
     #[cfg(test)]
-    pub(super) fn example(now: u64) -> Self {
+    pub(super) fn example(now: Timestamp) -> Self {
         Self {
             now,
             version: B256::ZERO,
-            starts_at: 500,
+            starts_at: Timestamp::from_secs(500),
             ends_at: None,
             is_closed: false,
-            timeout_secs: 312,
-            round_secs: 90,
+            timeout: Duration::from_secs(312),
+            round_time: Duration::from_secs(90),
             triggers: vec![B256::ZERO],
         }
     }

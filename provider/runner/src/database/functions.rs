@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use iono_runner_api::MAX_BYTES;
+use iono_time::Timestamp;
 use parking_lot::Mutex;
 use rusqlite::functions::{Context, FunctionFlags};
 use rusqlite::types::{ToSqlOutput, Value, ValueRef};
@@ -72,7 +73,7 @@ pub(super) fn is_refused(name: &str) -> bool {
 pub(super) fn replace(
     connection: &Connection,
     meter: &Arc<Mutex<Meter>>,
-    time: u64,
+    time: Timestamp,
     seed: &[u8; 32],
 ) -> Result<()> {
     // The authorizer does not see the functions in a column's default.
@@ -126,7 +127,7 @@ fn replace_random(connection: &Connection, meter: Arc<Mutex<Meter>>, seed: &[u8;
 
 /// Runs the built-in date functions on another connection, with the call's time for "now" and UTC for local time.
 struct Calendar {
-    time: u64,
+    time: Timestamp,
     /// The connection with the built-in functions, and the call's time as text. Most calls never need them.
     plain: Option<(Connection, Value)>,
 }
@@ -138,10 +139,11 @@ impl Calendar {
             absent => {
                 let plain = Connection::open_in_memory()?;
                 plain.set_limit(rusqlite::limits::Limit::SQLITE_LIMIT_LENGTH, MAX_BYTES as i32)?;
-                let now =
-                    plain.query_row("SELECT datetime(?, 'unixepoch')", [self.time.cast_signed()], |row| {
-                        row.get(0)
-                    })?;
+                let now = plain.query_row(
+                    "SELECT datetime(?, 'unixepoch')",
+                    [self.time.as_secs().cast_signed()],
+                    |row| row.get(0),
+                )?;
                 absent.insert((plain, now))
             }
         };

@@ -3,6 +3,7 @@
 use std::time::Instant;
 
 use iono_runner_api::{Call, CallResponse, Failure};
+use iono_time::Timestamp;
 use rusqlite::Connection;
 use rusqlite::types::Value;
 
@@ -20,7 +21,8 @@ pub(super) fn run(
     match request {
         Request::Sql(sql, params) => {
             let deadline = Some(Instant::now() + limits.time);
-            let sandbox = Sandbox::guarding(connection, limits, deadline, call.time, &call.id)?;
+            let call_time = Timestamp::from_secs(call.time);
+            let sandbox = Sandbox::guarding(connection, limits, deadline, call_time, &call.id)?;
             let rows = select(&sandbox, sql, params, call.max_output);
             sandbox.finish(rows)
         }

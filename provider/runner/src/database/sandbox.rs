@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use iono_runner_api::{CallResponse, Failure, MAX_BYTES};
+use iono_time::Timestamp;
 use parking_lot::Mutex;
 use rusqlite::config::DbConfig;
 use rusqlite::fallible_iterator::FallibleIterator;
@@ -79,7 +80,7 @@ impl<'a> Sandbox<'a> {
         connection: &'a Connection,
         limits: Limits,
         deadline: Option<Instant>,
-        time: u64,
+        time: Timestamp,
         seed: &[u8; 32],
     ) -> rusqlite::Result<Self> {
         let sandbox = Self::metered(connection, limits, u64::from(limits.units) * STEPS_PER_UNIT, deadline)?;

@@ -1,6 +1,7 @@
 //! Applies a write's SQL as one transaction.
 
 use iono_runner_api::{Call, CallResponse, Failure, Position};
+use iono_time::Timestamp;
 use rusqlite::{Connection, ErrorCode};
 
 use super::sandbox::{FULL, Sandbox, Stop};
@@ -24,7 +25,7 @@ pub(super) fn run(
     journal::position(connection)?;
     let bytes_before = used_bytes(connection)?;
     let schema_version_before = pragma(connection, "schema_version")?;
-    let sandbox = Sandbox::guarding(connection, limits, None, call.time, &next.hash)?;
+    let sandbox = Sandbox::guarding(connection, limits, None, Timestamp::from_secs(call.time), &next.hash)?;
     let result = execute(connection, &sandbox, call);
     let mut answer = sandbox.finish(result)?;
     let Ok(output) = &answer.output else { return Ok(answer) };

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use iono_runner_api::{Call, Caller};
+use iono_time::Timestamp;
 use wasmtime::ResourceLimiter;
 use wasmtime_wasi::p1::WasiP1Ctx;
 use wasmtime_wasi::p2::pipe::MemoryInputPipe;
@@ -49,7 +50,7 @@ impl Guest {
         limits: Limits,
         client: Arc<Client>,
     ) -> Self {
-        let clock = Clock::new(call.time);
+        let clock = Clock::new(Timestamp::from_secs(call.time));
         let output = Capture::whole(call.max_output);
         let log = Capture::end(LOG_BYTES);
         let mut builder = WasiCtx::builder();

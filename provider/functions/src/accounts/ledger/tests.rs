@@ -16,8 +16,8 @@ fn each(amount: u64) -> Vec<U256> {
 #[test]
 fn missed_calls_are_adopted_once_and_a_liar_adds_nothing() {
     let mut ledger = Ledger::new(call_at(0), 4);
-    ledger.count(PERIOD_SECS, &each(10));
-    ledger.count(100 * PERIOD_SECS, &each(1));
+    ledger.count(Timestamp::EPOCH + PERIOD, &each(10));
+    ledger.count(Timestamp::EPOCH + 100 * PERIOD, &each(1));
     ledger.adopt(50, &[each(1_000_000), each(10), each(10)]);
     assert_eq!(ledger.totals(), each(11));
     for _ in 0..2 {
@@ -32,7 +32,7 @@ fn missed_calls_are_adopted_once_and_a_liar_adds_nothing() {
 #[test]
 fn peers_never_lower_a_total() {
     let mut ledger = Ledger::new(call_at(0), 4);
-    ledger.count(PERIOD_SECS, &each(10));
+    ledger.count(Timestamp::EPOCH + PERIOD, &each(10));
     ledger.adopt(50, &[each(0), each(0), each(0)]);
     assert_eq!(ledger.totals(), each(10));
 }

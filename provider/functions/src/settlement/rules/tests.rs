@@ -1,9 +1,10 @@
 use super::Decision::{SettleIfLargeEnough, Wait};
 use super::Urgency::{AwaitsReserve, Daily, LastChance, OutgrowsReserve, Routine};
 use super::*;
+use crate::feed::SECOND;
 
 /// When the node first looks at the account.
-const START: u64 = 1_000_000;
+const START: Timestamp = Timestamp::from_secs(1_000_000);
 const SUCCESSOR: B256 = B256::repeat_byte(1);
 
 fn amount(units: u64) -> U256 {
@@ -13,7 +14,7 @@ fn amount(units: u64) -> U256 {
 /// An account for which nothing presses.
 fn calm() -> Facts {
     Facts {
-        now: START + 60,
+        now: START + 60 * SECOND,
         due: amount(100),
         is_budget_outdated: false,
         is_node_ending: false,
@@ -41,10 +42,10 @@ fn what_is_due_is_limited_by_cap_payments_and_budget() {
 
 #[test]
 fn the_danger_of_a_loss_gives_the_urgency() {
-    let next_day = START + DAY;
+    let next_day = START + days(1);
     let cases = [
         (calm(), Routine),
-        (Facts { now: next_day - 1, ..calm() }, Routine),
+        (Facts { now: next_day - SECOND, ..calm() }, Routine),
         (Facts { now: next_day, ..calm() }, Daily),
         (Facts { due: amount(500), ..calm() }, Routine),
         (Facts { due: amount(501), ..calm() }, OutgrowsReserve),
@@ -66,8 +67,8 @@ fn some_reasons_to_wait_hold_even_at_the_last_chance() {
     let cases = [
         (Facts { due: U256::ZERO, ..ending }, Wait(Reason::NothingDue)),
         (Facts { is_budget_outdated: true, ..ending }, Wait(Reason::BudgetOutdated)),
-        (Facts { now: START + 9, ..ending }, Wait(Reason::JustAttempted)),
-        (Facts { now: START + 10, ..ending }, SettleIfLargeEnough(LastChance)),
+        (Facts { now: START + 9 * SECOND, ..ending }, Wait(Reason::JustAttempted)),
+        (Facts { now: START + 10 * SECOND, ..ending }, SettleIfLargeEnough(LastChance)),
     ];
     for (facts, decision) in cases {
         assert_eq!(decide(&facts, &History::new(START)), decision, "{facts:?}");
@@ -79,8 +80,8 @@ fn a_small_sum_is_weighed_again_when_something_changes_or_after_five_minutes() {
     let mut history = History::new(START);
     history.note_too_small(&calm(), Routine);
     let cases = [
-        (Facts { now: calm().now + 299, ..calm() }, Wait(Reason::StillTooSmall)),
-        (Facts { now: calm().now + 300, ..calm() }, SettleIfLargeEnough(Routine)),
+        (Facts { now: calm().now + 299 * SECOND, ..calm() }, Wait(Reason::StillTooSmall)),
+        (Facts { now: calm().now + 300 * SECOND, ..calm() }, SettleIfLargeEnough(Routine)),
         (Facts { due: amount(101), ..calm() }, SettleIfLargeEnough(Routine)),
         (Facts { has_notice: true, ..calm() }, SettleIfLargeEnough(LastChance)),
     ];
@@ -128,9 +129,9 @@ fn a_mined_settlement_counts_for_ten_minutes_without_the_chain() {
     let mined_at = calm().now;
     let mut history = History::new(START);
     history.note_mined(&calm(), amount(100));
-    assert_eq!(history.already_paid(amount(40), mined_at + 599), amount(100));
-    assert_eq!(history.already_paid(amount(140), mined_at + 599), amount(140));
-    assert_eq!(history.already_paid(amount(40), mined_at + 600), amount(40));
+    assert_eq!(history.already_paid(amount(40), mined_at + 599 * SECOND), amount(100));
+    assert_eq!(history.already_paid(amount(140), mined_at + 599 * SECOND), amount(140));
+    assert_eq!(history.already_paid(amount(40), mined_at + 600 * SECOND), amount(40));
 }
 
 #[test]
@@ -138,6 +139,6 @@ fn a_failure_pauses_the_account_for_twenty_seconds() {
     let mut history = History::new(START);
     assert!(!history.is_paused(START));
     history.note_failure(START);
-    assert!(history.is_paused(START + 19));
-    assert!(!history.is_paused(START + 20));
+    assert!(history.is_paused(START + 19 * SECOND));
+    assert!(!history.is_paused(START + 20 * SECOND));
 }

@@ -2,7 +2,8 @@ use super::*;
 
 const VERSION: B256 = B256::ZERO;
 const CALL: B256 = B256::repeat_byte(7);
-const NOW: u64 = 1_000;
+const NOW: Timestamp = Timestamp::from_secs(1_000);
+const LATE: Timestamp = Timestamp::from_secs(2_000);
 
 fn logs(count: u64) -> Vec<Firing> {
     (0..count).map(Firing::example).collect()
@@ -45,12 +46,12 @@ fn ten_logs_of_one_transaction_start_in_their_order_and_once() {
 #[test]
 fn the_first_node_to_see_a_delivery_undone_keeps_its_trigger() {
     let mut queue = queue_of(logs(1));
-    queue.progress.searched.insert(VERSION, Searched { since: 0, time: NOW, block: 110 });
+    queue.progress.searched.insert(VERSION, Searched { since: Timestamp::EPOCH, time: NOW, block: 110 });
     queue.start(nonce(0), CALL);
     queue.note_delivered(nonce(0), 109);
     let before_reorg = vec![Some(queue.report(VERSION, &[nonce(0)])); 3];
     queue.reopen_undelivered(|_| false);
-    queue.compare(&[nonce(0)], &before_reorg, 4, &Timing::example(2_000), Margins::STANDARD);
+    queue.compare(&[nonce(0)], &before_reorg, 4, &Timing::example(LATE), Margins::STANDARD);
     assert_eq!(due(&mut queue), logs(1));
 }
 
@@ -101,7 +102,11 @@ fn a_new_version_knows_that_a_young_log_is_left_to_the_one_before() {
 
 #[test]
 fn late_ticks_become_one() {
-    let tick = |number| Firing { cause: Cause::Tick, time: 500 + 60 * number, ..Firing::example(number) };
+    let tick = |number| Firing {
+        cause: Cause::Tick,
+        time: Timestamp::from_secs(500 + 60 * number),
+        ..Firing::example(number)
+    };
     let mut queue = queue_of((0..3).map(tick).collect());
     assert_eq!(due(&mut queue), [tick(2)]);
     assert_eq!(dropped(&queue, DropReason::Overtaken), 2);
@@ -153,7 +158,7 @@ fn an_ended_trigger_is_kept_while_a_search_can_find_it() {
     {
         let mut queue = queue_of(logs(2));
         queue.finish(nonce(0));
-        queue.progress.searched.insert(VERSION, Searched { since: 0, time: NOW, block });
+        queue.progress.searched.insert(VERSION, Searched { since: Timestamp::EPOCH, time: NOW, block });
         queue.forget_ended(5_000, margins);
         assert_eq!(queue.entries.len(), kept, "at block {block}");
     }
@@ -169,7 +174,7 @@ fn one_of_four_nodes_cannot_make_another_forget_a_trigger() {
     let blank = || done().map(|report| QueueReport { searched_since: 1_500, ..report });
     let taking_over = || done().map(|report| QueueReport { is_taking_over: true, ..report });
     let early = Timing::example(NOW);
-    let late = Timing::example(2_000);
+    let late = Timing::example(LATE);
     let next_version = Timing { version: B256::repeat_byte(2), ..late.clone() };
     let cases = [
         ("one lies", vec![done(), peer(106, &[nonce(0)])], &late, 1, 0),

@@ -80,7 +80,8 @@ fn only_logs_and_near_ticks_cut_a_rest_short() {
     for (case, triggers, head_time, next_time) in cases {
         let sources: Vec<_> =
             triggers.into_iter().map(|trigger| Source::new(trigger, Topics::default())).collect();
-        assert_eq!(next_search_time(&sources, head_time), next_time, "{case}");
+        let found = next_search_time(&sources, Timestamp::from_secs(head_time));
+        assert_eq!(found, next_time.map(Timestamp::from_secs), "{case}");
     }
 }
 
@@ -90,9 +91,10 @@ fn an_ended_version_is_searched_until_its_last_logs_are_found() {
         ("before its last deadline", 990, 995, true),
         ("after an outage", 0, 5_000, true),
         ("once it has caught up", 1_001, 1_002, false),
-        ("when its logs are too old", 0, 1_001 + MAX_WAIT_SECS, false),
+        ("when its logs are too old", 0, 1_001 + MAX_WAIT.as_secs(), false),
     ];
     for (case, caught_up_at, now, goes_on) in cases {
-        assert_eq!(goes_on_after_end(1_000, caught_up_at, now), goes_on, "{case}");
+        let at = Timestamp::from_secs;
+        assert_eq!(goes_on_after_end(at(1_000), at(caught_up_at), at(now)), goes_on, "{case}");
     }
 }
