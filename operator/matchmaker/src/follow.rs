@@ -6,6 +6,7 @@ use anyhow::Result;
 use iono_chain::{Follower, Update};
 use iono_daemon::ChainHandler;
 use iono_telemetry::fail_point;
+use iono_time::Timestamp;
 
 use crate::auctions::Auctions;
 use crate::roster;
@@ -64,7 +65,7 @@ impl ChainHandler for MatchmakerState {
     }
 
     async fn on_head(&mut self, _number: u64, timestamp: u64) {
-        self.start_due(timestamp).await;
+        self.start_due(Timestamp::from_secs(timestamp)).await;
     }
 
     fn idle_time(&self) -> Duration {

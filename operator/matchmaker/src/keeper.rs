@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use alloy::primitives::{Address, Bytes, U256};
+use alloy::primitives::{Address, Bytes};
 use alloy::providers::DynProvider;
 use alloy::sol_types::SolCall as _;
 use anyhow::Result;
@@ -13,6 +13,7 @@ use iono_daemon::drand::Drand;
 use iono_daemon::wait_random;
 use iono_primitives::{LeaseId, LeaseState, OrderId};
 use iono_telemetry::fail_point;
+use iono_time::Timestamp;
 
 use crate::pruning_sender::PruningSender;
 
@@ -32,8 +33,8 @@ pub(crate) enum Outcome {
     Done,
     /// Not possible now; to be tried again.
     Retry,
-    /// The lease ends later, at this time in unix seconds.
-    NotBefore(u64),
+    /// The lease ends later, at this time.
+    NotBefore(Timestamp),
 }
 
 /// Contract errors which mean that another transaction was first.
@@ -51,7 +52,7 @@ impl Keeper {
     }
 
     /// Ends a lease if by the chain's current state it has expired at `now`.
-    pub(crate) async fn expire(&self, lease: LeaseId, now: u64) -> Outcome {
+    pub(crate) async fn expire(&self, lease: LeaseId, now: Timestamp) -> Outcome {
         match self.lease_end(lease).await {
             Ok(Some(end)) if end >= now => return Outcome::NotBefore(end),
             Ok(Some(_)) => {}
@@ -69,14 +70,15 @@ impl Keeper {
         outcome
     }
 
-    /// End of a lease in unix seconds; `None` when it is closed.
-    async fn lease_end(&self, lease: LeaseId) -> Result<Option<u64>> {
+    /// When a lease ends; `None` when it is closed.
+    async fn lease_end(&self, lease: LeaseId) -> Result<Option<Timestamp>> {
         let leases = ILeaseBook::new(self.book.lease_book, &self.provider);
-        let words = leases.leaseWords(U256::from(lease.0)).call().await?;
+        let words = leases.leaseWords(lease.into()).call().await?;
         let words = LeaseWords::read([words.word0, words.word1]);
         // The lease exists, since its event was received: a node without it is behind.
         anyhow::ensure!(words.lease_state() != Some(LeaseState::None), "the RPC does not have the lease yet");
-        Ok((words.lease_state() != Some(LeaseState::Closed)).then_some(words.end))
+        let is_open = words.lease_state() != Some(LeaseState::Closed);
+        Ok(is_open.then_some(Timestamp::from_secs(words.end)))
     }
 
     /// Submits the seed of a block as soon as its round is published, unless another matchmaker has done so.

@@ -9,6 +9,7 @@ use iono_bindings::LeaseWords;
 use iono_chain::Update;
 use iono_database::{Change, SharedStore, StoreError, StoredLog};
 use iono_primitives::LeaseId;
+use iono_time::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use crate::market::id_of;
@@ -20,8 +21,8 @@ const NAMESPACE: &str = "lease";
 struct Lease {
     /// The block in which the lease was created.
     created: u64,
-    /// When the lease ends, or until when it must be confirmed, in unix seconds.
-    due: u64,
+    /// When the lease ends, or until when it must be confirmed.
+    due: Timestamp,
     /// The last block that changed `due` after the creation; 0 for none.
     #[serde(default)]
     due_changed: u64,
@@ -33,7 +34,7 @@ impl Lease {
     /// The lease without the blocks above `to`; `None` if one of them created it.
     fn rolled_back(self, to: u64) -> Option<Self> {
         // The earlier end is not stored. A lease that is due at once is read from the chain's state.
-        let due = if self.due_changed > to { 0 } else { self.due };
+        let due = if self.due_changed > to { Timestamp::EPOCH } else { self.due };
         let done = self.done.filter(|done| *done <= to);
         (self.created <= to).then_some(Self { due, done, ..self })
     }
@@ -44,7 +45,7 @@ impl Lease {
 pub(crate) struct Leases {
     by_id: BTreeMap<LeaseId, Lease>,
     /// The leases that have not ended, by the time at which they are due.
-    running: BTreeSet<(u64, LeaseId)>,
+    running: BTreeSet<(Timestamp, LeaseId)>,
     /// The leases that have ended, by the block in which they ended.
     ended: BTreeSet<(u64, LeaseId)>,
 }
@@ -84,13 +85,13 @@ impl Leases {
         self.running.len()
     }
 
-    /// The leases that should have ended before `now`, in unix seconds.
-    pub(crate) fn overdue(&self, now: u64) -> impl Iterator<Item = LeaseId> {
+    /// The leases that should have ended before `now`.
+    pub(crate) fn overdue(&self, now: Timestamp) -> impl Iterator<Item = LeaseId> {
         self.running.range(..(now, LeaseId(0))).map(|(_, id)| *id)
     }
 
     /// Takes the time at which a lease is due from the chain's state. It is not stored, since it can be read again.
-    pub(crate) fn correct_due(&mut self, id: LeaseId, due: u64) {
+    pub(crate) fn correct_due(&mut self, id: LeaseId, due: Timestamp) {
         let corrected = self.by_id.get(&id).map(|lease| Lease { due, ..*lease });
         self.replace(id, corrected);
     }
@@ -145,9 +146,9 @@ impl Leases {
 
 /// A lease after one of its logs; `None` if the log changes nothing.
 fn after_log(before: Option<Lease>, log: &StoredLog) -> Option<Lease> {
-    let due = match ILeaseBookEvents::decode_log(&log.log).ok()?.data {
+    let end = match ILeaseBookEvents::decode_log(&log.log).ok()?.data {
         ILeaseBookEvents::LeaseCreated(event) => {
-            let due = LeaseWords::read([event.word0, event.word1]).end;
+            let due = Timestamp::from_secs(LeaseWords::read([event.word0, event.word1]).end);
             return Some(Lease { created: log.block, due, due_changed: 0, done: None });
         }
         ILeaseBookEvents::LeaseClosed(_) => return Some(Lease { done: Some(log.block), ..before? }),
@@ -156,7 +157,7 @@ fn after_log(before: Option<Lease>, log: &StoredLog) -> Option<Lease> {
         ILeaseBookEvents::LeaseExtended(event) => event.end.saturating_to(),
         _ => return None,
     };
-    Some(Lease { due, due_changed: log.block, ..before? })
+    Some(Lease { due: Timestamp::from_secs(end), due_changed: log.block, ..before? })
 }
 
 #[cfg(test)]
@@ -199,7 +200,7 @@ mod tests {
     }
 
     fn overdue(leases: &Leases, now: u64) -> Vec<u64> {
-        leases.overdue(now).map(|id| id.0).collect()
+        leases.overdue(Timestamp::from_secs(now)).map(|id| id.0).collect()
     }
 
     #[test]
@@ -230,7 +231,7 @@ mod tests {
         follow(&mut leases, &blocks(3, logs));
         assert_eq!(follow(&mut leases, &Update::Rollback { to: 2 }).len(), 2);
         assert_eq!(overdue(&leases, 1), [8]);
-        leases.correct_due(LeaseId(8), 100);
+        leases.correct_due(LeaseId(8), Timestamp::from_secs(100));
         assert!(overdue(&leases, 100).is_empty());
         assert_eq!(overdue(&leases, 501), [8, 7]);
     }
@@ -238,7 +239,7 @@ mod tests {
     #[test]
     fn a_document_of_an_earlier_release_is_read() {
         let lease: Lease = serde_json::from_str(r#"{"created":1,"due":500,"done":null}"#).unwrap();
-        assert_eq!(lease, Lease { created: 1, due: 500, due_changed: 0, done: None });
+        assert_eq!(lease, Lease { created: 1, due: Timestamp::from_secs(500), due_changed: 0, done: None });
     }
 
     proptest! {

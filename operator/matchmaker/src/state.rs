@@ -11,6 +11,7 @@ use iono_daemon::settings::Settings as _;
 use iono_database::{SharedStore, StoredLog};
 use iono_primitives::{LeaseId, OrderId};
 use iono_quorum::Roster;
+use iono_time::Timestamp;
 use tokio::task::JoinSet;
 use tracing::Instrument as _;
 
@@ -85,7 +86,7 @@ impl MatchmakerState {
     }
 
     /// Starts all tasks that are due at the head, whose timestamp is `now`.
-    pub(crate) async fn start_due(&mut self, now: u64) {
+    pub(crate) async fn start_due(&mut self, now: Timestamp) {
         let (operator, mut view) = self.operator_and_view();
         if let Some(operator) = operator {
             operator.on_head(&mut view).await;
@@ -98,7 +99,7 @@ impl MatchmakerState {
         }
     }
 
-    fn due_tasks(&self, now: u64) -> Vec<KeeperTask> {
+    fn due_tasks(&self, now: Timestamp) -> Vec<KeeperTask> {
         let orders = self.market.orders.iter().filter(|(_, order)| order.done.is_none());
         // An order can be resolved in the block after its seed, and be refunded when the seed did not come in
         // time.
@@ -115,7 +116,7 @@ impl MatchmakerState {
         due
     }
 
-    fn start(&mut self, task: KeeperTask, now: u64) {
+    fn start(&mut self, task: KeeperTask, now: Timestamp) {
         let keeper = self.keeper.clone();
         match task {
             KeeperTask::ResolveOrder(order) => {

@@ -10,6 +10,7 @@ use iono_chain::Rpc;
 use iono_daemon::settings::Settings as _;
 use iono_database::SharedStore;
 use iono_primitives::money::format_decimal;
+use iono_primitives::{OrderId, TokenId};
 use iono_telemetry::Health;
 use serde::Serialize;
 
@@ -28,7 +29,7 @@ pub(crate) struct Status {
     /// The chain's head.
     head: u64,
     /// Orders that are not matched yet.
-    open_orders: Vec<u64>,
+    open_orders: Vec<OrderId>,
     /// Leases that have not ended.
     open_leases: usize,
     /// The key's balance for gas, in wei.
@@ -111,7 +112,7 @@ impl fmt::Display for OperatorStatus {
 /// Fees in one token.
 #[derive(Debug, Serialize)]
 struct EarnedFees {
-    token: u16,
+    token: TokenId,
     symbol: String,
     /// The fees in the token's smallest unit.
     amount: U256,
@@ -136,7 +137,7 @@ pub(crate) async fn read(config: &Config) -> Result<Status> {
     let count = tokens.tokenCount().call().await.context("cannot read the payment tokens")?;
     let payee = U256::from_be_slice(keeper.as_slice());
     let mut earned = Vec::new();
-    for token in 0..count.to::<u16>() {
+    for token in (0..count.to::<u16>()).map(TokenId) {
         let amount = escrow.ledgerOf(payee, U256::from(token)).call().await?.net;
         let asset = IERC20::new(tokens.assetOf(U256::from(token)).call().await?, provider);
         let (symbol, decimals) = (asset.symbol().call().await?, asset.decimals().call().await?);
@@ -146,7 +147,7 @@ pub(crate) async fn read(config: &Config) -> Result<Status> {
         keeper,
         cursor: store.cursor().await?.map(|block| block.number),
         head: provider.get_block_number().await?,
-        open_orders: market.orders.iter().filter(|(_, e)| e.done.is_none()).map(|(id, _)| id.0).collect(),
+        open_orders: market.orders.iter().filter(|(_, e)| e.done.is_none()).map(|(id, _)| *id).collect(),
         open_leases: Leases::load(&store).await?.running_count(),
         gas_wei: provider.get_balance(keeper).await?,
         earned,

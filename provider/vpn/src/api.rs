@@ -12,7 +12,8 @@ use axum::routing::{delete, get, post, put};
 use axum::{Extension, Json, Router};
 use iono_metered::server::{Caller, JsonBody};
 use iono_metered::{Code, ServiceError};
-use iono_time::unix_now;
+use iono_primitives::TokenId;
+use iono_time::Timestamp;
 use iono_usage::{Channel, SignedVoucher};
 use iono_vpn::wire::{LocatedOffer, Offer, Usage};
 use iono_vpn::{Mode, Terms};
@@ -81,7 +82,7 @@ async fn refuse_to_disconnect() -> HandlerResult<()> {
 async fn offer(State(api): State<Arc<Api>>) -> Json<LocatedOffer> {
     let settings = &api.exit.settings;
     let offer = Offer {
-        provider: settings.provider,
+        provider: settings.provider.0,
         account: api.exit.key.address(),
         price: settings.price(),
         min_limit_cents: settings.min_limit_cents,
@@ -126,7 +127,7 @@ async fn free_rpc(
     if pass.remaining_bytes() != 0 {
         return Err(Code::Conflict.because("the pass is not at its limit"));
     }
-    pass.free_rpcs.lock().grant(&addresses, unix_now())?;
+    pass.free_rpcs.lock().grant(&addresses, Timestamp::now())?;
     api.exit.apply_to_tunnels().await;
     Ok(Json(()))
 }
@@ -197,13 +198,13 @@ impl Api {
                 let fund = book.fund(id).await?;
                 let token = book.token_of(&fund).await?;
                 let requirements = Requirements::new(&self.exit.settings, &token);
-                let mut record = Record::new(terms, fund.owner, token.id, unix_now());
+                let mut record = Record::new(terms, fund.owner, TokenId(token.id), Timestamp::now());
                 let admission = admission::admit(&record, fund.salt, &channel, purpose, &requirements)?;
                 record.is_ended = admission == Admission::OnlyClose;
                 self.add_pass(id, record).await?
             }
         };
-        pass.observe(&channel, block_time, read_at);
+        pass.observe(&channel, Timestamp::from_secs(block_time), read_at);
         Ok(pass)
     }
 

@@ -9,7 +9,7 @@ use anyhow::Result;
 use iono_bindings::IUsageBook;
 use iono_client::token::Tokens;
 use iono_metered::cents;
-use iono_time::unix_now;
+use iono_time::Timestamp;
 use iono_usage::{Channel, SignedVoucher};
 use iono_vpn::Mode;
 
@@ -39,7 +39,7 @@ struct Due {
 pub(crate) async fn bill_all(exit: &Exit) -> Result<()> {
     let passes = exit.all_passes();
     for pass in &passes {
-        let is_idle = pass.record().is_idle(exit.settings.idle_days, unix_now());
+        let is_idle = pass.record().is_idle(exit.settings.idle_time(), Timestamp::now());
         if is_idle {
             pass.end();
         }
@@ -47,7 +47,7 @@ pub(crate) async fn bill_all(exit: &Exit) -> Result<()> {
     settle(exit, &passes).await?;
     exit.store.save(&passes).await?;
     for pass in &passes {
-        let can_be_retired = pass.record().can_be_retired(unix_now());
+        let can_be_retired = pass.record().can_be_retired(Timestamp::now());
         if can_be_retired {
             retire(exit, pass).await?;
         }
@@ -122,7 +122,7 @@ async fn observe(exit: &Exit, passes: &[Arc<Pass>]) -> Result<Vec<Observed>> {
 
     let mut observed = Vec::new();
     for (pass, channel) in passes.iter().zip(channels) {
-        pass.observe(&channel, block_time, read_at);
+        pass.observe(&channel, Timestamp::from_secs(block_time), read_at);
         let is_ended = pass.record().is_ended;
         observed.push(Observed { pass: Arc::clone(pass), channel, is_ended });
     }
@@ -138,7 +138,7 @@ fn calls_for(exit: &Exit, observed: &Observed, tokens: &Tokens) -> Result<Vec<By
     let stage = if *is_ended {
         Stage::Ended
     } else {
-        let token = tokens.by_id(record.token)?;
+        let token = tokens.by_id(record.token.0)?;
         Stage::Running { min_redeem: cents(token, exit.settings.min_redeem_cents) }
     };
     let claim = claim::decide(record.owed(pass.used_bytes()), channel, stage);

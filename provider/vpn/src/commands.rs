@@ -11,7 +11,7 @@ use iono_daemon::data_folder::{AcceptedLoss, Presence};
 use iono_daemon::settings::Settings as _;
 use iono_metered::{Listing, ProviderLine};
 use iono_records::{Endpoint, SigningKey};
-use iono_time::unix_now;
+use iono_time::Timestamp;
 use iono_vpn::wire::State;
 use iono_vpn::{Mode, SERVICE};
 use serde::Serialize;
@@ -67,7 +67,7 @@ pub(crate) async fn check(config: &Config, findings: &mut Findings) {
 /// The entry for this exit among its provider's services. Users find an exit through its provider, so the provider has
 /// to name this exit's endpoint.
 pub(crate) fn listing(config: &Config, key: &PrivateKeySigner) -> Result<Listing> {
-    Listing::new(config.chain(), config.exit.provider, SERVICE, endpoint(config, key)?)
+    Listing::new(config.chain(), config.exit.provider.0, SERVICE, endpoint(config, key)?)
 }
 
 pub(crate) async fn accept_loss(config: &Config) -> Result<AcceptedLoss> {
@@ -85,7 +85,7 @@ pub(crate) async fn status(config: &Config) -> Result<Status> {
 }
 
 fn pass_status(row: &Row) -> PassStatus {
-    let usage = row.record.usage(row.used_bytes, unix_now());
+    let usage = row.record.usage(row.used_bytes, Timestamp::now());
     PassStatus {
         pass: row.id,
         mode: row.record.terms.mode,

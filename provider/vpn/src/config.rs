@@ -2,11 +2,14 @@
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::num::{NonZeroU32, NonZeroU64};
+use std::time::Duration;
 
 use alloy::primitives::Address;
 use anyhow::{Context as _, Result, ensure};
 use iono_daemon::data_folder::{DataFolder, Owner};
 use iono_daemon::settings::Settings as _;
+use iono_primitives::ProviderId;
+use iono_time::days;
 use iono_vpn::{Country, DollarPrice};
 use serde::Deserialize;
 
@@ -47,7 +50,7 @@ pub(crate) struct ExitSettings {
     pub(crate) abuse_contact: String,
     pub(crate) country: Option<Country>,
     pub(crate) payout: Address,
-    pub(crate) provider: u32,
+    pub(crate) provider: ProviderId,
     pub(crate) listen: SocketAddr,
     pub(crate) endpoint: String,
     pub(crate) wireguard_port: u16,
@@ -57,8 +60,8 @@ pub(crate) struct ExitSettings {
     price: f64,
     pub(crate) min_limit_cents: u64,
     pub(crate) min_redeem_cents: u64,
-    pub(crate) round_seconds: NonZeroU64,
-    pub(crate) idle_days: u32,
+    round_seconds: NonZeroU64,
+    idle_days: u32,
     pub(crate) ports: Vec<(u16, u16)>,
     pub(crate) blocked: Vec<String>,
     pub(crate) connections_per_second: NonZeroU32,
@@ -76,7 +79,7 @@ impl Default for ExitSettings {
             abuse_contact: String::new(),
             country: None,
             payout: Address::ZERO,
-            provider: 0,
+            provider: ProviderId(0),
             listen: (Ipv4Addr::UNSPECIFIED, 7_420).into(),
             endpoint: String::new(),
             wireguard_port: 51_820,
@@ -124,7 +127,7 @@ impl ExitSettings {
             "set exit.abuse_contact: people will want to reach you"
         );
         ensure!(!self.payout.is_zero(), "set exit.payout to the account that gets the earnings");
-        ensure!(self.provider != 0, "set exit.provider");
+        ensure!(self.provider != ProviderId(0), "set exit.provider");
         ensure!((1e-8..=1e6).contains(&self.price), "exit.price is in dollars, from 0.00000001 to 1,000,000");
         let are_public = self.resolvers.iter().all(|resolver| iono_net::is_public(*resolver));
         ensure!(
@@ -147,6 +150,16 @@ impl ExitSettings {
     pub(crate) fn endpoint_port(&self) -> u16 {
         let port = self.endpoint.rsplit_once(':').and_then(|(_, port)| port.parse().ok());
         port.unwrap_or(self.listen.port())
+    }
+
+    /// The pause between two rounds of billing.
+    pub(crate) fn billing_interval(&self) -> Duration {
+        Duration::from_secs(self.round_seconds.get())
+    }
+
+    /// How long a pass may have no traffic before the exit ends it.
+    pub(crate) fn idle_time(&self) -> Duration {
+        days(self.idle_days.into())
     }
 
     /// The price of a gigabyte for new passes.

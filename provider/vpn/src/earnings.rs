@@ -13,6 +13,7 @@ use iono_client::chain::Chain;
 use iono_daemon::data_folder::Presence;
 use iono_daemon::settings::Settings as _;
 use iono_metered::{Dialer, Market};
+use iono_primitives::TokenId;
 use iono_primitives::money::format_decimal;
 use iono_records::SigningKey;
 use iono_usage::{Channel, net_of};
@@ -112,7 +113,7 @@ pub(crate) async fn read(config: &Config) -> Result<Earnings> {
 
     let mut tokens = Vec::new();
     for token in client.tokens().await?.0 {
-        let passes: Vec<&Row> = rows.iter().filter(|row| row.record.token == token.id).collect();
+        let passes: Vec<&Row> = rows.iter().filter(|row| row.record.token == TokenId(token.id)).collect();
         if passes.is_empty() {
             continue;
         }

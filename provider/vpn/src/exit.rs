@@ -13,7 +13,7 @@ use iono_chain::Sender;
 use iono_daemon::Daemon;
 use iono_metered::Market;
 use iono_records::SigningKey;
-use iono_time::{DAY, unix_now};
+use iono_time::{Timestamp, days};
 use iono_usage::VoucherDomain;
 use iono_vpn::wire::{State, Usage};
 use parking_lot::{Mutex, RwLock};
@@ -99,7 +99,7 @@ impl Exit {
 
     /// A pass as its user sees it.
     pub(crate) fn usage(&self, pass: &Pass) -> Usage {
-        let mut usage = pass.record().usage(pass.used_bytes(), unix_now());
+        let mut usage = pass.record().usage(pass.used_bytes(), Timestamp::now());
         if usage.state == State::Active && !self.is_serving.load(Relaxed) {
             usage.state = State::ExitFailing;
         }
@@ -122,11 +122,11 @@ impl Exit {
     /// Brings the passes up to date with the time and with the wishes of the exit's owner, and saves them.
     pub(crate) async fn update_and_save(&self) -> Result<()> {
         let passes = self.all_passes();
-        let now = unix_now();
+        let now = Timestamp::now();
         for pass in &passes {
             pass.update_allowance();
             // `Record::is_idle` needs the time of the last traffic only to a day.
-            if pass.has_unsaved_bytes() && pass.record().active_at + DAY <= now {
+            if pass.has_unsaved_bytes() && pass.record().active_at + days(1) <= now {
                 pass.change(|record| record.active_at = now);
             }
         }

@@ -6,23 +6,25 @@
 mod tests;
 
 use std::net::IpAddr;
+use std::time::Duration;
 
 use iono_metered::{Code, ServiceError};
+use iono_time::Timestamp;
 use iono_vpn::wire::MAX_RPC_ADDRESSES;
 
-const GRANT_SECONDS: u64 = 15 * 60;
+const GRANT_TIME: Duration = Duration::from_mins(15);
 const MAX_GRANTS: u32 = 10;
 
 #[derive(Default)]
 pub(crate) struct FreeRpcs {
     addresses: Vec<IpAddr>,
-    /// When the last grant ends, in Unix seconds.
-    ends_at: u64,
+    /// When the last grant ends.
+    ends_at: Timestamp,
     grants: u32,
 }
 
 impl FreeRpcs {
-    pub(crate) fn grant(&mut self, addresses: &[IpAddr], now: u64) -> Result<(), ServiceError> {
+    pub(crate) fn grant(&mut self, addresses: &[IpAddr], now: Timestamp) -> Result<(), ServiceError> {
         if addresses.len() > MAX_RPC_ADDRESSES {
             return Err(Code::Invalid.because(format_args!("it takes {MAX_RPC_ADDRESSES} addresses at most")));
         }
@@ -32,12 +34,12 @@ impl FreeRpcs {
         // Only plain public addresses get into a script of `nft`, whose failure would restart all tunnels.
         let plain = addresses.iter().map(IpAddr::to_canonical);
         self.addresses = plain.filter(|address| iono_net::is_public(*address)).collect();
-        self.ends_at = now + GRANT_SECONDS;
+        self.ends_at = now + GRANT_TIME;
         self.grants += 1;
         Ok(())
     }
 
-    pub(crate) fn addresses_at(&self, now: u64) -> &[IpAddr] {
+    pub(crate) fn addresses_at(&self, now: Timestamp) -> &[IpAddr] {
         if now < self.ends_at { &self.addresses } else { &[] }
     }
 }

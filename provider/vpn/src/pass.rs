@@ -11,7 +11,7 @@ use std::time::Instant;
 use alloy::primitives::B256;
 use governor::{DefaultDirectRateLimiter, Quota, RateLimiter};
 use iono_metered::is_lasting;
-use iono_time::unix_now;
+use iono_time::Timestamp;
 use iono_usage::Channel;
 use iono_vpn::Terms;
 use parking_lot::{Mutex, MutexGuard};
@@ -75,7 +75,7 @@ impl Pass {
             saved_bytes: AtomicU64::new(used_bytes),
             used_bytes: AtomicU64::new(used_bytes),
             limit_bytes: AtomicU64::new(record.limit_bytes()),
-            allowed_bytes: AtomicU64::new(record.allowed_bytes(unix_now())),
+            allowed_bytes: AtomicU64::new(record.allowed_bytes(Timestamp::now())),
             allows_more: Notify::new(),
             record: Mutex::new(record),
             last_read_at: Mutex::default(),
@@ -101,7 +101,7 @@ impl Pass {
         // After a crash the stored count may be behind a voucher that was redeemed.
         self.used_bytes.fetch_max(self.terms.bytes_for(record.paid), Relaxed);
         self.limit_bytes.store(record.limit_bytes(), Relaxed);
-        let allowed = record.allowed_bytes(unix_now());
+        let allowed = record.allowed_bytes(Timestamp::now());
         let allowed_before = self.allowed_bytes.swap(allowed, Relaxed);
         if allowed > allowed_before {
             *self.free_rpcs.lock() = FreeRpcs::default();
@@ -111,14 +111,14 @@ impl Pass {
 
     /// Takes the channel as it is in a block of this time, or in a later one. A notice or a closing ends the pass.
     /// `read_at` is when the read of the channel began.
-    pub(crate) fn observe(&self, channel: &Channel, block_time: u64, read_at: Instant) {
+    pub(crate) fn observe(&self, channel: &Channel, block_time: Timestamp, read_at: Instant) {
         let mut last_read_at = self.last_read_at.lock();
         // A slow answer may lack a top-up that a later read has shown.
         if last_read_at.is_some_and(|last| read_at < last) {
             return;
         }
         *last_read_at = Some(read_at);
-        let seen_at = block_time.min(unix_now());
+        let seen_at = block_time.min(Timestamp::now());
         let fits = self.change(|record| record.observe(channel, seen_at));
         if fits && !is_lasting(channel) {
             self.end();

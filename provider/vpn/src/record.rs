@@ -1,12 +1,15 @@
 //! What the exit stores of a pass, and what follows from it: how much the pass may use, and what it owes. No I/O.
 //!
-//! Times are Unix seconds, and amounts are in the smallest unit of the pass's token.
+//! Amounts are in the smallest unit of the pass's token.
 
 #[cfg(test)]
 pub(crate) mod tests;
 
+use std::time::Duration;
+
 use alloy::primitives::{Address, U256};
-use iono_time::DAY;
+use iono_primitives::TokenId;
+use iono_time::{Timestamp, days};
 use iono_usage::{Channel, SignedVoucher};
 use iono_vpn::wire::{CREDIT_BYTES, Credential, State, Usage};
 use iono_vpn::{Mode, Terms};
@@ -15,9 +18,9 @@ use tokio_util::sync::CancellationToken;
 
 /// How long a pass is served after the exit has last seen its channel. A notice that the exit has missed frees the
 /// money after three days, so this leaves two days to redeem.
-const SERVED_WITHOUT_CHAIN: u64 = DAY;
+const SERVED_WITHOUT_CHAIN: Duration = days(1);
 /// How long a closed pass is watched for a re-org, and a pass that the chain does not show for its return.
-const WATCHED_FOR: u64 = 3 * DAY;
+const WATCHED_FOR: Duration = days(3);
 
 /// All that the exit stores of a pass, besides its bytes.
 #[derive(Clone, Serialize, Deserialize)]
@@ -25,7 +28,7 @@ pub(crate) struct Record {
     pub(crate) terms: Terms,
     /// The owner of the pass's fund.
     pub(crate) owner: Address,
-    pub(crate) token: u16,
+    pub(crate) token: TokenId,
     /// Who signs the channel's vouchers.
     pub(crate) signer: Address,
     /// The most that the channel pays. It is zero while the chain does not show the channel.
@@ -33,9 +36,9 @@ pub(crate) struct Record {
     /// What the exit has redeemed from the channel.
     pub(crate) paid: U256,
     /// The time of the newest block that has shown the channel open, or of the first that has shown it closed.
-    pub(crate) seen_at: u64,
+    pub(crate) seen_at: Timestamp,
     /// A moment on the last day with traffic.
-    pub(crate) active_at: u64,
+    pub(crate) active_at: Timestamp,
     /// The highest voucher that the user of a verified pass has sent.
     pub(crate) voucher: Option<SignedVoucher>,
     /// Whether the exit has stopped serving the pass for good.
@@ -66,7 +69,7 @@ impl Device {
 
 impl Record {
     /// The record of a pass whose channel has not been observed yet.
-    pub(crate) fn new(terms: Terms, owner: Address, token: u16, now: u64) -> Self {
+    pub(crate) fn new(terms: Terms, owner: Address, token: TokenId, now: Timestamp) -> Self {
         Self {
             terms,
             owner,
@@ -94,7 +97,7 @@ impl Record {
     }
 
     /// Takes over the channel's state as it was at the time `seen_at`. Returns whether the channel fits the pass.
-    pub(crate) fn observe(&mut self, channel: &Channel, seen_at: u64) -> bool {
+    pub(crate) fn observe(&mut self, channel: &Channel, seen_at: Timestamp) -> bool {
         if !self.fits(channel) {
             self.limit = U256::ZERO;
             return false;
@@ -143,7 +146,7 @@ impl Record {
     }
 
     /// The count of bytes at which the pass's traffic stops.
-    pub(crate) fn allowed_bytes(&self, now: u64) -> u64 {
+    pub(crate) fn allowed_bytes(&self, now: Timestamp) -> u64 {
         if self.reason_to_stop(now).is_some() {
             return 0;
         }
@@ -158,7 +161,7 @@ impl Record {
     }
 
     /// The pass as its user sees it.
-    pub(crate) fn usage(&self, used_bytes: u64, now: u64) -> Usage {
+    pub(crate) fn usage(&self, used_bytes: u64, now: Timestamp) -> Usage {
         Usage {
             state: self.state(used_bytes, now),
             used: used_bytes,
@@ -168,20 +171,20 @@ impl Record {
         }
     }
 
-    /// Whether the pass has had no traffic for so many days, after which the exit ends it.
-    pub(crate) fn is_idle(&self, days: u32, now: u64) -> bool {
+    /// Whether the pass has had no traffic for `idle_time`, after which the exit ends it.
+    pub(crate) fn is_idle(&self, idle_time: Duration, now: Timestamp) -> bool {
         // The last traffic may have been up to a day after `active_at`.
-        let idle_seconds = (u64::from(days) + 1) * DAY;
-        self.active_at < now.saturating_sub(idle_seconds)
+        let idle_since = self.active_at + days(1);
+        idle_since + idle_time < now
     }
 
     /// Whether the channel has been closed or missing for so long that the exit stops watching it.
-    pub(crate) fn can_be_retired(&self, now: u64) -> bool {
+    pub(crate) fn can_be_retired(&self, now: Timestamp) -> bool {
         let pays_no_more = self.is_closed || self.limit.is_zero();
         pays_no_more && now > self.seen_at + WATCHED_FOR
     }
 
-    fn state(&self, used_bytes: u64, now: u64) -> State {
+    fn state(&self, used_bytes: u64, now: Timestamp) -> State {
         if let Some(reason) = self.reason_to_stop(now) {
             reason
         } else if used_bytes >= self.limit_bytes() {
@@ -194,7 +197,7 @@ impl Record {
     }
 
     /// Why no traffic may flow, however little the pass has used.
-    fn reason_to_stop(&self, now: u64) -> Option<State> {
+    fn reason_to_stop(&self, now: Timestamp) -> Option<State> {
         if self.is_ended {
             Some(State::Ended)
         } else if self.limit.is_zero() || now > self.seen_at + SERVED_WITHOUT_CHAIN {

@@ -54,7 +54,7 @@ pub(crate) async fn run(config: Config) -> Result<()> {
     shutdown.spawn_cancellable("passes", async move {
         tokio::join!(billing, saving);
     });
-    tracing::info!(provider = exit.settings.provider, "vpn-node running");
+    tracing::info!(provider = exit.settings.provider.0, "vpn-node running");
 
     let drained = daemon.drain().await;
     let saved = exit.update_and_save().await;
@@ -69,7 +69,7 @@ fn raise_limit_of_open_files() -> Result<()> {
 }
 
 async fn keep_billing(exit: Arc<Exit>, check: Check) {
-    let round = Duration::from_secs(exit.settings.round_seconds.get());
+    let round = exit.settings.billing_interval();
     loop {
         let billed = billing::bill_all(&exit).await.context("cannot bill");
         let paid_out = payout::pay_out(&exit).await.context("cannot pay out");

@@ -8,7 +8,7 @@ use crate::record::tests::{MEGABYTE, channel, record};
 
 fn metered_pass() -> Pass {
     let pass = Pass::new(B256::ZERO, 1, record(Mode::Metered), 0, &ExitSettings::default());
-    pass.observe(&channel(), unix_now(), Instant::now());
+    pass.observe(&channel(), Timestamp::now(), Instant::now());
     pass
 }
 
@@ -27,8 +27,8 @@ fn a_slow_read_does_not_undo_a_top_up() {
     let pass = metered_pass();
     let slow_read_at = Instant::now();
     let topped_up = Channel { limit: U256::from(200), ..channel() };
-    pass.observe(&topped_up, unix_now(), slow_read_at + Duration::from_secs(1));
-    pass.observe(&channel(), unix_now(), slow_read_at);
+    pass.observe(&topped_up, Timestamp::now(), slow_read_at + Duration::from_secs(1));
+    pass.observe(&channel(), Timestamp::now(), slow_read_at);
     assert_eq!(pass.remaining_bytes(), 200 * MEGABYTE);
 }
 
@@ -36,7 +36,7 @@ fn a_slow_read_does_not_undo_a_top_up() {
 fn a_notice_ends_the_pass() {
     let pass = metered_pass();
     assert_eq!(pass.remaining_bytes(), 100 * MEGABYTE);
-    pass.observe(&Channel { closesAt: U256::ONE, ..channel() }, unix_now(), Instant::now());
+    pass.observe(&Channel { closesAt: U256::ONE, ..channel() }, Timestamp::now(), Instant::now());
     assert!(pass.record().is_ended);
     assert_eq!(pass.remaining_bytes(), 0);
 }

@@ -5,7 +5,9 @@ use iono_records::PublicKey;
 use super::*;
 
 pub(crate) const MEGABYTE: u64 = 1_000_000;
-pub(crate) const NOW: u64 = 100 * DAY;
+pub(crate) const NOW: Timestamp = Timestamp::from_secs(10_000_000);
+const SECOND: Duration = Duration::from_secs(1);
+const DAY: Duration = days(1);
 const EXIT: Address = Address::repeat_byte(1);
 
 /// An open channel with a limit of 100, whose vouchers the exit signs.
@@ -16,7 +18,7 @@ pub(crate) fn channel() -> Channel {
 /// A pass that has just seen [`channel`]. One unit buys a megabyte.
 pub(crate) fn record(mode: Mode) -> Record {
     let terms = Terms { exit: EXIT, key: PublicKey(B256::ZERO), price: U256::from(1_000), mode };
-    let mut record = Record::new(terms, Address::ZERO, 1, NOW);
+    let mut record = Record::new(terms, Address::ZERO, TokenId(1), NOW);
     record.observe(&channel(), NOW);
     record
 }
@@ -40,7 +42,7 @@ fn traffic_stops_at_the_limit_at_the_credit_and_after_a_day_without_the_chain() 
         (metered(), limit - 1, State::Active, limit),
         (metered(), limit, State::LimitReached, limit),
         (Record { seen_at: NOW - DAY, ..metered() }, 0, State::Active, limit),
-        (Record { seen_at: NOW - DAY - 1, ..metered() }, 0, State::NoChain, 0),
+        (Record { seen_at: NOW - DAY - SECOND, ..metered() }, 0, State::NoChain, 0),
         (Record { limit: U256::ZERO, ..metered() }, 0, State::NoChain, 0),
         (Record { is_ended: true, ..metered() }, 0, State::Ended, 0),
         (signed(4), credit - 1, State::Active, credit),
@@ -87,13 +89,13 @@ fn a_pass_is_retired_three_days_after_its_channel_closed_or_vanished() {
         record.observe(&channel, NOW);
         record.observe(&channel, NOW + DAY);
         assert!(!record.can_be_retired(NOW + 3 * DAY));
-        assert_eq!(record.can_be_retired(NOW + 3 * DAY + 1), is_retired);
+        assert_eq!(record.can_be_retired(NOW + 3 * DAY + SECOND), is_retired);
     }
 }
 
 #[test]
 fn a_pass_is_idle_only_when_all_its_days_have_surely_passed() {
     let record = record(Mode::Metered);
-    assert!(!record.is_idle(30, NOW + 31 * DAY));
-    assert!(record.is_idle(30, NOW + 31 * DAY + 1));
+    assert!(!record.is_idle(30 * DAY, NOW + 31 * DAY));
+    assert!(record.is_idle(30 * DAY, NOW + 31 * DAY + SECOND));
 }

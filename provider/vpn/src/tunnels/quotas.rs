@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use anyhow::{Context as _, Result};
-use iono_time::unix_now;
+use iono_time::Timestamp;
 use iono_vpn::wire::{Credential, MTU};
 use serde_json::Value;
 
@@ -99,7 +99,7 @@ impl Quotas {
                 continue;
             }
             wanted.devices.extend(addresses.into_iter().map(|address| (address, mark)));
-            for &address in pass.free_rpcs.lock().addresses_at(unix_now()) {
+            for &address in pass.free_rpcs.lock().addresses_at(Timestamp::now()) {
                 wanted.rpcs.insert(FreeRpc { mark, address });
             }
             let present = self.allowed.quotas.get(&mark).copied();
